@@ -33,7 +33,7 @@ def setup(tmp_path):
         (tmp_path / "bin" / name).write_text(text)
         (tmp_path / "bin" / name).chmod(0o755)
     asked = tmp_path / "asked"
-    environment = {"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "ASKED": str(asked)}
+    environment = {"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "ASKED": str(asked), "WEBHA_PYTHON": "python3"}
 
     def run(*commands):
         asked.write_text("")
