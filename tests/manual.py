@@ -8,7 +8,6 @@ import os
 import re
 import subprocess
 import sys
-import tarfile
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -110,8 +109,7 @@ class Reader:
     def builds(self, version: str) -> None:
         """Have that version of a project of his own, as composer builds it, with uploads."""
         archive = standin.project(self.home / "project.tar", version)
-        with tarfile.open(archive) as tar:
-            tar.extractall(self.home, filter="data")
+        subprocess.run(["tar", "-xf", archive, "-C", self.home], check=True)
         (self.site / "web/sites/default/files").mkdir(exist_ok=True)
         (self.site / "web/sites/default/files/a.txt").write_text("an upload")
 

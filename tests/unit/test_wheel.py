@@ -27,7 +27,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
     place = tmp_path_factory.mktemp("sdist")
     run("-m", "hatchling", "build", "-t", "sdist", "-d", str(place), folder=ROOT)
     (archive,) = place.glob("*.tar.gz")
-    shutil.unpack_archive(archive, place, filter="data")
+    subprocess.run(["tar", "-xf", archive, "-C", place], check=True)
     return place / archive.name.removesuffix(".tar.gz")
 
 
