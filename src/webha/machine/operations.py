@@ -18,11 +18,12 @@ from pyinfra.context import host
 from webha.ground import shell
 from webha.ground.encoded import Encoded
 from webha.ground.forms import all_of
-from webha.ground.manifest import LIBRARY, NOTES, UNITS, VALUES
+from webha.ground.manifest import ARCHIVE, LIBRARY, NOTES, UNITS, VALUES
 from webha.machine.decisions import masked
 from webha.machine.facts import INSTALLED, START_BLOCK, START_BLOCK_MARK, Daemon, Files, Packages, Units, Written
 from webha.machine.state import FileState
 from webha.run.looks import operation, read_or_refuse
+from webha_node.launcher import COMPILED
 
 Commands = Generator[StringCommand, None, None]
 
@@ -259,7 +260,7 @@ def daemon(unit: str, program: str) -> Commands:
 _FORGET = f"""
 rm -f -- "$@"; systemctl daemon-reload
 for path do
-  case $path in {UNITS}/*) rm -f "{NOTES}/${{path##*/}}.sha256";; esac
+  case $path in {UNITS}/*) rm -f "{NOTES}/${{path##*/}}.sha256";; {ARCHIVE}) rm -rf {COMPILED};; esac
 done
 for folder in {LIBRARY} {VALUES.rpartition("/")[0]}; do [ ! -d "$folder" ] || rmdir --ignore-fail-on-non-empty "$folder"; done
 """

@@ -2,6 +2,7 @@
 
 import ast
 import json
+import marshal
 import os
 import subprocess
 import sys
@@ -77,6 +78,7 @@ def placed(folder, values):
             .replace("/etc/systemd/system", f"{folder}/units")
             .replace("/run/webha", f"{folder}/run")
         )
+        text["__main__.py"] = text["__main__.py"].replace("/run/webha", f"{folder}/run")
         for name, more in changes.items():
             text[name] += more
         with zipfile.ZipFile(path, "w") as packed:
@@ -260,3 +262,32 @@ def test_what_the_nodes_would_refuse_is_refused_before_anything_is_placed():
 )
 def test_a_loss_must_last_longer_where_a_minority_has_a_token_to_lose(nodes, token, seconds):
     assert _confirm(nodes, token) == seconds
+
+
+class TestWhatWasCompiled:
+    @pytest.fixture
+    def kept(self, node):
+        """The bytecode of a program that has run once."""
+        (node.folder / "run").mkdir()
+        node.changes["webha_node/handover.py"] = "\n\ndef main(values):\n    print('source')\n"
+        assert node("handover").stdout == "source\n"
+        return node.folder / "run/compiled/webha_node.handover"
+
+    def test_is_run_the_next_time_and_is_roots_alone(self, node, kept):
+        other = compile("print('kept'); raise SystemExit", "", "exec")
+        kept.write_bytes(kept.read_bytes()[:8] + marshal.dumps(other))
+        assert node("handover").stdout == "kept\n"
+        assert kept.parent.stat().st_mode & 0o777 == 0o700
+
+    def test_gives_way_to_another_source_of_the_same_size(self, node, kept):
+        before = sorted(kept.parent.iterdir())
+        node.changes["webha_node/handover.py"] = "\n\ndef main(values):\n    print('SOURCE')\n"
+        assert node("handover").stdout == "SOURCE\n"
+        assert sorted(kept.parent.iterdir()) == before
+
+    @pytest.mark.parametrize("left", [0, 8, 100])
+    def test_is_compiled_again_where_it_is_cut_off(self, node, kept, left):
+        kept.write_bytes(kept.read_bytes()[:left])
+        done = node("handover")
+        assert (done.stdout, done.stderr) == ("source\n", "")
+        assert kept.stat().st_size > left

@@ -14,6 +14,7 @@ from webha.reset.facts import Remains
 from webha.reset.manifest import paths
 from webha.site.facts import Drupal
 from webha.site.manifest import HEALTH_ACCOUNT
+from webha_node.launcher import COMPILED
 
 from ..galera.test_galera import BARE, stopped, synced
 from ..prepared import prepare
@@ -49,8 +50,8 @@ def test_accounts_are_left_to_data_that_nobody_serves_and_an_unknown_one_is_refu
 
 
 def test_every_note_in_run_is_some_layers_and_goes_with_it():
-    """Each that a line of our code names; the digests of daemons come with their units."""
-    known = set(paths(13))
+    """Each that a line of our code names; the digests of daemons come with their units, and what was compiled goes with the archive."""
+    known = {*paths(13), str(COMPILED)}
     named = set()
     for path in [*(ROOT / "src").rglob("*.py"), *(ROOT / "templates").rglob("*.j2")]:
         named |= set(re.findall(r"/run/webha[-/][a-z][A-Za-z0-9./_-]*[a-z0-9]", path.read_text()))
