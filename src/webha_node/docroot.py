@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node import address, commands, maintenance
-from webha_node.site import application, layout, program
+from webha_node.site import layout, serving
 
 MANAGEMENT = "24007"
 # Runs in a row, ten seconds apart, that a client may be without a connection: it tries every three seconds.
@@ -203,7 +203,7 @@ class Keeper:
         if not self.mounted() or self.stat_root().returncode != 0:
             return
         try:
-            program.follow(application.Application(root, self.values.vip, ""))
+            serving.follow(root)
         except (layout.LayoutError, OSError) as error:
             print(f"cannot switch to the current release: {error}")
 

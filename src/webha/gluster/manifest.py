@@ -5,7 +5,7 @@ from pathlib import PurePosixPath
 from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FILTER, FORMERLY, IN_CLEAR, KEY, MANAGEMENT, REPLACING, SECURE
 from webha.ground.manifest import NOTES, Part, drop_in
 from webha_node.site.layout import LOCAL
-from webha_node.site.program import NOTE
+from webha_node.site.serving import NOTE
 
 KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", "webha-docroot.timer"
 GLUSTERD_DROP_IN = drop_in("glusterd.service")

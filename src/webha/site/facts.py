@@ -32,7 +32,7 @@ from webha_node.site.htaccess import KEY as UNREAD
 from webha_node.site.incoming import NOTE as IMPORTED
 from webha_node.site.journal import NAME, OPEN
 from webha_node.site.layout import CURRENT, RELEASES
-from webha_node.site.program import NOTE
+from webha_node.site.serving import NOTE
 
 
 def _app(settings: list[str], marker: dict[str, str]) -> str | None:

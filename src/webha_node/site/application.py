@@ -3,7 +3,6 @@
 import http.client
 import json
 import os
-import signal
 import time
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
@@ -12,12 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.commands import run
-from webha_node.site import apps, console, database, layout, webroot
+from webha_node.site import apps, console, database, layout, serving
 from webha_node.site.layout import ChangeError
 
 # The process that puts the database back, which pages of this node stay away for.
 ABSENT = Path("/run/webha/site.restoring")
-PID = Path("/run/apache2/apache2.pid")
 PATIENCE = 3600.0  # seconds for updates of the database
 PAGE = 30.0  # seconds for a first page without caches
 BROKEN = 500
@@ -94,12 +92,8 @@ class Application:
             database.restore(self.database, path, self.account)
 
     def reload(self) -> None:
-        """Have this node's web server begin at the release that the volume says; requests that are under way end with the code that they began with."""
-        webroot.follow(self.root)
-        try:
-            os.kill(int(PID.read_text()), signal.SIGUSR1)
-        except (OSError, ValueError):
-            return  # none runs here
+        """See :mod:`webha_node.site.serving`."""
+        serving.reload(self.root)
 
     def answers(self, closed: bool) -> None:
         """See that this node serves a page: any answer that is no failure; of a closed site the one that says so."""

@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.site import (
-    application,
     change,
     console,
     distribute,
@@ -28,6 +27,7 @@ from webha_node.site import (
     layout,
     outgoing,
     placing,
+    serving,
     webroot,
 )
 from webha_node.site.application import Application
@@ -36,7 +36,6 @@ from webha_node.site.layout import ChangeError
 
 LOCK = ".lock"
 PATIENCE = 900.0  # seconds for what a killed run left at work, on whatever node
-NOTE = Path("/run/webha/site.release")  # the release that this node's web server was told of last
 
 
 @dataclass(frozen=True)
@@ -96,7 +95,7 @@ def update(site: Application, release: str, before: str) -> None:
     unfinish(site)
     if layout.running(site.root) != release:
         tell(site, change.change(site, release, before, print))
-    noted(site)
+    serving.note(site.root)
 
 
 def unfinish(site: Application, asked: bool = False) -> None:
@@ -107,7 +106,7 @@ def unfinish(site: Application, asked: bool = False) -> None:
             if distribute.lacking(site.root, one):
                 distribute.spread(site.root, one)
         tell(site, change.back(site, entry), asked)
-    noted(site)
+    serving.note(site.root)
 
 
 def rollback(site: Application, release: str, restore: bool) -> None:
@@ -118,7 +117,7 @@ def rollback(site: Application, release: str, restore: bool) -> None:
             change.roll_back(site, release) if restore else change.change(site, release, release, print, change.ASKED)
         )
         tell(site, ended, asked=restore)
-    noted(site)
+    serving.note(site.root)
 
 
 def remove(site: Application, releases: list[str]) -> None:
@@ -130,7 +129,7 @@ def begin(site: Application, release: str) -> None:
     """Make a placed release the first one of a volume that holds none."""
     first_release.begin(site.root, release)
     webroot.follow(site.root)
-    noted(site)
+    serving.note(site.root)
 
 
 def spread(site: Application, release: str) -> None:
@@ -140,19 +139,7 @@ def spread(site: Application, release: str) -> None:
 
 def follow(site: Application) -> None:
     """Have this node's web server run what the volume says."""
-    release = layout.running(site.root)
-    if distribute.lacking(site.root, release):
-        distribute.spread(site.root, release or "")
-    webroot.follow(site.root)
-    if release is not None and (not NOTE.exists() or NOTE.read_text() != release):
-        site.reload()
-        noted(site, release)
-
-
-def noted(site: Application, release: str | None = None) -> None:
-    """Note what this node's web server was told."""
-    NOTE.parent.mkdir(exist_ok=True)
-    NOTE.write_text(release or layout.running(site.root) or "")
+    serving.follow(site.root)
 
 
 def bring(site: Application, what: str, path: str, checksum: str, files: int | None = None) -> None:
@@ -171,7 +158,7 @@ def bring(site: Application, what: str, path: str, checksum: str, files: int | N
 
 def first_page(site: Application) -> None:
     """See that the imported site serves a page, where a web server runs; it fills the caches, for which visitors would wait. Raises ChangeError."""
-    if not application.PID.exists():
+    if not serving.PID.exists():
         return
     try:
         site.answers(closed=True)

@@ -269,7 +269,7 @@ def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
 def test_the_release_that_runs_is_followed_where_the_volume_answers(node, monkeypatch, running, answers, follows):
     followed = []
     monkeypatch.setattr(docroot.layout, "running", lambda _: running)
-    monkeypatch.setattr(docroot.program, "follow", followed.append)
+    monkeypatch.setattr(docroot.serving, "follow", followed.append)
     node.keeper.stat_root = lambda: node.result(code=0 if answers else 124)
     node.keeper.follow()
     assert bool(followed) is follows

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import application, journal, layout, program
+from webha_node.site import application, journal, layout, program, serving
 from webha_node.site.layout import ChangeError
 
 from ...stubs import fake_program
@@ -46,8 +46,8 @@ def node(tmp_path, monkeypatch):
     fake_program(programs, "mariadb-dump", "echo 'CREATE TABLE x;'")
     fake_program(programs, "mariadb", MARIADB.format(notes=notes))
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
-    monkeypatch.setattr(program, "NOTE", tmp_path / "run" / "site.release")
-    monkeypatch.setattr(application, "PID", tmp_path / "apache2.pid")
+    monkeypatch.setattr(serving, "NOTE", tmp_path / "run" / "site.release")
+    monkeypatch.setattr(serving, "PID", tmp_path / "apache2.pid")
     monkeypatch.setattr(application.Application, "answers", lambda *_: None)
     return root
 
@@ -69,7 +69,7 @@ def ask(node, capsys, monkeypatch):
 
 def test_an_update_and_the_way_back(node, ask):
     assert ask(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
-    assert program.NOTE.read_text() == layout.running(node) == NEW
+    assert serving.NOTE.read_text() == layout.running(node) == NEW
     done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
     assert done == ["look", "close", "update", "rebuild", "open"]
     assert json.loads((node.parent / "notes/php").read_text().splitlines()[0])["root"].endswith(NEW)
@@ -91,7 +91,7 @@ def test_a_failed_update_is_told_with_its_words(node, ask):
         "before": NEW,
         "why": "system 1: no such table",
     }
-    assert program.NOTE.read_text() == OLD
+    assert serving.NOTE.read_text() == OLD
 
 
 @pytest.mark.parametrize(
@@ -149,10 +149,10 @@ def test_what_was_cut_off_is_gone_back_from_first(node, ask):
 def test_apache_reads_anew_once(ask, monkeypatch):
     told = []
     monkeypatch.setattr(os, "kill", lambda pid, number: told.append((pid, number)))
-    application.PID.write_text("77\n")
+    serving.PID.write_text("77\n")
     ask(do="update", release=NEW, before=OLD)
     assert told == [(77, signal.SIGUSR1)]
-    program.NOTE.write_text(OLD)
+    serving.NOTE.write_text(OLD)
     for _ in range(2):
         ask(do="follow")
     assert told == [(77, signal.SIGUSR1)] * 2
@@ -176,6 +176,6 @@ def test_an_imported_site_has_to_serve_a_page_where_a_web_server_runs(node, monk
     monkeypatch.setattr(application.Application, "answers", broken)
     site = program.Application(node, "10.0.0.250", "drupal", "web")
     program.first_page(site)  # none runs
-    application.PID.touch()
+    serving.PID.touch()
     with pytest.raises(ChangeError, match="the database is imported, but this node"):
         program.first_page(site)
