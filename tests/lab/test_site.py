@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator
 from pathlib import Path
+from shlex import quote
 
 import pytest
 
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, on, page, refused, whole
 from tests.lab.standin import write
+from webha.ground.manifest import ARCHIVE
 from webha_node.site.layout import LOCAL
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
@@ -99,7 +101,8 @@ def test_pages_stay_away_while_a_database_is_put_back_and_not_when_that_has_died
     holder = next(
         one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "1"
     )
-    assert on(holder, f"printf $$ > {note}; {asked}") == "503 10"
+    restoring = f"import os\nfrom webha_node.site.application import away\nwith away(): os.system({asked!r})"
+    assert on(holder, f"chmod 770 /run/webha; PYTHONPATH={ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
     assert on(holder, f"printf 4194304 > {note}; {asked}; rm {note}") == "200"  # no process has that number
 
 

@@ -25,6 +25,8 @@ BROKEN = 500
 def away() -> Generator[None]:
     """Have pages of this node answer 503, for as long as this process lives."""
     ABSENT.parent.mkdir(exist_ok=True)
+    # PHP reads the note. Whoever came first after the boot made the folder: with MariaDB's umask, or a daemon's, it is closed to others.
+    ABSENT.parent.chmod(0o755)
     ABSENT.write_text(str(os.getpid()))
     ABSENT.chmod(0o644)
     try:
