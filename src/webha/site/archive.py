@@ -1,8 +1,9 @@
 """Which release: where it comes from, its checksum, and what its archive holds."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from hashlib import file_digest, sha256
 from pathlib import Path
 from urllib.parse import urlparse
@@ -83,22 +84,23 @@ def version_of(path: Path, app: App = apps.DRUPAL) -> str | None:
     """Return the version that the archive's code says it is; None: it says none, or the archive is broken."""
     if not app.version:
         return None
-    signs = {apps.inner(docroot, app.sign) for docroot in app.docroots}
+    signs = frozenset(apps.inner(docroot, app.sign) for docroot in app.docroots)
     try:
-        levels = list(_levels(repacking.contents(path)))
-        held = next((one for one in levels if _is(one.names) is app), levels[0])
-        number = next((number for number, name in enumerate(held.paths) if name in signs), None)
-        text = b"" if number is None else _content(path, number)
+        levels = _levels(repacking.contents(path))
+        text = _content(next((one for one in levels if _is(one.names) is app), levels[0]), signs)
     except ReleaseError:
         return None
     found = re.search(app.version.encode(), text)
     return found[1].decode() if found else None
 
 
-def _content(path: Path, number: int) -> bytes:
-    for at, (_, content) in enumerate(members(path)):
-        if at == number:
-            return bytes(content().read(CHUNK))
+@lru_cache(maxsize=4)
+def _content(held: Contents, names: frozenset[str]) -> bytes:
+    """Return the beginning of the first file with one of these names; once a run, for all before it has to be unpacked."""
+    if names & held.names:
+        for name, (_, content) in zip(held.paths, members(held.path), strict=False):
+            if name in names:
+                return bytes(content().read(CHUNK))
     return b""
 
 
@@ -115,11 +117,11 @@ def arranged(path: Path, app: App = apps.DRUPAL) -> Contents:
     there, and the others in web/ or docroot/. And where a link leads out of it; one in the place of the uploads is no part of a release.
     """
     held = repacking.contents(path)
-    levels = list(_levels(held))
+    levels = _levels(held)
     found = next((one for one in levels if not _missing(one.names, app) and _is(one.names) is app), None)
     if found is None:
         raise ReleaseError(_why_not(held, levels, app))
-    if out := [one for one in repacking.leaving(found) if one[0] not in uploads(found, app)]:
+    if out := [one for one in found.leaving if one[0] not in uploads(found, app)]:
         name, target = out[0]
         raise ReleaseError(
             f"{path}: {name} is a link that leads out of the site, to {target}: put what it leads to in its place, or pack with tar -h"
@@ -130,16 +132,13 @@ def arranged(path: Path, app: App = apps.DRUPAL) -> Contents:
 def uploads(found: Contents, app: App) -> list[str]:
     """Return the links that stand in the place of uploads and lead elsewhere: those belong to no release."""
     places = r"(.*/)?sites/[^/]+/(files|private)" if app is apps.DRUPAL else "|".join(map(re.escape, app.links))
-    return [
-        name for name, _ in repacking.leaving(found) if re.fullmatch(f"(({'|'.join(app.docroots)})/)?({places})", name)
-    ]
+    return [name for name, _ in found.leaving if re.fullmatch(f"(({'|'.join(app.docroots)})/)?({places})", name)]
 
 
-def _levels(held: Contents) -> Iterator[Contents]:
-    """Yield the archive from each folder on that has all of it; last from its top, as it is packed without a folder around it."""
-    for folder in held.folders():
-        yield held.below(folder)
-    yield held
+@lru_cache(maxsize=4)
+def _levels(held: Contents) -> Sequence[Contents]:
+    """Return the archive from each folder on that has all of it; last from its top, as it is packed without a folder around it."""
+    return (*map(held.below, held.folders()), held)
 
 
 def _is(names: frozenset[str]) -> App | None:

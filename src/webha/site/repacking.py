@@ -51,6 +51,15 @@ class Contents:
         """All at once: for code, which has some ten thousand files."""
         return frozenset(self.each_name())
 
+    @cached_property
+    def leaving(self) -> list[tuple[str, str]]:
+        """The links that lead out of the folder, each with where to."""
+        return [
+            (path, member.target)
+            for member, path in self.listed
+            if path and member.kind == "link" and leads_out(path, member.target)
+        ]
+
     def each_name(self) -> Iterator[str]:
         return (one for one in self.paths if one)
 
@@ -150,15 +159,6 @@ def unpacked_size(found: Contents) -> int:
 def _targets(found: Contents) -> set[str]:
     """Return the names that hard links lead to."""
     return {clean(found.path, member.target) for member in found.members if member.kind == "same"}
-
-
-def leaving(found: Contents) -> list[tuple[str, str]]:
-    """Return the links that lead out of the folder, each with where to."""
-    return [
-        (path, member.target)
-        for member, path in found.listed
-        if path and member.kind == "link" and leads_out(path, member.target)
-    ]
 
 
 def leads_out(path: str, target: str) -> bool:

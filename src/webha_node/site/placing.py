@@ -7,6 +7,8 @@ import tarfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import suppress
+from functools import lru_cache, partial
+from io import BytesIO
 from pathlib import Path, PurePosixPath
 from typing import IO, Any
 
@@ -34,7 +36,7 @@ def place(root: Path, archive: Path, release: str, what: dict[str, Any]) -> None
     shutil.rmtree(part, ignore_errors=True)
     part.mkdir(parents=True)
     try:
-        unpack(archive, part)
+        unpack(archive, part, on_volume=not release.endswith(layout.ON_DISK))
     except OSError as error:
         shutil.rmtree(part, ignore_errors=True)
         raise LayoutError(f"the release could not be unpacked in {home.parent}: {error.strerror}") from error
@@ -69,13 +71,16 @@ def there(root: Path, release: str) -> bool:
     return described and (not release.endswith(layout.ON_DISK) or distribute.file_of(root, release).exists())
 
 
-def unpack(archive: Path, into: Path, owner: str | None = None, links: bool = True) -> None:
+def unpack(archive: Path, into: Path, owner: str | None = None, links: bool = True, on_volume: bool = True) -> None:
     """Unpack what lies in the archive's one folder: ``owner``'s, None: root's, nobody else's to write.
 
-    Its links lead to what lies in it; without ``links`` it has none. Raises LayoutError.
+    Its links lead to what lies in it; without ``links`` it has none. Only ``on_volume`` files are written side by side:
+    on a disk the threads would wait for each other. Raises LayoutError.
     """
     begun: set[Future[None]] = set()
     linked: list[tuple[Path, str]] = []
+    # Each mkdir of a folder that is there already is a round trip to all bricks.
+    folder = lru_cache(maxsize=64)(partial(_folder, owner=owner))
     if owner is not None:
         shutil.chown(into, owner, owner)
     with (
@@ -86,11 +91,12 @@ def unpack(archive: Path, into: Path, owner: str | None = None, links: bool = Tr
         for inner, member in progress.noted(_members(tar), packed, archive):
             path = into / inner
             if member.isdir():
-                _folder(path, owner)
+                folder(path)
             elif member.issym():
                 linked.append((path, member.linkname))
             else:
-                begun |= _file(tar, member, path, owner, writers)
+                folder(path.parent)
+                begun |= _file(tar, member, path, owner, writers if on_volume else None)
             if len(begun) >= _MOST:
                 done, begun = wait(begun, return_when=FIRST_COMPLETED)
                 _all_well(done)
@@ -108,16 +114,18 @@ def _folder(path: Path, owner: str | None) -> None:
 
 
 def _file(
-    tar: tarfile.TarFile, member: tarfile.TarInfo, path: Path, owner: str | None, writers: ThreadPoolExecutor
+    tar: tarfile.TarFile, member: tarfile.TarInfo, path: Path, owner: str | None, writers: ThreadPoolExecutor | None
 ) -> set[Future[None]]:
     """Write a file, or have it written: what is begun."""
-    _folder(path.parent, owner)
-    file = tar.extractfile(member)
+    file = tar.extractfile(member) or BytesIO()
     mode = 0o755 if member.mode & 0o100 else 0o644
-    if file is not None and member.size > _LARGE:
+    if member.size > _LARGE:
         _write(path, file, mode, owner)
-        return set()
-    return {writers.submit(_write, path, file.read() if file is not None else b"", mode, owner)}
+    elif writers is None:
+        _write(path, file.read(), mode, owner)
+    else:
+        return {writers.submit(_write, path, file.read(), mode, owner)}
+    return set()
 
 
 def _link(into: Path, linked: Iterable[tuple[Path, str]]) -> None:
