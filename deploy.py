@@ -2,12 +2,15 @@
 
 from pyinfra import local
 
+from webha.cluster import election
+
 local.include("tasks/guards.py")
 local.include("tasks/hosts.py")
 local.include("tasks/firewall.py")
 local.include("tasks/packages.py")
 local.include("tasks/galera.py")
 local.include("tasks/apache.py")
+election.leave_to_the_last_step()  # Pacemaker elects its coordinator while the volume and the site are made
 local.include("tasks/cluster.py")
 local.include("tasks/gluster.py")
 local.include("tasks/drupal.py")

@@ -1,6 +1,6 @@
 """§2.3.2 Corosync and Pacemaker: one key, one configuration, all nodes online."""
 
-from webha.cluster import decisions, safety
+from webha.cluster import decisions, election, safety
 from webha.cluster import operations as cluster
 from webha.cluster.cib import Wanted
 from webha.cluster.facts import CONFIGURATION, KEY, RUNNING_CONFIGURATION, RUNNING_KEY, Cluster
@@ -25,10 +25,11 @@ if context.on_a_node():
     refuse_mixed()
 
     timers = context.timers()
+    found = survey.of_all(Cluster())
 
     configuration = render(
         "cluster/corosync.conf.j2",
-        nodes=decisions.numbers(survey.of_all(Cluster()), nodes),
+        nodes=decisions.numbers(found, nodes),
         cluster_name=data.cluster_name,
         token=timers.corosync_token,
         token_coefficient=timers.corosync_token_coefficient,
@@ -95,7 +96,9 @@ if context.on_a_node():
 
     node.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
-    cluster.online(name="Cluster: all nodes online", nodes=names)
+    waits = not election.is_postponed(found.values())
+
+    cluster.online(name="Cluster: all nodes online", nodes=names, _if=lambda: waits)
 
     node.placed(
         name="Cluster: self-isolation files",
@@ -127,7 +130,7 @@ if context.on_a_node():
     cluster.configured(
         name="Cluster: Pacemaker properties",
         wanted=Wanted(properties=safety.properties(data.stonith_enabled, data.cluster_properties)),
-        _if=context.on_first,
+        _if=lambda: waits and context.on_first(),
     )
 
     if not data.stonith_enabled:

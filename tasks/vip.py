@@ -3,6 +3,7 @@
 from pyinfra import local
 
 from webha.apache import operations as apache
+from webha.cluster import election, safety
 from webha.cluster import manifest as cluster_manifest
 from webha.cluster import operations as cluster
 from webha.cluster.cib import Clone, Colocation, Operation, Order, Preference, Primitive, Wanted
@@ -53,7 +54,7 @@ if context.on_a_node():
     )
     webs = Clone(manifest.WEBS, web.id)
 
-    cluster.online(name="VIP: all nodes online", nodes=names, wait=False)
+    cluster.online(name="VIP: all nodes online", nodes=names, wait=election.last_step_waits())
 
     apache.ready_for_the_cluster(name="VIP: Apache is ready for Pacemaker", health_port=data.health_port)
 
@@ -112,6 +113,7 @@ if context.on_a_node():
     cluster.configured(
         name="VIP: resources and constraints",
         wanted=Wanted(
+            first_properties=safety.properties(data.stonith_enabled, data.cluster_properties),
             resource_defaults=data.resource_defaults,
             primitives=(vip, web),
             clones=(webs,),

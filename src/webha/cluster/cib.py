@@ -82,6 +82,8 @@ class Wanted:
     clones: tuple[Clone, ...] = ()
     constraints: tuple[Constraint, ...] = ()
     gone: tuple[str, ...] = ()
+    # Properties for a cluster that has no resource yet, as far as nobody has set them.
+    first_properties: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -107,9 +109,9 @@ def merged(cib: Cib, wanted: Wanted) -> tuple[str, list[str]]:
     before = references.identities(root)
     taken = set(before)
     changes: list[str] = []
-    if wanted.properties:
+    if properties := {**_unset(root, wanted.first_properties), **wanted.properties}:
         found = _set(_section(root, "crm_config"), "cluster_property_set", "cib-bootstrap-options", taken)
-        _set_pairs(found, wanted.properties, changes, taken)
+        _set_pairs(found, properties, changes, taken)
     if wanted.resource_defaults:
         found = _set(_section(root, "rsc_defaults"), "meta_attributes", "rsc-options", taken)
         _set_pairs(found, wanted.resource_defaults, changes, taken)
@@ -130,6 +132,13 @@ def without(cib: Cib, ids: Iterable[str]) -> tuple[str, list[str]]:
     root = ET.fromstring(cib.configuration)  # noqa: S314
     removed = references.removed(root, ids)
     return ET.tostring(root, encoding="unicode"), removed
+
+
+def _unset(root: ET.Element, properties: Mapping[str, str]) -> dict[str, str]:
+    if root.find("resources/*") is not None:
+        return {}
+    there = {one.get("name") for one in root.iterfind("crm_config//nvpair")}
+    return {name: value for name, value in properties.items() if name not in there}
 
 
 def _section(root: ET.Element, name: str) -> ET.Element:
