@@ -190,7 +190,7 @@ def nodes() -> tuple[Node, ...]:
             f"Cannot reach {', '.join(unseen)}. A run needs every node. "
             "Check the machine, its address and key in inventory.py, and run without --limit"
         )
-    _notice_a_dead_peer()
+    _tune_connection()
     _stop_for_a_failed_node(hosts)
     progress.show(state)
     looks.remember(hosts)
@@ -215,15 +215,17 @@ def _stop_for_a_failed_node(hosts: list[Host]) -> None:
     extend(state, "fail_hosts", together)
 
 
-def _notice_a_dead_peer() -> None:
-    """Make the kernel give this host's SSH connection up 30 s after the node has died.
+def _tune_connection() -> None:
+    """Make the kernel give this host's SSH connection up 30 s after the node has died, and send small packets at once.
 
-    pyinfra reads without a time limit: a node that loses power during a command would hold the run for ever.
+    pyinfra reads without a time limit: a node that loses power during a command would hold the run for ever. paramiko leaves Nagle's
+    algorithm on, by which each command waits for the node's delayed acknowledgement (tcp(7), TCP_NODELAY).
     """
     client = getattr(host.connector, "client", None)
     transport = client.get_transport() if client is not None else None
     connection = getattr(transport, "sock", None)
     if isinstance(connection, socket.socket):
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 10)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5)
