@@ -96,7 +96,8 @@ def _headline(matter: str, troubles: Iterable[Trouble]) -> str:
     if any(one.problem.code in AWAY for one in own):
         return f"{matter} is off or not reached"
     if any(one.problem.code in OF_A_NODE for one in own):
-        return f"{matter} does not serve ({one_line(own[0].problem.text)})"
+        first = min(own, key=lambda one: one.problem.since)  # the full disk, not the database that it has stopped
+        return f"{matter} does not serve ({one_line(first.problem.text)})"
     return one_line(f"{own[0].node}: {own[0].problem.text}")
 
 

@@ -44,6 +44,14 @@ def test_a_message_says_what_where_since_when_and_what_helps():
     json.dumps(body)
 
 
+def test_the_subject_names_what_went_wrong_first():
+    stopped = Trouble("nodoha2", "nodoha2", Problem("database", "galera", "database: Inconsistent", "", "", 1021.0))
+    full = Trouble("nodoha2", "nodoha2", Problem("database-disk", "galera", "disk: 29 MB free", "", "", 1000.0))
+    message = written(News(("nodoha2",), (), (stopped, full), {}), view(*NODES), "hacloud", 1040.0, before={})
+    assert message.summary == "nodoha2 does not serve (disk: 29 MB free)"
+    assert "database: Inconsistent" in message.text
+
+
 def test_the_end_says_what_is_over():
     news = News((), ("nodoha2", SITE, "certificate"), (), {})
     message = written(news, view(*NODES), "hacloud", 2000.0, before={"certificate": "it ends in 9 days"})
