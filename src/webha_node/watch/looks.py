@@ -62,12 +62,13 @@ def free(folders: Iterable[str]) -> dict[str, float]:
     found: dict[int, tuple[str, float]] = {}
     for folder in folders:
         try:
-            device, disk = os.stat(folder).st_dev, os.statvfs(folder)  # noqa: PTH116
+            there, disk = os.stat(folder), os.statvfs(folder)  # noqa: PTH116
         except FileNotFoundError:
             continue
         room = disk.f_blocks - disk.f_bfree + disk.f_bavail  # without what is kept for root, as df(1) counts
-        if device not in found and room:
-            found[device] = folder, round(disk.f_bavail / room, 4)
+        # What the unit hides is an empty folder of /run without any permission (systemd.exec(5), InaccessiblePaths=).
+        if there.st_dev not in found and room and there.st_mode & 0o777:
+            found[there.st_dev] = folder, round(disk.f_bavail / room, 4)
     return dict(found.values())
 
 

@@ -49,6 +49,11 @@ def test_each_file_system_is_named_once_by_the_first_folder(tmp_path):
     )
 
 
+def test_a_folder_that_the_unit_hides_is_no_disk(tmp_path):
+    (tmp_path / "hidden").mkdir(mode=0)
+    assert list(looks.free([str(tmp_path / "hidden"), str(tmp_path)])) == [str(tmp_path)]
+
+
 def test_the_docroot_is_mounted_only_where_it_is_glusterfs():
     assert looks.mounted("/var/www/html/drupal", MOUNTS)
     assert not looks.mounted("/var/www/html", MOUNTS)
