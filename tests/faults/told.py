@@ -1,100 +1,124 @@
-"""Whom the cluster calls: nobody in healthy hours under load, and for each fault one message when it begins and one when it is over."""
+"""Whom the cluster calls: for each fault one message when it begins and one when it is over, and nobody in healthy hours under load."""
 
 import argparse
 import json
+import shutil
 import sys
 import tempfile
 import time
-from collections.abc import Iterable
-from contextlib import suppress
-from functools import partial
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
 from lab import visitor
 from tests.faults import measure, reach, report
-from tests.faults.acts import NotDoneError, wait
+from tests.faults.acts import NotDoneError, Scene, wait
 from tests.faults.catalogue import FAULTS
 from tests.faults.course import once, save
 from tests.faults.site import Site
 from tests.lab.nodes import ADDRESSES, converge, everywhere
 from tests.lab.people import SET, People, all_speak
-from tests.lab.test_metrics import ON, UNITS, scraped
+from tests.lab.prometheus import Prometheus
+from tests.lab.test_metrics import ON, PORTS, UNITS
+from webha_node.alerts import peers
 
-# What a person has to hear of, and what lasts too short a time for that.
-TOLD = (
-    *("power-cut-active", "power-cut-passive", "power-cut-two", "power-cut-all", "network-cut-active", "network-cut-passive"),
-    *("corosync-partition-active", "mariadbd-stopped-active", "mariadbd-hung-active", "apache-broken-active", "apache-hung-active"),
-    *("reboot-active", "mariadbd-killed-active", "apache-killed-active", "mount-killed-active", "corosync-killed-active", "disk-full-active"),
+# What lasts until a person ends it, who has to hear of it; and what the cluster ends by itself, mostly too soon for a message.
+NEEDS_A_PERSON = (
+    *("power-cut-active", "power-cut-passive", "power-cut-two", "network-cut-active", "network-cut-passive", "corosync-partition-active"),
+    *("mariadbd-stopped-active", "mariadbd-hung-active", "apache-broken-active", "disk-full-active"),
 )  # fmt: skip
-SCRAPED = 30.0  # seconds between two looks of a Prometheus
+PASSES = (
+    *("reboot-active", "mariadbd-killed-active", "apache-killed-active", "apache-hung-active", "mount-killed-active", "corosync-killed-active"),
+)  # fmt: skip
+ALL_OFF = "power-cut-all"  # no node can tell that: the sign of life stays away
+LASTING = dict.fromkeys(NEEDS_A_PERSON, 60.0) | {ALL_OFF: 90.0}  # seconds until the person comes
 ALL_CLEAR, AFTER = 600.0, 25.0  # seconds for it, and for what may come after it
 # What has come and gone within the hour is over later, and an address that moves for each fault is restless.
-FORGET = "systemctl stop webha-watch; rm -f /var/lib/webha/alerts /var/lib/webha/failovers; systemctl start webha-watch; sleep 5"
+# The nodes learn both from each other, too.
+FORGET = (
+    "systemctl stop webha-watch",
+    f"rm -f /var/lib/webha/alerts /var/lib/webha/failovers; attrd_updater -n {peers.ATTRIBUTE} -p -D; sleep 1",
+    "systemctl start webha-watch; sleep 5",
+)
 CPU = f"for unit in webha-watch {UNITS}; do systemctl show -p CPUUsageNSec --value $unit; done"
 
 
-def healthy(people: People, minutes: float) -> dict[str, Any]:
-    """Return what was told and what it cost while nothing was wrong, a client read and wrote, and a Prometheus asked."""
-    site, since, before = Site(), time.time(), _spent()
-    site.prepare()
-    try:
-        with site.client() as requests:
-            while time.time() < since + minutes * 60:
-                for address in ADDRESSES.values():
-                    scraped(address)
-                time.sleep(SCRAPED)
-        seconds, after = time.time() - since, _spent()
-        seen = measure.summary(requests, requests[0].begin, requests[-1].begin)
-    finally:
-        site.clear()
+def healthy(minutes: float, site: Site, people: People, prometheus: Prometheus) -> dict[str, Any]:
+    """Return what was told and what it cost while nothing was wrong, a client read and wrote, and Prometheus asked."""
+    since, before = _begin(), _spent()
+    with site.client() as requests:
+        time.sleep(minutes * 60)
+    seconds, after = time.time() - since, _spent()
+    seen = measure.summary(requests, requests[0].begin, requests[-1].begin)
     return {
         "minutes": round(seconds / 60, 1),
         "requests": seen["requests"],
         "errors": seen["errors"],
-        "false": [one["body"]["summary"] for one in people.got("url", since)],
-        "signs_of_life": len(people.got("alive", since)),
+        "false": [one["body"]["summary"] for one in people.got("url", since)] + prometheus.fired(since),
+        "no_sign_of_life_s": _silence(people, since),
         "percent_of_a_processor": {name: round((after[name] - spent) / seconds * 100, 2) for name, spent in before.items()},
     }  # fmt: skip
+
+
+def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict[str, Any]:
+    """Put the cluster through the fault; return what was told of it."""
+    known, since = FAULTS[name], time.time()
+
+    def prepare(scene: Scene) -> None:
+        known.prepare(scene)  # which may be a fault of its own
+        _begin()
+
+    one = once(replace(known, prepare=prepare, lasting=LASTING.get(name, known.lasting)), site, reach.failover())
+    began = one.get("began", since)
+    with suppress(NotDoneError):
+        wait(lambda: _all_clear(people, began), ALL_CLEAR, "the all-clear", 1)
+    time.sleep(AFTER)
+    mended = began + (one.get("mended_after_s") or 0.0)
+    return {
+        "outcome": one["outcome"],
+        "messages": [
+            {
+                "kind": got["body"]["kind"],
+                "after_s": round(got["at"] - began),
+                "after_mend_s": round(got["at"] - mended),
+                "summary": got["body"]["summary"],
+            }
+            for got in people.got("url", began)
+        ],
+        "mails": len(people.got("mail", began)),
+        "prometheus": prometheus.fired(began),
+        "no_sign_of_life_s": _silence(people, began),
+    }
+
+
+def told_rightly(name: str, seen: dict[str, Any]) -> bool:
+    """Whether people heard of the fault's beginning and of its end, or had no need to."""
+    if name == ALL_OFF and seen["no_sign_of_life_s"] < LASTING[name]:
+        return False
+    kinds = [one["kind"] for one in seen["messages"]]
+    return kinds == ["problem", "over"] or (not kinds and name not in NEEDS_A_PERSON)
+
+
+def _begin() -> float:
+    """Have the cluster as after a quiet day; return the second of the epoch."""
+    all_speak()
+    for step in FORGET:
+        everywhere(step)
+    return time.time()
 
 
 def _spent() -> dict[str, float]:
     """Return the seconds of processor time that alerts, metrics and page have taken on each node, by their control groups."""
     said = everywhere(CPU)
-    return {name: sum(int(one) for one in lines.split() if one.isdigit()) / 1e9 for name, lines in said.items()}
+    return {name: sum(map(int, lines.split())) / 1e9 for name, lines in said.items()}
 
 
-def faults(people: People, names: Iterable[str], kept: Path, result: dict[str, Any]) -> None:
-    """Put the cluster through the faults, and add to ``result`` what was told of each."""
-    site, failover = Site(), reach.failover()
-    site.prepare()
-    try:
-        for name in names:
-            all_speak()
-            everywhere(FORGET)
-            since = time.time()
-            one = once(FAULTS[name], site, failover)
-            with suppress(NotDoneError):
-                wait(partial(_all_clear, people, since), ALL_CLEAR, "the all-clear", 1)
-            time.sleep(AFTER)
-            mended = one.get("began", since) + (one.get("mended_after_s") or 0.0)
-            result["faults"][name] = {
-                "outcome": one["outcome"],
-                "messages": [
-                    {
-                        "kind": got["body"]["kind"],
-                        "after_s": round(got["at"] - one.get("began", since)),
-                        "after_mend_s": round(got["at"] - mended),
-                        "summary": got["body"]["summary"],
-                    }
-                    for got in people.got("url", since)
-                ],
-                "mails": len(people.got("mail", since)),
-            }
-            print(json.dumps({name: result["faults"][name]}), file=sys.stderr, flush=True)
-            save(kept, result)
-    finally:
-        site.clear()
+def _silence(people: People, since: float) -> int:
+    """Return the longest time without a sign of life, in seconds."""
+    moments = since, *(one["at"] for one in people.got("alive", since)), time.time()
+    return round(max(after - before for before, after in pairwise(moments)))
 
 
 def _all_clear(people: People, since: float) -> bool:
@@ -104,35 +128,39 @@ def _all_clear(people: People, since: float) -> bool:
 
 def main() -> int:
     """Do what the command line asks for; the last line is one JSON object."""
+    usual = (*PASSES, ALL_OFF, *NEEDS_A_PERSON)
     parser = argparse.ArgumentParser(prog="script/bench told")
-    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: {', '.join(TOLD)}")
-    parser.add_argument(
-        "--healthy", type=float, default=60, metavar="MINUTES", help="first, with nothing wrong; 0: not"
-    )
+    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: {', '.join(usual)}")
+    parser.add_argument("--healthy", type=float, default=60, metavar="MINUTES", help="last, with nothing wrong; 0: not")
+    parser.add_argument("--no-faults", action="store_true", help="the healthy minutes alone")
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the result there, from the first part on")
     given = parser.parse_args()
     if unknown := sorted(set(given.names) - set(FAULTS)):
         parser.error(f"no fault {', '.join(unknown)}; there are {', '.join(FAULTS)}")
+    if not shutil.which("prometheus"):
+        parser.error("Prometheus is not installed: script/setup --tests")
     folder = Path(tempfile.mkdtemp(prefix="webha-told-"))
     kept = given.json or folder / "result.json"
     print(f"told: kept in {kept}", file=sys.stderr)
     result: dict[str, Any] = {"machine": report.machine(), "healthy": {}, "faults": {}}
     converge("deploy.py", *SET, *ON, "--data", "status_page=true")
-    people = People(folder / "got")
-    visitor.arrive()
-    try:
-        all_speak()
-        if given.healthy:
-            result["healthy"] = healthy(people, given.healthy)
-            print(json.dumps(result["healthy"]), file=sys.stderr, flush=True)
+    with ExitStack() as end:
+        site, people, prometheus = Site(), People(folder / "got"), Prometheus(folder)
+        for step in (people.leave, prometheus.leave, visitor.leave, site.clear):
+            end.callback(step)
+        visitor.arrive()
+        site.prepare()
+        prometheus.wait_for(len(ADDRESSES) * len(PORTS))
+        for name in () if given.no_faults else given.names or usual:
+            result["faults"][name] = fault(name, site, people, prometheus)
+            print(json.dumps({name: result["faults"][name]}), file=sys.stderr, flush=True)
             save(kept, result)
-        faults(people, given.names or TOLD, kept, result)
-    finally:
-        visitor.leave()
-        people.leave()
+        if given.healthy:
+            result["healthy"] = healthy(given.healthy, site, people, prometheus)
+            save(kept, result)
     print(json.dumps(result))
-    paired = all(len(one["messages"]) in (0, 2) for one in result["faults"].values())
-    return 0 if paired and not result["healthy"].get("false") else 1
+    right = all(told_rightly(name, seen) for name, seen in result["faults"].items())
+    return 0 if right and not result["healthy"].get("false") else 1
 
 
 if __name__ == "__main__":

@@ -1,0 +1,43 @@
+"""An operator's Prometheus in the lab's network, with the configuration and the rules of monitoring/ as they are."""
+
+import json
+import subprocess
+import time
+from pathlib import Path
+from typing import Any
+
+from lab import network
+from tests.lab.nodes import eventually, lab
+from webha.ground.shipped import MONITORING
+
+ADDRESS = "127.0.0.1:9090"
+
+
+class Prometheus:
+    """Debian's daemon; ``folder`` takes its data and its log."""
+
+    def __init__(self, folder: Path) -> None:
+        options = f"--config.file={MONITORING}/prometheus.yml", f"--storage.tsdb.path={folder}/prometheus"
+        with (folder / "prometheus.log").open("w") as log:
+            self.process = subprocess.Popen(
+                network.inside("prometheus", *options, f"--web.listen-address={ADDRESS}"), stdout=log, stderr=log
+            )
+
+    def wait_for(self, exporters: int) -> None:
+        """Wait until it has read so many exporters."""
+        ready = ("run", "curl", "-sf", f"http://{ADDRESS}/-/ready")
+        eventually(lambda: lab(*ready, check=False) != "", 60, "Prometheus is ready")
+        eventually(lambda: len(self.query("up == 1")) == exporters, 90, "Prometheus has read every exporter")
+
+    def query(self, expression: str) -> list[dict[str, Any]]:
+        said = lab("run", "curl", "-sSf", "--data-urlencode", f"query={expression}", f"http://{ADDRESS}/api/v1/query")
+        return list(json.loads(said)["data"]["result"])
+
+    def fired(self, since: float) -> list[str]:
+        """Return the alerts that have fired since that second of the epoch."""
+        found = self.query(f'last_over_time(ALERTS{{alertstate="firing"}}[{time.time() - since + 1:.0f}s])')
+        return sorted({one["metric"]["alertname"] for one in found})
+
+    def leave(self) -> None:
+        self.process.terminate()
+        self.process.wait()
