@@ -62,6 +62,7 @@ def ssh(node: Node, *command: str, user: str = "root", **more: object) -> list[s
         "UserKnownHostsFile": KNOWN_HOSTS,
         "StrictHostKeyChecking": "yes",
         "ConnectTimeout": 5,
+        "KexAlgorithms": "curve25519-sha256",  # the default of OpenSSH 9.2, sntrup761, takes a third of a second
         "LogLevel": "ERROR",
         "SetEnv": "WEBHA_LAB=1",
         **more,

@@ -7,7 +7,8 @@ from functools import cache
 
 from lab.layout import LabError
 
-_WORK = 1_500_000  # rounds that each processor of the usual machine (two cores of an AMD EPYC) makes in a quarter of a second
+# Rounds that Debian 12's Python makes in a quarter of a second on each processor of the usual machine, two cores of an AMD EPYC.
+_WORK = 5_000_000
 _USUAL = 0.25
 
 

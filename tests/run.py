@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
 
-from lab.patience import patient
+from lab.patience import factor, patient
 from tests.lab.worth import GREEN, LEFT
 
 ROOT = Path(__file__).parents[1]
@@ -47,6 +47,7 @@ def main(words: list[str]) -> int:
         return run("pytest", "-q", *words)
     if lacking:
         return without_a_lab(lacking)
+    os.environ["WEBHA_PATIENCE"] = str(factor())  # later the run's own load would be measured
     print(
         f"this machine: {patient(1):.1f} times as slow as the usual one; every time-out is multiplied by it", flush=True
     )

@@ -120,5 +120,5 @@ def wait(condition: Callable[[], bool], seconds: float, what: str, pause: float 
     while not condition():
         if time.monotonic() - begin > most:
             raise NotDoneError(f"timed out after {most:.0f} s waiting for: {what}")
-        time.sleep(pause)
+        time.sleep(patient(pause))  # each look takes processor time from the nodes
     return time.monotonic() - begin

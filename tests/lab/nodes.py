@@ -140,14 +140,15 @@ def listing() -> dict[str, set[str]]:
 
 
 def host(name: str) -> Host:
-    """Return the node for testinfra, as root, through the lab's network namespace."""
-    config = Path("/run/webha-lab/testinfra.ssh_config")
+    """Return the node for testinfra, as root, over the kept connection, or by one of its own where that has ended."""
+    on(name, "true", check=False)
+    config = Path(f"/run/webha-lab/{name}.ssh_config")
     config.write_text(
         "Host *\n  ProxyCommand ip netns exec webha-lab socat - TCP4:%h:%p\n  StrictHostKeyChecking yes\n"
         "  UserKnownHostsFile /run/webha-lab/known_hosts\n  IdentityFile /var/lib/webha-lab/keys/id_ed25519\n  LogLevel ERROR\n"
-        "  SetEnv WEBHA_LAB=1\n"
+        f"  SetEnv WEBHA_LAB=1\n  ControlPath {access.socket(_BY_NAME[name])}\n"
     )
-    return testinfra.get_host(f"ssh://root@{ADDRESSES[name]}", ssh_config=str(config))
+    return testinfra.get_host(f"ssh://root@{ADDRESSES[name]}", ssh_config=str(config), controlpersist=0)
 
 
 def eventually(condition: Callable[[], bool], seconds: float, what: str, pause: float = 1) -> float:
@@ -227,5 +228,5 @@ def whole(seconds: float = 120) -> float:
     begin = time.monotonic()
     while found := unhealthy() or unsettled():
         assert time.monotonic() - begin < patient(seconds), f"after {patient(seconds)} s still not whole: {found}"
-        time.sleep(1)
+        time.sleep(patient(1))  # each look takes processor time from the nodes
     return time.monotonic() - begin

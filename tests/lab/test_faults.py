@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from lab import visitor
-from lab.patience import patient
+from lab.patience import factor, patient
 from tests.faults.catalogue import FAULTS, SHORT
 from tests.faults.site import Site
 from tests.faults.trial import repair, run
@@ -16,7 +16,7 @@ from tests.lab.nodes import Run, converge, everywhere, unhealthy
 # that fails once in twenty runs for want of processor time is worth nothing. docs/failures.md has the measured numbers.
 BUSY = 4.0
 SAME_TIME = 0.5
-RATE = 5.0  # requests a second
+RATE = 5.0  # requests a second, on the usual machine
 POWER_CUT = "power-cut-active"
 
 pytestmark = pytest.mark.needs("deployed")
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.needs("deployed")
 def site() -> Iterator[Site]:
     """The page that the client asks for."""
     visitor.arrive()
-    page = Site(RATE)
+    page = Site(RATE / factor())
     page.prepare()
     yield page
     page.clear()
