@@ -22,6 +22,7 @@ from tests.lab.worth import GREEN, LEFT
 ROOT = Path(__file__).parents[1]
 # After so many minutes nothing but the core begins: on the usual machine, and on one that is much slower (.ci/run is killed at 90).
 MINUTES, MOST = 20, 55
+STARVED = 2.0  # times as slow: the lab leaves nothing of the processors then, so the unit tests come before it
 BIN = Path(sys.executable).parent
 # Side by side, as two processors do it.
 FAST = (
@@ -54,7 +55,10 @@ def main(words: list[str]) -> int:
     with tempfile.TemporaryDirectory() as folder, beside(Path(folder) / "unit") as unit:
         left = Path(folder) / "left"
         left.write_text("[]")
-        codes = lab(everything=bool(words), left=left)
+        end = time.monotonic() + min(patient(MINUTES), MOST) * 60
+        if factor() >= STARVED:
+            unit.process.wait()
+        codes = lab(everything=bool(words), left=left, end=end)
         names = json.loads(left.read_text())
         codes.append(unit())
     release = os.environ.get("WEBHA_DRUPAL_ARCHIVE", "the default releases from drupal.org")
@@ -95,9 +99,9 @@ def run(program: str, *words: str) -> int:
     return 0 if (program, code) == ("pytest", 5) else code
 
 
-def lab(*, everything: bool, left: Path) -> list[int]:
-    """Run the lab's tests; return the exit codes."""
-    until = () if everything else (f"--until={time.monotonic() + min(patient(MINUTES), MOST) * 60}", f"--left={left}")
+def lab(*, everything: bool, left: Path, end: float) -> list[int]:
+    """Run the lab's tests, beyond the core until the second ``end`` of the monotonic clock; return the exit codes."""
+    until = () if everything else (f"--until={end}", f"--left={left}")
     codes = []
     try:
         for tests, *options in CORE_FIRST:
@@ -130,10 +134,10 @@ class Beside:
     """The tests that run beside the lab's. Called: wait for them, print what they said, and return their exit code."""
 
     def __init__(self, process: "subprocess.Popen[bytes]", log: Path) -> None:
-        self._process, self._log = process, log
+        self.process, self._log = process, log
 
     def __call__(self) -> int:
-        code = self._process.wait()
+        code = self.process.wait()
         print(self._log.read_text(), flush=True)
         return code
 
