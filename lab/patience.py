@@ -8,15 +8,19 @@ from functools import cache
 from lab.layout import LabError
 
 # Rounds that Debian 12's Python makes in a quarter of a second on each processor of the usual machine, two cores of an AMD EPYC.
-_WORK = 5_000_000
+_WORK = 3_000_000
 _USUAL = 0.25
 
 
 @cache
 def factor() -> float:
     """Return WEBHA_PATIENCE, or what is measured now: 1 on the usual machine and on faster ones, 4 where it has a quarter left."""
-    given = os.environ.get("WEBHA_PATIENCE")
-    return float(given) if given else max(1.0, round(_measured() / _USUAL, 1))
+    if given := os.environ.get("WEBHA_PATIENCE"):
+        return float(given)
+    seconds = _measured()
+    if seconds > _USUAL:  # it may have been busy for a moment only
+        seconds = min(seconds, _measured())
+    return max(1.0, round(seconds / _USUAL, 1))
 
 
 def patient(seconds: float) -> float:

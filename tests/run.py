@@ -16,11 +16,11 @@ from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
 
-from lab.patience import factor, patient
+from lab.patience import factor
 from tests.lab.worth import GREEN, LEFT
 
 ROOT = Path(__file__).parents[1]
-# After so many minutes nothing but the core begins: on the usual machine, and on one that is much slower (.ci/run is killed at 90).
+# After so many minutes nothing but the core begins: on the usual machine, and on a starved one (.ci/run is killed at 90).
 MINUTES, MOST = 20, 55
 STARVED = 2.0  # times as slow: the lab leaves nothing of the processors then, so the unit tests come before it
 BIN = Path(sys.executable).parent
@@ -50,13 +50,14 @@ def main(words: list[str]) -> int:
         return without_a_lab(lacking)
     os.environ["WEBHA_PATIENCE"] = str(factor())  # later the run's own load would be measured
     print(
-        f"this machine: {patient(1):.1f} times as slow as the usual one; every time-out is multiplied by it", flush=True
+        f"this machine: {factor():.1f} times as slow as the usual one; every time-out is multiplied by it", flush=True
     )
     with tempfile.TemporaryDirectory() as folder, beside(Path(folder) / "unit") as unit:
         left = Path(folder) / "left"
         left.write_text("[]")
-        end = time.monotonic() + min(patient(MINUTES), MOST) * 60
-        if factor() >= STARVED:
+        starved = factor() >= STARVED
+        end = time.monotonic() + (MOST if starved else MINUTES) * 60
+        if starved:
             unit.process.wait()
         codes = lab(everything=bool(words), left=left, end=end)
         names = json.loads(left.read_text())

@@ -20,8 +20,7 @@ from tests.faults.course import once, save
 from tests.faults.site import Site
 from tests.lab.nodes import ADDRESSES, converge, everywhere
 from tests.lab.people import SET, People, all_speak
-from tests.lab.prometheus import Prometheus
-from tests.lab.test_metrics import ON, PORTS, UNITS
+from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
 from webha_node.alerts import peers
 
 # What lasts until a person ends it, who has to hear of it; and what the cluster ends by itself, mostly too soon for a message.

@@ -7,10 +7,14 @@ from pathlib import Path
 from typing import Any
 
 from lab import network
+from lab.layout import GATEWAY
 from tests.lab.nodes import eventually, lab
 from webha.ground.shipped import MONITORING
 
 ADDRESS = "127.0.0.1:9090"
+ON = ("--data", "metrics=true", "--data", f'metrics_sources=["{GATEWAY}"]')
+PORTS = (9100, 9104, 9117, 9664)
+UNITS = "prometheus-node-exporter prometheus-mysqld-exporter prometheus-apache-exporter ha_cluster_exporter"
 
 
 class Prometheus:

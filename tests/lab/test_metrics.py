@@ -5,15 +5,12 @@ import re
 
 import pytest
 
-from lab.layout import GATEWAY
 from tests.lab.nodes import ADDRESSES, converge, eventually, everywhere, lab, on
+from tests.lab.prometheus import ON, PORTS, UNITS
 from webha.ground.shipped import MONITORING
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
-ON = ("--data", "metrics=true", "--data", f'metrics_sources=["{GATEWAY}"]')
-PORTS = (9100, 9104, 9117, 9664)
 NAME = re.compile(r"\b(?:webha|node|mysql|apache|ha_cluster)_\w+")
-UNITS = "prometheus-node-exporter prometheus-mysqld-exporter prometheus-apache-exporter ha_cluster_exporter"
 PROCESSES = ("prometheus-node", "prometheus-mysq", "prometheus-apac", "ha_cluster_expo")  # as the kernel calls them
 # Only where restore points are made, or something is wrong.
 SOMETIMES = {"webha_restore_point_timestamp_seconds", "webha_drill_timestamp_seconds", "webha_problem"}

@@ -1,0 +1,27 @@
+"""What the bench of messages takes for right."""
+
+import pytest
+
+from tests.faults.catalogue import FAULTS
+from tests.faults.told import ALL_OFF, NEEDS_A_PERSON, PASSES, told_rightly
+
+
+def test_its_faults_are_those_of_the_catalogue():
+    assert {ALL_OFF, *NEEDS_A_PERSON, *PASSES} <= set(FAULTS)
+
+
+@pytest.mark.parametrize(
+    ("name", "kinds", "silence", "right"),
+    [
+        ("power-cut-active", ["problem", "over"], 60, True),
+        ("power-cut-active", [], 60, False),
+        ("power-cut-active", ["problem", "problem"], 60, False),
+        ("power-cut-active", ["problem", "problem", "over"], 60, False),
+        ("reboot-active", [], 60, True),
+        ("reboot-active", ["problem"], 60, False),
+        (ALL_OFF, [], 190, True),
+        (ALL_OFF, [], 60, False),
+    ],
+)
+def test_a_fault_that_needs_a_person_is_told_twice_and_never_missed(name, kinds, silence, right):
+    assert told_rightly(name, {"messages": [{"kind": one} for one in kinds], "no_sign_of_life_s": silence}) is right
