@@ -17,14 +17,19 @@ import os
 import re
 import subprocess
 import sys
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node import address, commands, maintenance
 from webha_node.site import layout, serving
+from webha_node.values import PATH
 
+TIMER = "webha-docroot.timer"
+# A start of Python costs more than a look: so many looks by one process, and the seconds between two, which are the timer's, too.
+LOOKS, EVERY = 12, 10.0
 MANAGEMENT = "24007"
-# Runs in a row, ten seconds apart, that a client may be without a connection: it tries every three seconds.
+# Looks in a row, ten seconds apart, that a client may be without a connection: it tries every three seconds.
 PATIENCE = 2
 # The same where starting it anew did not help: doubled each time, or the address would go round for ever.
 LONGEST = 32
@@ -236,15 +241,28 @@ def count(key: str, bad: bool = True) -> int:
 
 
 def patience(kind: str, whole: bool) -> int:
-    """How many bad runs in a row are too many: more after each fresh start of the client, until it is connected to all."""
+    """How many bad looks in a row are too many: more after each fresh start of the client, until it is connected to all."""
     if whole:
         (NOTES / f"{kind}-starts").unlink(missing_ok=True)
     return min(LONGEST, PATIENCE << noted(f"{kind}-starts"))
 
 
+def _deployed() -> list[int]:
+    """Return what differs once a deploy has brought other code or values."""
+    return [one.stat().st_mtime_ns for one in (Path(sys.argv[0]), PATH) if one.exists()]
+
+
 def main(values: Values) -> None:
-    """Look once; in maintenance mode a person may have unmounted or stopped what is missing, and nothing is done."""
-    if not maintenance.on():
-        keeper = Keeper(values)
-        keeper.look()
-        keeper.follow()
+    """Look every ten seconds, while the timer is on and nothing new was deployed; the timer starts the next process.
+
+    In maintenance mode a person may have unmounted or stopped what is missing, and nothing is done.
+    """
+    keeper, deployed = Keeper(values), _deployed()
+    for number in range(LOOKS):
+        if number:
+            time.sleep(EVERY)
+            if _deployed() != deployed or keeper.run("systemctl", "is-active", "-q", TIMER).returncode != 0:
+                return
+        if not maintenance.on():
+            keeper.look()
+            keeper.follow()

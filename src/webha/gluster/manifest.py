@@ -4,10 +4,11 @@ from pathlib import PurePosixPath
 
 from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FILTER, FORMERLY, IN_CLEAR, KEY, MANAGEMENT, REPLACING, SECURE
 from webha.ground.manifest import NOTES, Part, drop_in
+from webha_node.docroot import TIMER
 from webha_node.site.layout import LOCAL
 from webha_node.site.serving import NOTE
 
-KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", "webha-docroot.timer"
+KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", TIMER
 GLUSTERD_DROP_IN = drop_in("glusterd.service")
 TMPFILES = "/etc/tmpfiles.d/webha-gluster.conf"
 LOGS = {"/var/log/glusterfs": "0755 root root", "/var/log/glusterfs/bricks": "0755 root root"}

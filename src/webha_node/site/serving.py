@@ -1,4 +1,4 @@
-"""Which release this node's web server runs. Looked at every ten seconds by a new process, so this imports little."""
+"""Which release this node's web server runs. The docroot's keeper needs no more of the site than this."""
 
 import os
 import signal

@@ -16,7 +16,7 @@ HOUR, RESTLESS = 3600.0, 4  # so many failovers within an hour are no accident
 _STATUS = "pyinfra inventory.py tasks/status.py"
 # What webha-ready looks at: layer, code, and what shows more on that node.
 _SERVES = {
-    "volume": ("gluster", "volume", "systemctl start webha-docroot.service; journalctl -u webha-docroot"),
+    "volume": ("gluster", "volume", "systemctl restart webha-docroot.service; journalctl -u webha-docroot"),
     "database": ("galera", "database", "journalctl -u mariadb -u webha-galera-keeper"),
     "web server": ("apache", "web-server", "crm_mon -1rf; journalctl -u webha-ready"),
     "disk": ("galera", "database-disk", "df -h /var/lib/mysql"),

@@ -253,16 +253,6 @@ def test_another_process_with_a_longer_number_is_not_taken_for_it(node):
     assert node.look(2) == [f"kill {SHD}", "gluster volume start fs_ha force"]
 
 
-@pytest.mark.parametrize("on", [True, False])
-def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
-    looked = []
-    monkeypatch.setattr(docroot.maintenance, "on", lambda: on)
-    monkeypatch.setattr(docroot.Keeper, "look", lambda _: looked.append(1))
-    monkeypatch.setattr(docroot.Keeper, "follow", lambda _: looked.append(2))
-    docroot.main(VALUES)
-    assert bool(looked) is not on
-
-
 @pytest.mark.parametrize(
     ("running", "answers", "follows"), [("11.2.10-b-local", True, True), (None, True, True), ("x", False, False)]
 )

@@ -1,0 +1,48 @@
+"""When the docroot's keeper looks, and when its process ends."""
+
+import os
+import subprocess
+
+import pytest
+
+from webha_node import docroot
+
+from .test_docroot import VALUES
+
+
+@pytest.mark.parametrize("on", [True, False])
+def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
+    looked = []
+    monkeypatch.setattr(docroot.maintenance, "on", lambda: on)
+    monkeypatch.setattr(docroot.Keeper, "look", lambda _: looked.append(1))
+    monkeypatch.setattr(docroot.Keeper, "follow", lambda _: looked.append(2))
+    monkeypatch.setattr(docroot, "LOOKS", 1)
+    docroot.main(VALUES)
+    assert bool(looked) is not on
+
+
+@pytest.mark.parametrize(
+    ("happens", "looks"),
+    [("nothing", docroot.LOOKS), ("timer stopped", 2), ("deploy", 2), ("reset", 2), ("maintenance", 2)],
+)
+def test_one_process_looks_again_until_something_says_otherwise(monkeypatch, tmp_path, happens, looks):
+    looked, happened, file = [], set(), tmp_path / "node.json"
+    file.touch()
+
+    def sleep(_):
+        if len(looked) == 2:
+            happened.add(happens)
+            {"deploy": lambda: os.utime(file, (1, 1)), "reset": file.unlink}.get(happens, lambda: None)()
+
+    monkeypatch.setattr(docroot, "PATH", file)
+    monkeypatch.setattr(docroot.time, "sleep", sleep)
+    monkeypatch.setattr(docroot.maintenance, "on", lambda: "maintenance" in happened)
+    monkeypatch.setattr(
+        docroot.Keeper,
+        "run",
+        lambda *words: subprocess.CompletedProcess(words, 3 if "timer stopped" in happened else 0),
+    )
+    monkeypatch.setattr(docroot.Keeper, "look", lambda _: looked.append(1))
+    monkeypatch.setattr(docroot.Keeper, "follow", lambda _: None)
+    docroot.main(VALUES)
+    assert len(looked) == looks
