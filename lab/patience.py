@@ -10,6 +10,7 @@ from lab.layout import LabError
 # Rounds that Debian 12's Python makes in a quarter of a second on each processor of the usual machine, two cores of an AMD EPYC.
 _WORK = 3_000_000
 _USUAL = 0.25
+_STARVED = 2.0
 
 
 @cache
@@ -21,6 +22,11 @@ def factor() -> float:
     if seconds > _USUAL:  # it may have been busy for a moment only
         seconds = min(seconds, _measured())
     return max(1.0, round(seconds / _USUAL, 1))
+
+
+def starved() -> bool:
+    """Whether the machine is so slow that its processors never wait: what runs side by side only hinders each other."""
+    return factor() >= _STARVED
 
 
 def patient(seconds: float) -> float:

@@ -16,13 +16,12 @@ from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
 
-from lab.patience import factor
+from lab.patience import factor, starved
 from tests.lab.worth import GREEN, LEFT
 
 ROOT = Path(__file__).parents[1]
 # After so many minutes nothing but the core begins: on the usual machine, and on a starved one (.ci/run is killed at 90).
 MINUTES, MOST = 20, 55
-STARVED = 2.0  # times as slow: the lab leaves nothing of the processors then, so the unit tests come before it
 BIN = Path(sys.executable).parent
 # Side by side, as two processors do it.
 FAST = (
@@ -55,9 +54,8 @@ def main(words: list[str]) -> int:
     with tempfile.TemporaryDirectory() as folder, beside(Path(folder) / "unit") as unit:
         left = Path(folder) / "left"
         left.write_text("[]")
-        starved = factor() >= STARVED
-        end = time.monotonic() + (MOST if starved else MINUTES) * 60
-        if starved:
+        end = time.monotonic() + (MOST if starved() else MINUTES) * 60
+        if starved():
             unit.process.wait()
         codes = lab(everything=bool(words), left=left, end=end)
         names = json.loads(left.read_text())
@@ -87,7 +85,7 @@ def fast() -> int:
         ]
 
     codes = []
-    with ThreadPoolExecutor(len(FAST)) as pool:
+    with ThreadPoolExecutor(1 if starved() else len(FAST)) as pool:
         for done in chain.from_iterable(pool.map(one, FAST)):
             print(done.stdout + done.stderr, end="", flush=True)
             codes.append(done.returncode)

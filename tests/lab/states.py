@@ -43,7 +43,7 @@ class Machines:
 
     def end(self) -> None:
         """Give the secrets back; remember what a next session can begin with."""
-        if self.now == DEPLOYED and RUN.exists():
+        if self.now == DEPLOYED and RUN.exists() and self.save in saves.listed():
             _LAST.write_text(self.save)
         shutil.rmtree(saves.SECRETS, ignore_errors=True)
         if _KEPT.exists():

@@ -4,9 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from lab.patience import starved
 from tests.lab.nodes import DOCROOT, STEPS, agree, converge, on, refused, whole
 from tests.lab.standin import write
-from tests.lab.states import Machines
+from tests.lab.states import DEPLOYED, Machines
 from webha_node.site.layout import LOCAL
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
@@ -25,7 +26,9 @@ def test_three_bare_machines_become_the_cluster(machines: Machines, tmp_path: Pa
         said = agree("deploy.py")
         assert "Galera: packages" in said.partition("Detected changes")[2].partition("Beginning operation run")[0]
     whole()
-    machines.keep()
+    machines.now = DEPLOYED
+    if not starved():  # there the core alone runs, which needs no save
+        machines.keep()
 
 
 def a_disk_that_fills_up_leaves_nothing(release: Path) -> None:

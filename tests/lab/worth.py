@@ -57,6 +57,7 @@ MODULES = (
     *("worst_elsewhere", "reset", "lab", "lab_saves", "lab_variants"),
 )
 _FIRST = ("bare", "first_run")  # of the core: on nodes that are still bare
+_LAST = "cloud"  # of the core: it needs no cluster, and the two would share the processors
 
 
 def core(item: pytest.Item) -> bool:
@@ -72,7 +73,7 @@ def place(item: pytest.Item) -> tuple[bool, int, bool, int]:
     """Return by what the tests are sorted."""
     module = item.path.stem.removeprefix("test_")
     if core(item):
-        return False, _FIRST.index(module) if module in _FIRST else len(_FIRST), False, MODULES.index(module)
+        return False, _FIRST.index(module) if module in _FIRST else len(_FIRST), module == _LAST, MODULES.index(module)
     return True, reads.distance(item.path, changed()), name(item) not in left(), MODULES.index(module)
 
 

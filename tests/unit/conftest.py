@@ -3,12 +3,15 @@
 Drawn examples are the same ones each time, and few: a test that needs more says so, with its reason.
 """
 
+from pathlib import Path
+
 import pyinfra_cli  # noqa: F401
 import pytest
 from hypothesis import settings
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
+_FILES = sorted(Path(__file__).parent.rglob("test_*.py"))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -17,9 +20,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Leave the other half's files unread: to collect them takes a tenth of the time."""
     half = config.getoption("--half")
-    if half is not None:
-        files = list(dict.fromkeys(one.path for one in items))[half::2]
-        config.hook.pytest_deselected(items=[one for one in items if one.path not in files])
-        items[:] = [one for one in items if one.path in files]
+    return True if half is not None and collection_path in _FILES[1 - half :: 2] else None
