@@ -25,7 +25,7 @@ def factor() -> float:
 
 
 def starved() -> bool:
-    """Whether the machine is so slow that its processors never wait: what runs side by side only hinders each other."""
+    """Whether the machine is so slow that the lab alone keeps all of its processors busy."""
     return factor() >= _STARVED
 
 

@@ -85,7 +85,7 @@ def fast() -> int:
         ]
 
     codes = []
-    with ThreadPoolExecutor(1 if starved() else len(FAST)) as pool:
+    with ThreadPoolExecutor(len(FAST)) as pool:
         for done in chain.from_iterable(pool.map(one, FAST)):
             print(done.stdout + done.stderr, end="", flush=True)
             codes.append(done.returncode)
