@@ -6,6 +6,7 @@ import sys
 import time
 import uuid
 from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab import access, network
@@ -91,7 +92,8 @@ def empty_trash(*, wait: bool) -> None:
     """Delete discarded disks, 10 s for a deployed node's: in the background unless nothing may stay running."""
     disks = [str(disk) for disk in (STATE / "trash").glob("*")]
     if disks and wait:
-        call("rm", "-rf", *disks)
+        with ThreadPoolExecutor(len(disks)) as pool:  # each rm waits for the disk most of the time
+            list(pool.map(lambda disk: call("rm", "-rf", disk), disks))
     elif disks:
         Group("trash").start("nice", "-n", "19", "rm", "-rf", *disks, log=RUN / "trash.log")
 
