@@ -62,7 +62,7 @@ def free(folders: Iterable[str]) -> dict[str, float]:
     found: dict[int, tuple[str, float]] = {}
     for folder in folders:
         try:
-            there, disk = os.stat(folder), os.statvfs(folder)  # noqa: PTH116
+            there, disk = Path(folder).stat(), os.statvfs(folder)
         except FileNotFoundError:
             continue
         room = disk.f_blocks - disk.f_bfree + disk.f_bavail  # without what is kept for root, as df(1) counts
