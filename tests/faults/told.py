@@ -14,7 +14,7 @@ from typing import Any
 
 from lab import visitor
 from tests.faults import measure, reach, report
-from tests.faults.acts import NotDoneError, Scene, wait
+from tests.faults.acts import NotDoneError, Scene, nothing, wait
 from tests.faults.catalogue import FAULTS
 from tests.faults.course import once, save
 from tests.faults.site import Site
@@ -23,16 +23,23 @@ from tests.lab.people import SET, People, all_speak
 from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
 from webha_node.alerts import peers
 
-# What lasts until a person ends it, who has to hear of it; and what the cluster ends by itself, mostly too soon for a message.
-NEEDS_A_PERSON = (
-    *("power-cut-active", "power-cut-passive", "power-cut-two", "network-cut-active", "network-cut-passive", "corosync-partition-active"),
-    *("mariadbd-stopped-active", "mariadbd-hung-active", "apache-broken-active", "disk-full-active"),
-)  # fmt: skip
-PASSES = (
-    *("reboot-active", "mariadbd-killed-active", "apache-killed-active", "apache-hung-active", "mount-killed-active", "corosync-killed-active"),
-)  # fmt: skip
-ALL_OFF = "power-cut-all"  # no node can tell that: the sign of life stays away
-LASTING = dict.fromkeys(NEEDS_A_PERSON, 60.0) | {ALL_OFF: 90.0}  # seconds until the person comes
+ALL_OFF = ("power-cut-all", "shutdown-all")  # no node can tell that: the sign of life stays away
+OFF = 90.0  # seconds
+# The catalogue puts an end to these, but not as a person who was called.
+NEEDS_NOBODY = {
+    "standby-active": "announced",
+    "shutdown-active": "in order, and on again as soon as after a reboot",
+    "shutdown-passive": "in order, and on again as soon as after a reboot",
+    "paused-2s-active": "goes on by itself",
+    "paused-10s-active": "goes on by itself",
+    "packet-loss-active": "what is lost is sent again",
+    "apache-hung-active": "Pacemaker starts it anew",
+    "memory-exhausted-active": "the kernel ends who takes it",
+}
+# These last until somebody is told. The cluster ends all others by itself, mostly too soon for a message.
+NEEDS_A_PERSON = {name for name, one in FAULTS.items() if one.mend is not nothing} - {*ALL_OFF, *NEEDS_NOBODY}
+MISSED = 240.0  # seconds without a message
+MISSED_LATER = {"corosync-key-differs-passive": 720.0}  # it left in order, as for a reboot
 ALL_CLEAR, AFTER = 600.0, 25.0  # seconds for it, and for what may come after it
 # What has come and gone within the hour is over later, and an address that moves for each fault is restless.
 # The nodes learn both from each other, too.
@@ -66,17 +73,25 @@ def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict
     known, since = FAULTS[name], time.time()
 
     def prepare(scene: Scene) -> None:
+        nonlocal since
         known.prepare(scene)  # which may be a fault of its own
-        _begin()
+        since = _begin()
 
-    one = once(replace(known, prepare=prepare, lasting=LASTING.get(name, known.lasting)), site, reach.failover())
+    def strike(scene: Scene) -> None:
+        known.strike(scene)
+        if name in ALL_OFF:
+            time.sleep(OFF)
+        elif name in NEEDS_A_PERSON:
+            with suppress(NotDoneError):
+                wait(lambda: not _all_clear(people, since), MISSED_LATER.get(name, MISSED), "a message", 1)
+
+    one = once(replace(known, prepare=prepare, strike=strike), site, reach.failover())
     began = one.get("began", since)
-    with suppress(NotDoneError):
-        wait(lambda: _all_clear(people, began), ALL_CLEAR, "the all-clear", 1)
-    time.sleep(AFTER)
+    _hear_out(people, began)
     mended = began + (one.get("mended_after_s") or 0.0)
     return {
         "outcome": one["outcome"],
+        "gap_s": one.get("gap_s"),
         "messages": [
             {
                 "kind": got["body"]["kind"],
@@ -94,7 +109,7 @@ def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict
 
 def told_rightly(name: str, seen: dict[str, Any]) -> bool:
     """Whether people heard of the fault's beginning and of its end, or had no need to."""
-    if name == ALL_OFF and seen["no_sign_of_life_s"] < LASTING[name]:
+    if name in ALL_OFF and seen["no_sign_of_life_s"] < OFF:
         return False
     kinds = [one["kind"] for one in seen["messages"]]
     return kinds == ["problem", "over"] or (not kinds and name not in NEEDS_A_PERSON)
@@ -106,6 +121,17 @@ def _begin() -> float:
     for step in FORGET:
         everywhere(step)
     return time.time()
+
+
+def _hear_out(people: People, since: float) -> None:
+    """Wait until all is said, also by a node that has just started."""
+    heard = None
+    while heard != people.got("url", since):
+        with suppress(NotDoneError):
+            wait(lambda: _all_clear(people, since), ALL_CLEAR, "the all-clear", 1)
+        heard = people.got("url", since)
+        time.sleep(AFTER)
+        all_speak()
 
 
 def _spent() -> dict[str, float]:
@@ -127,9 +153,8 @@ def _all_clear(people: People, since: float) -> bool:
 
 def main() -> int:
     """Do what the command line asks for; the last line is one JSON object."""
-    usual = (*PASSES, ALL_OFF, *NEEDS_A_PERSON)
     parser = argparse.ArgumentParser(prog="script/bench told")
-    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: {', '.join(usual)}")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="default: all of the catalogue, two hours and a half")
     parser.add_argument("--healthy", type=float, default=60, metavar="MINUTES", help="last, with nothing wrong; 0: not")
     parser.add_argument("--no-faults", action="store_true", help="the healthy minutes alone")
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the result there, from the first part on")
@@ -150,7 +175,7 @@ def main() -> int:
         visitor.arrive()
         site.prepare()
         prometheus.wait_for(len(ADDRESSES) * len(PORTS))
-        for name in () if given.no_faults else given.names or usual:
+        for name in () if given.no_faults else given.names or FAULTS:
             result["faults"][name] = fault(name, site, people, prometheus)
             print(json.dumps({name: result["faults"][name]}), file=sys.stderr, flush=True)
             save(kept, result)

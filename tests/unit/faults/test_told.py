@@ -3,11 +3,11 @@
 import pytest
 
 from tests.faults.catalogue import FAULTS
-from tests.faults.told import ALL_OFF, NEEDS_A_PERSON, PASSES, told_rightly
+from tests.faults.told import ALL_OFF, MISSED_LATER, NEEDS_NOBODY, told_rightly
 
 
 def test_its_faults_are_those_of_the_catalogue():
-    assert {ALL_OFF, *NEEDS_A_PERSON, *PASSES} <= set(FAULTS)
+    assert {*ALL_OFF, *NEEDS_NOBODY, *MISSED_LATER} <= set(FAULTS)
 
 
 @pytest.mark.parametrize(
@@ -19,8 +19,9 @@ def test_its_faults_are_those_of_the_catalogue():
         ("power-cut-active", ["problem", "problem", "over"], 60, False),
         ("reboot-active", [], 60, True),
         ("reboot-active", ["problem"], 60, False),
-        (ALL_OFF, [], 190, True),
-        (ALL_OFF, [], 60, False),
+        ("power-cut-all", [], 190, True),
+        ("power-cut-all", [], 60, False),
+        ("vip-claimed-by-stranger", [], 60, False),
     ],
 )
 def test_a_fault_that_needs_a_person_is_told_twice_and_never_missed(name, kinds, silence, right):
