@@ -68,6 +68,7 @@ _NEEDED = {
         " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; ctypes.CDLL(\"libvotequorum.so.8\")'"
         f" && ls /gluster/.glusterfs/indices/xattrop && cat {DOCROOT}/.meta/graphs/active/*-replicate-0/private && head -c 9 /etc/webha/alerts.json"
         " && touch /run/webha-test /var/lib/webha-test && rm /run/webha-test /var/lib/webha-test && systemctl list-units --failed && openssl version"
+        " && ip -4 route get 10.0.0.135 && arping -q -b -c 2 -w 3 -I eth0 10.0.0.135"
     ),
 }
 

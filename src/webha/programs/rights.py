@@ -63,7 +63,8 @@ _OF = {
     "ready": Rights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
     # Sees whose the sockets are, and loads rules of nft.
     "ssh-ports": Rights(("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_SOCKETS, "AF_NETLINK"), shared=True),
-    "watch": Rights(("CAP_DAC_OVERRIDE",)),
+    # Asks by ARP who answers for the virtual IP.
+    "watch": Rights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), (*_SOCKETS, "AF_NETLINK", "AF_PACKET")),
 }
 # Debian's exporters of metrics, which are no root's. The machine's measures its own mounts, and asks how well the clock is kept.
 EXPORTERS = {

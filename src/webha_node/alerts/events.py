@@ -44,6 +44,7 @@ OTHERS = {
     "gluster-heal": (1800.0, 1800.0),  # seconds of a cluster that is whole
     "node-silent": (300.0, 900.0),
     "address-restless": (25.0, 25.0),
+    "address-shared": (45.0, 120.0),  # two looks: one may see the address move
     "maintenance": (25.0, 25.0),  # after webha_node.alerts.work.FORGOTTEN
     "backup-none": (86400.0, 86400.0),
 }
@@ -52,7 +53,7 @@ PATIENCE = {**OF_THE_SITE, **OF_A_NODE, **OTHERS}
 # Whoever sees them.
 OF_ALL = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
-    *("node-silent", "address-restless", "maintenance"),
+    *("node-silent", "address-restless", "address-shared", "maintenance"),
 )
 
 

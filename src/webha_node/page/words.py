@@ -82,6 +82,7 @@ _WORDS = {
     ),
     "code node-silent": ("says nothing of itself", "no dice nada de sí mismo"),
     "code address-restless": ("the address keeps moving", "la dirección cambia de nodo una y otra vez"),
+    "code address-shared": ("another machine has the address, too", "otra máquina tiene también la dirección"),
     "code maintenance": ("maintenance mode is on", "el modo de mantenimiento está activo"),
     "code planned": ("planned work", "trabajo previsto"),
 }

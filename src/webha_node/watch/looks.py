@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import moment, record
-from webha_node.commands import said
+from webha_node.commands import run, said
 
 T = TypeVar("T")
 # What the system, the database, the logs and the volume lie on.
@@ -21,6 +21,7 @@ STALE = 3  # times its interval after which a look that did not end says nothing
 SLACK = 15.0  # seconds more
 SOON = 60.0  # seconds until what was not seen is looked at again, at most
 _EXPIRES = re.compile(r"notAfter=(.+)")
+_ANSWER = re.compile(r"reply from \S+ \[([0-9a-f:]+)\]")
 
 
 class Look(Generic[T]):
@@ -102,6 +103,18 @@ def failed_units() -> tuple[str, ...] | None:
     """Return the units that systemd calls failed."""
     listed = said("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
     return None if listed is None else tuple(line.split()[0] for line in listed.splitlines() if line.strip())
+
+
+def answering(vip: str) -> tuple[str, ...] | None:
+    """Return the hardware addresses that answer for the virtual IP; none on the node that has it, which the others ask."""
+    route = re.search(r" dev (\S+)", said("ip", "-4", "route", "get", vip) or "")
+    if route is None:
+        return None
+    if route[1] == "lo":
+        return ()
+    # arping(8), -b: every request goes to all, so that a second machine hears it too. 1: fewer answers than requests.
+    done = run("arping", "-b", "-c", "2", "-w", "2", "-I", route[1], vip)
+    return tuple(sorted(set(_ANSWER.findall(done.stdout.lower())))) if done.returncode in (0, 1) else None
 
 
 def expiry(name: str, port: int = 443) -> float | None:

@@ -30,7 +30,8 @@ class Facts:
     ``departed`` in order; ``served``: whether a member has the virtual IP and serves; ``findings``: webha-ready's; ``failed``: units of systemd;
     ``points``: what the cluster remembers of its restore points; ``point_age``: seconds that the last may be old, 0: none are wanted; ``https``: the site
     has a certificate; ``silent``: members that say nothing of themselves; ``failovers``: the last; ``maintenance``: Pacemaker moves nothing;
-    ``upgrades``: since when Debian's upgrades wait for this node's turn, and for what. None: not known, or not so.
+    ``upgrades``: since when Debian's upgrades wait for this node's turn, and for what; ``answering``: the hardware that answers for the virtual IP.
+    None: not known, or not so.
     """
 
     seen: Seen
@@ -47,6 +48,7 @@ class Facts:
     failovers: tuple[Failover, ...] = ()
     maintenance: bool = False
     upgrades: tuple[float, str] | None = None
+    answering: tuple[str, ...] | None = ()
 
 
 def unseen(facts: Facts) -> set[str]:
@@ -56,6 +58,7 @@ def unseen(facts: Facts) -> set[str]:
         ("node-away", "node-left", "no-quorum"): seen.quorum is None,
         ("site-down",): facts.served is None,
         (*(code for _, code, _ in _SERVES.values()), "galera-donor"): facts.findings is None,
+        ("address-shared",): facts.answering is None,
         ("disk-full",): not seen.disk_free,
         ("unit-failed",): facts.failed is None,
         ("brick-away",): seen.bricks_up is None,
@@ -97,6 +100,9 @@ def _cluster(facts: Facts, now: float) -> Iterator[Problem]:
     if sum(one.code != "planned" and now - one.at < HOUR for one in facts.failovers) >= RESTLESS:
         words = f"the virtual IP has moved {RESTLESS} times within an hour"
         yield Problem("address-restless", "vip", words, _STATUS)
+    if facts.answering is not None and len(facts.answering) > 1:
+        words = f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): visitors may reach the wrong one"
+        yield Problem("address-shared", "vip", words, _STATUS)
     if facts.maintenance:
         words = "maintenance mode is on: failed resources are neither restarted nor moved"
         yield Problem("maintenance", "cluster", words, "crm configure property maintenance-mode=false")

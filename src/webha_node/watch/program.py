@@ -61,6 +61,7 @@ class Watch:
         self.units = Look(looks.failed_units, 60)
         self.points = Look(lambda: looks.points(values.root), 60)
         self.expiry = Look(lambda: looks.expiry(values.site), 3600)
+        self.answering = Look(lambda: looks.answering(values.vip), 30)
         self.known = state.known()
         self.departures = Departures(values.nodes)
         self.speaker = Speaker(values.name, values.nodes, values.vip)
@@ -70,10 +71,12 @@ class Watch:
 
     def start(self) -> None:
         """Begin with all looks that have something to see."""
-        wanted = {self.points: self.values.point_age, self.expiry: self.values.https}
-        for look in (self.members, self.disks, self.bricks, self.heal, self.units, self.points, self.expiry):
-            if wanted.get(look, 1):
-                look.start()
+        for look in (self.members, self.disks, self.bricks, self.heal, self.units, self.answering):
+            look.start()
+        if self.values.point_age:
+            self.points.start()
+        if self.values.https:
+            self.expiry.start()
         self.speaker.start()
 
     def facts(self, now: float) -> Facts:
@@ -117,6 +120,7 @@ class Watch:
             failovers=self.failovers.known,
             maintenance=maintenance.on(),
             upgrades=left_out.read(),
+            answering=self.answering.found(),
         )
 
     def _served(self, seen: Seen, findings: Findings | None, members: Collection[str]) -> bool | None:

@@ -131,3 +131,23 @@ def test_a_note_of_another_kind_is_none(tmp_path, monkeypatch, text):
     monkeypatch.setattr(readiness, "NOTE", tmp_path / "ready.json")
     readiness.NOTE.write_text(text)
     assert readiness.noted() is None
+
+
+REPLY = "echo 'Unicast reply from 10.0.0.250 [02:00:0A:00:00:{}]  0.543ms'; "
+
+
+@pytest.mark.parametrize(
+    ("device", "arping", "found"),
+    [
+        ("eth0", REPLY.format("86") * 2, ("02:00:0a:00:00:86",)),
+        ("eth0", REPLY.format("F0") + REPLY.format("86"), ("02:00:0a:00:00:86", "02:00:0a:00:00:f0")),
+        ("eth0", "echo 'Received 0 response(s)'; exit 1", ()),
+        ("eth0", "echo 'arping: socket: Operation not permitted' >&2; exit 2", None),
+        ("lo", "exit 2", ()),
+    ],
+)
+def test_who_answers_for_the_virtual_ip(tmp_path, monkeypatch, device, arping, found):
+    fake_program(tmp_path, "ip", f"echo '10.0.0.250 dev {device} src 10.0.0.135 uid 0'")
+    fake_program(tmp_path, "arping", arping)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert looks.answering("10.0.0.250") == found

@@ -70,6 +70,7 @@ def test_what_is_not_known_is_no_problem():
         ({}, {"points": {"begun": "/srv/backup"}}, "backup-none"),
         ({}, {"silent": ("nodoha2",)}, "node-silent"),
         ({}, {"failovers": moved(4)}, "address-restless"),
+        ({}, {"answering": ("02:00:00:00:00:01", "02:00:00:00:00:09")}, "address-shared"),
         ({}, {"maintenance": True}, "maintenance"),
     ],
 )
@@ -84,6 +85,12 @@ def test_an_address_that_moves_now_and_then_or_by_a_persons_wish_is_well():
         == codes(failovers=moved(5, before=1500))
         == []
     )
+
+
+@pytest.mark.parametrize("answering", [None, (), ("02:00:00:00:00:01",)])
+def test_one_answer_for_the_address_is_well_whoever_gives_it(answering):
+    """A cloud's switch may answer in the node's place."""
+    assert codes(answering=answering) == []
 
 
 def test_a_node_that_is_away_explains_its_brick():
