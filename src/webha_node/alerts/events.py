@@ -55,6 +55,7 @@ OF_ALL = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
     *("node-silent", "address-restless", "address-shared", "maintenance"),
 )
+SEEN_BY_EACH = ("brick-away",)  # one matter, too; but on a node that does not serve it is a part of that
 
 
 @dataclass(frozen=True)
@@ -158,7 +159,7 @@ def _matter(node: str, problem: Problem) -> str:
         return problem.about
     if problem.code in OF_A_NODE:
         return node
-    where = "" if problem.code in OF_ALL else node
+    where = "" if problem.code in (*OF_ALL, *SEEN_BY_EACH) else node
     return " ".join(filter(None, (problem.code, problem.about, where)))
 
 

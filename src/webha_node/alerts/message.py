@@ -48,7 +48,13 @@ def survives(view: View) -> bool:
 
 def outlook(view: View, troubles: Iterable[Trouble]) -> str:
     """Say what the state means for the site."""
-    if any(one.matter == SITE for one in troubles):
+    codes = {one.problem.code for one in troubles if one.matter == SITE}
+    if "no-quorum" in codes:
+        return (
+            f"The site is not served. So it looks from {view.name}, which has lost the majority. "
+            "If the other nodes have written that they serve, they do: then the network between them is cut."
+        )
+    if codes:
         return "The site is not served."
     by = f" by {view.holder}" if view.holder else ""
     return f"The site is served{by}. " + (

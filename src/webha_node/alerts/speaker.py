@@ -2,9 +2,9 @@
 
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
-from webha_node import address
+from webha_node import address, readiness
 from webha_node.alerts import channels, work
 from webha_node.alerts.channels import Channels, SendError
 from webha_node.alerts.events import OWN_VIEW, Editor, Marks, Report, View, merged, troubles
@@ -18,11 +18,11 @@ ALIVE = 60.0  # seconds between two signs of life
 
 
 class Speaker:
-    """The speaker of the node ``name`` among ``nodes``; ``vip``: where the site is."""
+    """The speaker of the node ``name`` among ``nodes``, name to address; ``vip``: where the site is."""
 
-    def __init__(self, name: str, nodes: Iterable[str], vip: str) -> None:
+    def __init__(self, name: str, nodes: Mapping[str, str], vip: str) -> None:
         """Nothing was heard yet."""
-        self.name, self.nodes, self.vip = name, tuple(nodes), vip
+        self.name, self.nodes, self.vip = name, nodes, vip
         self.peers, self.editor, self.channels = Peers(), Editor(), Channels()
         self.reports: dict[str, Report] = {}  # of the other members
         self._words: dict[str, str] = {}  # matter to what was wrong
@@ -73,11 +73,11 @@ class Speaker:
         self._read_channels()
         view = View(
             name=self.name,
-            nodes=self.nodes,
+            nodes=tuple(self.nodes),
             reports={**self.reports, self.name: Report(listed, own.holds, own.ready, "", marks)},
             resting=frozenset(resting),
             work=why,
-            outside=not quorate and not own.holds and bool(connects(self.vip, 80, 2)),
+            outside=not quorate and not own.holds and self._others_serve(),
         )
         if not self.channels.names:
             return view
@@ -90,6 +90,18 @@ class Speaker:
         for one in troubles(view):
             self._words[one.matter] = one_line(f"{one.node}: {one.problem.text}")
         return view
+
+    def _others_serve(self) -> bool:
+        """Whether there is a majority without this node, which then speaks: the site answers, or only the link to its holder is broken.
+
+        Galera passes messages on over a third node. So one that gives no answer here, and is in the database's component, lives.
+        """
+        if connects(self.vip, 80, 2):
+            return True
+        findings = readiness.noted()
+        if findings is None or findings.galera.get("wsrep_cluster_size") != str(len(self.nodes)):
+            return False
+        return {connects(there, 80, 2) for name, there in self.nodes.items() if name != self.name} == {True, None}
 
     def _live(self) -> None:
         """Say every minute that the cluster lives, as long as the virtual IP is here: silence tells of what no node can tell."""

@@ -155,7 +155,7 @@ class Watch:
         values, planned, holds = self.values, maintenance.planned(), bool(facts.seen.holds_vip)
         failovers = self.failovers.see(self.speaker.reports, problems, planned, holds=holds, now=now)
         own = Report(holds=holds, ready=serves(facts.findings), failovers=failovers)
-        view = self.speaker.speak(problems, own, quorate=facts.seen.quorum is not False, now=now, resting=planned)
+        view = self.speaker.speak(problems, own, quorate=bool(facts.seen.quorum), now=now, resting=planned)
         if values.page:
             shown = live.seen(
                 view, facts, planned, failovers, cluster=values.cluster, encrypted=bool(values.https), now=now

@@ -83,6 +83,19 @@ def test_a_stopped_database_is_one_message_whatever_follows_on_that_node():
     assert set(world.told()[2][0]) == {f"unit-failed {C}", f"disk-full {C}"}  # now by themselves
 
 
+def test_a_brick_that_each_node_misses_at_its_own_moment_is_one_matter():
+    world = World().run(60)
+    for node in NODES:
+        world.wrong[node, "brick-away"] = world.now
+        world.run(15)
+    world.run(300)
+    for node in NODES:
+        del world.wrong[node, "brick-away"]
+        world.run(15)
+    world.run(300)
+    assert world.told() == [(("brick-away",), ()), ((), ("brick-away",))]
+
+
 def test_what_passes_is_not_told():
     world = World()
     for second in range(40):

@@ -28,7 +28,9 @@ def test_the_outlook_says_how_much_more_the_site_survives():
     assert outlook(view(*NODES), []) == "The site is served by nodoha. It survives the loss of another node."
     assert outlook(view("nodoha", "nodoha3"), [AWAY]) == "The site is served by nodoha. One more failure ends it."
     assert outlook(view(*NODES, resting=["nodoha3"]), []).endswith("One more failure ends it.")
-    assert outlook(view("nodoha"), [AWAY, DOWN]) == "The site is not served."
+    assert outlook(view("nodoha"), [AWAY, DOWN]).startswith("The site is not served. So it looks from nodoha, which")
+    nobody = Trouble(SITE, "nodoha", Problem("site-down", "vip", "no node serves", "crm_mon -1rf"))
+    assert outlook(view(*NODES), [nobody]) == "The site is not served."
 
 
 def test_a_message_says_what_where_since_when_and_what_helps():

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from tests.receivers import Receivers
-from webha_node import lock, maintenance
+from webha_node import lock, maintenance, readiness
 from webha_node.alerts import channels, outbox, speaker, work
 from webha_node.alerts.events import Report
 from webha_node.alerts.peers import encoded
@@ -16,7 +16,7 @@ from webha_node.watch.state import Problem
 
 from ...stubs import fake_program
 
-NODES = ("nodoha", "nodoha2", "nodoha3")
+NODES = {"nodoha": "10.0.0.134", "nodoha2": "10.0.0.135", "nodoha3": "10.0.0.136"}
 GONE = Problem("node-away", "cluster", "nodoha2 is not in the cluster", "crm_mon -1rf", "nodoha2", 1000.0)
 OWN = Report(holds=True, ready=True)
 
@@ -36,6 +36,7 @@ def node(tmp_path, monkeypatch, people):
         (channels, "FILE", tmp_path / "alerts.json"),
         (lock, "LOCK", tmp_path / "lock"),
         (maintenance, "CIB", tmp_path / "cib.xml"),
+        (readiness, "NOTE", tmp_path / "ready.json"),
         (work, "up", lambda: 1e6),
         (speaker, "connects", lambda *_: True),
     ):
@@ -85,6 +86,27 @@ def test_a_node_without_a_majority_is_silent_while_others_serve(node, people, mo
     for second in range(1100, 1200, 5):
         node.speak(alone, Report(), quorate=False, now=float(second))
     assert settled(people, 1) == ["the site is not served; nodoha2 is off or not reached"]
+
+
+@pytest.mark.parametrize(
+    ("databases", "second", "third", "speaks"),
+    [
+        pytest.param(3, None, True, False, id="the link to the holder is broken"),
+        pytest.param(2, None, True, True, id="one is off, and the other's Apache has outlived its cluster"),
+        pytest.param(3, True, True, True, id="both Apaches have"),
+        pytest.param(3, None, False, True, id="the others have no majority either"),
+        pytest.param(1, None, None, True, id="both are off"),
+    ],
+)
+def test_a_node_that_does_not_reach_the_site_is_silent_only_where_the_others_live(
+    node, monkeypatch, *, databases, second, third, speaks
+):
+    answers = {NODES["nodoha2"]: second, NODES["nodoha3"]: third}
+    monkeypatch.setattr(speaker, "connects", lambda there, *_: answers.get(there))
+    readiness.note(readiness.Findings(750, {}, {"wsrep_cluster_size": str(databases)}))
+    for now in range(1000, 1050, 5):
+        node.speak([GONE, Problem("no-quorum", "cluster", "alone", "help")], Report(), quorate=False, now=float(now))
+    assert bool(node.outbox.marks()) is speaks
 
 
 def test_without_anybody_to_tell_nothing_waits(node, tmp_path):
