@@ -13,16 +13,18 @@ from pathlib import Path
 from typing import Any
 
 from lab import visitor
+from lab.patience import factor
 from tests.faults import measure, reach, report
 from tests.faults.acts import NotDoneError, Scene, nothing, wait
 from tests.faults.catalogue import FAULTS
 from tests.faults.course import once, save
-from tests.faults.site import Site
+from tests.faults.site import RATE, Site
 from tests.lab.nodes import ADDRESSES, converge, everywhere
-from tests.lab.people import SET, People, all_speak
+from tests.lab.people import People, all_speak, settings
 from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
 from webha_node.alerts import peers
 
+PEOPLE = visitor.VISITOR.address.partition("/")[0]  # a node that loses its packets to all loses those to them, too
 ALL_OFF = ("power-cut-all", "shutdown-all")  # no node can tell that: the sign of life stays away
 OFF = 90.0  # seconds
 # The catalogue puts an end to these, but not as a person who was called.
@@ -156,6 +158,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench told")
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all of the catalogue, two hours and a half")
     parser.add_argument("--healthy", type=float, default=60, metavar="MINUTES", help="last, with nothing wrong; 0: not")
+    parser.add_argument("--rate", type=float, default=RATE, help="requests a second, every other one a write")
     parser.add_argument("--no-faults", action="store_true", help="the healthy minutes alone")
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the result there, from the first part on")
     given = parser.parse_args()
@@ -166,13 +169,22 @@ def main() -> int:
     folder = Path(tempfile.mkdtemp(prefix="webha-told-"))
     kept = given.json or folder / "result.json"
     print(f"told: kept in {kept}", file=sys.stderr)
-    result: dict[str, Any] = {"machine": report.machine(), "healthy": {}, "faults": {}}
-    converge("deploy.py", *SET, *ON, "--data", "status_page=true")
+    # The machine's speed now: later a fault's own load would be measured.
+    result: dict[str, Any] = {
+        "machine": report.machine(),
+        "slowness": factor(),
+        "rate": given.rate,
+        "healthy": {},
+        "faults": {},
+    }
+    converge("deploy.py", *settings(PEOPLE), *ON, "--data", "status_page=true")
     with ExitStack() as end:
-        site, people, prometheus = Site(), People(folder / "got"), Prometheus(folder)
-        for step in (people.leave, prometheus.leave, visitor.leave, site.clear):
-            end.callback(step)
         visitor.arrive()
+        end.callback(visitor.leave)
+        people = People(folder / "got", visitor.NAMESPACE, PEOPLE)
+        site, prometheus = Site(given.rate), Prometheus(folder)
+        for step in (people.leave, prometheus.leave, site.clear):
+            end.callback(step)
         site.prepare()
         prometheus.wait_for(len(ADDRESSES) * len(PORTS))
         for name in () if given.no_faults else given.names or FAULTS:

@@ -7,28 +7,32 @@ import time
 from pathlib import Path
 from typing import Any
 
-from lab import network
-from lab.layout import GATEWAY
+from lab.layout import GATEWAY, HUB
 from lab.patience import patient
 from tests.lab.nodes import ROOT, everywhere
 from tests.receivers import MAIL, WEB
 
-URL = f"http://{GATEWAY}:{WEB}"
-SET = (
-    *("--data", "alert_mail=ops@example.org", "--data", f"site_mail_relay={GATEWAY}:{MAIL}"),
-    *("--data", f'alert_url="{URL}/hook/a-secret"', "--data", f'alert_alive_url="{URL}/alive"'),
-)
+
+def settings(address: str) -> tuple[str, ...]:
+    """Return what a deploy is told of people who are at ``address``."""
+    url = f"http://{address}:{WEB}"
+    return (
+        *("--data", "alert_mail=ops@example.org", "--data", f"site_mail_relay={address}:{MAIL}"),
+        *("--data", f'alert_url="{url}/hook/a-secret"', "--data", f'alert_alive_url="{url}/alive"'),
+    )
+
+
+SET = settings(GATEWAY)
 STARTED = 125  # seconds after a boot in which a node tells nobody
 
 
 class People:
-    """Who gets the messages; ``file``: a line for each."""
+    """Who gets the messages; ``file``: a line for each. Without ``namespace`` and ``address``: at the gateway, to which no packet gets lost."""
 
-    def __init__(self, file: Path) -> None:
+    def __init__(self, file: Path, namespace: str = HUB, address: str = GATEWAY) -> None:
         self.file = file
-        self.process = subprocess.Popen(
-            network.inside(sys.executable, "-m", "tests.receivers", GATEWAY, str(file)), cwd=ROOT
-        )
+        there = ("nsenter", f"--net=/run/netns/{namespace}")
+        self.process = subprocess.Popen([*there, sys.executable, "-m", "tests.receivers", address, file], cwd=ROOT)
 
     def got(self, way: str, since: float = 0.0) -> list[dict[str, Any]]:
         lines = self.file.read_text().splitlines() if self.file.exists() else []
