@@ -40,6 +40,7 @@ NEEDS_NOBODY = {
 }
 # These last until somebody is told. The cluster ends all others by itself, mostly too soon for a message.
 NEEDS_A_PERSON = {name for name, one in FAULTS.items() if one.mend is not nothing} - {*ALL_OFF, *NEEDS_NOBODY}
+LEAST = 60.0  # seconds that they last in any case: a node without a majority speaks later than the others
 MISSED = 240.0  # seconds without a message
 MISSED_LATER = {"corosync-key-differs-passive": 720.0}  # it left in order, as for a reboot
 ALL_CLEAR, AFTER = 600.0, 25.0  # seconds for it, and for what may come after it
@@ -87,7 +88,8 @@ def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict
             with suppress(NotDoneError):
                 wait(lambda: not _all_clear(people, since), MISSED_LATER.get(name, MISSED), "a message", 1)
 
-    one = once(replace(known, prepare=prepare, strike=strike), site, reach.failover())
+    lasting = LEAST if name in NEEDS_A_PERSON else known.lasting
+    one = once(replace(known, prepare=prepare, strike=strike, lasting=lasting), site, reach.failover())
     began = one.get("began", since)
     _hear_out(people, began)
     mended = began + (one.get("mended_after_s") or 0.0)
