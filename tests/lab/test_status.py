@@ -11,41 +11,52 @@ from typing import Any
 import pytest
 
 from lab.patience import patient
-from tests.lab.nodes import ADDRESSES, ROOT, everywhere, holder, lab, on, pyinfra, refused, unhealthy, whole
+from tests.lab.nodes import ADDRESSES, ROOT, everywhere, holder, lab, on, refused, unhealthy, whole
 
 pytestmark = pytest.mark.needs("deployed")
 
-Look = Callable[[], tuple[int, dict[str, Any], str]]
+Answer = tuple[int, dict[str, Any], str]  # exit code, the JSON and the screen
+Look = Callable[[], Answer]
 MOST = 6  # times what it takes where nothing is broken: some 15 s
 
 
-@pytest.fixture(scope="module")
-def usual() -> float:
-    """The seconds of an answer while all is well."""
-    whole()
+def asked(file: Path) -> tuple[float, Answer]:
+    """Run the status with its report to ``file``; return the seconds, and the answer."""
+    file.unlink(missing_ok=True)
     begin = time.monotonic()
-    answer = pyinfra("tasks/status.py")
-    assert answer.code == 0, answer.text
-    return time.monotonic() - begin
+    done = subprocess.run(
+        ["script/lab", "run", "pyinfra", "inventory.py", "tasks/status.py", "--data", f"report={file}"],
+        cwd=ROOT, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL, timeout=patient(60),
+    )  # fmt: skip
+    seconds = time.monotonic() - begin
+    assert file.exists(), done.stdout + done.stderr
+    assert "Traceback" not in done.stderr
+    return seconds, (done.returncode, json.loads(file.read_text()), done.stdout)
+
+
+@pytest.fixture(scope="module")
+def well(tmp_path_factory: pytest.TempPathFactory) -> tuple[float, Answer]:
+    """The seconds and the answer while all is well."""
+    whole()
+    return asked(tmp_path_factory.mktemp("well") / "report.json")
+
+
+@pytest.fixture
+def usual(well: tuple[float, Answer]) -> float:
+    """Those seconds."""
+    seconds, (code, _, screen) = well
+    assert code == 0, screen
+    return seconds
 
 
 @pytest.fixture
 def look(tmp_path: Path, usual: float) -> Look:
-    """Run the status; return exit code, the JSON and the screen. It must come in time."""
+    """Run the status. Its answer must come in time."""
 
-    def now() -> tuple[int, dict[str, Any], str]:
-        file = tmp_path / "report.json"
-        file.unlink(missing_ok=True)
-        begin = time.monotonic()
-        done = subprocess.run(
-            ["script/lab", "run", "pyinfra", "inventory.py", "tasks/status.py", "--data", f"report={file}"],
-            cwd=ROOT, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL, timeout=patient(60),
-        )  # fmt: skip
-        seconds = time.monotonic() - begin
-        assert seconds < MOST * usual, f"{seconds:.1f} s: {done.stdout}{done.stderr}"
-        assert file.exists(), done.stdout + done.stderr
-        assert "Traceback" not in done.stderr
-        return done.returncode, json.loads(file.read_text()), done.stdout
+    def now() -> Answer:
+        seconds, answer = asked(tmp_path / "report.json")
+        assert seconds < MOST * usual, f"{seconds:.1f} s: {answer}"
+        return answer
 
     return now
 
@@ -67,9 +78,8 @@ def problems(report: dict[str, Any], layer: str) -> str:
 
 
 @pytest.mark.core
-def test_a_whole_cluster_is_healthy_in_every_layer(look: Look) -> None:
-    whole()
-    code, report, screen = look()
+def test_a_whole_cluster_is_healthy_in_every_layer(well: tuple[float, Answer]) -> None:
+    _, (code, report, screen) = well
     assert code == 0, screen
     assert report["healthy"] is True
     assert list(report["layers"]) == [
