@@ -48,7 +48,7 @@ class Receivers:
         self.servers = (ThreadingTCPServer((address, ports[0]), Smtp), ThreadingHTTPServer((address, ports[1]), Http))
         for one in self.servers:
             one.daemon_threads = True
-            threading.Thread(target=one.serve_forever, daemon=True).start()
+            threading.Thread(target=one.serve_forever, args=(0.05,), daemon=True).start()
 
     @property
     def relay(self) -> str:

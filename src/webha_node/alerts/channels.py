@@ -6,6 +6,7 @@ The addresses may hold secrets: they are in a file for root alone, and in no sen
 import http.client
 import json
 import smtplib
+import socket
 import ssl
 import time
 import urllib.error
@@ -24,6 +25,7 @@ TIMEOUT = 20.0  # seconds for each answer
 TAKES = 600.0  # seconds for a mail server to take a mail: who gives up before gets it twice (RFC 5321, 4.5.3.2.6)
 MUCH = 1000  # bytes of an answer
 REFUSED = 400  # RFC 5321: from here on not now, or never
+PORTS = {"smtp": 25, "http": 80, "https": 443}
 SUBMISSION = 587  # the port at which mail servers take TLS from clients
 
 
@@ -61,6 +63,14 @@ class Channels:
             return _mail(as_mail(message, _address(self.sender), _address(self.mail), now), self.relay)
         body = json.dumps(as_json(message, now)).encode()
         return _http(urllib.request.Request(self.url, body, {"Content-Type": "application/json"}), self.url)  # noqa: S310 (http or https: checked below)
+
+    def knock(self, channel: str) -> None:
+        """Connect, and send nothing. Raises SendError where there is no way."""
+        try:
+            there = urlsplit(f"smtp://{self.relay}" if channel == "mail" else self.url)
+            socket.create_connection((there.hostname, there.port or PORTS.get(there.scheme, 0)), TIMEOUT).close()
+        except (OSError, ValueError) as error:
+            raise SendError(_without(f"cannot be reached: {_reason(error)}", self.url), answered=False) from None
 
     def live(self) -> str:
         """Tell the address ``alive`` that the cluster lives. Raises SendError."""

@@ -27,6 +27,7 @@ class Speaker:
         self.reports: dict[str, Report] = {}  # of the other members
         self._words: dict[str, str] = {}  # matter to what was wrong
         self._unread = ""  # why the addresses could not be read
+        self._among_others = False  # in a majority, and knows what it has told
         self.outbox = Outbox(name, self._send, self._told)
 
     def start(self) -> None:
@@ -45,6 +46,11 @@ class Speaker:
             self._unread = str(error)
 
     def _send(self, channel: str, message: Message) -> str:
+        if message.alone is not None and not self._among_others and not address.held(self.vip):
+            # A network that returns is there before the cluster, and before the news that the others have told of this node.
+            self.channels.knock(channel)
+            if self._others_serve() or self._others_serve():  # the first may meet the kernel's last failed ARP
+                raise SendError("others serve, and may have told it", answered=True)
         return self.channels.send(channel, message)  # those of now
 
     def _told(self) -> Marks:
@@ -64,7 +70,7 @@ class Speaker:
 
         ``resting``: nodes that are out of service.
         """
-        listed = tuple(problems)
+        listed, self._among_others = tuple(problems), quorate and bool(self.reports)
         maintained = next((now - one.since for one in listed if one.code == "maintenance"), 0.0)
         why = work.reason(maintained)
         marks = self.outbox.known

@@ -109,6 +109,25 @@ def test_a_node_that_does_not_reach_the_site_is_silent_only_where_the_others_liv
     assert bool(node.outbox.marks()) is speaks
 
 
+@pytest.mark.parametrize(("marks", "arrive"), [({"nodoha": (1, True)}, 0), ({}, 1)])
+def test_what_was_written_alone_waits_for_the_others_word_when_the_network_returns(
+    node, people, tmp_path, monkeypatch, *, marks, arrive
+):
+    """It returns at the worst moment: while the node connects to the webhook."""
+    alone, knock, back = Speaker("nodoha", NODES, node.vip), channels.Channels.knock, []
+    monkeypatch.setattr(speaker, "connects", lambda *_: bool(back))
+    monkeypatch.setattr(channels.Channels, "knock", lambda *given: back.append(knock(*given)))
+    for now in range(1000, 1050, 5):
+        alone.speak([GONE, Problem("no-quorum", "cluster", "alone", "help")], Report(), quorate=False, now=float(now))
+    assert not alone.outbox.attempt("url")
+    assert people.got == []
+    (tmp_path / "said").write_text(f'name="webha-watch" host="nodoha3" value="{encoded(Report(marks=marks))}"\n')
+    alone.hear(NODES)
+    alone.speak([], Report(), quorate=True, now=1050.0)
+    assert alone.outbox.attempt("url")
+    assert len(people.got) == arrive
+
+
 def test_without_anybody_to_tell_nothing_waits(node, tmp_path):
     (tmp_path / "alerts.json").write_text("{}")
     for second in range(1000, 1100, 5):
