@@ -25,6 +25,7 @@ from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
 from webha_node.alerts import peers
 
 PEOPLE = visitor.VISITOR.address.partition("/")[0]  # a node that loses its packets to all loses those to them, too
+DEPLOY = (*settings(PEOPLE), *ON, "--data", "status_page=true")
 ALL_OFF = ("power-cut-all", "shutdown-all")  # no node can tell that: the sign of life stays away
 OFF = 90.0  # seconds
 # The catalogue puts an end to these, but not as a person who was called.
@@ -77,6 +78,7 @@ def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict
 
     def prepare(scene: Scene) -> None:
         nonlocal since
+        scene.deploy += DEPLOY  # a fault's own run would turn the alerts off
         known.prepare(scene)  # which may be a fault of its own
         since = _begin()
 
@@ -179,7 +181,7 @@ def main() -> int:
         "healthy": {},
         "faults": {},
     }
-    converge("deploy.py", *settings(PEOPLE), *ON, "--data", "status_page=true")
+    converge("deploy.py", *DEPLOY)
     with ExitStack() as end:
         visitor.arrive()
         end.callback(visitor.leave)
