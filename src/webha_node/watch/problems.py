@@ -69,6 +69,11 @@ def unseen(facts: Facts) -> set[str]:
     return {code for codes, so in unknown.items() if so for code in codes}
 
 
+def donates(why: str) -> bool:
+    """Whether webha-ready's words say no more than that the database gives a full copy to another node."""
+    return set(why.removeprefix("galera: ").split(", ")) == {"Donor/Desynced", "Primary", "ON"}
+
+
 def found(facts: Facts, now: float) -> Iterator[Problem]:
     """Say what is wrong, each once; ``now``: seconds of the epoch."""
     yield from _cluster(facts, now)
@@ -115,7 +120,7 @@ def _machine(facts: Facts, now: float) -> Iterator[Problem]:
         )
     for thing, why in (facts.findings.wrong if facts.findings is not None else {}).items():
         layer, code, more = _SERVES.get(thing, ("hosts", thing, _STATUS))
-        if "Donor" in why:  # it gives a full copy to another node, and would serve slowly
+        if donates(why):
             code = "galera-donor"
         yield Problem(code, layer, f"{thing}: {why}", more)
     for folder, part in facts.seen.disk_free.items():

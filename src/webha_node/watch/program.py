@@ -21,7 +21,7 @@ from webha_node.votequorum import Votequorum
 from webha_node.watch import looks, state
 from webha_node.watch.failovers import Failovers
 from webha_node.watch.looks import Look
-from webha_node.watch.problems import Facts, found, unseen
+from webha_node.watch.problems import Facts, donates, found, unseen
 from webha_node.watch.state import Problem, Seen
 
 ROUND = 5.0  # seconds between two files
@@ -175,8 +175,10 @@ def go_on() -> None:
 
 
 def serves(findings: Findings | None) -> bool | None:
-    """Whether this node has all that makes a page; None where that is unknown."""
-    return None if findings is None else not any(thing in findings.wrong for thing in SERVES)
+    """Whether this node has all that makes a page; None where that is unknown. A database that gives a copy to another one answers, slowly."""
+    if findings is None:
+        return None
+    return not any(thing in SERVES and not donates(why) for thing, why in findings.wrong.items())
 
 
 def _age(points: object, which: str, field: str, now: float) -> float | None:

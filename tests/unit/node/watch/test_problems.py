@@ -4,6 +4,7 @@ import pytest
 
 from webha_node.readiness import Findings
 from webha_node.watch.problems import Facts, found
+from webha_node.watch.program import serves
 from webha_node.watch.state import Failover, Seen
 
 NOW = 1_800_000_000.0
@@ -91,6 +92,20 @@ def test_an_address_that_moves_now_and_then_or_by_a_persons_wish_is_well():
 def test_one_answer_for_the_address_is_well_whoever_gives_it(answering):
     """A cloud's switch may answer in the node's place."""
     assert codes(answering=answering) == []
+
+
+@pytest.mark.parametrize(
+    ("state", "code", "serving"),
+    [
+        ("Donor/Desynced, Primary, ON", "galera-donor", True),
+        ("Primary, ON, Donor/Desynced", "galera-donor", True),
+        ("Donor/Desynced, non-Primary, OFF", "database", False),
+        ("Joining, Primary, OFF", "database", False),
+    ],
+)
+def test_a_node_whose_database_gives_a_copy_still_serves(state, code, serving):
+    findings = Findings(500, {"database": f"galera: {state}"}, {})
+    assert (codes(findings=findings), serves(findings)) == ([code], serving)
 
 
 def test_a_node_that_is_away_explains_its_brick():
