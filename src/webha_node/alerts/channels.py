@@ -100,9 +100,9 @@ def _address(mail: str) -> str:
 def _mail(mail: EmailMessage, relay: str) -> str:
     host, _, port = relay.partition(":")
     try:
-        with smtplib.SMTP(host, int(port or 25), timeout=TIMEOUT) as server:
+        with smtplib.SMTP(host, int(port or PORTS["smtp"]), timeout=TIMEOUT) as server:
             server.ehlo()
-            if int(port or 25) == SUBMISSION:
+            if int(port or PORTS["smtp"]) == SUBMISSION:
                 server.starttls(context=ssl.create_default_context())
                 server.ehlo()
             sender, to = str(mail["From"]), str(mail["To"])

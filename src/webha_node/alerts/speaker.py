@@ -70,7 +70,8 @@ class Speaker:
 
         ``resting``: nodes that are out of service.
         """
-        listed, self._among_others = tuple(problems), quorate and bool(self.reports)
+        self._among_others = quorate and bool(self.reports)
+        listed = tuple(problems)
         maintained = next((now - one.since for one in listed if one.code == "maintenance"), 0.0)
         why = work.reason(maintained)
         marks = self.outbox.known
