@@ -52,7 +52,7 @@ def outlook(view: View, troubles: Iterable[Trouble]) -> str:
     if "no-quorum" in codes:
         return (
             f"The site is not served. So it looks from {view.name}, which has lost the majority. "
-            "If the other nodes have written that they serve, they do: then the network between them is cut."
+            "If the site answers you, the others serve it and this node is cut off from them."
         )
     if codes:
         return "The site is not served."

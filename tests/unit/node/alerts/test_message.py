@@ -28,7 +28,10 @@ def test_the_outlook_says_how_much_more_the_site_survives():
     assert outlook(view(*NODES), []) == "The site is served by nodoha. It survives the loss of another node."
     assert outlook(view("nodoha", "nodoha3"), [AWAY]) == "The site is served by nodoha. One more failure ends it."
     assert outlook(view(*NODES, resting=["nodoha3"]), []).endswith("One more failure ends it.")
-    assert outlook(view("nodoha"), [AWAY, DOWN]).startswith("The site is not served. So it looks from nodoha, which")
+    assert outlook(view("nodoha"), [AWAY, DOWN]) == (
+        "The site is not served. So it looks from nodoha, which has lost the majority. "
+        "If the site answers you, the others serve it and this node is cut off from them."
+    )
     nobody = Trouble(SITE, "nodoha", Problem("site-down", "vip", "no node serves", "crm_mon -1rf"))
     assert outlook(view(*NODES), [nobody]) == "The site is not served."
 
