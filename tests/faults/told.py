@@ -95,6 +95,8 @@ def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict
     began = one.get("began", since)
     _hear_out(people, began)
     mended = began + (one.get("mended_after_s") or 0.0)
+    with suppress(NotDoneError):
+        wait(lambda: bool(people.got("alive", began)), OFF, "a sign of life", 1)
     return {
         "outcome": one["outcome"],
         "gap_s": one.get("gap_s"),
@@ -109,12 +111,15 @@ def fault(name: str, site: Site, people: People, prometheus: Prometheus) -> dict
         ],
         "mails": len(people.got("mail", began)),
         "prometheus": prometheus.fired(began),
+        "signs_of_life": len(people.got("alive", began)),
         "no_sign_of_life_s": _silence(people, began),
     }
 
 
 def told_rightly(name: str, seen: dict[str, Any]) -> bool:
     """Whether people heard of the fault's beginning and of its end, or had no need to."""
+    if not seen["signs_of_life"] or seen["outcome"].startswith("not begun"):
+        return False  # nobody could hear, or nothing happened: silence proves nothing
     if name in ALL_OFF and seen["no_sign_of_life_s"] < OFF:
         return False
     kinds = [one["kind"] for one in seen["messages"]]

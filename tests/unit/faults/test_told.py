@@ -5,6 +5,8 @@ import pytest
 from tests.faults.catalogue import FAULTS
 from tests.faults.told import ALL_OFF, MISSED_LATER, NEEDS_NOBODY, told_rightly
 
+QUIET = {"outcome": "whole", "messages": [], "signs_of_life": 2, "no_sign_of_life_s": 60}
+
 
 def test_its_faults_are_those_of_the_catalogue():
     assert {*ALL_OFF, *NEEDS_NOBODY, *MISSED_LATER} <= set(FAULTS)
@@ -25,4 +27,10 @@ def test_its_faults_are_those_of_the_catalogue():
     ],
 )
 def test_a_fault_that_needs_a_person_is_told_twice_and_never_missed(name, kinds, silence, right):
-    assert told_rightly(name, {"messages": [{"kind": one} for one in kinds], "no_sign_of_life_s": silence}) is right
+    seen = QUIET | {"messages": [{"kind": one} for one in kinds], "no_sign_of_life_s": silence}
+    assert told_rightly(name, seen) is right
+
+
+@pytest.mark.parametrize("void", [{"signs_of_life": 0}, {"outcome": "not begun: nodoha does not answer"}])
+def test_silence_is_not_right_where_nobody_could_hear_or_nothing_happened(void):
+    assert not told_rightly("reboot-active", QUIET | void)
