@@ -14,10 +14,13 @@ import pytest
 from testinfra.host import Host
 
 from lab.variant import PLAIN, VARIANTS
+from tests import patching
 from tests.lab import nodes, worth
 from tests.lab.standin import write
 from tests.lab.states import Machines
 from tests.lab.tenant import FLOATING_IP, ON, allowed, ask, floating
+
+patching.prevent()
 
 MACHINES = pytest.StashKey[Machines]()
 _LEFT = pytest.StashKey[list[str]]()
