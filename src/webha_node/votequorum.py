@@ -65,7 +65,10 @@ class Votequorum:
             self._library.votequorum_finalize(self._handle)
             self._handle = None
             return None
-        found = {name: self._info(self._handle, number) for number, name in self._numbered.items()}
+        found = {
+            name: own if number == own.node else self._info(self._handle, number)
+            for number, name in self._numbered.items()
+        }
         states = {name: one.state for name, one in found.items() if one is not None}
         return View(bool(own.flags & QUORATE), self._numbered.get(own.node, ""), states)
 

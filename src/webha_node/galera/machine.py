@@ -47,16 +47,14 @@ class Machine:
 
     def look(self) -> Seen:
         """Return what there is to see of the mariadbd here."""
+        if self._still_primary():
+            return self.seen
         shown = said("systemctl", "show", "-p", _SHOWN, "mariadb.service")
         if shown is None:
             self.seen = Seen(unit="active")  # systemd does not answer: unknown
             return self.seen
         unit = dict(line.split("=", 1) for line in shown.splitlines() if "=" in line)
-        status: dict[str, str] = {}
-        if unit.get("ActiveState") == "active":
-            answer = sql.ask(_SQL)
-            if answer.returncode == 0:
-                status = dict(line.lower().split("\t", 1) for line in answer.stdout.splitlines() if "\t" in line)
+        status = _status() if unit.get("ActiveState") == "active" else {}
         state = status.get("wsrep_cluster_status")
         self.seen = Seen(
             unit=unit.get("ActiveState", "active"),
@@ -67,6 +65,12 @@ class Machine:
             uuid=status.get("wsrep_cluster_state_uuid", ""),
         )
         return self.seen if state == "primary" else self._closer(unit.get("MainPID", "0"))
+
+    def _still_primary(self) -> bool:
+        """Whether all is well, as at the last look. Then systemd has nothing to add, and to ask it is half of the keeper's work."""
+        if self.seen.status != "Primary" or self.seen.queued:
+            return False
+        return _status() == {"wsrep_cluster_status": "primary", "wsrep_cluster_state_uuid": self.seen.uuid}
 
     def _closer(self, pid: str) -> Seen:
         written: Grastate | tuple[()] | None
@@ -182,6 +186,13 @@ class Machine:
             files.edit(path, f"{text.rstrip()}\nsafe_to_bootstrap: 1\n")
         said("systemctl", "reset-failed", "mariadb.service")
         self._begin("bootstrapping", "galera_new_cluster")
+
+
+def _status() -> dict[str, str]:
+    """Return what mariadbd says of its component, in lower case; nothing where it does not answer."""
+    answer = sql.ask(_SQL)
+    lines = answer.stdout.lower().splitlines() if answer.returncode == 0 else []
+    return dict(line.split("\t", 1) for line in lines if "\t" in line)
 
 
 def listens(table: str) -> bool:

@@ -12,6 +12,7 @@ from ..stubs import NAMES, fake_program
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
 OURS = "772159c2-e6ae-11f1-b424-5a194bf1f37b"
 GRASTATE = f"# GALERA saved state\nversion: 2.1\nuuid:    {OURS}\nseqno:   {{}}\nsafe_to_bootstrap: 0\n"
+PRIMARY = f"printf 'wsrep_cluster_status\\tPrimary\\nwsrep_cluster_state_uuid\\t{OURS}\\n'"
 SHOWN = "ActiveState={}\\nJob=0\\nUnitFileState=enabled\\nInactiveEnterTimestampMonotonic=42\\nMainPID=0"
 
 
@@ -58,10 +59,27 @@ def test_a_failed_mariadbd_is_seen_with_what_its_directory_says(node):
 
 def test_a_primary_is_seen_by_its_answer(node):
     shows(node.programs, "active")
-    answer = f"printf 'wsrep_cluster_status\\tPrimary\\nwsrep_cluster_state_uuid\\t{OURS}\\n'"
-    fake_program(node.programs, "mariadb", answer)
+    fake_program(node.programs, "mariadb", PRIMARY)
     seen = node.machine.look()
     assert (seen.status, seen.uuid) == ("Primary", OURS)
+
+
+@pytest.mark.parametrize(
+    ("answer", "unit"),
+    [
+        (PRIMARY, "active"),
+        ("exit 1", "failed"),
+        (PRIMARY.replace("Primary", "non-Primary"), "failed"),
+        (PRIMARY.replace(OURS, "another"), "failed"),
+    ],
+)
+def test_systemd_is_asked_again_as_soon_as_a_primary_answers_otherwise(node, answer, unit):
+    shows(node.programs, "active")
+    fake_program(node.programs, "mariadb", PRIMARY)
+    node.machine.look()
+    shows(node.programs, "failed")
+    fake_program(node.programs, "mariadb", answer)
+    assert node.machine.look().unit == unit
 
 
 def test_a_mariadbd_that_does_not_answer_has_no_status(node):
