@@ -68,6 +68,8 @@ def main(words: list[str]) -> int:
         print(
             f"{len(names)} tests were left out, there was no time for them; the next run begins with them: {', '.join(names)}"
         )
+    if starved() and not words:
+        print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
     if not words:
         LEFT.write_text(json.dumps(names))
     if not any(codes):

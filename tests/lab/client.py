@@ -8,7 +8,7 @@ from tests.lab.nodes import VIP, lab
 
 
 class Client:
-    """Asks for the page twenty times a second, and counts what was not answered below 500."""
+    """Asks for the page twenty times a second on the usual machine, and counts what was not answered below 500."""
 
     def __init__(self, scheme: str = "http") -> None:
         self.asked, self.failed, self._ended = 0, 0, threading.Event()
@@ -21,7 +21,7 @@ class Client:
                 "run",
                 "sh",
                 "-c",
-                f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {patient(5)} -w '%{{http_code}} ' {self._url}; sleep 0.04; done",
+                f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {patient(5)} -w '%{{http_code}} ' {self._url}; sleep {patient(0.04)}; done",
                 check=False,
             )
             self.asked += 10

@@ -41,7 +41,7 @@ def pytest_configure(config: pytest.Config) -> None:
     for marker in (
         "needs(state): what the nodes have to be: bare, deployed, or any cluster (tests/lab/states.py)",
         "spoils: leaves them otherwise",
-        "core: always runs, however slow the machine is",
+        "core: runs however late it is (tests/lab/worth.py)",
     ):
         config.addinivalue_line("markers", marker)
 

@@ -55,8 +55,10 @@ class Machines:
             return
         self.now = None
         if wanted == BARE:
+            used = lifecycle.running() == self.suite
             nodes.lab("up", "--suite", self.suite, "--variant", self.variant, timeout=900)
-            nodes.lab("reset")
+            if used:
+                nodes.lab("reset")
             self.listing = nodes.listing()
         elif self.save in saves.listed():
             shutil.rmtree(saves.SECRETS, ignore_errors=True)  # of tests that have changed them

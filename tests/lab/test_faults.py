@@ -26,7 +26,7 @@ pytestmark = pytest.mark.needs("deployed")
 def site() -> Iterator[Site]:
     """The page that the client asks for."""
     visitor.arrive()
-    page = Site(RATE / factor())
+    page = Site(max(1.0, RATE / factor() ** 2))  # on a slow machine the idle cluster takes most of what there is
     page.prepare()
     yield page
     page.clear()

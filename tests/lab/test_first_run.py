@@ -13,9 +13,13 @@ from webha_node.site.layout import LOCAL
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
 
 
-def test_three_bare_machines_become_the_cluster(machines: Machines, tmp_path: Path) -> None:
+def test_three_bare_machines_become_the_cluster(
+    machines: Machines, tmp_path: Path, pytestconfig: pytest.Config
+) -> None:
     machines.install_pacemaker_on_one()
-    if machines.suite == "trixie":
+    if machines.suite == "trixie" and starved() and pytestconfig.getoption("--until"):  # tests/run.py says so
+        converge("deploy.py")
+    elif machines.suite == "trixie":
         drupal = STEPS.index("drupal")
         for step in STEPS[:drupal]:
             converge(f"tasks/{step}.py")

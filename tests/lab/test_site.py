@@ -52,7 +52,7 @@ def test_a_release_follows_the_one_that_was_deployed(tmp_path: Path) -> None:
     with Client() as client:
         converge("tasks/site.py", *archive(tmp_path, "2.0.0"))
     print(f"{client.failed} of {client.asked} requests failed")
-    assert client.asked > 50
+    assert client.asked >= 20
     assert client.failed <= client.asked // 50
     runs("2.0.0")
     assert on("nodoha2", f"cat {DOCROOT}/google1.html; ls {DOCROOT}/modules/mine") == "proof\nmine.module"

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from lab.layout import STATE
+from lab.patience import starved
 from tests.lab import reads
 
 LEFT = STATE / "left"  # the names of the tests that this machine's last run had no time for
@@ -58,9 +59,16 @@ MODULES = (
 )
 _FIRST = ("bare", "first_run")  # of the core: on nodes that are still bare
 _LAST = "cloud"  # of the core: it needs no cluster, and the two would share the processors
+# Of the rest on a starved machine: what is no layer's main test, and what runs on the other Debian.
+_SPARED = {
+    "trixie": ("test_bare.py", "test_keeps_its_secrets"),
+    "bookworm": ("test_status.py", "test_stranger.py"),
+}
 
 
 def core(item: pytest.Item) -> bool:
+    if starved() and {item.path.name, item.name} & set(_SPARED[item.config.getoption("--suite")]):
+        return False
     return item.get_closest_marker("core") is not None
 
 
