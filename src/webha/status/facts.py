@@ -31,7 +31,7 @@ from webha.status.answers import bricks, disks, hardware, heal, page, read, refu
 from webha.status.state import LINES, SLOW, Address, Apache, Contents, Copies, Recorded, Seen, System, Watched
 from webha.vip import manifest as vip
 from webha_node.watch import failovers
-from webha_node.watch.looks import FOLDERS
+from webha_node.watch.looks import FOLDERS, failed_in
 
 SECONDS = 7  # for all questions together: gluster's CLI waits two minutes for a peer that is gone
 LONGER, LONGEST = 15, 60  # for those that are asked again, the first and the last time
@@ -175,7 +175,7 @@ class Status(Together[Seen]):
             system=System(
                 disks=read(disks, answers["disks"]),
                 read_only=tuple(answers["read-only"].lines) if answers["read-only"].ok else None,
-                failed=tuple(line.split()[0] for line in answers["failed"].lines) if answers["failed"].ok else None,
+                failed=failed_in(answers["failed"].text) if answers["failed"].ok else None,
                 daemons=read(_daemons, answers["daemons"]),
                 pace=_pace(answers),
             ),

@@ -102,7 +102,13 @@ def points(root: str) -> Mapping[str, object]:
 def failed_units() -> tuple[str, ...] | None:
     """Return the units that systemd calls failed."""
     listed = said("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
-    return None if listed is None else tuple(line.split()[0] for line in listed.splitlines() if line.strip())
+    return None if listed is None else failed_in(listed)
+
+
+def failed_in(listed: str) -> tuple[str, ...]:
+    """Return the units in systemctl's list, without logins: one that failed harms nothing, and stays listed."""
+    names = (line.split()[0] for line in listed.splitlines() if line.strip())
+    return tuple(name for name in names if not re.fullmatch(r"session-\w+\.scope", name))
 
 
 def answering(vip: str) -> tuple[str, ...] | None:
