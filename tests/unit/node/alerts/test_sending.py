@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from lab.patience import wait
 from tests.receivers import Receivers
 from webha_node.alerts import channels, outbox, trial
 from webha_node.alerts.channels import Channels, SendError
@@ -48,6 +49,16 @@ def arrived(people, number):
     return {one["way"]: one for one in people.got}
 
 
+def all_sent():
+    """Wait for the senders' threads: people have a message before its sender knows that."""
+
+    def noted():
+        kept = json.loads(outbox.FILE.read_text())
+        return bool(kept["told"]) and not kept["waiting"]
+
+    wait(noted, 20, "the outbox has not noted what it sent")
+
+
 def test_a_message_goes_both_ways(people):
     there = box(people)
     there.start(("mail", "url"))
@@ -56,6 +67,7 @@ def test_a_message_goes_both_ways(people):
     assert got["mail"]["subject"] == "[hacloud] nodoha2 is off"
     assert got["mail"]["envelope"][1:] == ["mail FROM:<site@example.org>", "rcpt TO:<ops@example.org>"]
     assert got["url"]["body"]["summary"] == "nodoha2 is off"
+    all_sent()
     assert there.known == {"nodoha2": (1, True)}
 
 
@@ -114,6 +126,7 @@ def test_a_mail_server_that_hangs_delays_no_webhook(people):
     assert time.monotonic() - begun < 5
     people.mail = 250
     assert "mail" in arrived(people, 2)
+    all_sent()
 
 
 def test_a_mail_server_may_take_its_time_and_gets_the_mail_once(people, monkeypatch):
