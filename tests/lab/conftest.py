@@ -14,8 +14,7 @@ import pytest
 from testinfra.host import Host
 
 from lab.variant import PLAIN, VARIANTS
-from tests import patching
-from tests.lab import nodes, worth
+from tests.lab import nodes, patching, worth
 from tests.lab.standin import write
 from tests.lab.states import Machines
 from tests.lab.tenant import FLOATING_IP, ON, allowed, ask, floating

@@ -1,14 +1,14 @@
-"""Drawn examples are the same ones each time, and few: a test that needs more says so, with its reason."""
+"""pyinfra's command line patches the standard library (gevent): before anything that speaks TLS is imported.
 
-import gc
+Drawn examples are the same ones each time, and few: a test that needs more says so, with its reason.
+"""
+
 from pathlib import Path
 
+import pyinfra_cli  # noqa: F401
 import pytest
 from hypothesis import settings
 
-from tests import patching
-
-patching.prevent()
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
 _FILES = sorted(Path(__file__).parent.rglob("test_*.py"))
@@ -24,8 +24,3 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Leave the other half's files unread: to collect them takes a tenth of the time."""
     half = config.getoption("--half")
     return True if half is not None and collection_path in _FILES[1 - half :: 2] else None
-
-
-def pytest_collection_finish() -> None:
-    """Keep the garbage collector from going through all modules and tests again and again."""
-    gc.freeze()

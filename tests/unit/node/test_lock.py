@@ -9,6 +9,7 @@ from pathlib import Path
 from shutil import which
 
 import pytest
+from gevent.monkey import get_original
 
 from webha.lock import state
 from webha_node import lock
@@ -28,6 +29,7 @@ with lock.held("upgrades", "security updates"):
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):
     monkeypatch.setattr(lock, "LOCK", tmp_path / "webha/lock")
+    monkeypatch.setattr(os, "close", get_original("os", "close"))  # gevent's, which no node has, closes later
     return tmp_path / "webha"
 
 

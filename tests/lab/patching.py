@@ -1,7 +1,6 @@
-"""Importing pyinfra's command line makes gevent replace much of the standard library. In pytest's own process it must not.
+"""Importing pyinfra's command line makes gevent replace much of the standard library. In the lab's tests it must not.
 
-The nodes' programs have real threads, and so must the lab's tests, whose threads enter a node's network namespace each.
-And gevent copies pytest's memory map for each program that it starts. Tests that start the pyinfra command have it as users do.
+They need real threads, which enter a node's network namespace each. The pyinfra command that they start has gevent as users do.
 """
 
 import subprocess
