@@ -175,7 +175,7 @@ class Status(Together[Seen]):
             system=System(
                 disks=read(disks, answers["disks"]),
                 read_only=tuple(answers["read-only"].lines) if answers["read-only"].ok else None,
-                failed=failed_in(answers["failed"].text) if answers["failed"].ok else None,
+                failed=read(failed_in, answers["failed"]),
                 daemons=read(_daemons, answers["daemons"]),
                 pace=_pace(answers),
             ),
