@@ -25,8 +25,8 @@ def _a_whole_site() -> Iterator[None]:
     assert "<title>" in page()
 
 
-def archive(tmp_path: Path, version: str, schema: int = 0, fails: bool = False) -> tuple[str, str]:
-    return "--data", f"drupal_archive={write(tmp_path / f'{version}.tar', version, schema, fails)}"
+def archive(tmp_path: Path, version: str, updates: int, fails: bool = False) -> tuple[str, str]:
+    return "--data", f"drupal_archive={write(tmp_path / f'{version}.tar', version, updates, fails)}"
 
 
 def runs(version: str) -> None:
@@ -36,10 +36,15 @@ def runs(version: str) -> None:
     assert version in ids.pop()
 
 
-def have(tmp_path: Path, version: str, schema: int = 0) -> None:
-    """Have the site run that release, if it does not."""
-    if f"Stand-in for Drupal {version}, served by" not in page():
-        converge("tasks/site.py", *archive(tmp_path, version, schema))
+def running() -> tuple[str, str]:
+    """Return the version that the site runs, and the name of its release."""
+    release = on("nodoha", "cat /run/webha/site.release")
+    return release.partition("-")[0], release
+
+
+def schema() -> int:
+    """Return how many updates the database has had: a test goes on from whatever release it finds."""
+    return int(on("nodoha", STATE))
 
 
 @pytest.mark.core
@@ -49,47 +54,43 @@ def test_a_release_follows_the_one_that_was_deployed(tmp_path: Path) -> None:
         "nodoha",
         f"echo proof > {DOCROOT}/google1.html; mkdir -p {DOCROOT}/modules/mine; echo '<?php' > {DOCROOT}/modules/mine/mine.module",
     )
+    second = archive(tmp_path, "2.0.0", schema())
     with Client() as client:
-        converge("tasks/site.py", *archive(tmp_path, "2.0.0"))
+        converge("tasks/site.py", *second)
     print(f"{client.failed} of {client.asked} requests failed")
     assert client.asked >= 20
     assert client.failed <= client.asked // 50
     runs("2.0.0")
     assert on("nodoha2", f"cat {DOCROOT}/google1.html; ls {DOCROOT}/modules/mine") == "proof\nmine.module"
-    assert converge("tasks/site.py", *archive(tmp_path, "2.0.0")).converged
+    assert converge("tasks/site.py", *second).converged
 
 
 def test_updates_of_the_database_come_with_their_code(tmp_path: Path) -> None:
+    wanted = schema() + 2
     with Client() as client:
-        converge("tasks/site.py", *archive(tmp_path, "3.0.0", schema=2))
+        converge("tasks/site.py", *archive(tmp_path, "3.0.0", wanted))
     print(f"{client.failed} of {client.asked} requests failed, closed for the updates")
     runs("3.0.0")
-    assert everywhere(STATE) == dict.fromkeys(ADDRESSES, "2")
+    assert everywhere(STATE) == dict.fromkeys(ADDRESSES, str(wanted))
 
 
 def test_updates_that_fail_leave_all_as_it_was(tmp_path: Path) -> None:
-    have(tmp_path, "3.0.0", schema=2)
+    version, release = running()
     before = everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'")
-    said = refused("tasks/site.py", *archive(tmp_path, "4.0.0", schema=3, fails=True))
-    assert "the site is unchanged and runs the release 3.0.0-" in said
+    said = refused("tasks/site.py", *archive(tmp_path, "4.0.0", schema() + 1, fails=True))
+    assert f"the site is unchanged and runs the release {release}" in said
     assert "it fails on purpose" in said
-    runs("3.0.0")
+    runs(version)
     assert everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'") == before
 
 
 def test_the_way_back_takes_the_database_along(tmp_path: Path) -> None:
-    if "3.0.0" not in page():
-        have(tmp_path, "2.0.0")
-        have(tmp_path, "3.0.0", schema=2)
-    before = next(
-        one.removesuffix(".json")
-        for one in on("nodoha", f"ls {DOCROOT}/.webha-releases").split()
-        if one.startswith("2.0.0-") and one.endswith(".json")
-    )
-    named = ("--data", f"release={before}")
+    (version, release), before = running(), schema()
+    converge("tasks/site.py", *archive(tmp_path, "5.0.0", before + 2))
+    named = ("--data", f"release={release}")
     converge("tasks/rollback.py", *named, "--data", "confirm=hacloud")
-    runs("2.0.0")
-    assert everywhere(STATE) == dict.fromkeys(ADDRESSES, "0")
+    runs(version)
+    assert everywhere(STATE) == dict.fromkeys(ADDRESSES, str(before))
     assert converge("tasks/rollback.py", *named).converged
 
 
@@ -108,15 +109,16 @@ def test_pages_stay_away_while_a_database_is_put_back_and_not_when_that_has_died
 
 def test_its_code_moves_to_each_nodes_own_disk(tmp_path: Path) -> None:
     """By the same one link, and back as fast; a node whose disk has lost it fetches it from the volume before it is ready again."""
-    converge("tasks/site.py", *archive(tmp_path, "2.0.0"), "--data", "site_code=volume")
+    release = archive(tmp_path, "6.0.0", schema())
+    converge("tasks/site.py", *release, "--data", "site_code=volume")
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
-    local = (*archive(tmp_path, "2.0.0"), "--data", "site_code=local")
+    local = (*release, "--data", "site_code=local")
     with Client() as client:
         converge("tasks/site.py", *local)
     assert client.failed <= client.asked // 50, (client.failed, client.asked)
-    runs("2.0.0")
-    assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(f"{LOCAL}/2.0.0-")
-    assert len(set(everywhere(f"cd {LOCAL} && find 2.* -type f -exec sha256sum {{}} + | sort").values())) == 1
+    runs("6.0.0")
+    assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(f"{LOCAL}/6.0.0-")
+    assert len(set(everywhere(f"cd {LOCAL} && find 6.* -type f -exec sha256sum {{}} + | sort").values())) == 1
     assert converge("tasks/site.py", *local).converged
     passive = next(
         one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "0"
