@@ -14,14 +14,18 @@ _STARVED = 2.0
 
 
 @cache
-def factor() -> float:
-    """Return WEBHA_PATIENCE, or what is measured now: 1 on the usual machine and on faster ones, 4 where it has a quarter left."""
-    if given := os.environ.get("WEBHA_PATIENCE"):
-        return float(given)
+def slowness() -> float:
+    """Return how many times as long as the usual machine this one takes now: 4 where it has a quarter left, 0.5 on one twice as fast."""
     seconds = _measured()
     if seconds > _USUAL:  # it may have been busy for a moment only
         seconds = min(seconds, _measured())
-    return max(1.0, round(seconds / _USUAL, 1))
+    return round(seconds / _USUAL, 1)
+
+
+def factor() -> float:
+    """Return what time-outs are multiplied by: WEBHA_PATIENCE, or the slowness; never less than 1 by that."""
+    given = os.environ.get("WEBHA_PATIENCE")
+    return float(given) if given else max(1.0, slowness())
 
 
 def starved() -> bool:
@@ -61,4 +65,4 @@ def _measured() -> float:
 
 
 if __name__ == "__main__":
-    print(factor())
+    print(slowness())

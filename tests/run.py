@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
 
-from lab.patience import factor, starved
+from lab.patience import factor, slowness, starved
 from tests.lab.worth import GREEN, LEFT
 
 ROOT = Path(__file__).parents[1]
@@ -47,14 +47,14 @@ def main(words: list[str]) -> int:
         return run("pytest", "-q", *words)
     if lacking:
         return without_a_lab(lacking)
+    speed = f"this machine takes {slowness()} times as long as the usual one; time-outs are multiplied by {factor()}"
     os.environ["WEBHA_PATIENCE"] = str(factor())  # later the run's own load would be measured
-    print(
-        f"this machine: {factor():.1f} times as slow as the usual one; every time-out is multiplied by it", flush=True
-    )
+    print(speed, flush=True)
+    begin = time.monotonic()
     with tempfile.TemporaryDirectory() as folder, beside(Path(folder) / "unit") as unit:
         left = Path(folder) / "left"
         left.write_text("[]")
-        end = time.monotonic() + (MOST if starved() else MINUTES) * 60
+        end = begin + (MOST if starved() else MINUTES) * 60
         if starved():
             unit.process.wait()
         codes = lab(everything=bool(words), left=left, end=end)
@@ -74,6 +74,7 @@ def main(words: list[str]) -> int:
         LEFT.write_text(json.dumps(names))
     if not any(codes):
         note_green()
+    print(f"{'FAILED' if any(codes) else 'passed'} after {(time.monotonic() - begin) / 60:.0f} minutes; {speed}")
     return max(codes)
 
 

@@ -1,6 +1,5 @@
 """Contenders that are measured by turns, so that what else the machine does meets all of them; medians and ratios of it."""
 
-import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -42,10 +41,9 @@ def compared(found: Mapping[str, Sequence[float]], yardstick: str) -> dict[str, 
 
 
 def slowness() -> float:
-    """Return how many times slower than the project's usual machine this one is now (lab/patience.py); 1: not at all."""
-    known = {key: value for key, value in os.environ.items() if key != "WEBHA_PATIENCE"}
+    """Return how many times slower than the project's usual machine this one is now (lab/patience.py); below 1: faster."""
     done = subprocess.run(
-        [sys.executable, "-m", "lab.patience"], cwd=ROOT, env=known, stdout=subprocess.PIPE, text=True, check=True
+        [sys.executable, "-m", "lab.patience"], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True
     )
     return float(done.stdout)
 

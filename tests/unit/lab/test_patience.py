@@ -1,16 +1,19 @@
 """How much patience a machine gets."""
 
+from functools import cache
+
 import pytest
 
 from lab import patience
 
 
 @pytest.mark.parametrize(
-    ("seconds", "factor"),
-    [([0.1], 1.0), ([0.25], 1.0), ([0.9, 0.2], 1.0), ([1.0, 1.5], 4.0)],
+    ("seconds", "slowness", "factor"),
+    [([0.1], 0.4, 1.0), ([0.25], 1.0, 1.0), ([0.9, 0.2], 0.8, 1.0), ([1.0, 1.5], 4.0, 4.0)],
     ids=["a faster one", "the usual one", "busy for a moment", "a quarter of it"],
 )
-def test_a_machine_is_slow_only_if_it_is_so_twice(monkeypatch, seconds, factor):
+def test_a_machine_is_slow_only_if_it_is_so_twice(monkeypatch, seconds, slowness, factor):
     monkeypatch.delenv("WEBHA_PATIENCE", raising=False)
     monkeypatch.setattr(patience, "_measured", iter(seconds).__next__)
-    assert patience.factor.__wrapped__() == factor
+    monkeypatch.setattr(patience, "slowness", cache(patience.slowness.__wrapped__))
+    assert (patience.slowness(), patience.factor()) == (slowness, factor)
