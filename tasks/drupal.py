@@ -6,6 +6,7 @@ from typing import Any
 from pyinfra.context import host
 
 from webha.firewall.state import networks
+from webha.galera import last_join
 from webha.galera import operations as galera
 from webha.ground.inventory import addressed_as
 from webha.machine import operations as node
@@ -71,6 +72,8 @@ if context.on_a_node():
 
         if warning := open_installer(there, data.drupal_install or data.site_source is not None):
             ending.say_at_end(warning)
+
+    galera.joined(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
 
     galera.account(name="Drupal: health page's database account", **HEALTH_ACCOUNT, _if=context.on_first)
 

@@ -2,7 +2,7 @@
 
 from webha.cluster.decisions import other_nodes
 from webha.cluster.facts import Cluster
-from webha.galera import decisions, encryption
+from webha.galera import decisions, encryption, last_join
 from webha.galera import operations as galera
 from webha.galera.datadir import PLACE
 from webha.galera.facts import AUTHORITIES, CONFIGURATION, KEYS, KEYS_TAKEN, STARTED_WITH, Galera
@@ -117,19 +117,31 @@ if context.on_a_node():
     galera.account(name="Galera: state transfer account", **TRANSFER_ACCOUNT, _if=context.on_first)
 
     for one, is_here in context.one_by_one(names):
-        galera.member(name="Galera: nodes join one by one", node=one, nodes=names, vip=data.vip, _if=is_here)
+        galera.member(
+            name="Galera: nodes join one by one",
+            node=one,
+            nodes=names,
+            vip=data.vip,
+            wait=not last_join.site_waits(),
+            _if=is_here,
+        )
 
     for one, is_here in context.one_by_one(names):
         galera.configuration_in_force(
-            name="Galera: current configuration is active", node=one, nodes=names, _if=is_here
+            name="Galera: current configuration is active",
+            node=one,
+            nodes=names,
+            _if=[is_here, last_join.all_have_joined],
         )
 
     node.placed(name="Galera: configuration with final TLS setting", files=[configuration])
 
     for one, is_here in context.one_by_one(names):
-        galera.configuration_in_force(name="Galera: final TLS setting is active", node=one, nodes=names, _if=is_here)
+        galera.configuration_in_force(
+            name="Galera: final TLS setting is active", node=one, nodes=names, _if=[is_here, last_join.all_have_joined]
+        )
 
     if not encrypted:
         node.removed(name="Galera: unused TLS keys removed", paths=(KEYS, AUTHORITIES))
 
-    galera.whole(name="Galera: all nodes in one cluster", nodes=names)
+    galera.whole(name="Galera: all nodes in one cluster", nodes=names, _if=last_join.all_have_joined)

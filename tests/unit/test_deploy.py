@@ -61,6 +61,7 @@ def test_the_document_of_a_converged_run_shows_every_operation(plan):
         ("Galera: a primary component exists", "Galera: state transfer account"),
         ("Galera: state transfer account", "Galera: nodes join one by one"),
         ("Galera: nodes join one by one", "Galera: current configuration is active"),
+        ("Drupal: last database has joined", "Drupal: health page's database account"),
         ("Cluster: all nodes online", "Cluster: automatic recovery service"),
         ("Apache: virtual hosts and modules", "Apache: managed by Pacemaker, not systemd"),
         ("Cluster: Debian's default cluster removed", "Cluster: Corosync key exists"),

@@ -96,6 +96,16 @@ def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911 (one retu
     return Verdict("join", f"{name} can join {', '.join(sorted(donors))}{over}")
 
 
+def is_last_of_a_new_cluster(name: str, members: Members) -> bool:
+    """Whether only ``name`` has yet to join, there is no database to copy, and no member will need a restart."""
+    return all(
+        one is not None
+        and not (one.databases or one.stale or one.encryption == "either")
+        and (not (one.runs or one.was_member) if other == name else one.synced)
+        for other, one in members.items()
+    )
+
+
 def donors(name: str, members: Members, busy: Collection[str]) -> str:
     """Return whom ``name`` asks for what it lacks, as wsrep_sst_donor has it: not one of the ``busy``, if there is another; empty: whomever it likes.
 

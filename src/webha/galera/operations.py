@@ -5,9 +5,17 @@ from collections.abc import Iterable
 from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
-from webha.galera import encryption
+from webha.galera import encryption, last_join
 from webha.galera.datadir import PLACE
-from webha.galera.decisions import bootstrap, cluster_problems, donors, may_join, may_restart, shut_out
+from webha.galera.decisions import (
+    bootstrap,
+    cluster_problems,
+    donors,
+    is_last_of_a_new_cluster,
+    may_join,
+    may_restart,
+    shut_out,
+)
 from webha.galera.durability import endangered
 from webha.galera.encryption import next_mode
 from webha.galera.facts import AUTHORITIES, KEYS, KEYS_TAKEN, SQL, Account, Galera
@@ -158,17 +166,32 @@ systemctl start mariadb.service
 
 
 @operation()
-def member(node: str, nodes: Iterable[str], seconds: int = 1800, vip: str | None = None) -> Commands:
+def member(
+    node: str, nodes: Iterable[str], seconds: int = 1800, vip: str | None = None, *, wait: bool = True
+) -> Commands:
     """Own that the stopped node ``node`` joins, and return only when it is Synced.
 
     What it lacks comes from a member without the virtual IP ``vip``, if there is one: its visitors would wait. Does nothing where it is Synced already; refuses by :func:`webha.galera.decisions.may_join`. Run it for one node at a time.
+    Without ``wait`` the last node of a new cluster is only started, and :func:`joined` has to follow.
     """
     members = facts_of_all(Galera, nodes)
-    verdict = may_join(node, members)
-    if is_due(verdict):
-        holding = facts_of_all(Devices, nodes, vip=vip) if vip else {}
-        yield shell.script(_JOIN, donors(node, members, [one for one, devices in holding.items() if devices]))
-        yield _wait(2, seconds)
+    if not is_due(may_join(node, members)):
+        return
+    if not wait and is_last_of_a_new_cluster(node, members):
+        yield shell.script("systemctl reset-failed mariadb.service || :; systemctl --no-block start mariadb.service")
+        last_join.note_begun()
+        return
+    holding = facts_of_all(Devices, nodes, vip=vip) if vip else {}
+    yield shell.script(_JOIN, donors(node, members, [one for one, devices in holding.items() if devices]))
+    yield _wait(2, seconds)
+
+
+@operation()
+def joined(nodes: Iterable[str]) -> Commands:
+    """Own that this node is a Synced member among all ``nodes``: waits for its start, and starts it again where that has failed."""
+    yield from settled._inner()
+    yield from member._inner(host.name, nodes)
+    yield from whole._inner(nodes)
 
 
 @operation()
