@@ -1,8 +1,6 @@
 """The OpenStack step against the lab's real Keystone and Neutron. The nodes' packets are the lab's, the API is Neutron's."""
 
-import os
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -26,6 +24,12 @@ from tests.lab.tenant import (
 pytestmark = [pytest.mark.usefixtures("cloud"), pytest.mark.any_release]
 
 
+@pytest.fixture
+def nothing_of_ours() -> None:
+    if VIP in ports():
+        converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
+
+
 def test_without_a_cloud_the_step_is_skipped_and_says_so() -> None:
     run = converge("tasks/cloud.py")
     assert run.json is not None
@@ -33,6 +37,7 @@ def test_without_a_cloud_the_step_is_skipped_and_says_so() -> None:
     assert "openstack_cloud is None" in run.text
 
 
+@pytest.mark.usefixtures("nothing_of_ours")
 def test_dry_shows_what_would_change_and_changes_nothing() -> None:
     before = everything("lab")
     run = pyinfra("tasks/cloud.py", "--dry", *ON)
@@ -43,6 +48,7 @@ def test_dry_shows_what_would_change_and_changes_nothing() -> None:
 
 
 @pytest.mark.core
+@pytest.mark.usefixtures("nothing_of_ours")
 def test_from_nothing_to_an_associated_floating_ip_and_then_nothing_more() -> None:
     assert VIP not in ports()
     first = converge("tasks/cloud.py", *ON)
@@ -160,8 +166,8 @@ def test_reset_removes_ours_and_nothing_else() -> None:
     assert converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON).converged
 
 
-def test_the_page_is_served_at_the_floating_ip(archive: Path) -> None:
-    os.environ["WEBHA_DRUPAL_ARCHIVE"] = str(archive)
+@pytest.mark.needs("deployed")
+def test_the_page_is_served_at_the_floating_ip() -> None:
     converge("deploy.py", *ON)
     fetched = subprocess.run(
         ["ip", "netns", "exec", "client", "curl", "-s", "-m", "20", f"http://{FLOATING_IP}/"],

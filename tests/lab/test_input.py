@@ -18,6 +18,7 @@ from webha.cluster.cib import Wanted, merged
 from webha.gluster import mount_unit
 from webha.settings.schema import VALIDATORS, unfit
 
+pytestmark = pytest.mark.needs("deployed")
 CASES = 8
 FOLDER = PurePosixPath("/root/webha-parsers")
 # What only chooses among files, machines and clouds, or what they must have, stands in no file that a program reads.

@@ -72,7 +72,11 @@ def is_refused(run: Run) -> None:
 
 def test_of_two_deploys_at_once_one_is_told_who_the_other_is(other: Path) -> None:
     first = begun()
-    is_refused(run_from(other, "deploy.py"))
+    first.send_signal(signal.SIGSTOP)  # or it may be over before the other one asks
+    try:
+        is_refused(run_from(other, "deploy.py"))
+    finally:
+        first.send_signal(signal.SIGCONT)
     out, err = first.communicate(timeout=patient(120))
     assert first.returncode == 0, err[-3000:]
     totals = json.loads(out)["results"]["totals"]

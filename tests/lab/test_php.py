@@ -8,6 +8,7 @@ import pytest
 
 from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, on, page, pyinfra, whole
 
+pytestmark = pytest.mark.needs("deployed")
 SOURCE = "<?php"
 
 

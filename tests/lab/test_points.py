@@ -8,7 +8,7 @@ import pytest
 from tests.faults.points import TARGET, WITH, inside
 from tests.faults.saving import FOLDER, saving
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, everywhere, on, page, refused, whole
-from tests.lab.restorepoints import CONFIRM, point, share, status
+from tests.lab.restorepoints import CONFIRM, begin, point, share, status
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -16,8 +16,16 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 _a_share = pytest.fixture(scope="module", autouse=True)(share)
 
 
+@pytest.fixture
+def _a_point() -> None:
+    """A restore point, and the timers that come with it."""
+    if not on("nodoha", f"ls {TARGET}"):
+        converge("tasks/backup.py", *WITH)
+
+
 def test_what_is_written_meanwhile_is_in_it_whole_or_not_at_all() -> None:
     """A row's file and a file's row: of rows that come and go twenty times a second, two points."""
+    begin()  # without a drill of another test's
     client: dict[str, Any] = {}
     with saving(client):
         made = [point(converge("tasks/backup.py", *WITH)) for _ in range(2)]
@@ -32,6 +40,7 @@ def test_what_is_written_meanwhile_is_in_it_whole_or_not_at_all() -> None:
         assert named == there
 
 
+@pytest.mark.usefixtures("_a_point")
 def test_it_is_made_where_the_site_is_not_served_and_nothing_is_saved_twice() -> None:
     run = converge("tasks/backup.py", *WITH)
     found = re.search(r"made on (\w+) in (\d+) s: .*, of which ([0-9.]+) MB were new", run.text)
@@ -40,6 +49,7 @@ def test_it_is_made_where_the_site_is_not_served_and_nothing_is_saved_twice() ->
     assert float(found[3]) < 5  # restic of Debian 12 counts before it packs
 
 
+@pytest.mark.usefixtures("_a_point")
 def test_a_drill_says_that_it_restores() -> None:
     run = converge("tasks/drill.py", *WITH)
     assert re.search(r"the restore point [0-9a-f]{8,} works: \d+ files, \d+ rows in \d+ tables", run.text)
@@ -48,6 +58,7 @@ def test_a_drill_says_that_it_restores() -> None:
     assert set(everywhere("ls /var/lib/webha/backup/drill 2>/dev/null | wc -l; pgrep -c mariadbd").values()) == {"0\n1"}
 
 
+@pytest.mark.usefixtures("_a_point")
 def test_the_timers_do_both() -> None:
     assert set(everywhere("systemctl is-enabled webha-backup.timer webha-drill.timer").values()) == {"enabled\nenabled"}
     assert converge("tasks/backups.py", *WITH).converged
@@ -103,6 +114,7 @@ def test_a_flipped_byte_is_found() -> None:
     converge("tasks/drill.py", *WITH)
 
 
+@pytest.mark.usefixtures("_a_point")
 def test_a_wrong_password_and_a_target_that_is_gone_are_said() -> None:
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
     said = refused("tasks/backup.py", *WITH)

@@ -4,13 +4,12 @@ import os
 import re
 import signal
 import time
-from pathlib import Path
 
 import pytest
 
 from lab.patience import patient
 from tests.lab.nodes import DOCROOT, converge, everywhere, lab, listing, on, start, whole
-from tests.lab.states import Machines
+from tests.lab.states import CLUSTER, Machines
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils]
 
@@ -40,6 +39,7 @@ class TestFromBareAgain:
         bare = machines.bare_files()
         theirs = "/etc/apache2/sites-available/intranet.conf", "/etc/systemd/system/mariadb.service.d/limits.conf"
         on("nodoha2", "; ".join(f"echo '# theirs' > {path}" for path in theirs))
+        machines.now = None  # no cluster is left for a test that would take any
         converge("tasks/reset.py", "--data", "confirm=hacloud")
         kept = on("nodoha2", f"cat {' '.join(theirs)}; dpkg-query -W -f='${{Status}}' pacemaker")
         assert kept == "# theirs\n# theirs\ninstall ok installed"
@@ -60,9 +60,9 @@ class TestFromBareAgain:
         assert again.converged, again.changed
 
     @pytest.mark.long
-    def test_runs_killed_on_the_way_end_in_the_same_state(self, archive: Path) -> None:
+    @pytest.mark.needs("bare")
+    def test_runs_killed_on_the_way_end_in_the_same_state(self, machines: Machines) -> None:
         """The processes that a killed run leaves on the nodes go on meanwhile; what they do is not done twice."""
-        os.environ["WEBHA_DRUPAL_ARCHIVE"] = str(archive)
         dead = ("--data", "takeover=True")  # each is killed while it holds the lock
         for seconds in (12, 40):
             run = start("deploy.py", "-y", *dead)
@@ -73,6 +73,7 @@ class TestFromBareAgain:
         again = converge("deploy.py")
         assert again.converged, again.changed
         whole()
+        machines.now = CLUSTER
 
     @pytest.mark.long
     def test_a_node_that_loses_power_during_a_run_ends_the_run(self) -> None:

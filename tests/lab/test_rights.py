@@ -11,6 +11,7 @@ from webha.galera.manifest import KEEPER_UNIT
 from webha.programs import rights
 from webha.vip.manifest import GUARD_UNIT, READY_UNIT
 
+pytestmark = pytest.mark.needs("deployed")
 MOST = 3.0  # systemd-analyze(1): 0 is nothing, 10 everything
 DAEMONS = {
     ASIDE_UNIT: "aside",

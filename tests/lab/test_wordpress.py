@@ -79,10 +79,13 @@ def test_its_page_is_served_and_a_second_run_changes_nothing() -> None:
     assert set(everywhere(f'mariadb -N -B -e "{asked}"').values()) == {"0"}
 
 
-def test_somebody_logs_in_writes_and_uploads(tmp_path: Path) -> None:
-    person = Person(tmp_path)
+@pytest.fixture(scope="module")
+def written(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """Somebody has logged in, written a post and uploaded an image: its address."""
+    folder = tmp_path_factory.mktemp("person")
+    person = Person(folder)
     person.log_in()
-    image = tmp_path / "image.png"
+    image = folder / "image.png"
     image.write_bytes(
         bytes.fromhex(
             "89504e470d0a1a0a0000000d49484452000000010000000108060000001f15c4890000000d49444154789c6360000002000001000500"
@@ -98,10 +101,13 @@ def test_somebody_logs_in_writes_and_uploads(tmp_path: Path) -> None:
         "--data-binary",
         f"@{image}",
     )
-    url = str(media["source_url"])
-    assert url.startswith(f"http://{VIP}/wp-content/uploads/")
-    assert status_of(url.removeprefix(f"http://{VIP}/")) == "200"
     person.rest("posts", "--data", "title=Written through the VIP&content=words&status=publish")
+    return str(media["source_url"])
+
+
+def test_somebody_logs_in_writes_and_uploads(written: str) -> None:
+    assert written.startswith(f"http://{VIP}/wp-content/uploads/")
+    assert status_of(written.removeprefix(f"http://{VIP}/")) == "200"
     assert "Written through the VIP" in page()
     found = "SELECT COUNT(*) FROM drupal.wp_posts WHERE post_title='Written through the VIP' AND post_status='publish'"
     assert set(everywhere(f'mariadb -N -B -e "SET SESSION wsrep_sync_wait=1; {found}"').values()) == {"1"}
@@ -176,6 +182,7 @@ def versions() -> tuple[str, str]:
 
 
 @pytest.mark.long  # test_site does that with Drupal
+@pytest.mark.usefixtures("written")
 def test_it_is_updated_with_its_database_and_goes_back(newer: Path) -> None:
     before = versions()
     with Client() as client:
@@ -193,6 +200,7 @@ def test_it_is_updated_with_its_database_and_goes_back(newer: Path) -> None:
     assert running().startswith(before[0])
 
 
+@pytest.mark.usefixtures("written")
 def test_it_goes_out(tmp_path: Path) -> None:
     out = tmp_path / "out"
     converge("tasks/export_site.py", *APP, "--data", f"to={out}")
@@ -206,6 +214,7 @@ def test_it_goes_out(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("written")
 def test_and_comes_in_elsewhere(tmp_path: Path) -> None:
     out = tmp_path / "out"
     converge("tasks/export_site.py", *APP, "--data", f"to={out}")
