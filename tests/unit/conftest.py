@@ -9,9 +9,19 @@ import pyinfra_cli  # noqa: F401
 import pytest
 from hypothesis import settings
 
+from webha.run import ending
+
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
 _FILES = sorted(Path(__file__).parent.rglob("test_*.py"))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _no_last_words():
+    """What the tests' runs would say at their end is no result of the tests: "Drupal is INSECURE", say."""
+    yield
+    ending._said.clear()
+    ending._rows.clear()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -29,8 +29,9 @@ def read_here() -> list[str]:
 @pytest.mark.skipif(not shutil.which("crm_simulate"), reason="needs Debian's package pacemaker-cli-utils")
 @pytest.mark.parametrize("suite", read_here())
 @pytest.mark.parametrize("own", NAMES)
-def test_apache_goes_on_and_the_virtual_ip_does_not(tmp_path, suite, own):
+def test_apache_goes_on_and_the_virtual_ip_does_not(tmp_path, monkeypatch, suite, own):
     (tmp_path / "cib.xml").write_text(text(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip())
+    monkeypatch.setenv("CIB_shadow_dir", str(tmp_path))  # or it works in /var/lib/pacemaker
     lost = [f"--node-fail={name}" for name in NAMES if name != own]
     words = ("crm_simulate", "--xml-file", tmp_path / "cib.xml", "--quorum=false", *lost, "--simulate")
     said = subprocess.run(words, capture_output=True, text=True, check=True).stdout

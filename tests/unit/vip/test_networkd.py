@@ -46,10 +46,14 @@ def test_where_it_does_not_nothing_is_placed_and_unknown_is_refused():
     assert "cannot tell" in placed(None).refused
 
 
-@pytest.mark.skipif(
-    os.geteuid() != 0 or not Path("/lib/systemd/systemd-networkd").exists(),
-    reason="needs root, who starts this machine's own systemd-networkd in name spaces",
+in_name_spaces = pytest.mark.skipif(
+    subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True, check=False).returncode != 0,
+    reason="needs root, and not that of an ordinary container: it makes name spaces",
 )
+
+
+@in_name_spaces
+@pytest.mark.skipif(not Path("/lib/systemd/systemd-networkd").exists(), reason="needs this machine's systemd-networkd")
 @pytest.mark.parametrize(
     ("link", "after"), [(Link("eth0"), "10.0.0.133/24"), (Link("eth0", NETPLANS), "10.0.0.133/24 10.0.0.250/32")]
 )
@@ -62,7 +66,7 @@ def test_the_address_outlives_a_restart_of_networkd_with_what_a_deploy_places(tm
     assert done.stdout.splitlines() == ["10.0.0.133/24 10.0.0.250/32", after], done.stderr
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, who makes a link in a name space")
+@in_name_spaces
 @pytest.mark.parametrize(("prefix", "speaks_as"), [("24", VIP), (PREFIX, "10.0.0.133")])
 def test_a_node_whose_own_address_was_gone_for_a_moment_does_not_speak_as_the_virtual_ip(prefix, speaks_as):
     link = f"""
