@@ -10,24 +10,17 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
 from contextlib import contextmanager
-from itertools import chain
 from pathlib import Path
 
 from lab.patience import factor, slowness, starved
 from tests.lab.worth import GREEN, LEFT
+from tests.without_lab import BIN, everything, fast
 
 ROOT = Path(__file__).parents[1]
 # After so many minutes nothing but the core begins: on the usual machine, and on a starved one (.ci/run is killed at 90).
 MINUTES, MOST = 20, 55
-BIN = Path(sys.executable).parent
-# Side by side, as two processors do it.
-FAST = (
-    (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",), ("pytest", "-q", "tests/unit", "--half=0")),
-    (("pytest", "-q", "tests/unit", "--half=1"),),
-)
 ONE_DEBIAN = "not long and not any_release"
 # Bookworm on hardened machines, trixie as its image leaves it; the lab's own promises come last.
 CORE_FIRST = (
@@ -43,6 +36,8 @@ def main(words: list[str]) -> int:
     lacking = subprocess.run([ROOT / "script/can-lab"], capture_output=True, text=True, check=False).stdout.splitlines()
     if words == ["--fast"]:
         return fast()
+    if words == ["--no-lab"]:
+        return everything()
     if words not in ([], ["--all"]):
         return run("pytest", "-q", *words)
     if lacking:
@@ -57,7 +52,7 @@ def main(words: list[str]) -> int:
         end = begin + (MOST if starved() else MINUTES) * 60
         if starved():
             unit.process.wait()
-        codes = lab(everything=bool(words), left=left, end=end)
+        codes = lab(all_of_them=bool(words), left=left, end=end)
         names = json.loads(left.read_text())
         codes.append(unit())
     release = os.environ.get("WEBHA_DRUPAL_ARCHIVE", "the default releases from drupal.org")
@@ -78,36 +73,19 @@ def main(words: list[str]) -> int:
     return max(codes)
 
 
-def fast() -> int:
-    """Run what needs no lab: the linter, the type checker and the unit tests."""
-
-    def one(commands: Iterable[tuple[str, ...]]) -> list[subprocess.CompletedProcess[str]]:
-        return [
-            subprocess.run([BIN / program, *words], cwd=ROOT, capture_output=True, text=True, check=False)
-            for program, *words in commands
-        ]
-
-    codes = []
-    with ThreadPoolExecutor(len(FAST)) as pool:
-        for done in chain.from_iterable(pool.map(one, FAST)):
-            print(done.stdout + done.stderr, end="", flush=True)
-            codes.append(done.returncode)
-    return max(codes)
-
-
 def run(program: str, *words: str) -> int:
     """Run a program of the virtual environment; return its exit code. That there was no test to run is none."""
     code = subprocess.run([BIN / program, *words], cwd=ROOT, check=False).returncode
     return 0 if (program, code) == ("pytest", 5) else code
 
 
-def lab(*, everything: bool, left: Path, end: float) -> list[int]:
+def lab(*, all_of_them: bool, left: Path, end: float) -> list[int]:
     """Run the lab's tests, beyond the core until the second ``end`` of the monotonic clock; return the exit codes."""
-    until = () if everything else (f"--until={end}", f"--left={left}")
+    until = () if all_of_them else (f"--until={end}", f"--left={left}")
     codes = []
     try:
         for tests, *options in CORE_FIRST:
-            chosen = "" if everything else ONE_DEBIAN if "--suite=bookworm" in options else "not long"
+            chosen = "" if all_of_them else ONE_DEBIAN if "--suite=bookworm" in options else "not long"
             others = [f"--ignore={one}" for one in LAB]
             codes.append(run("pytest", "-q", "--durations=25", tests, *options, "-m", chosen, *others, *until))
         codes.append(run("pytest", "-q", "--durations=5", *LAB, *until))
@@ -121,7 +99,7 @@ def beside(log: Path) -> Iterator["Beside"]:
     """Run what needs no lab meanwhile: that counts where the lab waits. All of it ends with this."""
     with log.open("w") as out:
         process = subprocess.Popen(
-            ["nice", "-n", "5", sys.executable, "-P", "-m", "tests.run", "--fast"],
+            ["nice", "-n", "5", sys.executable, "-P", "-m", "tests.run", "--no-lab"],
             cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True,
         )  # fmt: skip
     try:
@@ -146,7 +124,7 @@ class Beside:
 
 def without_a_lab(lacking: list[str]) -> int:
     """Run all else, and end with what was not run; for CI that is a failure."""
-    code = fast()
+    code = everything()
     listed = subprocess.run(
         [BIN / "pytest", "-q", "--collect-only", "tests/lab"], cwd=ROOT, capture_output=True, text=True, check=False
     ).stdout

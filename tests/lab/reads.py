@@ -1,7 +1,8 @@
-"""How far a test of the lab is from a changed file: by the tasks that it names, and by what those import."""
+"""How far a test is from a changed file: by the tasks that it names, and by what those import."""
 
 import ast
 import re
+import subprocess
 from functools import cache
 from pathlib import Path
 
@@ -9,6 +10,14 @@ ROOT = Path(__file__).parents[2]
 FAR = 9  # imports away: not concerned
 _STARTED = re.compile(r'"(webha(?:\.\w+)+)"')  # as a process: python -m
 _TASK = re.compile(r"tasks/\w+\.py")
+
+
+def changed_since(commit: str) -> frozenset[Path]:
+    """Return the files that differ from those of the commit; none where it is not known here."""
+    done = subprocess.run(
+        ["git", "diff", "--name-only", commit, "--"], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    return frozenset(map(Path, done.stdout.splitlines())) if done.returncode == 0 else frozenset()
 
 
 def distance(test: Path, changed: frozenset[Path]) -> int:

@@ -3,7 +3,6 @@ time for, and the most valuable.
 """
 
 import json
-import subprocess
 from functools import cache
 from pathlib import Path
 
@@ -93,8 +92,4 @@ def left() -> frozenset[str]:
 @cache
 def changed() -> frozenset[Path]:
     """Return the files that differ from those of the last green run; none where it is not known here."""
-    commit = GREEN.read_text().strip() if GREEN.exists() else ""
-    done = subprocess.run(
-        ["git", "diff", "--name-only", commit or "none", "--"], cwd=reads.ROOT, capture_output=True, text=True, check=False
-    )  # fmt: skip
-    return frozenset(map(Path, done.stdout.splitlines())) if done.returncode == 0 else frozenset()
+    return reads.changed_since(GREEN.read_text().strip() or "none") if GREEN.exists() else frozenset()

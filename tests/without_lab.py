@@ -1,0 +1,59 @@
+"""What needs no lab: the linter, the type checker and the unit tests; all of them, or those that are worth waiting for after an edit."""
+
+import subprocess
+import sys
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from tests.lab import reads
+
+BIN = Path(sys.executable).parent
+UNIT = reads.ROOT / "tests/unit"
+CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",))
+# These start MariaDB, restic, pip or whole runs, or wait for real seconds: a tenth of the tests, and more than half of the time.
+SLOW = (
+    *("cloud/test_without_openstack.py", "lock/test_runs.py", "machine/test_clocks.py", "site/test_tables.py"),
+    *("node/alerts/test_sending.py", "node/alerts/test_speaker.py", "node/test_archive.py"),
+    *("node/backup/test_drill.py", "node/backup/test_gate.py", "node/backup/test_repository.py"),
+    *("node/backup/test_restic.py", "node/backup/test_until_in_mariadb.py"),
+    *("node/site/test_import.py", "node/site/test_loading.py", "node/site/test_program.py"),
+    *("run/test_looks.py", "run/test_own_files.py", "run/test_real_command_line.py", "run/test_status_login.py"),
+    *("status/test_status_fact.py", "status/test_status_slow.py", "test_setup.py", "test_wheel.py"),
+)
+NEAR = 2  # imports between a slow test and an edited file
+
+
+def everything() -> int:
+    """Run all of it; return the exit code."""
+    return _run(sorted(UNIT.rglob("test_*.py")))
+
+
+def fast() -> int:
+    """Run all but the slow tests that no edit since the last commit concerns; return the exit code."""
+    left = unconcerned(reads.changed_since("HEAD"))
+    code = _run(sorted(set(UNIT.rglob("test_*.py")) - {UNIT / name for name in left}))
+    if left:
+        print(f"left out {len(left)} slow files that no edit concerns; --no-lab runs them, too: {', '.join(left)}")
+    return code
+
+
+def unconcerned(changed: frozenset[Path]) -> list[str]:
+    """Return the slow files that are far from all of the ``changed`` ones."""
+    return [name for name in SLOW if reads.distance(UNIT / name, changed) > NEAR]
+
+
+def _run(files: Sequence[Path]) -> int:
+    """Run the checks and each half of the files side by side. A half collects its own files only: that is a tenth of the time."""
+
+    def one(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
+        program, *words = command
+        return subprocess.run([BIN / program, *words], cwd=reads.ROOT, capture_output=True, text=True, check=False)
+
+    commands = [*CHECKS, *(("pytest", "-q", *files[half::2]) for half in (0, 1))]
+    codes = []
+    with ThreadPoolExecutor(3) as pool:
+        for done in pool.map(one, commands):
+            print(done.stdout + done.stderr, end="", flush=True)
+            codes.append(done.returncode)
+    return int(any(codes))
