@@ -11,9 +11,10 @@ from tests.lab import reads
 BIN = Path(sys.executable).parent
 UNIT = reads.ROOT / "tests/unit"
 CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",))
-# These start MariaDB, restic, pip or whole runs, or wait for real seconds: a tenth of the tests, and more than half of the time.
+# These start MariaDB, restic, pip or whole runs, wait for real seconds, or simulate days: more than half of the time.
 SLOW = (
     *("cloud/test_without_openstack.py", "lock/test_runs.py", "machine/test_clocks.py", "site/test_tables.py"),
+    *("node/alerts/test_events.py", "node/test_galera_keeper_rounds.py"),
     *("node/alerts/test_sending.py", "node/alerts/test_speaker.py", "node/test_archive.py"),
     *("node/backup/test_drill.py", "node/backup/test_gate.py", "node/backup/test_repository.py"),
     *("node/backup/test_restic.py", "node/backup/test_until_in_mariadb.py"),

@@ -3,6 +3,8 @@
 Drawn examples are the same ones each time, and few: a test that needs more says so, with its reason.
 """
 
+import gc
+
 import pyinfra_cli  # noqa: F401
 import pytest
 from hypothesis import settings
@@ -11,6 +13,11 @@ from webha.run import ending
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
+
+
+def pytest_collection_finish() -> None:
+    """Modules and tests stay to the end: the garbage collector need not go through them again and again."""
+    gc.freeze()
 
 
 @pytest.fixture(scope="session", autouse=True)

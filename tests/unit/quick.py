@@ -11,7 +11,7 @@ import pyinfra.api.arguments
 import pyinfra.api.facts
 import pyinfra.api.inventory
 import pyinfra.api.util
-from pyinfra.api.connectors import get_all_connectors
+from pyinfra.api.connectors import get_all_connectors, get_execution_connectors
 
 
 def _frames() -> list[tuple[FrameType]]:
@@ -28,6 +28,7 @@ def _position(frame: FrameType) -> SimpleNamespace:
 
 _arguments = cache(pyinfra.api.arguments.all_global_arguments)
 _connectors = cache(get_all_connectors)
+_executing = cache(get_execution_connectors)
 
 
 @contextmanager
@@ -44,6 +45,7 @@ def quick() -> Iterator[None]:
             (pyinfra.api.arguments, "all_global_arguments", _arguments),
             (pyinfra.api.facts, "all_global_arguments", _arguments),
             (pyinfra.api.inventory, "get_all_connectors", _connectors),
+            (pyinfra.api.inventory, "get_execution_connectors", _executing),
         ):
             stack.enter_context(patch.object(module, name, value))
         yield
