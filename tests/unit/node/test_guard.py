@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from lab.patience import patient
 from webha_node import guard as module
 from webha_node import reaper, votequorum
 
@@ -115,13 +116,15 @@ def test_a_pacemaker_that_hangs_is_not_waited_for_and_does_not_stay(tmp_path, mo
     (tmp_path / "shown").write_text(shown("10.0.0.250/24"))
     fake_program(tmp_path, "ip", f"case $* in *show) cat {tmp_path}/shown ;; esac")
     fake_program(
-        tmp_path, "timeout", f'echo "$*" > {tmp_path}/told.new; mv {tmp_path}/told.new {tmp_path}/told; exec sleep 3'
+        tmp_path,
+        "timeout",
+        f'echo "$*" > {tmp_path}/told.new; mv {tmp_path}/told.new {tmp_path}/told; exec sleep {patient(3)}',
     )
     begun = time.monotonic()
     module.release_vip(VIP, "because")
-    assert time.monotonic() - begun < 2
+    assert time.monotonic() - begun < patient(2)
     while not (tmp_path / "told").exists():
-        assert time.monotonic() - begun < 10
+        assert time.monotonic() - begun < patient(10)
         time.sleep(0.01)
     assert (tmp_path / "told").read_text() == "-k 1 8 attrd_updater -n webha-ready -U 0 -d 0\n"
 

@@ -9,6 +9,7 @@ import pytest
 from paramiko import SSHException
 from pyinfra.api.exceptions import ConnectError, FactProcessError, PyinfraError
 
+from lab.patience import patient
 from webha.ground import probe
 from webha.ground.fact import Probe
 from webha.run import across, survey
@@ -109,10 +110,10 @@ def test_with_no_node_connected_the_control_machine_learns_that_none_answered(lo
 
 
 def test_a_node_that_hangs_is_none_within_the_limit(look):
-    from_host = look({NAMES[0]: lambda: gevent.sleep(20)}, active=NAMES[:2])
+    from_host = look({NAMES[0]: lambda: gevent.sleep(patient(20))}, active=NAMES[:2])
     start = time.monotonic()
     assert from_host(NAMES[0], 0.3) is None
-    assert time.monotonic() - start < 3
+    assert time.monotonic() - start < patient(3)
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
 
 

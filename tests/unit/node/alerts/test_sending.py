@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from lab.patience import wait
+from lab.patience import patient, wait
 from tests.receivers import Receivers
 from webha_node.alerts import channels, outbox, trial
 from webha_node.alerts.channels import Channels, SendError
@@ -123,7 +123,7 @@ def test_a_mail_server_that_hangs_delays_no_webhook(people):
     begun = time.monotonic()
     there.put(MESSAGE, ("mail", "url"))
     assert "url" in arrived(people, 1)
-    assert time.monotonic() - begun < 5
+    assert time.monotonic() - begun < patient(5)
     people.mail = 250
     assert "mail" in arrived(people, 2)
     all_sent()
