@@ -28,7 +28,7 @@ def share() -> Iterator[None]:
     yield
     clear()
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup")
-    converge("tasks/backups.py")  # off again, as the data of all other tests want it
+    converge("tasks/backups.py", "tasks/watch.py")  # off again, and not missed, as all other tests want it
 
 
 def status(data: tuple[str, ...] = WITH) -> dict[str, Any]:
