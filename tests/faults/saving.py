@@ -14,7 +14,8 @@ from pathlib import Path
 from subprocess import PIPE, Popen
 from typing import Any
 
-from tests.lab.nodes import DOCROOT, ROOT, VIP, on
+from tests.lab.nodes import DOCROOT, ROOT, VIP, eventually, everywhere, on
+from webha_node.site import webroot
 
 PAGE = "webha-saving.php"
 FOLDER = f"{DOCROOT}/sites/default/files/saving"
@@ -70,6 +71,8 @@ def _asked(path: str) -> tuple[int, str]:
 @contextmanager
 def saving(result: dict[str, Any]) -> Iterator[None]:
     """Have the client run on the lab's network; ``result`` gets what it says."""
+    served = f"test -e {webroot.link()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
+    eventually(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
     command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving"]
     with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as running:
         time.sleep(3)

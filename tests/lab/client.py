@@ -27,11 +27,18 @@ class Client:
             self.asked += 10
             self.failed += 10 - sum("200" <= word < "500" for word in said.split())
 
+    def _await(self, asked: int) -> None:
+        """Let a round end: the client is at work before and after what it watches, however short that is."""
+        while self.asked < asked and self._thread.is_alive():
+            time.sleep(0.05)
+
     def __enter__(self) -> "Client":
         self._thread.start()
+        self._await(10)
         return self
 
     def __exit__(self, *_: object) -> None:
         time.sleep(1)
+        self._await(self.asked + 10)
         self._ended.set()
         self._thread.join()

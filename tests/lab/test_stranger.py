@@ -9,7 +9,7 @@ import pytest
 from lab.patience import patient
 from lab.visitor import STRANGER
 from tests.attack.stranger import ADDRESS, present, scanned
-from tests.lab.nodes import ADDRESSES, VIP, converge, everywhere, on, pyinfra, refused
+from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, on, pyinfra, refused
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.usefixtures("stranger")]
 NODE = ADDRESSES["nodoha2"]
@@ -74,6 +74,16 @@ def test_of_a_nodes_ports_only_ssh_answers_and_at_the_virtual_ip_the_web() -> No
 def test_another_family_is_no_way_around() -> None:
     link = on("nodoha2", "ip -6 -o address show dev eth0 scope link | awk '{print $4}' | cut -d/ -f1")
     assert link.startswith("fe80::")
+    own = (
+        "ip",
+        "-6",
+        "address",
+        "show",
+        "dev",
+        "eth0",
+        "-tentative",
+    )  # ip-address(8): no longer tested for a duplicate
+    eventually(lambda: "fe80::" in as_stranger(*own), 10, "the stranger has an IPv6 address")
     assert scanned(f"{link}%eth0") == {f"{link}%eth0": {22}}
 
 
