@@ -30,6 +30,12 @@ def edit(path: Path, text: str) -> None:
     replace(path, text, there.st_mode & 0o7777, (there.st_uid, there.st_gid))
 
 
+def readable_folder(folder: Path) -> None:
+    """Have a folder whose files PHP can open. Whoever came first after the boot made it: with MariaDB's umask, or a daemon's, it is closed to others."""
+    folder.mkdir(exist_ok=True)
+    folder.chmod(0o755)
+
+
 def sha256(path: Path) -> str:
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()

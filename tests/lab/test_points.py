@@ -9,6 +9,7 @@ from tests.faults.points import TARGET, WITH, inside
 from tests.faults.saving import FOLDER, saving
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, everywhere, on, page, refused, whole
 from tests.lab.restorepoints import CONFIRM, begin, point, share, status
+from webha_node.backup import gate
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -26,9 +27,11 @@ def _a_point() -> None:
 def test_what_is_written_meanwhile_is_in_it_whole_or_not_at_all() -> None:
     """A row's file and a file's row: of rows that come and go twenty times a second, two points."""
     begin()  # without a drill of another test's
+    everywhere("chmod 770 /run/webha")  # as MariaDB makes it in a boot before restore points were turned on
     client: dict[str, Any] = {}
     with saving(client):
         made = [point(converge("tasks/backup.py", *WITH)) for _ in range(2)]
+    assert set(everywhere(f"runuser -u www-data -- cat {gate.GATE} > /dev/null && echo open").values()) == {"open"}
     assert client["failed"] == 0
     assert client["longest_s"] < 2
     assert status()["problems"] == ["no restore point was ever tested: run tasks/drill.py"]

@@ -10,6 +10,8 @@ import time
 from pathlib import Path
 from typing import IO
 
+from webha_node import files
+
 NOTES = Path("/run/webha")  # tmpfiles.d makes both at boot
 GATE, INSIDE = NOTES / "pages.gate", NOTES / "pages.inside"
 _STEP = 0.005  # seconds
@@ -41,7 +43,7 @@ def shut(seconds: float) -> Gate | None:
 
 
 def _opened(path: Path) -> IO[str]:
-    path.parent.mkdir(exist_ok=True)
+    files.readable_folder(path.parent)  # a page that cannot open the gate goes past it
     path.touch()
     path.chmod(0o644)  # pages open it, whatever this program's umask is
     return path.open()

@@ -8,7 +8,8 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 
-from webha_node.backup import binlog, drill, record, repository, restoring, watch
+from webha_node import files
+from webha_node.backup import binlog, drill, gate, record, repository, restoring, watch
 from webha_node.backup.repository import BackupError
 from webha_node.backup.watch import Values
 from webha_node.site.layout import ChangeError
@@ -28,6 +29,7 @@ def main(values: Values) -> None:
 
 def attend(values: Values) -> None:
     """Make a point, or stand by."""
+    files.readable_folder(gate.GATE.parent)  # now, so that those under way in the moment have come through the gate
     able = (values.gathering.brick / ".glusterfs").is_dir()  # the volume is read where a brick of it lies
     watch.run_on_one_node(values, ("last", "failed"), lambda: watch.make(values, ()), able=able)
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from webha_node import files
 from webha_node.commands import run
 from webha_node.site import apps, console, database, layout, serving
 from webha_node.site.layout import ChangeError
@@ -24,9 +25,7 @@ BROKEN = 500
 @contextmanager
 def away() -> Generator[None]:
     """Have pages of this node answer 503, for as long as this process lives."""
-    ABSENT.parent.mkdir(exist_ok=True)
-    # PHP reads the note. Whoever came first after the boot made the folder: with MariaDB's umask, or a daemon's, it is closed to others.
-    ABSENT.parent.chmod(0o755)
+    files.readable_folder(ABSENT.parent)
     ABSENT.write_text(str(os.getpid()))
     ABSENT.chmod(0o644)
     try:

@@ -46,6 +46,12 @@ def passing():
         yield
 
 
+def test_pages_can_reach_the_gate_in_a_folder_that_mariadb_has_made_after_a_boot():
+    gate.GATE.parent.mkdir(mode=0o770)
+    gate.shut(1).open()
+    assert [one.stat().st_mode & 0o777 for one in (gate.GATE.parent, gate.GATE, gate.INSIDE)] == [0o755, 0o644, 0o644]
+
+
 def test_who_is_inside_is_waited_for():
     ended, entered = threading.Event(), threading.Event()
 
