@@ -9,7 +9,7 @@ local.include("tasks/guards.py")
 local.include("tasks/hosts.py")
 local.include("tasks/firewall.py")
 local.include("tasks/packages.py")
-last_join.leave_to_the_site()  # the last database joins while Apache, Pacemaker and the volume are made
+last_join.leave_to_the_site()  # the last two databases join while Apache, Pacemaker and the volume are made
 local.include("tasks/galera.py")
 local.include("tasks/apache.py")
 election.leave_to_the_last_step()  # Pacemaker elects its coordinator while the volume and the site are made

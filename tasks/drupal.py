@@ -75,6 +75,8 @@ if context.on_a_node():
 
     galera.joined(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
 
+    galera.whole(name="Drupal: all databases in one cluster", nodes=names, _if=last_join.is_left_to_the_site)
+
     galera.account(name="Drupal: health page's database account", **HEALTH_ACCOUNT, _if=context.on_first)
 
     installation.database(

@@ -123,7 +123,7 @@ if context.on_a_node():
             nodes=names,
             vip=data.vip,
             wait=not last_join.site_waits(),
-            _if=is_here,
+            _if=[is_here, last_join.all_have_joined],
         )
 
     for one, is_here in context.one_by_one(names):

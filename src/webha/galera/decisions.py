@@ -96,14 +96,17 @@ def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911 (one retu
     return Verdict("join", f"{name} can join {', '.join(sorted(donors))}{over}")
 
 
-def is_last_of_a_new_cluster(name: str, members: Members) -> bool:
-    """Whether only ``name`` has yet to join, there is no database to copy, and no member will need a restart."""
-    return all(
-        one is not None
-        and not (one.databases or one.stale or one.encryption == "either")
-        and (not (one.runs or one.was_member) if other == name else one.synced)
-        for other, one in members.items()
-    )
+def yet_to_join(members: Members) -> list[str]:
+    """Return the nodes that a new cluster lacks; none where there is a database to copy, or a member is or will be on its way."""
+    lacking = []
+    for name, one in members.items():
+        if one is None or one.databases or one.stale or one.encryption == "either":
+            return []
+        if not one.synced:
+            if one.runs or one.was_member:
+                return []
+            lacking.append(name)
+    return lacking
 
 
 def donors(name: str, members: Members, busy: Collection[str]) -> str:

@@ -11,10 +11,10 @@ from webha.galera.decisions import (
     bootstrap,
     cluster_problems,
     donors,
-    is_last_of_a_new_cluster,
     may_join,
     may_restart,
     shut_out,
+    yet_to_join,
 )
 from webha.galera.durability import endangered
 from webha.galera.encryption import next_mode
@@ -172,14 +172,16 @@ def member(
     """Own that the stopped node ``node`` joins, and return only when it is Synced.
 
     What it lacks comes from a member without the virtual IP ``vip``, if there is one: its visitors would wait. Does nothing where it is Synced already; refuses by :func:`webha.galera.decisions.may_join`. Run it for one node at a time.
-    Without ``wait`` the last node of a new cluster is only started, and :func:`joined` has to follow.
+    Without ``wait`` one of the last two nodes of a new cluster is only started, and :func:`joined` has to follow.
     """
     members = facts_of_all(Galera, nodes)
     if not is_due(may_join(node, members)):
         return
-    if not wait and is_last_of_a_new_cluster(node, members):
+    lacking = yet_to_join(members)
+    following = [one for one in lacking if one != node]
+    if not wait and node in lacking and following in ([], list(members)[-1:]):
         yield shell.script("systemctl reset-failed mariadb.service || :; systemctl --no-block start mariadb.service")
-        last_join.note_begun()
+        last_join.note_begun(following[0] if following else None)
         return
     holding = facts_of_all(Devices, nodes, vip=vip) if vip else {}
     yield shell.script(_JOIN, donors(node, members, [one for one, devices in holding.items() if devices]))
@@ -188,10 +190,9 @@ def member(
 
 @operation()
 def joined(nodes: Iterable[str]) -> Commands:
-    """Own that this node is a Synced member among all ``nodes``: waits for its start, and starts it again where that has failed."""
+    """Own that this node is a Synced member: waits for its start, and starts it again where that has failed."""
     yield from settled._inner()
     yield from member._inner(host.name, nodes)
-    yield from whole._inner(nodes)
 
 
 @operation()

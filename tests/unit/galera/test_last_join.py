@@ -1,6 +1,7 @@
-"""A first deploy goes on while the last member joins; every other join is waited for in Galera's own step."""
+"""A first deploy goes on while the last two members join; every other join is waited for in Galera's own step."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
@@ -9,7 +10,7 @@ from webha.galera import last_join
 from webha.galera import operations as galera
 from webha.galera.facts import Galera
 
-from ..prepared import prepare
+from ..prepared import planned, prepare
 from ..stubs import NAMES, perform
 from .test_galera import BARE, WAS_MEMBER, status, stopped, synced
 from .test_galera_operations import of
@@ -17,23 +18,66 @@ from .test_galera_operations import of
 EITHER = status() | {"wsrep_provider_options": "socket.ssl = YES; socket.dynamic = true"}
 
 
-@pytest.mark.parametrize(("file", "waits"), [("deploy.py", False), ("tasks/galera.py", True)])
-def test_galeras_step_waits_itself_where_it_runs_alone(file, waits):
+@pytest.mark.parametrize(
+    ("file", "waits"), [("deploy.py", {False}), ("tasks/galera.py", {True}), ("tasks/cluster.py", set())]
+)
+def test_only_a_whole_deploy_leaves_a_join_to_a_later_step(file, waits):
     with patch.object(galera, "member") as member:
         prepare(file)
-    assert {one.kwargs["wait"] for one in member.call_args_list} == {waits}
+    assert {one.kwargs["wait"] for one in member.call_args_list} == waits
 
 
-def test_the_last_member_of_a_new_cluster_is_only_started_and_that_is_noted():
+@pytest.mark.parametrize(
+    ("node", "members", "following"),
+    [
+        ("nodoha2", (synced(), BARE, BARE), "nodoha3"),
+        ("nodoha3", (synced(), synced(), BARE), None),
+        ("nodoha2", (synced(), BARE, synced()), None),
+    ],
+)
+def test_one_of_the_last_two_of_a_new_cluster_is_only_started_and_that_is_noted(node, members, following):
     with patch.object(last_join, "note_begun") as noted:
-        (begin,) = perform(galera.member, "nodoha3", NAMES, wait=False, peers=of(synced(), synced(), BARE)).texts
+        (begin,) = perform(galera.member, node, NAMES, wait=False, peers=of(*members)).texts
     assert "systemctl --no-block start mariadb.service" in begin
-    noted.assert_called_once_with()
+    noted.assert_called_once_with(following)
+
+
+def test_of_five_nodes_those_before_the_last_two_are_waited_for():
+    members = {"a": synced(), "b": synced(), "c": BARE, "d": BARE, "e": BARE}
+    with patch.object(galera, "facts_of_all", return_value=members):
+        begin, _ = perform(galera.member, "c", list(members), wait=False).texts
+    assert "--no-block" not in begin
+
+
+def test_each_join_that_is_begun_is_waited_for_once_and_before_the_next_begins(monkeypatch):
+    first, host = SimpleNamespace(), SimpleNamespace()
+    monkeypatch.setattr(last_join.context, "members", lambda: [first])
+    monkeypatch.setattr(last_join, "host", host)
+
+    def where(*conditions):
+        found = []
+        for host.name in NAMES:
+            found += [host.name] if all(one() for one in conditions) else []
+        return found
+
+    assert where(last_join.is_joining_here) == where(last_join.is_next_here) == []
+    assert last_join.all_have_joined()
+    host.name = "nodoha2"
+    last_join.note_begun("nodoha3")
+    assert not last_join.all_have_joined()
+    assert where(last_join.is_joining_here, last_join.another_follows) == ["nodoha2"]
+    assert where(last_join.is_next_here) == ["nodoha3"]
+    host.name = "nodoha3"
+    last_join.note_begun(None)
+    assert where(last_join.is_joining_here) == ["nodoha3"]
+    assert where(last_join.is_next_here) == where(last_join.another_follows) == []
+    assert last_join.is_left_to_the_site()
 
 
 @pytest.mark.parametrize(
     "members",
     [
+        (synced(), stopped(unit="activating"), BARE),
         (synced(), BARE, BARE),
         (synced(), None, BARE),
         (synced(), synced(comment="Donor/Desynced"), BARE),
@@ -42,7 +86,16 @@ def test_the_last_member_of_a_new_cluster_is_only_started_and_that_is_noted():
         (replace(synced(), configured="another"), synced(), BARE),
         (replace(synced(), status=EITHER), synced(), BARE),
     ],
-    ids=["not the last", "one unknown", "a donor", "comes back", "has a site", "needs a restart", "half-way to TLS"],
+    ids=[
+        "one on its way",
+        "out of turn",
+        "one unknown",
+        "a donor",
+        "comes back",
+        "has a site",
+        "needs a restart",
+        "half-way to TLS",
+    ],
 )
 def test_every_other_join_is_waited_for(members):
     begin, wait = perform(galera.member, "nodoha3", NAMES, wait=False, peers=of(*members)).texts
@@ -52,8 +105,7 @@ def test_every_other_join_is_waited_for(members):
 
 def later(member):
     peers = of(synced(), synced(), member)
-    with patch.object(galera.ending, "say_at_end"):
-        return perform(galera.joined, NAMES, on="nodoha3", facts={Galera: member}, peers=peers)
+    return perform(galera.joined, NAMES, on="nodoha3", facts={Galera: member}, peers=peers)
 
 
 def test_the_site_goes_on_at_once_where_it_has_joined():
@@ -64,8 +116,19 @@ def test_the_site_waits_where_it_is_still_starting():
     assert "mariadbd to finish starting or stopping" in later(stopped(unit="activating")).texts[0]
 
 
-def test_a_start_that_has_failed_is_made_again_and_the_site_refused_while_a_member_is_missing():
-    begin, wait, refusal = later(stopped(unit="failed")).texts
+def test_a_start_that_has_failed_is_made_again():
+    begin, wait = later(stopped(unit="failed")).texts
     assert "systemctl start mariadb.service" in begin
     assert "Synced in a primary component" in wait
-    assert "refused: nodoha3" in refusal
+
+
+def test_all_members_are_seen_before_the_site_gets_its_database():
+    steps = planned("deploy.py").operations
+    order = (
+        "Cluster: last database but one has joined",
+        "Cluster: last database begins to join",
+        "Drupal: last database has joined",
+        "Drupal: all databases in one cluster",
+        "Drupal: database and user",
+    )
+    assert [one for one in steps if one in order] == list(order)
