@@ -249,7 +249,7 @@ def daemon(unit: str, program: str) -> Commands:
         host.noop(f"{unit} runs what is on disk")
     else:
         yield shell.script(
-            'systemctl daemon-reload; systemctl -q enable "$1"; systemctl reset-failed "$1" 2>/dev/null || :; '
+            'systemctl --no-reload -q enable "$1"; systemctl daemon-reload; systemctl reset-failed "$1" 2>/dev/null || :; '
             'systemctl restart "$1" && sleep 1 && systemctl is-active -q "$1" || '
             '{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }',
             unit,

@@ -50,7 +50,7 @@ def test_a_daemon_that_runs_what_is_on_disk_is_left_alone():
 def test_any_other_is_enabled_and_started_again(state):
     (command,) = daemon(state).texts
     assert command.endswith(f" webha {UNIT}")
-    steps = [command.index(word) for word in ("daemon-reload", "enable", "reset-failed", "restart")]
+    steps = [command.index(word) for word in ("enable", "daemon-reload", "reset-failed", "restart")]
     assert steps == sorted(steps)
 
 
@@ -72,8 +72,8 @@ def test_a_daemon_that_never_failed_is_restarted_too(tmp_path):
     done = started(tmp_path, '[ "$1" != reset-failed ] || exit 1')
     assert (done.returncode, done.stderr) == (0, "")
     assert (tmp_path / "done").read_text().splitlines() == [
+        f"--no-reload -q enable {UNIT}",
         "daemon-reload",
-        f"-q enable {UNIT}",
         f"reset-failed {UNIT}",
         f"restart {UNIT}",
         f"is-active -q {UNIT}",
