@@ -8,6 +8,7 @@ import json
 import os
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from webha_node import files
@@ -42,8 +43,10 @@ def keep(root: Path, release: str) -> str:
     part.unlink(missing_ok=True)
     part.touch(mode=0o600)
     try:
-        _done(*PACK, str(part), "-C", str(layout.LOCAL), release)
-        digest = files.sha256(part)
+        with ThreadPoolExecutor(1) as meanwhile:
+            meanwhile.submit(os.sync)  # the release's files: the one below has little left to wait for
+            _done(*PACK, str(part), "-C", str(layout.LOCAL), release)
+            digest = files.sha256(part)
         part.rename(file)
     finally:
         part.unlink(missing_ok=True)
