@@ -1,7 +1,7 @@
 """How long it takes to place a release of Drupal: ``script/bench place``, on the deployed lab.
 
-By turns: on the volume, on each node's own disk (until all nodes have it), and by ``tar`` on one node's disk, which is what the archive costs at
-least. The site goes on with the release that it has. One JSON object: seconds, medians, and how many times tar's.
+By turns: on the volume, on each node's own disk (until all nodes have it), by ``tar`` on one node's disk, which is what the archive costs at
+least, and by ``tar`` on all at once: the lab's nodes share their processors. The site goes on with the release that it has. One JSON object: seconds, medians, and how many times tar's.
 """
 
 import argparse
@@ -9,6 +9,7 @@ import json
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from lab import access
@@ -16,7 +17,7 @@ from lab.layout import NODES, LabError
 from tests.faults.first import release
 from tests.faults.report import machine, told
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
-from tests.lab.nodes import DOCROOT, on
+from tests.lab.nodes import DOCROOT, everywhere, on
 from webha.ground.manifest import program
 from webha_node.site.layout import LOCAL, ON_DISK
 
@@ -58,35 +59,41 @@ def remove(name: str) -> None:
         on(node, f"rm -rf {LOCAL}/{name} {LOCAL}/{name}.json")
 
 
-def unpacked() -> float:
-    """Unpack the archive by tar on one node's disk; return the seconds."""
+def unpacked(*nodes: str) -> float:
+    """Unpack the archive by tar on the disks of these nodes at once; return the seconds."""
     folder = f"/var/tmp/{NAME}"  # noqa: S108 -- on a node of the lab
-    on(FIRST, f"rm -rf {folder} && mkdir {folder} && sync")
+    command = f"tar -xf {ARCHIVE} -C {folder} --no-same-owner"
+    everywhere(f"rm -rf {folder} && mkdir {folder} && sync")
     try:
-        return round(clocked_on(FIRST, f"tar -xf {ARCHIVE} -C {folder} --no-same-owner"), 2)
+        with ThreadPoolExecutor(len(nodes)) as pool:
+            return round(max(pool.map(lambda node: clocked_on(node, command), nodes)), 2)
     finally:
-        on(FIRST, f"rm -rf {folder}")
+        everywhere(f"rm -rf {folder}")
 
 
 def main() -> None:
     """Measure on the lab that is up and deployed."""
     parser = argparse.ArgumentParser(prog="script/bench place")
     parser.add_argument("--times", type=int, default=3, help="of each")
+    parser.add_argument("--code", choices=("volume", "local"), help="default: both")
     parser.add_argument("--json", type=Path, help="keep the result there")
     given = parser.parse_args()
     archive = release()
     if on(FIRST, f"findmnt -n -o FSTYPE --mountpoint {DOCROOT} || :") != "fuse.glusterfs":
         raise LabError(f"the volume is not mounted on {FIRST}: script/demo deploys the lab")
-    with archive.open("rb") as file:
-        subprocess.run(access.ssh(NODES[0], f"cat > {ARCHIVE}"), stdin=file, check=True)
-    names = {"volume": NAME, "each node's own disk": f"{NAME}{ON_DISK}"}
-    runs = {kind: lambda name=name: placed(name, archive.name) for kind, name in names.items()}
+    for node in NODES:
+        with archive.open("rb") as file:
+            subprocess.run(access.ssh(node, f"cat > {ARCHIVE}"), stdin=file, check=True)
+    names = {"volume": NAME} if given.code != "local" else {}
+    names |= {"each node's own disk": f"{NAME}{ON_DISK}"} if given.code != "volume" else {}
+    runs = {kind: partial(placed, name, archive.name) for kind, name in names.items()}
     try:
-        found = measured({**runs, BY_TAR: unpacked}, given.times)
+        by_tar = {BY_TAR: partial(unpacked, FIRST), "tar on all nodes": partial(unpacked, FIRST, *OTHERS)}
+        found = measured(runs | by_tar, given.times)
     finally:
         for name in names.values():
             remove(name)
-        on(FIRST, f"rm -f {ARCHIVE}*")
+        everywhere(f"rm -f {ARCHIVE}*")
     told(
         {"machine": machine(), "slowness": slowness(), "release": archive.name, "seconds": compared(found, BY_TAR)},
         given.json,
