@@ -1,0 +1,10 @@
+"""What the nodes' programs note for each other stays with the test that made them do it."""
+
+import pytest
+
+from webha_node import address
+
+
+@pytest.fixture(autouse=True)
+def _a_note_of_its_own(tmp_path_factory, monkeypatch):
+    monkeypatch.setattr(address, "NOTE", tmp_path_factory.mktemp("run") / "leaving")
