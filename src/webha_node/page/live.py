@@ -12,6 +12,7 @@ from webha_node.watch.state import Failover, Problem
 
 FILE = Path("/run/webha-watch/status.html")
 LAYERS = ("vip", "apache", "galera", "gluster", "cluster", "hosts", "backup")  # what the watch looks at
+_SILENT = "node-silent"
 
 
 def seen(
@@ -36,6 +37,9 @@ def seen(
     served = view.outside or (facts.served if values.quorum else None)
     unclear = {"vip": served is None, "backup": values.restore_point_age is None}
     found = sorted(troubles(everything), key=lambda one: one.matter != SITE)
+    # A node that dies is silent before it is away, and what the others said of that is a round old.
+    away = {one.problem.about for one in found if one.problem.code in AWAY}
+    found = [one for one in found if one.problem.code != _SILENT or one.problem.about not in away]
     return Page(
         cluster=cluster,
         at=now,
@@ -60,6 +64,6 @@ def seen(
 
 
 def _trouble(node: str, problem: Problem) -> Trouble:
-    about = problem.about if problem.code in AWAY else node
-    nobody = problem.code in (*OF_ALL, "site-down")
-    return Trouble(**vars(problem), nodes=() if nobody else (about,))
+    if problem.code in (*AWAY, _SILENT):
+        return Trouble(**vars(problem), nodes=(problem.about,))
+    return Trouble(**vars(problem), nodes=() if problem.code in (*OF_ALL, "site-down") else (node,))

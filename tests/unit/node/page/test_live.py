@@ -49,6 +49,18 @@ def test_a_node_that_is_away_is_a_problem_of_its_own_and_otherwise_unknown() -> 
     assert page.survives is False
 
 
+def test_a_node_that_says_nothing_is_the_only_one_with_a_problem() -> None:
+    page = shown(facts(silent=(C,)), {B: SERVES})
+    assert [(one.nodes, one.code) for one in page.troubles] == [((C,), "node-silent")]
+    assert cells(page, A) == cells(page, B) == {WELL}
+
+
+def test_a_node_that_is_away_is_not_also_said_to_be_in_the_cluster() -> None:
+    a_round_ago = Report(tuple(found(facts(silent=(C,)), NOW - 5)), False, True)
+    page = shown(facts(away=(C,)), {B: a_round_ago})
+    assert [one.code for one in page.troubles] == ["node-away"]
+
+
 @pytest.mark.parametrize("work", ["", "a run"])
 def test_what_another_node_tells_is_shown_also_where_nobody_is_called_for_it(work: str) -> None:
     page = shown(facts(), {B: Report((DATABASE,), False, False, work), C: SERVES}, resting=frozenset({B}))
