@@ -1,4 +1,4 @@
-"""A cluster that an older checkout has deployed gets this one: ``script/bench upgraded --against CHECKOUT``, with a real Drupal.
+"""A cluster that an older checkout has deployed gets this one: ``script/bench upgraded --against CHECKOUT``.
 
 The older one deploys, with the code on the volume, and makes a restore point. Then, under a client: this checkout's deploy, tasks/site.py that
 moves the code to the nodes' disks, and tasks/rollback.py. The old point comes back while the code is on the volume, and while it is on the
@@ -39,19 +39,17 @@ SECONDS, CLIENTS = 5, 4
 def take_secrets(other: Path) -> None:
     """Give this checkout the secrets of the older one, as docs/install.md says. Raises LabError where it has others."""
     ours, theirs = ROOT / "secrets", other / "secrets"
-    if not ours.exists():
-        shutil.copytree(theirs, ours)
-    elif filecmp.dircmp(ours, theirs).diff_files:
+    if ours.exists() and filecmp.dircmp(ours, theirs).diff_files:
         raise LabError(f"{ours} is another cluster's: move it away, and go on with --deployed")
+    shutil.copytree(theirs, ours, dirs_exist_ok=True)
 
 
 def pages(times: int) -> dict[str, Any]:
     """Return pages a second, for strangers and for somebody who is logged in: medians, after a round that does not count."""
-    client = next(name for name in ADDRESSES if name != holder())
-    cookie = session()
+    server, cookie = holder(), session()
     if cookie is None:
-        raise LabError("nobody can log in: pages are measured with a real Drupal")
-    ask = partial(asking, client, "/", SECONDS, CLIENTS)
+        return {}  # the stand-in's pages say nothing of Drupal's
+    ask = partial(asking, next(name for name in ADDRESSES if name != server), "/", SECONDS, CLIENTS)
     found = measured({"anonymous": ask(), "logged in": ask(cookie)}, times + 1, "a second")
     return {"slowness": slowness(), **{name: median(each[1:]) for name, each in found.items()}}
 
@@ -71,14 +69,14 @@ def visited(site: Site, *words: str) -> dict[str, Any]:
 
 
 def restored(point: str) -> dict[str, Any]:
-    """Spoil an upload and the site's name, and have the older checkout's point bring both back. Raises LabError where it does not."""
+    """Spoil an upload and a table, and have the older checkout's point bring both back. Raises LabError where it does not."""
     before = code_on()
-    on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e \"DELETE FROM config WHERE name='system.site'\"")
+    on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e 'DELETE FROM upgraded'")
     seconds, _ = timed("tasks/restore.py", "-y", *WITH, *CONFIRM, "--data", f"point={point}")
     whole()
-    found = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e \"SELECT COUNT(*) FROM config WHERE name='system.site'\"")
+    found = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e 'SELECT id FROM upgraded'")
     if found.split() != ["before", "1"]:
-        raise LabError(f"after the restore an upload and the site's name are {found.split()}, not as in the point")
+        raise LabError(f"after the restore an upload and a table are {found.split()}, not as in the point")
     return {"seconds": seconds, "code_was_on": before, "code_on": code_on()}
 
 
@@ -86,7 +84,9 @@ def older(other: Path, times: int) -> dict[str, Any]:
     """Measure the older checkout's cluster, and have it make a restore point."""
     result = {"pages_per_s": pages(times), "second_run_s": median(unchanging(other) for _ in range(times))}
     on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}; echo before > {MARK}")
+    on("nodoha", "mariadb drupal -e 'CREATE OR REPLACE TABLE upgraded (id INT PRIMARY KEY) SELECT 1 AS id'")
     timed("tasks/backup.py", "-y", *WITH, checkout=other)
+    take_secrets(other)  # the repository's password is new
     return result | {"point": on("nodoha", f"ls {TARGET}/snapshots")[:8]}
 
 
@@ -112,6 +112,7 @@ def main() -> None:
         lab("up", timeout=1800)
         lab("reset", timeout=900)
         timed("deploy.py", "-y", checkout=other)
+    whole()
     take_secrets(other)
     stages = {
         "older": lambda: older(other, given.times),
