@@ -8,9 +8,10 @@ import argparse
 import sys
 from pathlib import Path
 
-from lab import limits
-from lab.bench import timed
+from lab import access, limits
+from lab.bench import ROOT, clocked
 from lab.layout import NODES
+from lab.network import inside
 from tests.faults.report import machine, told
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
 from tests.lab.nodes import whole
@@ -25,7 +26,7 @@ def asked(share: float | None = None) -> float:
     try:
         for node in NODES:
             limits.throttle(node, share)
-        return timed("tasks/status.py")[0]
+        return clocked("the status", inside("pyinfra", "inventory.py", "tasks/status.py"), ROOT, access.environment())[0]
     finally:
         for node in NODES:
             limits.throttle(node, None)
