@@ -26,7 +26,9 @@ def asked(share: float | None = None) -> float:
     try:
         for node in NODES:
             limits.throttle(node, share)
-        return clocked("the status", inside("pyinfra", "inventory.py", "tasks/status.py"), ROOT, access.environment())[0]
+        return clocked("the status", inside("pyinfra", "inventory.py", "tasks/status.py"), ROOT, access.environment())[
+            0
+        ]
     finally:
         for node in NODES:
             limits.throttle(node, None)

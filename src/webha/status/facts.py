@@ -223,10 +223,14 @@ def _pace(answers: probe.Answers) -> float | None:
 
 
 def _patiently(command: str, after: float) -> str:
-    """Begin after so many seconds, and try again, as often as there is time, what glusterd refuses because another node asks it."""
+    """Begin after so many seconds, and try again, as often as there is time, what glusterd refuses because another node asks it.
+
+    With ``--xml`` Gluster's command ends with 0 then, too: only its words tell.
+    """
+    taken = "case $said in *'Another transaction'*|*'Locking failed'*) false;; esac"
     return (
         f"sleep {after}; "
-        f'for i in 1 2 3 4 5 6 7 8 9 10 11 12; do said=$({command} 2>&1) && break; [ $i -lt 12 ] || {{ echo "$said"; exit 1; }}; '
+        f'for i in 1 2 3 4 5 6 7 8 9 10 11 12; do said=$({command} 2>&1) && {taken} && break; [ $i -lt 12 ] || {{ echo "$said"; exit 1; }}; '
         "sleep 0.$(( $$ % 5 + 2 )); done; printf '%s\\n' \"$said\""
     )
 

@@ -1,14 +1,19 @@
 """A node with little of a processor is slow, and not broken: it is given time, and asked again for what it did not say."""
 
+import os
+import subprocess
 from types import SimpleNamespace
 
 import gevent
 import pytest
 
+from webha.ground import probe
 from webha.run import across, survey
+from webha.status.answers import bricks
 from webha.status.decisions import report
 from webha.status.facts import LONGER, Status
 
+from ..stubs import fake_program
 from .test_status_fact import ARGUMENTS, answered
 from .whole_stack import EXPECTED, A, with_
 
@@ -76,3 +81,15 @@ def test_a_node_that_is_late_is_waited_for_while_it_answers_a_trivial_command(mo
     monkeypatch.setattr(across, "pop_global_arguments", lambda *_: ({}, []))
     node = SimpleNamespace(name=A, run_shell_command=run)
     assert survey._lines(node, survey.StringCommand("all"), 1) == lines
+
+
+@pytest.mark.parametrize("words", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
+def test_bricks_are_asked_for_until_glusterd_has_its_lock_though_a_refusal_in_xml_ends_with_0(tmp_path, words):
+    refusal = f"<cliOutput><opRet>-1</opRet><opErrstr>{words}</opErrstr></cliOutput>"
+    once = f"[ -e {tmp_path}/asked ] || {{ : > {tmp_path}/asked; echo '{refusal}'; exit 0; }}"
+    fake_program(tmp_path, "gluster", f"{once}; echo '{BRICK.format(1)}'")
+    fake_program(tmp_path, "sleep", ":")
+    command = Status().command(**ARGUMENTS, only=("bricks",), seconds=LONGER)
+    environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
+    said = subprocess.run(["sh", "-c", command], env=environment, capture_output=True, text=True, check=True).stdout
+    assert bricks(probe.apart(said.splitlines())["bricks"].text) == {"nodoha2:/gluster": True}
