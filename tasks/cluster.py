@@ -135,20 +135,19 @@ if context.on_a_node():
         _if=lambda: waits and context.on_first(),
     )
 
-    if last_join.site_waits():
-        galera.joined(
-            name="Cluster: last database but one has joined",
-            nodes=names,
-            _if=[last_join.is_joining_here, last_join.another_follows],
-        )
+    galera.joined(
+        name="Cluster: last database but one has joined",
+        nodes=names,
+        _if=[last_join.is_joining_here, last_join.another_follows],
+    )
 
-        galera.member(
-            name="Cluster: last database begins to join",
-            node=names[-1],
-            nodes=names,
-            wait=False,
-            _if=last_join.is_next_here,
-        )
+    galera.member(
+        name="Cluster: last database begins to join",
+        node=names[-1],
+        nodes=names,
+        wait=False,
+        _if=last_join.is_next_here,
+    )
 
     if not data.stonith_enabled:
         ending.close_with(

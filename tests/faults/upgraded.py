@@ -9,6 +9,7 @@ import argparse
 import filecmp
 import shutil
 import sys
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -114,7 +115,7 @@ def main() -> None:
         timed("deploy.py", "-y", checkout=other)
     whole()
     take_secrets(other)
-    stages = {
+    stages: dict[str, Callable[[], dict[str, Any]]] = {
         "older": lambda: older(other, given.times),
         "deploy": lambda: upgraded(site),
         "pages_per_s_from_the_volume": lambda: pages(given.times),

@@ -18,9 +18,7 @@ from .test_galera_operations import of
 EITHER = status() | {"wsrep_provider_options": "socket.ssl = YES; socket.dynamic = true"}
 
 
-@pytest.mark.parametrize(
-    ("file", "waits"), [("deploy.py", {False}), ("tasks/galera.py", {True}), ("tasks/cluster.py", set())]
-)
+@pytest.mark.parametrize(("file", "waits"), [("deploy.py", {False}), ("tasks/galera.py", {True})])
 def test_only_a_whole_deploy_leaves_a_join_to_a_later_step(file, waits):
     with patch.object(galera, "member") as member:
         prepare(file)
