@@ -26,9 +26,8 @@ def asked(share: float | None = None) -> float:
     try:
         for node in NODES:
             limits.throttle(node, share)
-        return clocked("the status", inside("pyinfra", "inventory.py", "tasks/status.py"), ROOT, access.environment())[
-            0
-        ]
+        command = inside("pyinfra", "inventory.py", "tasks/status.py")
+        return clocked("the status", command, ROOT, access.environment())[0]
     finally:
         for node in NODES:
             limits.throttle(node, None)

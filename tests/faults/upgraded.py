@@ -28,8 +28,8 @@ from tests.faults.site import Site
 from tests.faults.static import asking, session
 from tests.faults.turns import checkout, measured, slowness, told_in_one_line
 from tests.lab.nodes import ADDRESSES, DOCROOT, holder, lab, on, whole
+from tests.lab.restorepoints import CONFIRM
 
-CONFIRM = ("--data", "confirm=hacloud")
 LOCAL = ("--data", "site_code=local")
 MARK = f"{DOCROOT}/sites/default/files/upgraded.txt"
 # Of the brick: a file that is renamed, or written anew, has another line. Not what visitors and restore points write.

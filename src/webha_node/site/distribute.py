@@ -8,7 +8,7 @@ import json
 import os
 import shutil
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
+import threading
 from pathlib import Path
 
 from webha_node import files
@@ -43,10 +43,9 @@ def keep(root: Path, release: str) -> str:
     part.unlink(missing_ok=True)
     part.touch(mode=0o600)
     try:
-        with ThreadPoolExecutor(1) as meanwhile:
-            meanwhile.submit(os.sync)  # the release's files: the one below has little left to wait for
-            _done(*PACK, str(part), "-C", str(layout.LOCAL), release)
-            digest = files.sha256(part)
+        threading.Thread(target=os.sync).start()  # the release's files: the one below has little left to wait for
+        _done(*PACK, str(part), "-C", str(layout.LOCAL), release)
+        digest = files.sha256(part)
         part.rename(file)
     finally:
         part.unlink(missing_ok=True)

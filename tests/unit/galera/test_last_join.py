@@ -18,11 +18,11 @@ from .test_galera_operations import of
 EITHER = status() | {"wsrep_provider_options": "socket.ssl = YES; socket.dynamic = true"}
 
 
-@pytest.mark.parametrize(("file", "waits"), [("deploy.py", {False}), ("tasks/galera.py", {True})])
+@pytest.mark.parametrize(("file", "waits"), [("deploy.py", False), ("tasks/galera.py", True)])
 def test_only_a_whole_deploy_leaves_a_join_to_a_later_step(file, waits):
     with patch.object(galera, "member") as member:
         prepare(file)
-    assert {one.kwargs["wait"] for one in member.call_args_list} == waits
+    assert {one.kwargs["wait"] for one in member.call_args_list} == {waits}
 
 
 @pytest.mark.parametrize(
