@@ -14,6 +14,7 @@
 """
 
 import os
+import random
 import re
 import subprocess
 import sys
@@ -34,6 +35,9 @@ PATIENCE = 2
 # The same where starting it anew did not help: doubled each time, or the address would go round for ever.
 LONGEST = 32
 HANDOVER = 5.0  # seconds that the virtual IP may take to leave
+# With --xml Gluster's command ends with 0 also when it is refused: only its words tell.
+LOCKED = re.compile("Another transaction|Locking failed")
+TRIES = 6
 NOTES = Path("/run/webha/gluster-clients")
 VOLUMES = Path("/var/lib/glusterd/vols")
 
@@ -65,7 +69,13 @@ class Keeper:
         return commands.run(*words, seconds=seconds)
 
     def gluster(self, *words: str) -> subprocess.CompletedProcess[str]:
-        return self.run("gluster", "--mode=script", *words, seconds=25)
+        """Ask glusterd, and again while another node has its lock: nodes that started together look at the same moment."""
+        for _ in range(TRIES):
+            done = self.run("gluster", "--mode=script", *words, seconds=25)
+            if not LOCKED.search(done.stdout + done.stderr):
+                break
+            time.sleep(random.uniform(0.2, 1.0))  # noqa: S311 -- only so that the nodes fall out of step
+        return done
 
     def pids(self, pattern: str, *options: str) -> list[str]:
         """Return the processes whose command line is like that."""
