@@ -129,6 +129,17 @@ class TestTheCluster:
         finally:
             first.check_output(f"rm {DOCROOT}/sites/default/files/probe.txt")
 
+    def test_finds_what_it_has_just_written_after_the_kernel_forgot_its_name(self, first: Host) -> None:
+        """A remount makes the kernel forget the names of one file system, as it does when memory is short."""
+        folder = f"{DOCROOT}/sites/default/files/forgotten"
+        write = f"mkdir {folder} && cd {folder} && echo written > photo.jpg"
+        try:
+            first.check_output(
+                f"{write} && sleep 2 && mount -i -o remount {DOCROOT} && sleep 1 && grep -x written photo.jpg"
+            )
+        finally:
+            on("nodoha2", f"rm -rf {folder}")
+
     def test_runs_cron_on_the_holder_of_the_vip_only(self) -> None:
         holder = {name: bool(text) for name, text in everywhere(f"ip -4 -o a | grep -F ' {VIP}/' || true").items()}
         assert sorted(holder.values()) == [False, False, True]

@@ -125,8 +125,7 @@ class Services:
         "performance.cache-invalidation": "on",
         "performance.md-cache-timeout": "600",
         "performance.stat-prefetch": "on",
-        "performance.nl-cache": "on",
-        "performance.nl-cache-timeout": "600",
+        "performance.nl-cache": "off",  # on, a node may not find a file that it has just written
         "performance.parallel-readdir": "on",
         "network.inode-lru-limit": "200000",
         "storage.reserve": "1",
