@@ -3,7 +3,9 @@
 import gzip
 import io
 import tarfile
+import tempfile
 import tracemalloc
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
@@ -57,10 +59,16 @@ def peak(work: partial[None]) -> int:
         tracemalloc.stop()
 
 
+def least(work: Callable[[Path, Path], None], top: Path, count: int) -> int:
+    """Return the least of three peaks: now and then Python enlarges its table of interned names, by up to a megabyte."""
+    folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(3)]
+    return min(peak(partial(work, folder, archive(folder, count))) for folder in folders)
+
+
 @pytest.mark.parametrize("work", [look, repack, unpack])
 def test_an_archive_of_more_files_needs_no_more_memory(tmp_path, monkeypatch, work):
     monkeypatch.setattr(placing, "_MOST", 50)
-    few, many = (peak(partial(work, tmp_path, archive(tmp_path, count))) for count in (FEW, MANY))
+    few, many = (least(work, tmp_path, count) for count in (FEW, MANY))
     assert many - few < OF_ONE * (MANY - FEW)
 
 
