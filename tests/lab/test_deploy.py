@@ -133,10 +133,9 @@ class TestTheCluster:
         """A remount makes the kernel forget the names of one file system, as it does when memory is short."""
         folder = f"{DOCROOT}/sites/default/files/forgotten"
         write = f"mkdir {folder} && cd {folder} && echo written > photo.jpg"
+        forget = f"sleep 2 && mount -i --options-mode ignore -o remount {DOCROOT} && sleep 1"
         try:
-            first.check_output(
-                f"{write} && sleep 2 && mount -i -o remount {DOCROOT} && sleep 1 && grep -x written photo.jpg"
-            )
+            assert first.check_output(f"{write} && {forget} && cat photo.jpg") == "written"
         finally:
             on("nodoha2", f"rm -rf {folder}")
 

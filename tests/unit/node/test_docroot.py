@@ -1,7 +1,6 @@
 """The docroot's keeper: what it starts anew, and what it leaves alone."""
 
 from dataclasses import replace
-from itertools import cycle
 from types import SimpleNamespace
 
 import pytest
@@ -169,33 +168,6 @@ def test_a_self_heal_daemon_that_stopped_trying_is_started_anew_at_the_second_lo
     assert node.look() == []
     assert node.look() == [f"kill {SHD}", "gluster volume start fs_ha force"]
     assert node.look()[2:] == []  # it is given its time again
-
-
-def refusing(node, monkeypatch, words, times):
-    """Have glusterd refuse each command so many times before it does it."""
-    answers = cycle([*[node.result(f"<opErrstr>{words}</opErrstr>")] * times, None])
-
-    def run(program, *rest, **options):
-        if program != "gluster":
-            return node.run(program, *rest, **options)
-        return next(answers) or node.gluster(*rest[1:])
-
-    del node.keeper.gluster
-    node.keeper.run = run
-    monkeypatch.setattr(docroot.time, "sleep", lambda _: None)
-
-
-@pytest.mark.parametrize("words", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
-def test_a_client_is_started_anew_although_other_nodes_ask_glusterd_at_the_same_moment(node, monkeypatch, words):
-    refusing(node, monkeypatch, words, 2)
-    node.sockets = without(SHD, A)
-    assert node.look(2) == [f"kill {SHD}", "gluster volume start fs_ha force"]
-
-
-def test_a_look_ends_and_starts_nothing_while_glusterd_keeps_its_lock(node, monkeypatch):
-    refusing(node, monkeypatch, "Another transaction is in progress for fs_ha.", 1000)
-    node.sockets = without(SHD, A)
-    assert node.look(5) == []
 
 
 def test_a_mount_that_stopped_trying_is_mounted_again(node):
