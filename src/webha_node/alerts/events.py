@@ -173,6 +173,7 @@ class Editor:
         self._calm: dict[str, float] = {}  # matter that is open to since when it has no trouble
         self._ends: dict[str, list[float]] = {}  # when people were told that it is over, by any node
         self._done: dict[str, float] = {}  # matter that was over for long enough to since when it is
+        self._due: dict[str, float] = {}  # matter to since when the first node would have told of it
         self._seen: dict[Problem, float] = {}  # since when, by this node's clock: another one's may be wrong
         self._before: Marks = {}
 
@@ -188,7 +189,7 @@ class Editor:
                 self._ends.setdefault(matter, []).append(now)
         self._before = dict(marks)
         if view.work or view.outside:
-            self._quiet, self._calm = now, {}
+            self._quiet, self._calm, self._due = now, {}, {}
             return None
         if serving or open_ & large or len(view.reports) < len(view.nodes):
             self._restless = now
@@ -196,7 +197,9 @@ class Editor:
         if SITE in open_ or any(one.problem.code == "no-quorum" for one in found):
             self._explained = now  # whatever a node lacks then is a part of it, and of the recovery
         end = self._end(view, found, open_, now)
-        if not begin and not end:
+        # The turns count from here: what was held back is due on all nodes at the same moment, however old it is.
+        self._due = {matter: self._due.get(matter, now) for matter in (*begin, *end)}
+        if not self._due or now < min(self._due.values()) + TURN * view.turn:
             return None
         if begin:  # what is seen of nodes by now stands in the message, so it is told
             begin = (*begin, *sorted(serving - open_ - set(begin)))
@@ -219,7 +222,7 @@ class Editor:
                 since = max(since, self._restless if code == "gluster-heal" else self._explained)
             at = since + PATIENCE.get(code, ORDINARY)[busy]
             ripe[one.matter] = min(ripe.get(one.matter, float("inf")), at)
-        if not ripe or min(ripe.values()) + GATHER + TURN * view.turn > now:
+        if not ripe or min(ripe.values()) + GATHER > now:
             return ()
         return tuple(matter for matter, at in ripe.items() if at <= now)
 
@@ -235,7 +238,7 @@ class Editor:
         self._calm = {matter: self._calm.get(matter, now) for matter in open_ - troubled}
         over = {matter for matter, since in self._calm.items() if now - since >= self._patience(matter, now)}
         self._done = {matter: self._done.get(matter, now) for matter in over}
-        longest = max((now - since for since in self._done.values()), default=0.0) + CALM - TURN * view.turn
+        longest = max((now - since for since in self._done.values()), default=0.0) + CALM
         waits = open_ & {SITE, *view.nodes} - over
         if not over or longest < (TOGETHER if waits else CALM):
             return ()
