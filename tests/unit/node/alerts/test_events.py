@@ -114,6 +114,28 @@ def test_where_the_holder_is_silent_the_next_node_speaks():
     assert [(one.node, one.news.begin) for one in world.sent] == [(B, (C,))]
 
 
+def test_an_end_that_has_waited_for_another_is_told_by_one_node():
+    world = World().run(60)
+    world.wrong[B, "database"] = world.down[C] = world.now
+    world.run(100)
+    world.wrong.clear()
+    world.run(60)
+    world.down.clear()
+    world.run(300)
+    assert world.told() == [((C, B), ()), ((), (B, C))]
+
+
+def test_what_was_given_more_time_beside_another_fault_is_told_by_one_node():
+    world = World().run(60)
+    world.down[C] = world.now
+    world.run(60)
+    world.wrong[B, "unit-failed"] = world.now
+    world.run(300)
+    world.down.clear()
+    world.run(300)
+    assert [one.node for one in world.sent if f"unit-failed {B}" in one.news.begin] == [A]
+
+
 def test_what_the_holder_cannot_send_another_one_sends_and_it_is_sent_once():
     world = World(cut_off={A}).run(60)
     world.wrong[C, "database"] = world.now

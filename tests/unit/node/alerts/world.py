@@ -88,11 +88,13 @@ class World:
         }
         for name in reports:
             if name not in self.mute:
-                self.say(name, View(name, NODES, reports, work=self.work), members)
+                self.say(name, View(name, NODES, reports, work=self.work))
 
-    def say(self, name: str, view: View, members: list[str]) -> None:
+    def say(self, name: str, view: View) -> None:
         waiting = self.waiting[name]
         self.known[name] = merged(self.known[name], *(one.marks for one in view.reports.values()))
+        if waiting:  # each node tries again at a time of its own, and asks the others before
+            self.known[name] = merged(*(self.known[one] for one in view.reports))
         marks = merged(self.known[name], *(one.news.marks for one in waiting))
         news = self.editors[name].news(view, marks, self.now)
         if news is not None:
@@ -100,8 +102,8 @@ class World:
         waiting[:] = [one for one in waiting if not covered(one.news.marks, self.known[name])]
         while waiting and name not in self.cut_off:
             self.sent.append(waiting.pop(0))
-            for other in members:  # by Pacemaker's attribute
-                self.known[other] = merged(self.known[other], self.sent[-1].news.marks)
+            # The others learn it from this node's next report, and have looked once more by then.
+            self.known[name] = merged(self.known[name], self.sent[-1].news.marks)
 
     def run(self, seconds: float) -> "World":
         for _ in range(int(seconds / STEP)):
