@@ -78,6 +78,7 @@ LogFormat "%h %r" combined
 Listen 127.0.0.1:{self.ports["http"]}
 Listen 127.0.0.1:{self.ports["https"]}
 <Directory />
+AllowOverride None
 Require all denied
 </Directory>
 {text}"""
