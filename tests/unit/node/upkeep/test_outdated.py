@@ -25,18 +25,18 @@ def test_the_newest_kernel_is_one_of_the_same_flavour(running, there, newest):
 
 def test_a_program_that_was_replaced_while_it_runs_is_seen(tmp_path, monkeypatch):
     """A real process whose file an upgrade replaces, as dpkg does: by rename."""
-    program = tmp_path / "sleep"
-    shutil.copy(shutil.which("sleep"), program)
+    program = tmp_path / "cat"
+    shutil.copy(shutil.which("cat"), program)
     monkeypatch.setattr(outdated, "_REPLACED", outdated.replaced(str(tmp_path)))
-    with subprocess.Popen([program, "60"]) as one:
-        try:
-            maps = Path(f"/proc/{one.pid}/maps")
-            assert not outdated.old(maps.read_text())
-            shutil.copy(program, tmp_path / "new")
-            (tmp_path / "new").rename(program)
-            assert outdated.old(maps.read_text())
-        finally:
-            one.kill()
+    with subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as one:
+        one.stdin.write(b"runs\n")  # Popen returns before the kernel has mapped the program
+        assert one.stdout.readline() == b"runs\n"
+        maps = Path(f"/proc/{one.pid}/maps")
+        assert str(program) in maps.read_text()
+        assert not outdated.old(maps.read_text())
+        shutil.copy(program, tmp_path / "new")
+        (tmp_path / "new").rename(program)
+        assert outdated.old(maps.read_text())
 
 
 def test_the_unit_of_a_process_is_the_innermost():
