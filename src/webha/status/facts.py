@@ -146,7 +146,7 @@ class Status(Together[Seen]):
         """Slow is not broken: what had no time left among all the others is asked again, a few at a time, and each time for twice as long.
 
         Where even the time of day took its time, so is what failed: it may have waited for something in vain. And a brick that is down: glusterd
-        says so, too, while it connects to a brick again. A node that has said nothing new hangs.
+        says so, too, while it connects to a brick again. A node that has said nothing new hangs, and one that is not slow is asked again only once.
         """
         answers = probe.apart(output)
         slow = (_pace(answers) or 0) >= SLOW
@@ -162,7 +162,7 @@ class Status(Together[Seen]):
             )
         )
         seconds = 2 * asked["seconds"] if asked else LONGER
-        if not missing or seconds > LONGEST or missing == asked.get("only"):
+        if not missing or seconds > LONGEST or missing == asked.get("only") or (asked and not slow):
             return None
         return {"only": missing, "seconds": seconds}
 

@@ -59,6 +59,12 @@ def test_it_is_asked_again_for_longer_as_long_as_it_says_more():
     assert Status().again(paced(2.5, health=("", 28)), then) is None
 
 
+def test_an_ordinary_node_is_asked_again_once_though_it_has_said_more():
+    """Its database hangs, and the virtual IP has left it meanwhile: the page comes, the rest never will."""
+    first = Status().again(paced(0.1, **CUT_OFF), {})
+    assert Status().again(paced(0.1, health=("", 28)), first) is None
+
+
 def test_what_it_says_then_stands_beside_what_it_said_before():
     later = paced(0.1, health=("ready", 0))
     seen = Status().process(paced(2.5, **CUT_OFF) + later)
