@@ -120,6 +120,7 @@ if context.on_a_node():
         settings=settings_files.settings(app, root, settings),
         closed_settings=settings_files.settings(app, root, settings, closed=True),
         values=settings_files.values(app, root, settings),
+        looked_for=settings_files.looked_for(app, root),
         installer=installer(app),
         configuration=json.dumps(
             {

@@ -71,6 +71,12 @@ def place(file: File) -> StringCommand:
     return shell.script(_PLACE, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
 
 
+def place_new(file: File) -> StringCommand:
+    """Return the same for a file that is somebody's once it is there: whatever has its name stays, a link to nothing too."""
+    script = f'if [ -e "$1" ] || [ -L "$1" ]; then cat > /dev/null; exit 0; fi{_PLACE}'
+    return shell.script(script, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
+
+
 _SEND = """
 umask 077; rm -f "$1" "$1".??????; new=$(mktemp "$1.XXXXXX"); trap 'rm -f "$new"' EXIT
 base64 -d > "$new" || { cat > /dev/null; df -h "$(dirname "$1")" >&2; exit 1; } # all is read, so that this is heard

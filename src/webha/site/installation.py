@@ -1,7 +1,7 @@
 """The site's database, settings and installation (the document's §2.5)."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from pyinfra.api.exceptions import OperationError
 from pyinfra.context import host
@@ -11,7 +11,7 @@ from webha.galera.facts import SQL, STATEMENTS
 from webha.ground import shell
 from webha.ground.forms import all_of
 from webha.machine.facts import Directories, Files
-from webha.machine.operations import Commands, File, place
+from webha.machine.operations import Commands, File, place, place_new
 from webha.run.ending import say_at_end
 from webha.run.looks import operation, read_or_refuse
 from webha.site.decisions import IMPORT_CUT, TAKEN, to_install
@@ -158,6 +158,7 @@ def site(
     configuration: str,
     install: bool,
     confirm: str | None = None,
+    looked_for: Sequence[File] = (),
 ) -> Commands:
     """Own settings.php, unless it is somebody's own, and with ``install`` that a site is installed; for one node only.
 
@@ -166,6 +167,8 @@ def site(
     request with 503 (``closed_settings``): a page served meanwhile would leave a cached 404 behind. ``configuration``, JSON
     with the administrator's password, reaches the installer on standard input. Never installs over tables; refuses where
     a reachable Primary cannot tell, and where the volume holds a site whose database is gone, until ``confirm`` was said (None: it was).
+
+    Beside settings of ours each of ``looked_for`` is made where there is none; it is the owner's from then on.
     """
     _check_names(database, user)
     state = host.get_fact(Drupal, root=root, database=database, user=user)
@@ -177,9 +180,12 @@ def site(
             f"    include $app_root . '/' . $site_path . '/{VALUES}';"
         )
     wanted = (values or settings) if foreign else settings
-    files = host.get_fact(Files, paths=(wanted.path,))
+    beside = () if foreign else looked_for
+    files = host.get_fact(Files, paths=(wanted.path, *(one.path for one in beside)))
     if files is None or verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else f"cannot read {wanted.path}")
+    missing = [one for one in beside if not files[one.path].exists]
+    yield from map(place_new, missing)
     if verdict.action == "install" and install:
         yield place(closed_settings)
         yield shell.script(_INSTALL, database, installer, stdin=configuration)
@@ -188,7 +194,7 @@ def site(
         host.noop(verdict.reason)
     elif wanted.differs(files[wanted.path]):
         yield place(wanted)
-    else:
+    elif not missing:
         host.noop(
             verdict.reason if verdict.action == "nothing" else "settings are in place; the web installer is left to you"
         )

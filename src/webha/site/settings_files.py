@@ -68,5 +68,16 @@ def values(app: App, root: str, known: Mapping[str, Any]) -> File | None:
     return _secret(f"{root}/{inner(folder, VALUES)}", text)
 
 
+def looked_for(app: App, root: str) -> tuple[File, ...]:
+    """Return the files that every page looks for, and that cost less than their absence (docs/decisions/0005-docroot.md)."""
+    if app is not DRUPAL:
+        return ()
+    folder = app.settings.rpartition("/")[0]
+    return (
+        File(f"{root}/{app.shared}/sites.php", render.render("drupal/sites.php.j2")),
+        _secret(f"{root}/{inner(folder, 'settings.local.php')}", render.render("drupal/settings.local.php.j2")),
+    )
+
+
 def _secret(path: str, text: str) -> File:
     return File(path, text, mode="440", owner="root:www-data")

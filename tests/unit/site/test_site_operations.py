@@ -149,6 +149,31 @@ def test_an_installed_site_is_left_alone_and_its_settings_kept_right(install):
     assert PASSWORD not in done.text
 
 
+def with_looked_for(one, state, file):
+    states = {SETTINGS.path: IN_PLACE, VALUES.path: ABSENT, file.path: state}
+    files = {"settings": SETTINGS, "closed_settings": CLOSED, "values": VALUES, "looked_for": (file,)}
+    others = {"installer": "/lib/install.php", "configuration": "{}", "install": True}
+    return perform(drupal.site, facts={Drupal: one, Files: states}, **files, **others, **NAMED)
+
+
+def test_what_every_page_looks_for_is_made_once_and_only_beside_settings_of_ours():
+    file = File("/srv/www/sites/sites.php", "<?php")
+    assert [file.path in text for text in with_looked_for(site(tables=70), ABSENT, file).texts] == [True]
+    assert with_looked_for(site(tables=70), FileState("600", "ana:ana", "edited"), file).idle
+    assert file.path not in with_looked_for(site(tables=70, settings="foreign"), ABSENT, file).text
+
+
+def test_a_link_of_somebodys_to_nothing_is_not_taken_for_a_missing_file(tmp_path):
+    file = File(str(tmp_path / "settings.local.php"), "<?php", owner=f"{os.getuid()}:{os.getgid()}")
+    [command] = with_looked_for(site(tables=70), ABSENT, file).commands
+    Path(file.path).symlink_to("/etc/on-another-node.php")
+    assert execute(command).returncode == 0
+    assert Path(file.path).is_symlink()
+    Path(file.path).unlink()
+    assert execute(command).returncode == 0
+    assert Path(file.path).read_text() == "<?php"
+
+
 def test_the_installer_is_left_to_the_user_where_the_data_says_so():
     assert len(installed(site(), install=False).commands) == 1
     assert installed(site(), IN_PLACE, install=False).idle
