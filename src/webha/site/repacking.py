@@ -185,7 +185,7 @@ def repacked(found: Contents, cache: Path, name: str, without: Iterable[str] = (
 
 
 def _fits(found: Contents) -> bool:
-    """Whether the nodes' Python reads it, and finds the same under the same names behind the first folder."""
+    """Whether the nodes read it, and find the same under the same names behind the first folder."""
     try:
         tarfile.open(found.path).close()
     except tarfile.TarError:
@@ -193,6 +193,7 @@ def _fits(found: Contents) -> bool:
     return begins(found.path) not in NOT_ON_NODES and all(
         path is not None
         and member.kind in ("file", "folder", "link")
+        and not member.name.startswith("/")  # tar would take the next name for the first folder
         and member.name.partition("/")[2].strip("/") == path
         for member, path in found.listed
     )

@@ -13,7 +13,7 @@ from pathlib import Path, PurePosixPath
 from typing import IO, Any
 
 from webha_node.files import created_by
-from webha_node.site import distribute, htaccess, layout, progress
+from webha_node.site import by_tar, distribute, htaccess, layout, progress
 from webha_node.site.apps import App
 from webha_node.site.layout import OWN_SITES, RELEASES, LayoutError
 
@@ -36,7 +36,10 @@ def place(root: Path, archive: Path, release: str, what: dict[str, Any]) -> None
     shutil.rmtree(part, ignore_errors=True)
     part.mkdir(parents=True)
     try:
-        unpack(archive, part, on_volume=not release.endswith(layout.ON_DISK))
+        _unpack_release(archive, part, on_volume=not release.endswith(layout.ON_DISK))
+    except LayoutError:
+        shutil.rmtree(part, ignore_errors=True)
+        raise
     except OSError as error:
         shutil.rmtree(part, ignore_errors=True)
         raise LayoutError(f"the release could not be unpacked in {home.parent}: {error.strerror}") from error
@@ -49,6 +52,15 @@ def place(root: Path, archive: Path, release: str, what: dict[str, Any]) -> None
         what = what | {distribute.DIGEST: distribute.keep(root, release)}
     its, served = layout.known(home)
     layout.describe(root, release, what | {htaccess.KEY: htaccess.unread(served, its)})
+
+
+def _unpack_release(archive: Path, part: Path, on_volume: bool) -> None:
+    if on_volume or not by_tar.reads(archive):
+        unpack(archive, part, on_volume=on_volume)
+        return
+    for path, target in by_tar.unpack(archive, part):
+        _inside(part, path, target)
+    part.chmod(0o755)
 
 
 def _set_aside(part: Path) -> None:
@@ -130,23 +142,23 @@ def _file(
 
 def _link(into: Path, linked: Iterable[tuple[Path, str]]) -> None:
     """Make the links after all files, so that none of these is written through one; each leads to what lies in ``into``, also through others."""
-    top = into.resolve()
-
-    def inside(path: Path, target: str) -> None:
-        lexically = os.path.normpath(path.parent.relative_to(into) / target)
-        if (
-            lexically.startswith(("..", "/"))
-            or not path.parent.resolve().is_relative_to(top)
-            or not path.resolve().is_relative_to(top)
-        ):
-            raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
-
     for path, target in linked:
-        inside(path, target)
+        _inside(into, path, target)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.symlink_to(target)
     for path, target in linked:
-        inside(path, target)
+        _inside(into, path, target)
+
+
+def _inside(into: Path, path: Path, target: str) -> None:
+    """Raise LayoutError where the link at ``path`` leads out of ``into``."""
+    top, lexically = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
+    if (
+        lexically.startswith(("..", "/"))
+        or not path.parent.resolve().is_relative_to(top)
+        or not path.resolve().is_relative_to(top)
+    ):
+        raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
 
 
 def _members(tar: tarfile.TarFile) -> Iterator[tuple[PurePosixPath, tarfile.TarInfo]]:

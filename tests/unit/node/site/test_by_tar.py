@@ -1,0 +1,82 @@
+"""A release on a node's disk is the same whether tar or Python has unpacked it, and the same is refused."""
+
+import io
+import stat
+import tarfile
+
+import pytest
+
+from webha_node.site import by_tar, layout, placing
+
+from .volume import NEW, volume
+
+LOCAL = f"{NEW}{layout.ON_DISK}"
+FORMS = {"w": True, "w:gz": True, "w:xz": False, "w:bz2": False}  # to whether tar gets it
+
+
+def member(name, mode=0o644, kind=tarfile.REGTYPE, target=""):
+    one = tarfile.TarInfo(f"site/{name}")
+    one.mode, one.type, one.linkname, one.uid, one.gid = mode, kind, target, 1234, 1234
+    return one
+
+
+def link(name, target):
+    return member(name, 0o777, tarfile.SYMTYPE, target)
+
+
+@pytest.fixture
+def place(tmp_path, monkeypatch):
+    monkeypatch.setattr(layout, "LOCAL", tmp_path / "disk")
+    (tmp_path / "www").mkdir()
+    root = volume(tmp_path / "www")
+
+    def placed(form, *members):
+        with tarfile.open(tmp_path / "archive", form) as tar:
+            for one in (member("index.php"), member("core/lib/Drupal.php"), *members):
+                content = one.name.encode() if one.isfile() else b""
+                one.size = len(content)
+                tar.addfile(one, io.BytesIO(content))
+        assert by_tar.reads(tmp_path / "archive") == FORMS[form]
+        placing.place(root, tmp_path / "archive", LOCAL, {})
+        return layout.home(root, LOCAL)
+
+    return placed
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_whatever_modes_and_owners_an_archive_has_the_release_has_those_of_code(place, tmp_path, form):
+    long = f"closed/{'ñ' * 90}.txt"
+    home = place(
+        form,
+        member("", 0o777, tarfile.DIRTYPE),
+        member("closed", 0o2700, tarfile.DIRTYPE),
+        member(long, 0o600),
+        member("bin/tool", 0o6777),
+        member("open.txt", 0o677),
+        link("bin/index", "../index.php"),
+    )
+    modes = {"": 0o755, "closed": 0o755, long: 0o644, "bin": 0o755, "bin/tool": 0o755, "open.txt": 0o644}
+    assert {name: stat.S_IMODE((home / name).stat().st_mode) for name in modes} == modes
+    assert {(home / name).owner() for name in modes} == {tmp_path.owner()}
+    assert (home / long).read_text() == f"site/{long}"
+    assert (home / "bin/index").read_text() == "site/index.php"
+    assert (home / "index.php").stat().st_mtime > 0, "of today, not the archive's"
+
+
+@pytest.mark.parametrize("form", ["w:gz", "w:xz"])
+@pytest.mark.parametrize(
+    "members",
+    [
+        [member("../../outside")],
+        [member("core/../../../outside")],
+        [member("pipe", kind=tarfile.FIFOTYPE)],
+        [link("x", "/etc/passwd")],
+        [link("up", "../.."), member("up/outside")],
+        [link("p/q/d", "../.."), link("x", "p/q/d/../../../outside")],
+    ],
+)
+def test_what_reaches_out_or_is_no_file_is_refused_and_nothing_of_it_stays(place, tmp_path, form, members):
+    with pytest.raises(layout.LayoutError):
+        place(form, *members)
+    assert list(layout.LOCAL.iterdir()) == []
+    assert not list(tmp_path.rglob("outside"))
