@@ -89,10 +89,11 @@ def main() -> None:
     given = parser.parse_args()
     archive = release()
     data = ("--data", f"site_code={given.code}") if given.code else ()
-    runs: dict[str, Callable[[], float]] = {HERE: lambda: timed("deploy.py", "-y", *data)[0], BY_HAND: by_hand}
+    runs: dict[str, Callable[[], float]] = {HERE: lambda: timed("deploy.py", "-y", *data)[0]}
     if given.against:
         other = checkout(given.against)
         runs[str(other)] = lambda: timed("deploy.py", "-y", checkout=other)[0]
+    runs[BY_HAND] = by_hand  # last, so that three turns end with the other checkout: upgraded --deployed can follow
     lab("up", "--variant", "plain", *(("--suite", given.suite) if given.suite else ()), timeout=1800)
     cache_packages()
     contest = Contest()

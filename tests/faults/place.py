@@ -1,6 +1,6 @@
 """How long it takes to place a release of Drupal: ``script/bench place``, on the deployed lab.
 
-By turns: on the volume, on each node's own disk (until all nodes have it), by ``tar`` on one node's disk, which is what the archive costs at
+By turns: on the volume, on each node's own disk (until all nodes have it, and until the first one has it and has written it to the volume), by ``tar`` on one node's disk, which is what the archive costs at
 least, and by ``tar`` on all at once: the lab's nodes share their processors. The site goes on with the release that it has. One JSON object: seconds, medians, and how many times tar's.
 """
 
@@ -39,14 +39,14 @@ def site(asked: dict[str, object]) -> str:
     return f"{program('site')} <<'END'\n{json.dumps(asked)}\nEND\n[ $? = 0 ]"
 
 
-def placed(name: str, archive: str) -> float:
-    """Place the release under this name; return the seconds until every node can run it."""
+def placed(name: str, archive: str, spread: bool = True) -> float:
+    """Place the release under this name; return the seconds until every node can run it, without ``spread`` until the first one can."""
     remove(name)
     copy = f"{ARCHIVE}.{name}"  # the program removes what it has unpacked
     on(FIRST, f"ln -f {ARCHIVE} {copy} && sync")
     what = {"archive": archive, "checksum": "", "version": None, "app": "drupal"}
     seconds = clocked_on(FIRST, site({"do": "place", "release": name, "archive": copy, "what": what}))
-    if name.endswith(ON_DISK):
+    if spread and name.endswith(ON_DISK):
         with ThreadPoolExecutor(len(OTHERS)) as pool:
             seconds += max(pool.map(lambda node: clocked_on(node, site({"do": "spread", "release": name})), OTHERS))
     return round(seconds, 2)
@@ -87,6 +87,8 @@ def main() -> None:
     names = {"volume": NAME} if given.code != "local" else {}
     names |= {"each node's own disk": f"{NAME}{ON_DISK}"} if given.code != "volume" else {}
     runs = {kind: partial(placed, name, archive.name) for kind, name in names.items()}
+    if given.code != "volume":
+        runs["the first node's disk"] = partial(placed, f"{NAME}{ON_DISK}", archive.name, spread=False)
     try:
         by_tar = {BY_TAR: partial(unpacked, FIRST), "tar on all nodes": partial(unpacked, FIRST, *OTHERS)}
         found = measured(runs | by_tar, given.times)
