@@ -12,6 +12,7 @@ import pytest
 
 from lab.patience import patient
 from tests.lab.nodes import ADDRESSES, ROOT, everywhere, holder, lab, on, refused, unhealthy, whole
+from webha.status.facts import LONGER, SECONDS
 
 pytestmark = pytest.mark.needs("deployed")
 
@@ -55,7 +56,10 @@ def look(tmp_path: Path, usual: float) -> Look:
 
     def now() -> Answer:
         seconds, answer = asked(tmp_path / "report.json")
-        assert seconds < MOST * usual, f"{seconds:.1f} s: {answer}"
+        # Its own waits are no shorter on a fast machine; a node that it calls slow gets one more, twice as long.
+        slow = "slowly" in answer[1]["layers"]["hosts"]["state"]
+        waits = SECONDS + LONGER + (2 * LONGER if slow else 0)
+        assert seconds < max(MOST * usual, 2 * usual + waits), f"{seconds:.1f} s: {answer}"
         return answer
 
     return now
