@@ -2,10 +2,10 @@
 
 import os
 import stat
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from webha_node.site import distribute
 from webha_node.site.layout import LayoutError
 
 _GZIP, _PLAIN, _PLAIN_AT = b"\x1f\x8b", b"ustar", 257
@@ -26,7 +26,11 @@ def unpack(archive: Path, into: Path) -> list[tuple[Path, str]]:
     """
     into.chmod(0o700)
     ours = ("--no-same-owner", "--no-same-permissions", "--touch")
-    distribute.done("tar", "-x", "-f", str(archive), "-C", str(into), "--strip-components=1", *ours)
+    words = ("tar", "-x", "-f", str(archive), "-C", str(into), "--strip-components=1", *ours)
+    done = subprocess.run(words, capture_output=True, check=False, text=True, errors="replace")
+    if done.returncode != 0:
+        first = done.stderr.strip().partition("\n")[0]  # "tar: NAME: Cannot open: WHY"; the others follow from it
+        raise LayoutError(f"the release could not be unpacked in {into.parent}: {first.rpartition(': ')[2]} ({first})")
     return list(_as_code(str(into)))
 
 

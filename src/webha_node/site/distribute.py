@@ -44,7 +44,7 @@ def keep(root: Path, release: str) -> str:
     part.touch(mode=0o600)
     try:
         threading.Thread(target=os.sync).start()  # the release's files: the one below has little left to wait for
-        done(*PACK, str(part), "-C", str(layout.LOCAL), release)
+        _done(*PACK, str(part), "-C", str(layout.LOCAL), release)
         digest = files.sha256(part)
         part.rename(file)
     finally:
@@ -79,7 +79,7 @@ def _unpacked(file: Path, release: str) -> None:
     part.mkdir()
     try:
         digest = files.sha256(file)
-        done("tar", "-x", "-z", "-f", str(file), "-C", str(part), "--no-same-owner", "-p")
+        _done("tar", "-x", "-z", "-f", str(file), "-C", str(part), "--no-same-owner", "-p")
         os.sync()  # a power cut must not leave the name, or the note, beside files that are empty
         (layout.LOCAL / f"{release}.json").unlink(missing_ok=True)
         shutil.rmtree(home, ignore_errors=True)
@@ -93,8 +93,7 @@ def _whole(release: str, digest: str) -> None:
     files.replace(layout.LOCAL / f"{release}.json", json.dumps({DIGEST: digest}))
 
 
-def done(*words: str) -> None:
-    """Run a program that packs or unpacks. Raises LayoutError with its words where it fails."""
+def _done(*words: str) -> None:
     ended = subprocess.run(words, capture_output=True, check=False, text=True, errors="replace")
     if ended.returncode != 0:
         raise LayoutError(f"{words[0]} of a release failed: {' '.join(ended.stderr.splitlines()[:3])}")

@@ -1,6 +1,7 @@
 """A release on a node's disk is the same whether tar or Python has unpacked it, and the same is refused."""
 
 import io
+import shlex
 import stat
 import tarfile
 
@@ -8,6 +9,7 @@ import pytest
 
 from webha_node.site import by_tar, layout, placing
 
+from ...stubs import fake_program
 from .volume import NEW, volume
 
 LOCAL = f"{NEW}{layout.ON_DISK}"
@@ -80,3 +82,15 @@ def test_what_reaches_out_or_is_no_file_is_refused_and_nothing_of_it_stays(place
         place(form, *members)
     assert list(layout.LOCAL.iterdir()) == []
     assert not list(tmp_path.rglob("outside"))
+
+
+def test_a_disk_that_is_full_is_said_by_the_first_thing_that_failed(place, tmp_path, monkeypatch):
+    lines = (
+        "tar: core: Cannot mkdir: No space left on device",
+        "tar: core/a: Cannot open: No such file or directory",
+    )
+    fake_program(tmp_path, "tar", "printf '%s\\n' " + shlex.join(lines) + " >&2; exit 2")
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    with pytest.raises(layout.LayoutError, match=f"could not be unpacked in {layout.LOCAL}: No space left on device"):
+        place("w:gz")
+    assert list(layout.LOCAL.iterdir()) == []
