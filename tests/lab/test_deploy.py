@@ -13,6 +13,7 @@ from tests.lab.nodes import (
     STEPS,
     VIP,
     converge,
+    eventually,
     everywhere,
     lab,
     on,
@@ -88,10 +89,13 @@ class TestEveryNode:
         assert node.check_output("curl -s http://127.0.0.1:8081/") == "ready"
         assert "Apache Server Status" in node.check_output("curl -s http://127.0.0.1:8081/server-status")
         assert node.run(f"curl -s -m 3 http://{VIP}:8081/").rc != 0
-        assert node.check_output("attrd_updater -n webha-ready -Q").endswith('value="1000"')
+        # After the boot of a kept cluster a brick may still owe files for a while.
+        ready = "attrd_updater -n webha-ready -Q"
+        eventually(lambda: node.check_output(ready).endswith('value="1000"'), 90, "fully ready")
 
     def test_has_all_bricks_online_and_nothing_to_heal(self, node: Host) -> None:
-        assert node.check_output("gluster volume heal fs_ha info | grep -c 'Number of entries: 0'") == "3"
+        healed = "gluster volume heal fs_ha info | grep -c 'Number of entries: 0' || true"
+        eventually(lambda: node.check_output(healed) == "3", 90, "three bricks with nothing to heal")
 
 
 @pytest.mark.core

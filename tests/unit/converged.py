@@ -31,8 +31,9 @@ import webha.run.ending
 import webha.run.survey
 import webha.secrets.keys
 import webha.secrets.rotation
+import webha.site.installation
 from webha.lock.commands import GIVEN_BACK, TAKEN
-from webha.machine.operations import File
+from webha.machine.operations import File, place_new
 from webha_node.sql import native_password
 
 from .captured_facts import BARE, FACTS, text
@@ -230,6 +231,10 @@ def _learning(cluster: Cluster) -> Iterator[None]:
         cluster.files[pyinfra.host.name, file.path] = file
         return file
 
+    def made(file: File) -> Any:
+        cluster.files[pyinfra.host.name, file.path] = file
+        return place_new(file)
+
     merged = webha.cluster.cib.merged
 
     def kept(live: Any, wanted: Any) -> tuple[str, list[str]]:
@@ -239,6 +244,7 @@ def _learning(cluster: Cluster) -> Iterator[None]:
     with (
         patch.object(File, "differs", same),
         patch.object(webha.firewall.operations, "File", noted),
+        patch.object(webha.site.installation, "place_new", made),
         patch.object(webha.cluster.cib, "merged", kept),
     ):
         yield
