@@ -5,7 +5,7 @@ import shlex
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field
 from functools import cache
 from hashlib import sha256
 from pathlib import Path
@@ -231,10 +231,6 @@ def _learning(cluster: Cluster) -> Iterator[None]:
         cluster.files[pyinfra.host.name, file.path] = file
         return file
 
-    def made(file: File) -> Any:
-        cluster.files[pyinfra.host.name, file.path] = file
-        return place_new(file)
-
     merged = webha.cluster.cib.merged
 
     def kept(live: Any, wanted: Any) -> tuple[str, list[str]]:
@@ -244,7 +240,7 @@ def _learning(cluster: Cluster) -> Iterator[None]:
     with (
         patch.object(File, "differs", same),
         patch.object(webha.firewall.operations, "File", noted),
-        patch.object(webha.site.installation, "place_new", made),
+        patch.object(webha.site.installation, "place_new", lambda file: place_new(noted(*astuple(file)))),
         patch.object(webha.cluster.cib, "merged", kept),
     ):
         yield
