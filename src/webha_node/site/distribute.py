@@ -94,6 +94,6 @@ def _whole(release: str, digest: str) -> None:
 
 
 def _done(*words: str) -> None:
-    ended = subprocess.run(words, capture_output=True, check=False, text=True, errors="replace")
-    if ended.returncode != 0:
-        raise LayoutError(f"{words[0]} of a release failed: {' '.join(ended.stderr.splitlines()[:3])}")
+    done = subprocess.run(words, capture_output=True, check=False, text=True, errors="replace")
+    if done.returncode != 0:
+        raise LayoutError(f"{words[0]} of a release failed: {done.stderr.strip()}")
