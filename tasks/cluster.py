@@ -6,8 +6,6 @@ from webha.cluster.cib import Wanted
 from webha.cluster.facts import CONFIGURATION, KEY, RUNNING_CONFIGURATION, RUNNING_KEY, Cluster
 from webha.cluster.manifest import ASIDE_UNIT, COROSYNC_DROP_IN, LOGS, PACEMAKER_DROP_IN, TMPFILES
 from webha.cluster.trial import COROSYNC
-from webha.galera import last_join
-from webha.galera import operations as galera
 from webha.galera.manifest import KEEPER_UNIT
 from webha.ground.render import render
 from webha.machine import operations as node
@@ -133,20 +131,6 @@ if context.on_a_node():
         name="Cluster: Pacemaker properties",
         wanted=Wanted(properties=safety.properties(data.stonith_enabled, data.cluster_properties)),
         _if=lambda: waits and context.on_first(),
-    )
-
-    galera.joined(
-        name="Cluster: last database but one has joined",
-        nodes=names,
-        _if=[last_join.is_joining_here, last_join.another_follows],
-    )
-
-    galera.member(
-        name="Cluster: last database begins to join",
-        node=names[-1],
-        nodes=names,
-        wait=False,
-        _if=last_join.is_next_here,
     )
 
     if not data.stonith_enabled:

@@ -73,6 +73,8 @@ if context.on_a_node():
         if warning := open_installer(there, data.drupal_install or data.site_source is not None):
             ending.say_at_end(warning)
 
+    releases.placed(name="Drupal: release unpacked", wanted=first, where=where, first=True, _if=context.on_first)
+
     galera.joined(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
 
     galera.whole(name="Drupal: all databases in one cluster", nodes=names, _if=last_join.is_left_to_the_site)
@@ -85,8 +87,6 @@ if context.on_a_node():
         password=password,
         _if=context.on_first,
     )
-
-    releases.placed(name="Drupal: release unpacked", wanted=first, where=where, first=True, _if=context.on_first)
 
     releases.begun(
         name="Drupal: release active on all nodes",

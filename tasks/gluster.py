@@ -3,6 +3,8 @@
 from pathlib import PurePosixPath
 from typing import Any
 
+from webha.galera import last_join
+from webha.galera import operations as galera
 from webha.gluster import decisions, encryption, identity, replacement
 from webha.gluster import operations as gluster
 from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FORMERLY, KEY, MANAGEMENT, SECURE, Gluster
@@ -105,6 +107,20 @@ if context.on_a_node():
         )
 
     node.unit(name="Gluster: glusterd is running", unit="glusterd.service")
+
+    galera.joined(
+        name="Gluster: last database but one has joined",
+        nodes=names,
+        _if=[last_join.is_joining_here, last_join.another_follows],
+    )
+
+    galera.member(
+        name="Gluster: last database begins to join",
+        node=names[-1],
+        nodes=names,
+        wait=False,
+        _if=last_join.is_next_here,
+    )
 
     gluster.encrypted(
         name="Gluster: resume an interrupted change to TLS",

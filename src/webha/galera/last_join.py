@@ -1,8 +1,8 @@
 """Which steps wait for the last two members of a new cluster.
 
 A copy of the empty database is mostly a pause: the donor sleeps for 10 s (wsrep_sst_mariabackup, 10.11 and 11.8). Apache, Pacemaker and the
-volume need no database. So in a whole deploy one member joins while Apache and Pacemaker are made, and one while the volume is; the site's
-step waits for it. Members still join one by one.
+volume need no database. So in a whole deploy one member joins while Apache, Pacemaker and glusterd are set up, and one while the volume is made and
+the release unpacked; the site's step waits for it. Members still join one by one.
 """
 
 from typing import Any
@@ -13,7 +13,7 @@ from webha.run import context
 
 
 def leave_to_the_site() -> None:
-    """Say that tasks/cluster.py and tasks/drupal.py follow tasks/galera.py in this run."""
+    """Say that tasks/gluster.py and tasks/drupal.py follow tasks/galera.py in this run."""
     first: Any = context.members()[0]
     first.site_follows = True
 

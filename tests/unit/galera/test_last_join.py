@@ -123,10 +123,12 @@ def test_a_start_that_has_failed_is_made_again():
 def test_all_members_are_seen_before_the_site_gets_its_database():
     steps = planned("deploy.py").operations
     order = (
-        "Cluster: last database but one has joined",
-        "Cluster: last database begins to join",
+        "Gluster: last database but one has joined",
+        "Gluster: last database begins to join",
+        "Drupal: release unpacked",
         "Drupal: last database has joined",
         "Drupal: all databases in one cluster",
         "Drupal: database and user",
+        "Drupal: release active on all nodes",
     )
     assert [one for one in steps if one in order] == list(order)
