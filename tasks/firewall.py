@@ -46,9 +46,12 @@ if context.on_a_node():
                         program=program("ssh-ports"),
                         rights=rights.of("ssh-ports"),
                     ),
+                    at_boot=True,
                 ),
                 node.File(
-                    f"{UNITS}/{UNIT}", render("firewall/webha-firewall.service.j2", rules=RULES, rights=rights.RULES)
+                    f"{UNITS}/{UNIT}",
+                    render("firewall/webha-firewall.service.j2", rules=RULES, rights=rights.RULES),
+                    at_boot=True,
                 ),
                 node.File(DROP_IN, render("firewall/nftables.service.conf.j2", rules=RULES)),
             ],

@@ -182,6 +182,7 @@ if context.on_a_node():
                     root=root,
                     options=data.gluster_mount_options,
                 ),
+                at_boot=True,
             ),
             *files(nodes),
             node.File(
@@ -192,7 +193,7 @@ if context.on_a_node():
                     rights=rights.of("docroot-keeper"),
                 ),
             ),
-            node.File(f"{UNITS}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2")),
+            node.File(f"{UNITS}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2"), at_boot=True),
         ],
     )
 

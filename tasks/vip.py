@@ -89,6 +89,7 @@ if context.on_a_node():
                     mount=mount_unit(data.drupal_root),
                     rights=rights.of("handover"),
                 ),
+                at_boot=True,
             ),
             node.File(manifest.DEPARTURE, render("vip/mariadb.service.conf.j2", program=program("departure"))),
             node.File(manifest.UPGRADES, render("vip/apt-daily-upgrade.service.conf.j2", program=program("upgrades"))),

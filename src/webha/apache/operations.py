@@ -106,7 +106,8 @@ def configuration_in_force(health_port: int) -> Commands:
 _HAND_OVER = f"""
 systemctl daemon-reload
 [ "$(systemctl show -p SubState --value {state.UNIT})" != running ] || systemctl stop {state.UNIT}
-systemctl -q enable {state.UNIT}; systemctl reset-failed {state.UNIT} 2>/dev/null || :
+[ "$(systemctl is-enabled {state.UNIT})" = enabled ] || systemctl -q enable {state.UNIT}
+systemctl reset-failed {state.UNIT} 2>/dev/null || :
 systemctl start {state.UNIT} || {{ journalctl -q -n 15 --no-pager -o cat -u {state.UNIT} >&2; exit 1; }}
 """
 

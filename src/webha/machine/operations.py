@@ -30,7 +30,10 @@ Commands = Generator[StringCommand, None, None]
 
 @dataclass(frozen=True)
 class File:
-    """A file as it should be. ``content`` is text, or bytes for what is not; ``shipped``: a package puts one there, which is nobody's."""
+    """A file as it should be. ``content`` is text, or bytes for what is not; ``shipped``: a package puts one there, which is nobody's.
+
+    ``at_boot``: a unit that is enabled when it is first written, so that systemd reads all units once for both.
+    """
 
     path: str
     # Not in the repr: a release of pyinfra that identifies operations by their arguments takes them from there, and a file's text
@@ -39,6 +42,7 @@ class File:
     mode: str = "644"
     owner: str = "root:root"
     shipped: bool = False
+    at_boot: bool = False
 
     @property
     def raw(self) -> bytes:
@@ -135,6 +139,8 @@ def placed(files: Iterable[File]) -> Commands:
         )
     for file in different:
         yield place(file)
+    if new := [Path(file.path).name for file in different if file.at_boot and not states[file.path].exists]:
+        yield shell.run("systemctl", "--no-reload", "-q", "enable", "--", *new)
     if any(file.path.startswith(f"{UNITS}/") for file in different):
         yield shell.run("systemctl", "daemon-reload")
 
@@ -254,8 +260,10 @@ def daemon(unit: str, program: str) -> Commands:
     elif state.active == "active" and state.enabled == "enabled" and state.running == state.configured:
         host.noop(f"{unit} runs what is on disk")
     else:
+        read = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] ||'
+        first = read if state.enabled == "enabled" else 'systemctl --no-reload -q enable "$1";'
         yield shell.script(
-            'systemctl --no-reload -q enable "$1"; systemctl daemon-reload; systemctl reset-failed "$1" 2>/dev/null || :; '
+            f'{first} systemctl daemon-reload; systemctl reset-failed "$1" 2>/dev/null || :; '
             'systemctl restart "$1" && sleep 1 && systemctl is-active -q "$1" || '
             '{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }',
             unit,

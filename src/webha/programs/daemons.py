@@ -35,4 +35,5 @@ def daemon(
             docroot=docroot,
             watchdog=watchdog,
         ),
+        at_boot=True,
     )

@@ -50,7 +50,8 @@ def test_a_daemon_that_runs_what_is_on_disk_is_left_alone():
 def test_any_other_is_enabled_and_started_again(state):
     (command,) = daemon(state).texts
     assert command.endswith(f" webha {UNIT}")
-    steps = [command.index(word) for word in ("enable", "daemon-reload", "reset-failed", "restart")]
+    assert ("-q enable" in command) == (state.enabled != "enabled")
+    steps = [command.index(word) for word in ("daemon-reload", "reset-failed", "restart")]
     assert steps == sorted(steps)
 
 
@@ -61,10 +62,10 @@ def test_what_is_unknown_or_not_there_is_not_started(state):
     assert PROGRAM in refused
 
 
-def started(tmp_path, body):
+def started(tmp_path, body, enabled="disabled"):
     fake_program(tmp_path, "systemctl", f'echo "$*" >> {tmp_path}/done\n{body}')
     fake_program(tmp_path, "journalctl", "echo its last words")
-    (command,) = daemon(changed(running=None)).commands
+    (command,) = daemon(changed(running=None, enabled=enabled)).commands
     return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
 
@@ -74,6 +75,18 @@ def test_a_daemon_that_never_failed_is_restarted_too(tmp_path):
     assert (tmp_path / "done").read_text().splitlines() == [
         f"--no-reload -q enable {UNIT}",
         "daemon-reload",
+        f"reset-failed {UNIT}",
+        f"restart {UNIT}",
+        f"is-active -q {UNIT}",
+    ]
+
+
+@pytest.mark.parametrize(("answer", "reloads"), [("echo no", False), ("echo yes", True), ("exit 1", True)])
+def test_for_an_enabled_daemon_systemd_reloads_unless_it_says_that_it_need_not(tmp_path, answer, reloads):
+    done = started(tmp_path, f'[ "$1" != show ] || {answer}', enabled="enabled")
+    assert (done.returncode, done.stderr) == (0, "")
+    assert (tmp_path / "done").read_text().splitlines()[1:] == [
+        *["daemon-reload"] * reloads,
         f"reset-failed {UNIT}",
         f"restart {UNIT}",
         f"is-active -q {UNIT}",

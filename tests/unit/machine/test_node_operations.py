@@ -94,6 +94,14 @@ def test_systemd_reads_its_unit_files_again_when_one_was_placed():
     assert "daemon-reload" not in done.text
 
 
+def test_a_unit_is_enabled_when_it_is_first_written_and_systemd_reloads_once():
+    new, old = (File(f"/etc/systemd/system/{name}.timer", "[Timer]\n", at_boot=True) for name in ("new", "old"))
+    plain = File("/etc/systemd/system/new.service", "[Service]\n")
+    there = {new.path: ABSENT, old.path: in_place(old, sha256="0" * 64), plain.path: ABSENT}
+    done = perform(node.placed, [new, old, plain], facts={Files: there})
+    assert done.texts[3:] == ["systemctl --no-reload -q enable -- new.timer", "systemctl daemon-reload"]
+
+
 @pytest.mark.parametrize(
     ("state", "missing"),
     [
