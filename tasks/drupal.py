@@ -73,7 +73,13 @@ if context.on_a_node():
         if warning := open_installer(there, data.drupal_install or data.site_source is not None):
             ending.say_at_end(warning)
 
-    releases.placed(name="Drupal: release unpacked", wanted=first, where=where, first=True, _if=context.on_first)
+    releases.placed(
+        name="Drupal: release unpacked while a database joins",
+        wanted=first,
+        where=where,
+        first=True,
+        _if=[context.on_first, last_join.is_left_to_the_site],
+    )
 
     galera.joined(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
 
@@ -87,6 +93,8 @@ if context.on_a_node():
         password=password,
         _if=context.on_first,
     )
+
+    releases.placed(name="Drupal: release unpacked", wanted=first, where=where, first=True, _if=context.on_first)
 
     releases.begun(
         name="Drupal: release active on all nodes",

@@ -125,7 +125,7 @@ def test_all_members_are_seen_before_the_site_gets_its_database():
     order = (
         "Gluster: last database but one has joined",
         "Gluster: last database begins to join",
-        "Drupal: release unpacked",
+        "Drupal: release unpacked while a database joins",
         "Drupal: last database has joined",
         "Drupal: all databases in one cluster",
         "Drupal: database and user",
