@@ -260,10 +260,10 @@ def daemon(unit: str, program: str) -> Commands:
     elif state.active == "active" and state.enabled == "enabled" and state.running == state.configured:
         host.noop(f"{unit} runs what is on disk")
     else:
-        read = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] ||'
-        first = read if state.enabled == "enabled" else 'systemctl --no-reload -q enable "$1";'
+        enable = 'systemctl --no-reload -q enable "$1"; systemctl daemon-reload'
+        reload = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
         yield shell.script(
-            f'{first} systemctl daemon-reload; systemctl reset-failed "$1" 2>/dev/null || :; '
+            f'{reload if state.enabled == "enabled" else enable}; systemctl reset-failed "$1" 2>/dev/null || :; '
             'systemctl restart "$1" && sleep 1 && systemctl is-active -q "$1" || '
             '{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }',
             unit,
