@@ -1,5 +1,6 @@
 """What pyinfra's command line was asked for, and how pyinfra is to go about it: config.py needs it before any node is reached."""
 
+import logging
 import sys
 import time
 from collections.abc import Callable
@@ -8,6 +9,7 @@ from typing import Any
 
 import gevent
 import pyinfra_cli.cli
+from paramiko import Transport
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.ssh_util import raise_connect_error
@@ -18,6 +20,7 @@ from webha.run import introspection, own_files
 STATUS = "status.py"
 LOGIN = 4  # seconds for the status until a node's sshd says a word; its questions take 10, and it has 15 for all
 SLOW_LOGIN = 10  # for all of a login, where sshd has spoken: the node is only slow
+UNHEARD = "webha.unheard"  # a logger that is switched off
 
 
 def _asked(name: str) -> Any:
@@ -56,11 +59,23 @@ def configure() -> None:
         SSHConnector.connect = _within(LOGIN, SSHConnector.connect)  # type: ignore[assignment, method-assign]
 
 
+def _transport(connector: SSHConnector) -> Transport | None:
+    client = getattr(connector, "client", None)
+    return client.get_transport() if client is not None else None
+
+
 def _spoke(connector: SSHConnector) -> bool:
     """Whether the node's sshd has said its version, the first that it says."""
-    client = getattr(connector, "client", None)
-    transport = client.get_transport() if client is not None else None
+    transport = _transport(connector)
     return bool(transport is not None and transport.remote_version)
+
+
+def _give_up(connector: SSHConnector) -> None:
+    """End a login without a word: paramiko's thread would wait on, and log a traceback when it ends."""
+    if (transport := _transport(connector)) is not None:
+        logging.getLogger(UNHEARD).disabled = True
+        transport.set_log_channel(UNHEARD)
+        transport.close()
 
 
 def _within(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable[[SSHConnector], None]:
@@ -78,6 +93,7 @@ def _within(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable
         except gevent.Timeout as ended:
             if ended is not limit:
                 raise
+            _give_up(connector)
             took = f"no login within {time.monotonic() - begun:.0f} s"
             raise_connect_error(connector.host, "Could not connect", TimeoutError(took))
         finally:

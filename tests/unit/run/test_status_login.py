@@ -44,3 +44,16 @@ def test_a_silent_sshd_costs_the_same_with_any_number_of_keys(agent, tmp_path):
     assert "[silent]" in run.err
     seconds = [float((tmp_path / name).read_text()) for name in ("begun", "asked")]
     assert seconds[1] - seconds[0] < 4 + 3  # the machine may be busy
+
+
+def test_a_login_that_was_given_up_says_no_more(tmp_path):
+    """The status goes on for longer than paramiko waits for sshd's first word."""
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent.getsockname()[1], "ssh_look_for_keys": False}
+        patience = {"ssh_paramiko_connect_kwargs": {"banner_timeout": 6}}
+        (tmp_path / "inventory.py").write_text(f"nodes = [('silent', {login | patience})]\ncontrol = ['@local']\n")
+        shutil.copy(ROOT / "config.py", tmp_path)
+        (tmp_path / "status.py").write_text("import gevent\ngevent.sleep(3)\n")
+        run = ended(Run(tmp_path, tmp_path, "inventory.py", "status.py"))
+    assert "no login within" in run.err
+    assert "Traceback" not in run.err

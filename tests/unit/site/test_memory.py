@@ -67,7 +67,7 @@ def least(work: Callable[[Path, Path], None], top: Path, count: int) -> int:
 
 @pytest.mark.parametrize("work", [look, repack, unpack])
 def test_an_archive_of_more_files_needs_no_more_memory(tmp_path, monkeypatch, work):
-    monkeypatch.setattr(placing, "_MOST", 50)
+    monkeypatch.setattr(placing, "_MOST", 5)  # how many of them wait for a writer is chance, and 3 KB each
     few, many = (least(work, tmp_path, count) for count in (FEW, MANY))
     assert many - few < OF_ONE * (MANY - FEW)
 
