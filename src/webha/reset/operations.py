@@ -15,8 +15,9 @@ from webha.gluster.facts import Gluster
 from webha.ground import shell
 from webha.ground.forms import all_of
 from webha.ground.manifest import HEADER, LIBRARY, NOTES, Part
+from webha.machine.apt import DPKG_AT_REST
 from webha.machine.facts import INSTALLED
-from webha.machine.operations import DPKG_AT_REST, Commands
+from webha.machine.operations import Commands
 from webha.reset import decisions
 from webha.reset.facts import Remains
 from webha.run.across import facts_of_all
