@@ -1,4 +1,4 @@
-"""Debian's packages of all steps in one transaction: apt and dpkg work once, not once a step. Starts no daemon."""
+"""Debian's packages of all steps at once: apt and dpkg need not work once a step. Starts no daemon."""
 
 from webha.machine import operations as node
 from webha.machine import packages

@@ -8,6 +8,8 @@ from lab.patience import starved
 from tests.lab.nodes import DOCROOT, STEPS, agree, converge, on, refused, whole
 from tests.lab.standin import write
 from tests.lab.states import DEPLOYED, Machines
+from webha.machine.apt import HELD
+from webha.machine.facts import START_BLOCK
 from webha_node.site.layout import LOCAL
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
@@ -30,6 +32,9 @@ def test_three_bare_machines_become_the_cluster(
         said = agree("deploy.py")
         assert "Galera: packages" in said.partition("Detected changes")[2].partition("Beginning operation run")[0]
     whole()
+    assert on("nodoha2", f"ls -d {HELD} {START_BLOCK} 2>/dev/null || :") == "", "apt's run left something"
+    for kind in ("cli", "apache2"):  # PHP came after its extensions
+        assert on("nodoha2", f"cd /etc/php/*/{kind}/conf.d; ls *-gd.ini *-pdo_mysql.ini *-dom.ini | wc -l") == "3"
     machines.now = DEPLOYED
     if not starved():  # there the core alone runs, which needs no save
         machines.keep()

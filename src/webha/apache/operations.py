@@ -11,7 +11,7 @@ from webha.apache.trial import APPLY, sites_and
 from webha.ground import shell
 from webha.ground.forms import all_of
 from webha.machine.facts import Files
-from webha.machine.operations import Commands, File
+from webha.machine.operations import RELOAD_FOR, Commands, File
 from webha.machine.trial import tried
 from webha.run.looks import operation, read_or_refuse
 from webha_node.site.webroot import link
@@ -104,7 +104,7 @@ def configuration_in_force(health_port: int) -> Commands:
 
 # A running unit with processes is a server that systemd started itself, before the unit was handed over. It goes on (KillMode=none).
 _HAND_OVER = f"""
-systemctl daemon-reload
+{RELOAD_FOR}
 [ "$(systemctl show -p SubState --value {state.UNIT})" != running ] || systemctl stop {state.UNIT}
 [ "$(systemctl is-enabled {state.UNIT})" = enabled ] || systemctl -q enable {state.UNIT}
 systemctl reset-failed {state.UNIT} 2>/dev/null || :
@@ -124,7 +124,7 @@ def handed_over(health_port: int) -> Commands:
     elif server.handed:
         host.noop(f"{state.UNIT} is managed by Pacemaker")
     else:
-        yield shell.script(_HAND_OVER)
+        yield shell.script(_HAND_OVER, state.UNIT)
 
 
 @operation()

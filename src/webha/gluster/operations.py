@@ -11,7 +11,7 @@ from webha.gluster.rolling import QUORUM, Rolling
 from webha.ground import shell
 from webha.ground.forms import all_of
 from webha.ground.manifest import HEADER
-from webha.machine.operations import Commands
+from webha.machine.operations import RELOAD_FOR, Commands
 from webha.run.across import Nodes, facts_of_all, run_or_refuse
 from webha.run.looks import operation, read_or_refuse
 
@@ -199,7 +199,7 @@ def mounted(unit: str, brick: str, root: str, seconds: int = 60) -> Commands:
         host.noop(f"the volume is mounted at {root}")
     else:
         dead = "" if not store.mounted else f"umount -l {root}; "
-        yield shell.script(f'{dead}systemctl daemon-reload; systemctl reset-failed "$1" 2>/dev/null || :', unit)
+        yield shell.script(f'{dead}{RELOAD_FOR}; systemctl reset-failed "$1" 2>/dev/null || :', unit)
         yield shell.until(
             f"systemctl start {unit!r} && timeout 10 stat -t {root} >/dev/null",
             seconds,

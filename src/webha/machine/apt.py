@@ -1,6 +1,14 @@
 """How packages are installed on a node (docs/decisions/0003-files-packages-units.md)."""
 
+import re
+from collections.abc import Sequence
+
 from webha.machine.facts import INSTALLED, START_BLOCK, START_BLOCK_MARK
+
+HELD = "/var/lib/webha/install"  # there while apt runs; /run and /tmp may be noexec
+# Extensions that can be installed without PHP's command and its module for Apache; and what brings those.
+_EXTENSION = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
+_PHP = re.compile(r"php[\d.]*(-cli)?|libapache2-mod-php[\d.]*")
 
 # Another apt may be at work (apt-daily at boot, one that a killed run left): dpkg alone does not wait for its lock.
 DPKG_AT_REST = """left=300
@@ -9,22 +17,45 @@ while ! report=$(dpkg --configure -a --force-confdef --force-confold 2>&1); do
   left=$((left - 1)); [ "$left" -gt 0 ] || { printf '%s\\n' "$report" >&2; exit 1; }; sleep 2
 done"""
 
+# systemctl for the packages' own scripts, which ask systemd some 30 times to read all units again. It does so before one is started or
+# reloaded, and when apt ends.
+_SYSTEMCTL = """#!/bin/sh
+asked=${0%/*}/asked real=/bin/systemctl
+case $* in
+  daemon-reload|"--system daemon-reload") exec touch "$asked";;
+  *start*|*reload*|*--now*) if [ -e "$asked" ]; then "$real" daemon-reload && rm -f "$asked"; fi;;
+esac
+exec "$real" "$@"
+"""
+
 # Lists younger than an hour are used as they are; a package they do not know makes them be fetched again.
 INSTALL = f"""
-export DEBIAN_FRONTEND=noninteractive
+# In the locale C the packages' own scripts, which start thousands of programs, take a tenth less.
+export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 # needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: the next apt does its work (its apt-pinvoke).
 export NEEDRESTART_SUSPEND=1
 block={START_BLOCK}
 if ! [ -e "$block" ]; then
   printf '#!/bin/sh\\n# %s\\nexit 101\\n' '{START_BLOCK_MARK}' > "$block"; chmod 755 "$block"
 fi
-unblock() {{ if grep -qs '{START_BLOCK_MARK}' "$block"; then rm -f "$block"; fi; }}
-trap unblock EXIT
-apt="apt-get -q -y -o Acquire::Retries=3 -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
+held={HELD}
+ended() {{
+  if [ -e "$held/asked" ]; then systemctl daemon-reload || :; fi
+  rm -rf "$held"
+  if grep -qs '{START_BLOCK_MARK}' "$block"; then rm -f "$block"; fi
+}}
+trap ended EXIT
 {DPKG_AT_REST}
 [ $# -gt 0 ] || exit 0
 # What was not here before is ours, and goes with a reset. Noted first: an install that is cut off is ours too.
 umask 022; mkdir -p $(dirname {INSTALLED}); printf '%s\\n' "$@" >> {INSTALLED}
+mkdir -p "$held"; cat > "$held/new" <<'END'
+{_SYSTEMCTL}END
+chmod 755 "$held/new"; mv "$held/new" "$held/systemctl"
+path=$PATH; eval "$(apt-config shell path DPkg::Path)"; apt="apt-get -q -y -o DPkg::Path=$held:$path"
+# Translated descriptions are a third of the lists. Where the machine has none yet they are left to its next apt update.
+find /var/lib/apt/lists -maxdepth 1 -name '*_Translation-*' | grep -q . || apt="$apt -o Acquire::Languages=none"
+apt="$apt -o Acquire::Retries=3 -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
 # apt's fetcher was seen to wait for ever for a proxy that had closed; a slow line gets the longer time.
 update() {{ timeout -k 10 120 $apt update || timeout -k 10 1200 $apt update; }}
 find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . || update
@@ -32,3 +63,12 @@ find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . ||
 apt="$apt --no-remove"
 $apt install --no-install-recommends "$@" || {{ update; $apt install --no-install-recommends "$@"; }}
 """
+
+
+def transactions(names: Sequence[str]) -> list[Sequence[str]]:
+    """Return the packages of each transaction: all in one, but PHP's extensions before PHP where both are among them.
+
+    Unpacked together, each extension's script enables it for the command and for Apache, and their scripts do it all again.
+    """
+    early = [one for one in names if _EXTENSION.fullmatch(one)] if any(map(_PHP.fullmatch, names)) else []
+    return [early, [one for one in names if one not in early]] if early else [names]

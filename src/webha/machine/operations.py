@@ -27,6 +27,8 @@ from webha.run.looks import operation, read_or_refuse
 from webha_node.launcher import COMPILED
 
 Commands = Generator[StringCommand, None, None]
+# Has systemd read its units again, unless it says that it knows the unit $1 as it is on disk.
+RELOAD_FOR = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
 
 
 @dataclass(frozen=True)
@@ -171,7 +173,8 @@ def packages(names: str | Iterable[str]) -> Commands:
     if not missing and not state.interrupted and not state.start_blocked:
         host.noop("installed: " + " ".join(wanted))
         return
-    yield shell.script(apt.INSTALL, *missing)
+    for together in apt.transactions(missing):
+        yield shell.script(apt.INSTALL, *together)
 
 
 @operation()
@@ -230,9 +233,8 @@ def daemon(unit: str, program: str) -> Commands:
         host.noop(f"{unit} runs what is on disk")
     else:
         enable = 'systemctl --no-reload -q enable "$1"; systemctl daemon-reload'
-        reload = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
         yield shell.script(
-            f'{reload if state.enabled == "enabled" else enable}; systemctl reset-failed "$1" 2>/dev/null || :; '
+            f'{RELOAD_FOR if state.enabled == "enabled" else enable}; systemctl reset-failed "$1" 2>/dev/null || :; '
             'systemctl restart "$1" && sleep 1 && systemctl is-active -q "$1" || '
             '{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }',
             unit,

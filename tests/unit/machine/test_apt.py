@@ -1,0 +1,105 @@
+"""The script that installs packages, with an apt whose packages' scripts do what a test says."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from webha.ground import shell
+from webha.machine import apt, operations
+from webha.machine.facts import INSTALLED, START_BLOCK, Packages, PackageState
+from webha.reset.decisions import ours
+
+from ..stubs import execute, fake_program, perform
+
+APT_GET = """
+for word; do case $word in DPkg::Path=*) path=${word#*=};; esac; done
+echo "$*" >> "$TOP/apt"
+case $* in *" install "*) PATH=$path sh -ec "$SCRIPTS";; esac
+"""
+
+
+def installed(top: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) -> subprocess.CompletedProcess[str]:
+    """Run it below ``top``."""
+    programs = top / "bin"
+    fake_program(programs, "apt-get", APT_GET)
+    fake_program(programs, "apt-config", f"echo \"path='{programs}:/usr/bin:/bin'\"")
+    fake_program(programs, "dpkg", ":")
+    fake_program(programs, "systemctl", 'echo "$*" >> "$TOP/systemctl"; [ "$1" != is-active ] || exit 3')
+    (top / "lists").mkdir(exist_ok=True)
+    text = apt.INSTALL.replace("/bin/systemctl", f"{programs}/systemctl").replace("/var/lib/apt/lists", f"{top}/lists")
+    for path in (apt.HELD, INSTALLED, START_BLOCK):
+        text = text.replace(path, f"{top}/{Path(path).name}")
+    env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(top), "SCRIPTS": scripts}
+    return execute(shell.script(text, *names), env=env)
+
+
+def heard(top: Path, program: str = "systemctl") -> list[str]:
+    return (top / program).read_text().splitlines() if (top / program).exists() else []
+
+
+@pytest.mark.parametrize(
+    ("asked", "done"),
+    [
+        ([], []),
+        (["daemon-reload", "preset a", "--system daemon-reload"], ["preset a", "daemon-reload"]),
+        (["daemon-reload", "try-restart a", "start b"], ["daemon-reload", "try-restart a", "start b"]),
+        (["daemon-reload", "reload a", "daemon-reload"], ["daemon-reload", "reload a", "daemon-reload"]),
+        (["daemon-reload", "enable --now a"], ["daemon-reload", "enable --now a"]),
+        (["--user daemon-reload"], ["--user daemon-reload"]),
+    ],
+)
+def test_systemd_reads_its_units_before_one_starts_and_at_the_end(tmp_path, asked, done):
+    result = installed(tmp_path, "\n".join([":", *(f"systemctl {one}" for one in asked)]))
+    assert (result.returncode, result.stderr) == (0, "")
+    assert heard(tmp_path) == done
+
+
+def test_a_packages_script_gets_systemds_own_answer(tmp_path):
+    assert installed(tmp_path, "systemctl is-active a || echo $?").stdout == "3\n"
+
+
+def test_where_apt_fails_systemd_reads_its_units_and_nothing_of_ours_stays(tmp_path):
+    assert installed(tmp_path, "systemctl daemon-reload; exit 100").returncode == 100
+    assert heard(tmp_path) == ["daemon-reload"]
+    assert not (tmp_path / "install").exists()
+    assert not (tmp_path / "policy-rc.d").exists()
+
+
+def test_the_next_run_does_what_a_killed_one_put_off(tmp_path):
+    (tmp_path / "install").mkdir()
+    (tmp_path / "install/asked").touch()
+    assert installed(tmp_path, names=()).returncode == 0
+    assert (heard(tmp_path), heard(tmp_path, "apt")) == (["daemon-reload"], [])
+    assert not (tmp_path / "install").exists()
+
+
+@pytest.mark.parametrize("there", [False, True])
+def test_translations_that_the_machine_has_are_kept_up(tmp_path, there):
+    (tmp_path / "lists").mkdir()
+    if there:
+        (tmp_path / "lists/debian_dists_trixie_main_i18n_Translation-es").touch()
+    installed(tmp_path)
+    update, _ = heard(tmp_path, "apt")
+    assert update.endswith(" update")
+    assert ("Acquire::Languages=none" not in update) == there
+
+
+def test_a_reset_knows_this_apt_in_apts_history(tmp_path):
+    installed(tmp_path)
+    assert ours((), f"Commandline: apt-get {heard(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n") == {"x"}
+
+
+@pytest.mark.parametrize(
+    ("missing", "transactions"),
+    [
+        ("apache2 php php-gd php-apcu php-xml", ["php-gd php-xml", "apache2 php php-apcu"]),
+        ("libapache2-mod-php8.3 php8.3-intl", ["php8.3-intl", "libapache2-mod-php8.3"]),
+        ("php-gd rsync", ["php-gd rsync"]),
+        ("php php-apcu", ["php php-apcu"]),
+    ],
+)
+def test_phps_extensions_come_before_php(missing, transactions):
+    done = perform(operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)})
+    assert [one.rpartition(" webha ")[2] for one in done.texts] == transactions
