@@ -10,7 +10,6 @@ from urllib.parse import urlparse
 
 from webha.ground.forms import AsJson
 from webha.site import repacking
-from webha.site.containers import CHUNK, members
 from webha.site.errors import ReleaseError
 from webha.site.repacking import Contents
 from webha_node.site import apps
@@ -87,21 +86,16 @@ def version_of(path: Path, app: App = apps.DRUPAL) -> str | None:
     signs = frozenset(apps.inner(docroot, app.sign) for docroot in app.docroots)
     try:
         levels = _levels(repacking.contents(path))
-        text = _content(next((one for one in levels if _is(one.names) is app), levels[0]), signs)
     except ReleaseError:
         return None
-    found = re.search(app.version.encode(), text)
-    return found[1].decode() if found else None
+    held = next((one for one in levels if _is(one.names) is app), levels[0])
+    return _version(held, signs)
 
 
 @lru_cache(maxsize=4)
-def _content(held: Contents, names: frozenset[str]) -> bytes:
-    """Return the beginning of the first file with one of these names; once a run, for all before it has to be unpacked."""
-    if names & held.names:
-        for name, (_, content) in zip(held.paths, members(held.path), strict=False):
-            if name in names:
-                return bytes(content().read(CHUNK))
-    return b""
+def _version(held: Contents, signs: frozenset[str]) -> str | None:
+    """Return the version that the first file with one of these names says."""
+    return next((held.versions.get(number) for number, name in enumerate(held.paths) if name in signs), None)
 
 
 def described(path: Path, checksum: str, app: App = apps.DRUPAL) -> dict[str, str | None]:

@@ -6,6 +6,7 @@ import tarfile
 import zipfile
 import zlib
 from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from io import BufferedReader
@@ -68,9 +69,20 @@ class _Strict(tarfile.TarInfo):
             raise tarfile.ReadError(str(error)) from error
 
 
+@contextmanager
+def reading(path: Path) -> Generator[None]:
+    """Say by a ReleaseError, with what helps, where the archive turns out to be damaged meanwhile."""
+    try:
+        yield
+    except BROKEN as error:
+        raise ReleaseError(
+            f"{path} is a broken archive, damaged or not complete ({error}): download or pack it again"
+        ) from error
+
+
 def members(path: Path) -> Iterator[tuple[Member, Content]]:
     """Yield what lies in an archive, in its order. Raises ReleaseError for what is none, or is damaged, with what helps."""
-    try:
+    with reading(path):
         if not begins(path):
             raise ReleaseError(f"{path} is empty: download or pack it again")
         if begins(path) == _ZIP:
@@ -80,10 +92,6 @@ def members(path: Path) -> Iterator[tuple[Member, Content]]:
             found = yield from _known(path, file)
         if not found:
             raise ReleaseError(f"{path} is empty: download or pack it again")
-    except BROKEN as error:
-        raise ReleaseError(
-            f"{path} is a broken archive, damaged or not complete ({error}): download or pack it again"
-        ) from error
 
 
 def begins(path: Path) -> bytes:

@@ -1,11 +1,12 @@
 """An archive as the nodes take it: tar, with one folder of files, folders and links that stay in it. What people bring is made into that."""
 
 import os
+import re
 import shutil
 import tarfile
 from array import array
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache
 from itertools import pairwise
 from operator import attrgetter
@@ -14,9 +15,10 @@ from tempfile import SpooledTemporaryFile
 from typing import IO
 
 from webha.site.cached import cached
-from webha.site.containers import CHUNK, NOT_ON_NODES, Member, begins, members
+from webha.site.containers import CHUNK, NOT_ON_NODES, Member, begins, members, reading
 from webha.site.errors import ReleaseError
 from webha.site.listing import Listing, watched
+from webha_node.site.apps import APPS
 
 BLOCK = 4096
 _IN_MEMORY = 64 << 20  # bytes of a file that has several names
@@ -32,6 +34,7 @@ class Contents:
     members: Listing
     left: frozenset[int]  # the numbers of members that are left out
     dotted: bool  # packed as ".": it has no folder of its own around it
+    versions: Mapping[int, str] = field(compare=False)  # what an application's own file says, by the member's number
     top: str = ""  # the folder, with a slash behind it
 
     @property
@@ -94,10 +97,23 @@ def contents(path: Path) -> Contents:
 @lru_cache(maxsize=4)
 def _contents(path: Path, _changed: int, _size: int) -> Contents:
     """Read it once a run: all of it has to be unpacked for that."""
-    found = (member for member, _ in members(path))
-    held = Listing(watched(found, attrgetter("size"), path, _HOW_FAR))
+    versions: dict[int, str] = {}
+    held = Listing(watched(_noting(path, versions), attrgetter("size"), path, _HOW_FAR))
     left = frozenset(_macs(path, held)) | _replaced(path, held)
-    return Contents(path, held, left, all(f"{one.name}/".startswith("./") for one in held))
+    return Contents(path, held, left, all(f"{one.name}/".startswith("./") for one in held), versions)
+
+
+def _noting(path: Path, versions: dict[int, str]) -> Iterator[Member]:
+    """Yield the members, and note the ``versions`` that some of them say."""
+    signs = [(f"/{one.sign}", one.version.encode()) for one in APPS.values() if one.version]
+    for number, (member, content) in enumerate(members(path)):
+        for sign, says in signs:
+            if member.kind == "file" and f"/{member.name}".endswith(sign):
+                with reading(path):
+                    found = re.search(says, content().read(CHUNK))
+                if found:
+                    versions[number] = found[1].decode()
+        yield member
 
 
 def _macs(path: Path, held: Listing) -> Iterator[int]:

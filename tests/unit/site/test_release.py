@@ -163,6 +163,17 @@ def test_a_version_that_is_none_names_no_release(tmp_path, version):
     assert version_of(path) is None
 
 
+def test_an_archive_that_ends_within_the_file_of_its_version_is_called_broken(tmp_path):
+    path = tmp_path / "d.tar"
+    with tarfile.open(path, "w") as tar:
+        info = tarfile.TarInfo("d/core/lib/Drupal.php")
+        info.size = 50_000
+        tar.addfile(info, io.BytesIO(bytes(info.size)))
+    path.write_bytes(path.read_bytes()[:30_000])
+    with pytest.raises(ReleaseError, match="is a broken archive"):
+        verified(path, None)
+
+
 def test_a_broken_archive_is_judged_where_it_is_verified(tmp_path):
     (tmp_path / "d.tar.gz").write_bytes(b"\x1f\x8b\x08" + bytes(4000))
     assert version_of(tmp_path / "d.tar.gz") is None
