@@ -233,8 +233,10 @@ def running(everywhere: str, once: str, nodes: Iterable[str], seconds: int = 180
     for name in (everywhere, once):
         yield shell.run("crm_resource", "--cleanup", "--resource", name)
     located = "timeout 10 crm_resource --resource {} --locate 2>/dev/null | grep -c ' running on: '"
+    # "running on" is said of one that only starts, too. Whoever asks for the address then waits 3 s for ARP to fail.
+    starts = f"timeout 10 crm_mon -1 --resource {once} 2>/dev/null | grep -q ' Starting '"
     yield shell.until(
-        f'[ "$({located.format(everywhere)})" = {len(names)} ] && [ "$({located.format(once)})" = 1 ]',
+        f'[ "$({located.format(everywhere)})" = {len(names)} ] && [ "$({located.format(once)})" = 1 ] && ! {starts}',
         seconds,
         f"{everywhere} to run on all nodes and {once} on one",
         _DIAGNOSIS,

@@ -174,6 +174,16 @@ def test_resources_that_do_not_run_as_they_should_are_cleaned_up_and_waited_for(
     assert "WebServer to run on all nodes and HA_VIP on one" in wait
 
 
+@pytest.mark.parametrize(("shown", "code"), [("Starting nodoha", 1), ("Started nodoha (Monitoring)", 0)])
+def test_an_address_that_only_starts_is_waited_for(tmp_path, shown, code):
+    places = f"case $2 in WebServer) set {' '.join(NAMES)};; *) set nodoha;; esac"
+    fake_program(tmp_path, "crm_resource", f'{places}; printf "resource is running on: %s\\n" "$@"')
+    fake_program(tmp_path, "crm_mon", f"echo '  * HA_VIP\t(ocf:heartbeat:IPaddr2):\t {shown}'")
+    fake_program(tmp_path, "journalctl", ":")
+    *_, wait = running(seconds=0).commands
+    assert execute(wait, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}).returncode == code
+
+
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_a_converged_cluster_is_left_alone(suite):
     one = fact(suite, "cluster")
