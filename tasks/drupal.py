@@ -97,12 +97,13 @@ if context.on_a_node():
     releases.placed(name="Drupal: release unpacked", wanted=first, where=where, first=True, _if=context.on_first)
 
     releases.begun(
-        name="Drupal: release active on all nodes",
+        name="Drupal: release active on the first node",
         wanted=first,
         nodes=names,
         where=where,
         named=release,
         version=data.drupal_version if app is DRUPAL else None,
+        wait=False,  # the others unpack it while the installer works
         _if=context.on_first,
     )
 
@@ -145,6 +146,8 @@ if context.on_a_node():
         confirm=confirm,
         _if=context.on_first,
     )
+
+    releases.followed(name="Drupal: release active on all nodes", wanted=first, nodes=names, _if=context.on_first)
 
     installation.password_alone(
         name="Drupal: old database password revoked",

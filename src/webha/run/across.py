@@ -136,6 +136,12 @@ def program(name: str, asked: Mapping[str, Any]) -> StringCommand:
     return shell.script(f"exec /usr/bin/python3 {ARCHIVE} {name}", stdin=json.dumps(asked))
 
 
+def program_begun(name: str, asked: Mapping[str, Any]) -> StringCommand:
+    """Return the same command, but it does not wait, and nobody hears how the program ends: for work that is asked for again later."""
+    detached = f"setsid --fork /usr/bin/python3 {ARCHIVE} {name} > /dev/null 2>&1"
+    return shell.script(f'asked=$(cat); printf %s "$asked" | {detached}', stdin=json.dumps(asked))
+
+
 class Nodes:
     """The nodes, as an operation gives them commands. Made before its first command: later pyinfra does not know whose privileges count."""
 

@@ -9,9 +9,10 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.ground import shell
+from webha.ground.forms import all_of
 from webha.ground.verdict import Verdict
 from webha.machine.operations import SCRATCH, Commands, room, send
-from webha.run.across import Nodes, facts_of_all, is_due, program, run_or_refuse
+from webha.run.across import Nodes, facts_of_all, is_due, program, program_begun, run_or_refuse
 from webha.run.ending import say_at_end
 from webha.run.looks import operation
 from webha.site import packaging, repacking
@@ -113,11 +114,13 @@ def begun(
     *,
     named: Release | None = None,
     version: str | None = None,
+    wait: bool = True,
 ) -> Commands:
     """Own that the placed release is the first one of a volume that holds none, on all ``nodes``; for one node only.
 
     Does nothing where a release runs; where the data name another one (``named``, or its ``version``) it says so. Refuses what is somebody's.
     A site of ours that has lost its mark gets it back. ``wanted``: None where one was there when the run began.
+    Without ``wait`` the other nodes only begin to unpack it, and :func:`followed` has to come later.
     """
     verdict = to_unpack(of_the_site(where), named.checksum if named else None, version)
     if verdict.action == "other":
@@ -138,11 +141,27 @@ def begun(
     all_nodes = Nodes(PATIENCE)
 
     def work() -> None:
-        _spread(volumes, wanted.name, all_nodes)
+        _spread(volumes if wait else [host.name], wanted.name, all_nodes)
         all_nodes.call(host.name, "site", {"do": "begin", "release": wanted.name})
-        all_nodes.call_all(volumes, "site", {"do": "follow"})
+        if wait:
+            all_nodes.call_all(volumes, "site", {"do": "follow"})
+        elif wanted.local:
+            others = [name for name in volumes if name != host.name]
+            all_nodes.run_on_all(others, program_begun("site", {"do": "spread", "release": wanted.name}))
 
     yield from run_or_refuse(work)
+
+
+@operation()
+def followed(wanted: Wanted | None, nodes: Iterable[str]) -> Commands:
+    """Own that all ``nodes`` have the release that this run has begun, and run it; for one node only. Does nothing without one.
+
+    Where a run ends before this, each node's keeper of the docroot does the same.
+    """
+    if wanted is None:
+        host.noop("a release was there when this run began")
+        return
+    yield from run_or_refuse(partial(Nodes(PATIENCE).call_all, all_of(nodes), "site", {"do": "follow"}))
 
 
 @operation()

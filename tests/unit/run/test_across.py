@@ -1,5 +1,8 @@
 """Whose privileges a look across hosts has."""
 
+import json
+import os
+import subprocess
 from types import SimpleNamespace
 
 import pytest
@@ -7,7 +10,7 @@ from pyinfra.api.config import Config
 
 from webha.run import across
 
-from ..stubs import NAMES
+from ..stubs import NAMES, execute
 
 
 @pytest.fixture
@@ -55,3 +58,14 @@ def test_what_a_host_has_by_itself_is_its_own(ask, own):
 
 def test_outside_of_an_operation_every_host_has_its_own(ask):
     assert ask(None, {"_sudo": True}) == {"brick": "/gluster"}
+
+
+def test_a_program_that_is_only_begun_goes_on_after_its_command(tmp_path, monkeypatch):
+    """It waits at a pipe that is read only after the command has ended."""
+    os.mkfifo(pipe := tmp_path / "pipe")
+    (tmp_path / "node.py").write_text(f"import sys\nopen({str(pipe)!r}, 'w').write(sys.stdin.read())\n")
+    monkeypatch.setattr(across, "ARCHIVE", tmp_path / "node.py")
+    asked = {"do": "spread", "release": "it's $(one)"}
+    done = execute(across.program_begun("site", asked))
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+    assert json.loads(subprocess.run(["cat", pipe], capture_output=True, check=True, timeout=60).stdout) == asked

@@ -177,6 +177,21 @@ def test_the_first_release_of_the_nodes_disks(monkeypatch: pytest.MonkeyPatch):
     assert run(site.begun, of(FLAT), None, NAMES, WHERE) == []
 
 
+@pytest.mark.parametrize("release", [NEW, f"{NEW}-local"])
+def test_the_others_follow_the_first_release_later_where_it_does_not_wait(monkeypatch: pytest.MonkeyPatch, release):
+    cluster = Cluster(monkeypatch, {})
+    one = Wanted(WANTED.release, release, None)
+    monkeypatch.setitem(SITES, Drupal, drupal(code="none"))
+    run(site.begun, of(FLAT), one, NAMES, WHERE, wait=False)
+    done = [(name, what["do"]) for name, what in cluster.asked]
+    unpacked = [("nodoha", "spread"), ("nodoha", "begin"), ("nodoha2", "spread"), ("nodoha3", "spread")]
+    assert done == (unpacked if one.local else [("nodoha", "begin")])
+    cluster.asked.clear()
+    run(site.followed, of(RUNS), one, NAMES)
+    assert sorted(cluster.asked) == [(name, {"do": "follow"}) for name in NAMES]
+    assert run(site.followed, of(RUNS), None, NAMES) == []
+
+
 def begun(one, wanted=WANTED, **named):
     return perform(site.begun, wanted, NAMES, WHERE, facts={Drupal: one}, peers=dict.fromkeys(NAMES, FLAT), **named)
 
