@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from webha.machine.facts import INSTALLED, START_BLOCK, START_BLOCK_MARK
 
 HELD = "/var/lib/webha/install"  # there while apt runs; /run and /tmp may be noexec
+ALONE = "/run/webha-apt.lock"
 # Extensions that can be installed without PHP's command and its module for Apache; and what brings those.
 _EXTENSION = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
 _PHP = re.compile(r"php[\d.]*(-cli)?|libapache2-mod-php[\d.]*")
@@ -34,6 +35,9 @@ INSTALL = f"""
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 # needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: the next apt does its work (its apt-pinvoke).
 export NEEDRESTART_SUSPEND=1
+# One that a killed run left goes on, and would take the block away from this one when it ends.
+umask 077; exec 9> {ALONE}; umask 022
+flock -w 1800 9 || {{ echo "refused: an earlier run still installs packages: look for its apt-get, then run this again" >&2; exit 1; }}
 block={START_BLOCK}
 if ! [ -e "$block" ]; then
   printf '#!/bin/sh\\n# %s\\nexit 101\\n' '{START_BLOCK_MARK}' > "$block"; chmod 755 "$block"
@@ -48,7 +52,7 @@ trap ended EXIT
 {DPKG_AT_REST}
 [ $# -gt 0 ] || exit 0
 # What was not here before is ours, and goes with a reset. Noted first: an install that is cut off is ours too.
-umask 022; mkdir -p $(dirname {INSTALLED}); printf '%s\\n' "$@" >> {INSTALLED}
+mkdir -p $(dirname {INSTALLED}); printf '%s\\n' "$@" >> {INSTALLED}
 mkdir -p "$held"; cat > "$held/new" <<'END'
 {_SYSTEMCTL}END
 chmod 755 "$held/new"; mv "$held/new" "$held/systemctl"
@@ -61,7 +65,7 @@ update() {{ timeout -k 10 120 $apt update || timeout -k 10 1200 $apt update; }}
 find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . || update
 # Not at the price of a package that somebody has: apt would remove what conflicts, a MySQL say.
 apt="$apt --no-remove"
-$apt install --no-install-recommends "$@" || {{ update; $apt install --no-install-recommends "$@"; }}
+{{ $apt install --no-install-recommends "$@" || {{ update; $apt install --no-install-recommends "$@"; }}; }} 9>&-
 """
 
 

@@ -15,7 +15,7 @@ from webha.gluster.facts import Gluster
 from webha.ground import shell
 from webha.ground.forms import all_of
 from webha.ground.manifest import HEADER, LIBRARY, NOTES, Part
-from webha.machine.apt import DPKG_AT_REST, HELD
+from webha.machine.apt import ALONE, DPKG_AT_REST, HELD
 from webha.machine.facts import INSTALLED
 from webha.machine.operations import Commands
 from webha.reset import decisions
@@ -63,14 +63,14 @@ if [ -n "$packages" ]; then
   [ -s {record} ] || rm -f {record}
 fi
 while read -r path; do rm -rf --one-file-system -- "$path"; done < "$lists/paths"
-rm -rf {held} # of an installation that was cut off
+rm -rf {of apt}
 for folder in $empty {library} /var/lib/webha {notes}; do
   [ ! -d "$folder" ] || [ -L "$folder" ] || dpkg -S "$folder" >/dev/null 2>&1 || find "$folder" -xdev -depth -type d -empty -delete
 done
 systemctl daemon-reload; systemctl reset-failed
 """.replace("{record}", INSTALLED)
     .replace("{superfluous}", decisions.SUPERFLUOUS)
-    .replace("{held}", HELD)
+    .replace("{of apt}", f"{HELD} {ALONE}")
     .replace("{library}", LIBRARY)
     .replace("{notes}", NOTES)
     .replace("{ours}", decisions.OURS)

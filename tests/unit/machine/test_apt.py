@@ -2,6 +2,8 @@
 
 import os
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -23,13 +25,14 @@ case $* in *" install "*) PATH=$path sh -ec "$SCRIPTS";; esac
 def installed(top: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) -> subprocess.CompletedProcess[str]:
     """Run it below ``top``."""
     programs = top / "bin"
-    fake_program(programs, "apt-get", APT_GET)
-    fake_program(programs, "apt-config", f"echo \"path='{programs}:/usr/bin:/bin'\"")
-    fake_program(programs, "dpkg", ":")
-    fake_program(programs, "systemctl", 'echo "$*" >> "$TOP/systemctl"; [ "$1" != is-active ] || exit 3')
+    if not programs.exists():
+        fake_program(programs, "apt-get", APT_GET)
+        fake_program(programs, "apt-config", f"echo \"path='{programs}:/usr/bin:/bin'\"")
+        fake_program(programs, "dpkg", ":")
+        fake_program(programs, "systemctl", 'echo "$*" >> "$TOP/systemctl"; [ "$1" != is-active ] || exit 3')
     (top / "lists").mkdir(exist_ok=True)
     text = apt.INSTALL.replace("/bin/systemctl", f"{programs}/systemctl").replace("/var/lib/apt/lists", f"{top}/lists")
-    for path in (apt.HELD, INSTALLED, START_BLOCK):
+    for path in (apt.HELD, apt.ALONE, INSTALLED, START_BLOCK):
         text = text.replace(path, f"{top}/{Path(path).name}")
     env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(top), "SCRIPTS": scripts}
     return execute(shell.script(text, *names), env=env)
@@ -73,6 +76,15 @@ def test_the_next_run_does_what_a_killed_one_put_off(tmp_path):
     assert installed(tmp_path, names=()).returncode == 0
     assert (heard(tmp_path), heard(tmp_path, "apt")) == (["daemon-reload"], [])
     assert not (tmp_path / "install").exists()
+
+
+def test_one_that_a_killed_run_left_does_not_take_the_block_from_the_next(tmp_path):
+    with ThreadPoolExecutor() as beside:
+        left = beside.submit(installed, tmp_path, 'touch "$TOP/begun"; sleep 0.5')
+        while not (left.done() or (tmp_path / "begun").exists()):
+            time.sleep(0.01)
+        following = installed(tmp_path, 'sleep 1; test -x "$TOP/policy-rc.d"')
+    assert (left.result().returncode, following.returncode) == (0, 0)
 
 
 @pytest.mark.parametrize("there", [False, True])
