@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from webha.machine.facts import INSTALLED, START_BLOCK, START_BLOCK_MARK
 
 HELD = "/var/lib/webha/install"  # there while apt runs; /run and /tmp may be noexec
-ALONE = "/run/webha-apt.lock"
+ALONE = f"{HELD}.lock"  # both are of no layer: any reset removes them
 # Extensions that can be installed without PHP's command and its module for Apache; and what brings those.
 _EXTENSION = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
 _PHP = re.compile(r"php[\d.]*(-cli)?|libapache2-mod-php[\d.]*")
@@ -36,7 +36,7 @@ export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 # needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: the next apt does its work (its apt-pinvoke).
 export NEEDRESTART_SUSPEND=1
 # One that a killed run left goes on, and would take the block away from this one when it ends.
-umask 077; exec 9> {ALONE}; umask 022
+mkdir -p $(dirname {ALONE}); umask 077; exec 9> {ALONE}; umask 022
 flock -w 1800 9 || {{ echo "refused: an earlier run still installs packages: look for its apt-get, then run this again" >&2; exit 1; }}
 block={START_BLOCK}
 if ! [ -e "$block" ]; then

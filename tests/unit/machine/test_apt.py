@@ -32,7 +32,7 @@ def installed(top: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) ->
         fake_program(programs, "systemctl", 'echo "$*" >> "$TOP/systemctl"; [ "$1" != is-active ] || exit 3')
     (top / "lists").mkdir(exist_ok=True)
     text = apt.INSTALL.replace("/bin/systemctl", f"{programs}/systemctl").replace("/var/lib/apt/lists", f"{top}/lists")
-    for path in (apt.HELD, apt.ALONE, INSTALLED, START_BLOCK):
+    for path in (apt.HELD, INSTALLED, START_BLOCK):
         text = text.replace(path, f"{top}/{Path(path).name}")
     env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(top), "SCRIPTS": scripts}
     return execute(shell.script(text, *names), env=env)
