@@ -59,20 +59,21 @@ def configure() -> None:
         SSHConnector.connect = _within(LOGIN, SSHConnector.connect)  # type: ignore[assignment, method-assign]
 
 
-def _transport(connector: SSHConnector) -> Transport | None:
+def transport_of(connector: object) -> Transport | None:
+    """Return the SSH connection of a host's connector; None: it has none."""
     client = getattr(connector, "client", None)
     return client.get_transport() if client is not None else None
 
 
 def _spoke(connector: SSHConnector) -> bool:
     """Whether the node's sshd has said its version, the first that it says."""
-    transport = _transport(connector)
+    transport = transport_of(connector)
     return bool(transport is not None and transport.remote_version)
 
 
 def _give_up(connector: SSHConnector) -> None:
     """End a login without a word: paramiko's thread would wait on, and log a traceback when it ends."""
-    if (transport := _transport(connector)) is not None:
+    if (transport := transport_of(connector)) is not None:
         logging.getLogger(UNHEARD).disabled = True
         transport.set_log_channel(UNHEARD)
         transport.close()

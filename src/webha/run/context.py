@@ -221,9 +221,7 @@ def _tune_connection() -> None:
     pyinfra reads without a time limit: a node that loses power during a command would hold the run for ever. paramiko leaves Nagle's
     algorithm on, by which each command waits for the node's delayed acknowledgement (tcp(7), TCP_NODELAY).
     """
-    client = getattr(host.connector, "client", None)
-    transport = client.get_transport() if client is not None else None
-    connection = getattr(transport, "sock", None)
+    connection = getattr(command_line.transport_of(host.connector), "sock", None)
     if isinstance(connection, socket.socket):
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
