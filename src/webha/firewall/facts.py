@@ -16,7 +16,10 @@ _LIST = f"nft -s -t list table {TABLE}"  # without what is in its sets, which ch
 _THERE = f"command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; printf '%s\\n' \"$tables\" | grep -qx 'table {TABLE}'"
 # What our text means, in the kernel's own words: loaded where nothing passes through.
 _MEANT = f"unshare -n sh -c 'nft -f {RULES} && {_LIST}'"
-_SOCKET = re.compile(r"(tcp|udp|raw)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s+\S+(?:\s+users:\(\(\"([^\"]*)\")?")
+# With the kernel module raw_diag, ss names a raw socket after its protocol: "icmp6", "udp", or "???" (iproute2, misc/ss.c,
+# proto_name). Asked for one socket type it omits that column, so raw sockets are listed separately and labelled here.
+_SOCKETS = "ss -Hltunp && ss -Hlwnp | sed 's/^/raw /'"
+_SOCKET = re.compile(r"(tcp|udp|raw)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+|\*)\s+\S+(?:\s+users:\(\(\"([^\"]*)\")?")
 _PEER = re.compile(r"\d+\s+\d+\s+\S+:(\d+)\s+(\S+):(\d+)(?:\s.*)?")
 _LOOPBACK = re.compile(r"127\.|\[::1\]|\[::ffff:127\.|\S+%lo$")
 
@@ -45,7 +48,7 @@ class FirewallState(Probe[Firewall]):
                 "in force": f'meant=$({_MEANT}) && is=$({_LIST}) || exit 2; [ "$meant" = "$is" ] || exit 1',
                 "unit": f"systemctl show -p UnitFileState {UNIT}",
                 "ssh": CONFIGURED,
-                "sockets": "ss -Hltunwp",
+                "sockets": _SOCKETS,
                 "ufw": "command -v ufw >/dev/null && ufw status",
                 "firewalld": "systemctl is-active firewalld.service",
             }
@@ -74,13 +77,17 @@ class FirewallState(Probe[Firewall]):
 
 
 def _listeners(sockets: list[str]) -> tuple[Listener, ...]:
-    """Read ``ss -Hltunwp``, without what only the machine itself reaches. Of raw sockets those that wait for a protocol that the firewall knows."""
+    """Parse the listening sockets that other machines can reach; raw ones only for protocols that the firewall knows."""
     found = set()
     names = {number: name for name, number in PROTOCOLS.items()}
     for line in sockets:
+        if line.split()[0] not in ("tcp", "udp", "raw"):  # a warning, or a socket type that no rule can name
+            continue
         if (read := _SOCKET.match(line)) is None:
             raise probe.ProbeError(f"ss: {line}")
         protocol, address, port, process = read.groups()
+        if port == "*":
+            continue
         if protocol == "raw":
             protocol, port = names.get(int(port), ""), "0"
         if protocol and not _LOOPBACK.match(address):

@@ -1,0 +1,40 @@
+"""The firewall fact reads the sockets of real machines."""
+
+import pytest
+from pyinfra.api.exceptions import FactProcessError
+
+from webha.firewall.facts import FirewallState
+from webha.firewall.state import Listener
+
+from ..captured_facts import text
+
+
+def read_listeners(*lines):
+    opening = "@@webha-begin sockets\n"
+    output = text("trixie-bare", "firewall").replace(opening, opening + "".join(f"{line}\n" for line in lines))
+    return set(FirewallState().process(output.splitlines()).listeners)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        'icmp6 UNCONN 0 0 *%ens3:58 *:* users:(("systemd-network",pid=412,fd=18))',
+        'raw UNCONN 0 0 *%ens3:58 *:* users:(("systemd-network",pid=412,fd=18))',
+        'raw UNCONN 0 0 0.0.0.0:17 0.0.0.0:* users:(("dhcpcd",pid=520,fd=7))',
+        'mptcp LISTEN 0 4096 *:9100 *:* users:(("node_exporter",pid=700,fd=3))',
+        "udp UNCONN 0 0 0.0.0.0:* 0.0.0.0:*",
+        "RTNETLINK answers: Invalid argument",
+    ],
+)
+def test_lines_that_no_rule_depends_on_are_skipped(line):
+    assert read_listeners(line) == read_listeners()
+
+
+def test_a_vrrp_socket_is_a_listener():
+    line = 'raw UNCONN 0 0 0.0.0.0%ens3:112 0.0.0.0:* users:(("keepalived",pid=800,fd=13))'
+    assert read_listeners(line) - read_listeners() == {Listener("vrrp", 0, "keepalived")}
+
+
+def test_an_unreadable_tcp_socket_is_an_error_that_quotes_the_line():
+    with pytest.raises(FactProcessError, match="tcp LISTEN somewhere"):
+        read_listeners("tcp LISTEN somewhere")
