@@ -12,6 +12,7 @@ from webha.apache.manifest import (
     STATUS_USERS,
     TMPFILES,
 )
+from webha.apache.owner_rules import add_auth_merging
 from webha.apache.state import AGENT, modules, own_rules
 from webha.apache.trial import TLS
 from webha.apache.trial import php as php_of
@@ -54,6 +55,8 @@ if context.on_a_node():
             ending.say_at_end(warning)
 
     users = context.or_stop(status_page.htpasswd, data.https) if data.status_page else ""
+
+    rules = context.or_stop(own_rules, data.apache_rules)
 
     settings, commands = context.or_stop(php.settings, data, context.debian())
 
@@ -101,7 +104,7 @@ if context.on_a_node():
                 certificate=CERTIFICATE if certificate else None,
                 redirected=redirected,
                 trusted_proxies=list(map(str, networks(data.trusted_proxies))),
-                rules=context.or_stop(own_rules, data.apache_rules),
+                rules=add_auth_merging(rules, str(link()), APPS[data.app].uploads_url),
                 hsts=context.or_stop(keys.lasting, data.https, data.https_hsts),
                 status_page=live.FILE if users else None,
                 status_users=STATUS_USERS,

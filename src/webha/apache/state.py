@@ -15,6 +15,8 @@ UNIT = "apache2.service"
 # PHP runs inside Apache, in its processes and not in threads.
 PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})
 
+_ACCESS_MODULES = ("alias", "setenvif")  # enabled by default in Debian
+
 AGENT = "/usr/lib/ocf/resource.d/webha/apache"  # ours, ocf:webha:apache
 _CLOCK = "%A, %d-%b-%Y %H:%M:%S"
 
@@ -61,8 +63,12 @@ def running_mpm(status: str) -> str | None:
 
 
 def modules(asked: Iterable[str], debian: int, *, encrypted: bool = False) -> tuple[str, ...]:
-    """Return the modules that are enabled on this Debian release: those ``asked`` for, what makes the pages, and TLS where wanted."""
-    return tuple(dict.fromkeys((*asked, PROCESSES, f"php{PHP_VERSIONS[debian]}", *(("ssl",) if encrypted else ()))))
+    """Return the modules that are enabled on this Debian release: those ``asked`` for, those of the access rules, PHP, and TLS if needed."""
+    return tuple(
+        dict.fromkeys(
+            (*asked, *_ACCESS_MODULES, PROCESSES, f"php{PHP_VERSIONS[debian]}", *(("ssl",) if encrypted else ()))
+        )
+    )
 
 
 def started_at(status: str, now: float) -> float | None:

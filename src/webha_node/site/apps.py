@@ -41,6 +41,13 @@ class App:
     made_of: tuple[str, ...] = ()  # further folders of its code
 
     @property
+    def uploads_url(self) -> str:
+        """The path of the uploads below the served folder."""
+        return next(
+            (link for link, target in self.links.items() if f"{self.shared}/{target}" == self.uploads), self.uploads
+        )
+
+    @property
     def folders(self) -> tuple[str, ...]:
         """The folders at the top of what is served that are its own, and no owner's."""
         named = (self.shared, *self.links, *self.needs, *self.beside, *self.added, *self.made_of)

@@ -27,9 +27,9 @@ def sites(*enabled):
 
 @pytest.mark.parametrize(("debian", "php"), [(12, "php8.2"), (13, "php8.4")])
 def test_what_makes_the_pages_is_enabled_whatever_is_asked_for(debian, php):
-    assert modules(["rewrite", "status"], debian) == ("rewrite", "status", "mpm_prefork", php)
-    assert modules([php], debian) == (php, "mpm_prefork")
-    assert modules([php], debian, encrypted=True) == (php, "mpm_prefork", "ssl")
+    assert modules(["rewrite", "status"], debian) == ("rewrite", "status", "alias", "setenvif", "mpm_prefork", php)
+    assert modules([php], debian) == (php, "alias", "setenvif", "mpm_prefork")
+    assert modules([php], debian, encrypted=True) == (php, "alias", "setenvif", "mpm_prefork", "ssl")
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_threads_go_before_processes_come(tmp_path):
         assert (done.returncode, done.stderr) == (0, "")
     assert log.read_text().splitlines() == 2 * [
         "a2dismod -q -f mpm_event",
-        "a2enmod -q mpm_prefork php8.4 rewrite",
+        "a2enmod -q alias mpm_prefork php8.4 rewrite setenvif",
         "a2ensite -q webha",
     ]
 
