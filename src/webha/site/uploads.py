@@ -1,5 +1,6 @@
 """An archive of uploads, looked at on the control machine: it is one folder of files, wherever in the archive that lies."""
 
+import re
 import unicodedata
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -10,10 +11,19 @@ from webha.site import repacking
 from webha.site.archive import ReleaseError, digest
 from webha.site.moving import Given
 from webha.site.repacking import Contents
+from webha_node.site.apps import DRUPAL, WORDPRESS
 
 FOLDERS = ("files", "uploads")  # a Drupal's, a WordPress'
 _HOW = "pack it with: tar -C sites/default -czf files.tar.gz files"
 _LINKS = "pack it with -h, which packs what links lead to: tar -C sites/default -hczf files.tar.gz files"
+
+_UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/files|wp-content/uploads)")
+# Only a site has these. A bare index.php is not among them: WordPress plugins put one into their upload folders.
+_SITE_FILE = re.compile(
+    rf"(?:^|/)(?:{re.escape(DRUPAL.sign)}|{re.escape(WORDPRESS.sign)}|wp-config\.php|(?:sites/[^/]+|default)/settings\.php)$"
+    r"|^(?:settings\.php|composer\.json|vendor/autoload\.php)$"
+    r"|^(?:(?:web|docroot|public|public_html)/)?(?:sites/[^/]+/files|wp-content/(?:uploads|plugins|themes))/"
+)
 
 
 @dataclass(frozen=True)
@@ -45,6 +55,7 @@ class Uploads(Given):
 def uploads(path: Path) -> Uploads:
     """Look at an archive of uploads. Raises ReleaseError where it is not one folder of files and folders."""
     found = _folder(repacking.contents(path))
+    _refuse_site(found)
     links = [name for member, name in found.listed if member.kind == "link" and name is not None]
     if links:
         what = f"{links[0]} is a link" if links[0] else "the folder of uploads is a link, so it has no uploads"
@@ -56,13 +67,26 @@ def _folder(held: Contents) -> Contents:
     """Return what lies in the folder of uploads."""
     tops = {name.partition("/")[0] for name in held.each_name()}
     if held.dotted and not tops & set(FOLDERS):
-        return held
+        nested = next(filter(_UPLOADS_PATH.fullmatch, held.folders()), None)
+        return held.below(nested or "")
     if len(tops) != 1:
         raise ReleaseError(f"{held.path} does not have exactly one folder of uploads: {_HOW}")
     folder = next((one for one in (*tops, *held.folders()) if one.rpartition("/")[2] in FOLDERS), None)
     if folder is None:
         raise ReleaseError(f"{held.path} has the uploads below {min(held.each_name())}: {_HOW}")
     return held.below(folder)
+
+
+def _refuse_site(found: Contents) -> None:
+    """Raise ReleaseError if the files that would become public include a site's code or settings."""
+    site_file = next(filter(_SITE_FILE.search, found.each_name()), None)
+    if site_file is None:  # a plain PHP application: index.php with further code beside it
+        scripts = {name for name in found.each_name() if name.endswith(".php") and "/" not in name}
+        site_file = min(scripts - {"index.php"}, default=None) if "index.php" in scripts else None
+    if site_file is not None:
+        raise ReleaseError(
+            f"{found.path} contains a site, not only uploads (it has {found.top}{site_file}), and every upload is public: {_HOW}"
+        )
 
 
 def notes(found: Contents) -> list[str]:

@@ -33,7 +33,10 @@ def arrived(path):
 
 @pytest.mark.parametrize(
     "folder",
-    ["files/", "./files/", "./", "sites/default/files/", "/var/www/web/sites/default/files/", "wp-content/uploads/"],
+    [
+        *("files/", "./files/", "./", "sites/default/files/", "/var/www/web/sites/default/files/"),
+        *("wp-content/uploads/", "./web/sites/default/files/", "./wp-content/uploads/", "./default/files/"),
+    ],
 )
 def test_the_folder_of_uploads_is_found(tmp_path, folder):
     assert arrived(tar(tmp_path / "f.gz", below(folder, FILES))) == FILES
@@ -69,6 +72,37 @@ def test_a_macs_notes_hard_links_and_a_zip_are_no_trouble(tmp_path):
 def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, links, words):
     with pytest.raises(ReleaseError, match=words):
         uploads(tar(tmp_path / "f.gz", files, links))
+
+
+@pytest.mark.parametrize("folder", ["./", "files/", "./public_html/"])
+@pytest.mark.parametrize(
+    "site",
+    [
+        ["web/index.php", "web/core/lib/Drupal.php", "web/sites/default/files/a.jpg", "backup.sql"],
+        ["default/settings.php", "default/files/a.jpg"],
+        ["index.php", "wp-config.php", "wp-content/uploads/a.jpg"],
+        ["wp-content/plugins/own/own.php", "wp-content/uploads/a.jpg"],
+        ["old/copy/sites/example.org/settings.php", "a.jpg"],
+    ],
+    ids=lambda names: names[0],
+)
+def test_an_archive_that_contains_a_site_is_refused(tmp_path, folder, site):
+    with pytest.raises(ReleaseError, match=r"contains a site, not only uploads \(it has .+\).*pack it with"):
+        uploads(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
+
+
+def test_a_plain_php_application_is_refused(tmp_path):
+    with pytest.raises(ReleaseError, match=r"it has config\.php"):
+        uploads(tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""}))
+
+
+@pytest.mark.parametrize(
+    "files",
+    [{"index.php": "", "plugin/index.php": "", "plugin/settings.php": "", "a.jpg": ""}, {"2026/files/a.jpg": ""}],
+    ids=["plugin files", "a subfolder named files"],
+)
+def test_uploads_that_only_resemble_a_site_arrive_unchanged(tmp_path, files):
+    assert arrived(tar(tmp_path / "f.gz", below("./", files))) == files
 
 
 def test_names_that_pages_may_miss_are_kept_and_said(tmp_path):
