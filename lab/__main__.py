@@ -9,26 +9,31 @@ import time
 from collections.abc import Iterator
 from types import FrameType
 
-from lab import access, cloud, gateway, lifecycle, loss, network, node, saves
-from lab.layout import CLOUD, FLOATING_IP, NODES, SPARES, SUITES, LabError, Node
+from lab import access, cloud, gateway, lifecycle, loss, network, node, saves, vm
+from lab.layout import CLOUD, FLOATING_IP, NODES, SPARES, SUITES, LabError, Node, has_kvm
 from lab.variant import PLAIN, VARIANTS, chosen
 
 _BY_NAME = {one.name: one for one in (*NODES, *SPARES, CLOUD)}
 
 
-def up(suite: str | None, variant: str | None, with_cloud: bool) -> None:
+def up(suite: str | None, variant: str | None, with_cloud: bool, vms: list[tuple[str, str]]) -> None:
     lifecycle.require_host()
     with lifecycle.locked():
         current = lifecycle.running()
         wanted = (suite or current or SUITES[0], variant or chosen().name)
+        kinds = dict(vms) if vms else vm.get_kinds()
+        kinds = {name: kind for name, kind in kinds.items() if kind != vm.CONTAINER}
         if current is None:
-            lifecycle.up(wanted[0], VARIANTS[variant or PLAIN])
-        elif wanted == (current, chosen().name):
+            lifecycle.up(wanted[0], VARIANTS[variant or PLAIN], dict(vms))
+        elif wanted == (current, chosen().name) and kinds == vm.get_kinds():
             lifecycle.restore()
+        elif wanted == (current, chosen().name):
+            print("lab: switching to other kinds of machine: the current nodes are deleted", file=sys.stderr)
+            lifecycle.up(wanted[0], VARIANTS[wanted[1]], kinds)
         else:
             before, after = (" ".join(one for one in two if one != PLAIN) for two in ((current, chosen().name), wanted))
             print(f"lab: switching from {before} to {after}: the {before} nodes are gone", file=sys.stderr)
-            lifecycle.up(wanted[0], VARIANTS[wanted[1]])
+            lifecycle.up(wanted[0], VARIANTS[wanted[1]], kinds)
         if with_cloud and not cloud.up():
             lifecycle.add_cloud()
     status()
@@ -85,6 +90,8 @@ def _condition(one: Node) -> str:
     if not node.is_on(one):
         return "off"
     words = ["paused" if node.machine(one).frozen() else "on", "unplugged" if one.isolated.exists() else "plugged in"]
+    if one.vm_kind:
+        words.append(f"{one.vm_kind} VM ({'KVM' if has_kvm() else 'emulated'})")
     return ", ".join([*words, "loses packets"] if loss.concerns(one) else words)
 
 
@@ -100,26 +107,22 @@ def boot(one: Node) -> None:
     print(f"lab: {one.name} is on")
 
 
-def renew(one: Node) -> None:
+def renew(one: Node, kind: str | None) -> None:
     with _lab(one):
         began = time.monotonic()
-        lifecycle.renew(one)
+        lifecycle.renew(one, kind)
     print(f"lab: {one.name} is another machine, and bare, after {time.monotonic() - began:.1f} s")
 
 
 def isolate(one: Node) -> None:
     with _lab(one):
-        one.isolated.touch()
-        if network.exists(one.name):
-            network.cable_down(one)
+        node.set_cable(one, plugged=False)
     print(f"lab: {one.name} is unplugged from the network")
 
 
 def rejoin(one: Node) -> None:
     with _lab(one):
-        one.isolated.unlink(missing_ok=True)
-        if network.exists(one.name):
-            network.cable_up(one)
+        node.set_cable(one, plugged=True)
     print(f"lab: {one.name} is plugged into the network")
 
 
@@ -172,7 +175,15 @@ def run(command: list[str], environment: dict[str, str] | None = None) -> None:
     os.execvpe(command[0], command, environment or dict(os.environ))  # noqa: S606 -- the user's own command
 
 
-_OF_A_NODE = {one.__name__: one for one in (cut, boot, renew, isolate, rejoin, pause, resume, undrop)}
+_OF_A_NODE = {one.__name__: one for one in (cut, boot, isolate, rejoin, pause, resume, undrop)}
+
+
+def _parse_vm_option(text: str) -> tuple[str, str]:
+    name, _, kind = text.partition("=")
+    names, kinds = [node.name for node in NODES], (*vm.KINDS, vm.CONTAINER)
+    if name not in names or kind not in kinds:
+        raise argparse.ArgumentTypeError(f"expected {'|'.join(names)}={'|'.join(kinds)}, got {text!r}")
+    return name, kind
 
 
 def _arguments() -> argparse.Namespace:
@@ -182,6 +193,14 @@ def _arguments() -> argparse.Namespace:
     verb.add_argument("--suite", choices=SUITES, help=f"default: what is up, or {SUITES[0]}")
     verb.add_argument("--variant", choices=VARIANTS, help=f"machines of another kind; default: what is up, or {PLAIN}")
     verb.add_argument("--cloud", action="store_true", help="and an OpenStack: Debian's own Keystone and Neutron")
+    verb.add_argument(
+        "--vm",
+        type=_parse_vm_option,
+        action="append",
+        default=[],
+        metavar="NODE=KIND",
+        help=f"run NODE as a virtual machine ({' or '.join(vm.KINDS)}); repeatable; default: what is up, or containers",
+    )
     verbs.add_parser("down", help="leave nothing running; images, packages and keys are kept for the next time")
     verbs.add_parser("status", help="what is up; exit code 1 if the lab is down")
     verbs.add_parser("reset", help="three bare nodes again, of the same suite and variant")
@@ -206,6 +225,10 @@ def _arguments() -> argparse.Namespace:
     for name, text in helps.items():
         verb = verbs.add_parser(name, help=text)
         verb.add_argument("node", choices=_BY_NAME, metavar="NODE")
+        if name == "renew":
+            verb.add_argument(
+                "--vm", choices=(*vm.KINDS, vm.CONTAINER), help="the new machine's kind; default: the same"
+            )
         if name == "ssh":
             verb.add_argument("command", nargs=argparse.REMAINDER)
     verb = verbs.add_parser("drop", help="lose the packets from a node to another, not those the other way")
@@ -224,13 +247,11 @@ def _arguments() -> argparse.Namespace:
 def _dispatch(given: argparse.Namespace) -> int:
     match given.verb:
         case "up":
-            up(given.suite, given.variant, given.cloud)
-        case "down":
-            down()
+            up(given.suite, given.variant, given.cloud, given.vm)
+        case "down" | "reset":
+            {"down": down, "reset": reset}[given.verb]()
         case "status":
             return status()
-        case "reset":
-            reset()
         case "save":
             save(given.name)
         case "load":
@@ -239,6 +260,8 @@ def _dispatch(given: argparse.Namespace) -> int:
             run(network.inside(*given.command), access.environment())
         case "ssh":
             run(access.ssh(_BY_NAME[given.node], *given.command))
+        case "renew":
+            renew(_BY_NAME[given.node], given.vm)
         case "drop":
             drop(loss.Loss(given.node, given.other, given.port, given.percent))
         case verb:

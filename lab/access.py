@@ -61,7 +61,7 @@ def ssh(node: Node, *command: str, user: str = "root", **more: object) -> list[s
         "IdentitiesOnly": "yes",
         "UserKnownHostsFile": KNOWN_HOSTS,
         "StrictHostKeyChecking": "yes",
-        "ConnectTimeout": 5,
+        "ConnectTimeout": int(patient(5, node)) if node.vm_kind else 5,
         "KexAlgorithms": "curve25519-sha256",  # the default of OpenSSH 9.2, sntrup761, takes a third of a second
         "LogLevel": "ERROR",
         "SetEnv": "WEBHA_LAB=1",
@@ -75,7 +75,7 @@ def kept(node: Node, *command: str) -> list[str]:
     """The same over one connection, which the next command finds. It ends with the lab, and with `let_go`."""
     line = ssh(
         node, *command, ControlMaster="auto", ControlPath=socket(node), ControlPersist="yes",
-        ServerAliveInterval=5, ServerAliveCountMax=int(patient(4)),
+        ServerAliveInterval=5, ServerAliveCountMax=int(patient(4, node)),
     )  # fmt: skip
     return _connections(node).wrap(*line)
 
@@ -103,7 +103,7 @@ def answers(node: Node, command: str, user: str = "root", timeout: float = 5) ->
                 ssh(node, command, user=user),
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
-                timeout=patient(timeout),
+                timeout=patient(timeout, node),
                 check=False,
             ).returncode
             == 0
@@ -114,7 +114,8 @@ def answers(node: Node, command: str, user: str = "root", timeout: float = 5) ->
 
 def environment() -> dict[str, str]:
     """What a command of `run` finds in its environment."""
-    login = {} if chosen().login == "root" else {"WEBHA_SSH_USER": chosen().login}
+    user = "debian" if any(node.vm_kind == "cloud" for node in _MACHINES) else chosen().login
+    login = {} if user == "root" else {"WEBHA_SSH_USER": user}
     cloud = {"OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)} if CLOUDS_YAML.exists() else {}
     return {
         **login,

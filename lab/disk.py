@@ -18,6 +18,8 @@ def limit(node: Node, free: int) -> None:
 
     As on a real machine, ext4 keeps a twentieth of it for root.
     """
+    if node.vm_kind:
+        raise LabError(f"{node.name} is a VM: its disk has a fixed size already")
     if is_on(node):
         raise LabError(f"{node.name} is on: cut its power before its disk is changed")
     if node.own_disk.exists():

@@ -8,7 +8,7 @@ import os
 import subprocess
 import sys
 
-from lab import network
+from lab import network, vm
 from lab.layout import CLOUD, NODES, SHARE, SPARES, Node
 from lab.node import machine
 
@@ -19,7 +19,17 @@ _ENVIRONMENT = {
 }
 
 
+def run_vm(node: Node) -> int:
+    """Run a VM node until it powers off. QEMU handles reboots itself."""
+    network.plug(node)
+    code = subprocess.run(machine(node).wrap(*vm.build_qemu_command(node)), check=False).returncode
+    network.unplug(node)
+    return code
+
+
 def keep(node: Node) -> int:
+    if node.vm_kind:
+        return run_vm(node)
     group = machine(node)
     command = [
         "systemd-nspawn",

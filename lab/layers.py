@@ -46,7 +46,14 @@ def below(suite: str, variant: Variant) -> dict[Node, tuple[Path, ...]]:
     base = (image.ensure(suite),)
     common = _over(base, variant.everywhere)
     first = _over(common, variant.first)
-    return {one: first if one == NODES[0] else common for one in (*NODES, *SPARES)}
+    return {one: _add_vm_layer(one, first if one == NODES[0] else common) for one in (*NODES, *SPARES)}
+
+
+def _add_vm_layer(node: Node, images: tuple[Path, ...]) -> tuple[Path, ...]:
+    """Add the kernel, boot loader and network setup of a VM node; a container's images stay as they are."""
+    if node.vm_kind is None:
+        return images
+    return (_layer(f"vm-{node.vm_kind}", images, (_SCRIPTS / "vm.sh").read_text()), *images)
 
 
 def _over(images: tuple[Path, ...], scripts: tuple[str, ...]) -> tuple[Path, ...]:
@@ -55,8 +62,8 @@ def _over(images: tuple[Path, ...], scripts: tuple[str, ...]) -> tuple[Path, ...
     return images
 
 
-def _layer(name: str, images: tuple[Path, ...]) -> Path:
-    script = _PRELUDE + (_SCRIPTS / f"{name}.sh").read_text().replace("@packages@", " ".join(_packages()))
+def _layer(name: str, images: tuple[Path, ...], preamble: str = "") -> Path:
+    script = _PRELUDE + preamble + (_SCRIPTS / f"{name}.sh").read_text().replace("@packages@", " ".join(_packages()))
     recipe = "\n".join([*(one.name for one in images), _INSIDE, script])
     made = STATE / "images" / f"{name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
     if not made.exists():

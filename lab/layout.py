@@ -1,7 +1,10 @@
 """Names, addresses and paths of the lab, and its one kind of error."""
 
+import os
+import re
 import subprocess
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 STATE = Path("/var/lib/webha-lab")  # kept: base images, packages, keys; and the nodes' disks while the lab is up
@@ -47,6 +50,20 @@ class Node:
         return self.disk / "brick"
 
     @property
+    def vm_record(self) -> Path:
+        """The file that holds the node's kind while it is a virtual machine (lab/vm.py)."""
+        return RUN / f"{self.name}.vm"
+
+    @property
+    def vm_kind(self) -> str | None:
+        """The kind of virtual machine, or None for a container."""
+        return self.vm_record.read_text() if os.access(self.vm_record, os.R_OK) else None
+
+    @property
+    def vm_disk(self) -> Path:
+        return self.disk / "disk.raw"
+
+    @property
     def console(self) -> Path:
         return RUN / f"{self.name}.console"
 
@@ -73,6 +90,16 @@ SPARES = (
 )
 
 CLOUD = Node("cloud", "10.0.0.2", "02:00:0a:00:00:02")  # Keystone and Neutron, only with `up --cloud`
+
+
+@cache
+def has_kvm() -> bool:
+    """Whether VM nodes get hardware virtualisation.
+
+    /dev/kvm alone does not tell: the PVM module provides it without vmx or svm, and cannot boot Debian's kernel.
+    """
+    flags = Path("/proc/cpuinfo").read_text()
+    return os.access("/dev/kvm", os.R_OK | os.W_OK) and re.search(r"\b(vmx|svm)\b", flags) is not None
 
 
 def call(*command: str, stdin: str | None = None) -> str:

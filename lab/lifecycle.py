@@ -5,11 +5,11 @@ import fcntl
 import os
 import shutil
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lab import access, cloud, disk, gateway, layers, limits, loss, network, node, saves, visitor
+from lab import access, cloud, disk, gateway, layers, limits, loss, network, node, saves, visitor, vm
 from lab.group import Group
 from lab.layout import CLOUD, HUB, NODES, READY, RUN, SHARE, SPARES, STATE, VARIANT, LabError, Node
 from lab.patience import wait
@@ -63,12 +63,14 @@ def running() -> str | None:
     return READY.read_text().strip() if READY.exists() and network.exists(HUB) else None
 
 
-def up(suite: str, variant: Variant, saved: str | None = None) -> None:
+def up(suite: str, variant: Variant, vm_kinds: Mapping[str, str], saved: str | None = None) -> None:
     """Three nodes, reachable, bare or those of a save; or nothing at all, if that fails."""
+    _check_vm_kinds(vm_kinds, variant)
     _tear_down()
     try:
         RUN.mkdir(mode=0o700)
         VARIANT.write_text(variant.name)
+        vm.set_kinds(vm_kinds)
         access.prepare()
         network.create_hub()
         gateway.start()
@@ -78,6 +80,13 @@ def up(suite: str, variant: Variant, saved: str | None = None) -> None:
         down()
         raise
     node.empty_trash(wait=False)
+
+
+def _check_vm_kinds(vm_kinds: Mapping[str, str], variant: Variant) -> None:
+    if set(vm_kinds.values()) - {vm.CONTAINER}:
+        vm.require_host()
+        if variant.own_brick:
+            raise LabError(f"the variant {variant.name} has a second disk, which VM nodes do not support")
 
 
 def reset(suite: str, saved: str | None = None) -> None:
@@ -104,14 +113,17 @@ def reset(suite: str, saved: str | None = None) -> None:
     node.empty_trash(wait=False)
 
 
-def renew(one: Node) -> None:
+def renew(one: Node, kind: str | None = None) -> None:
     """Put another machine in the place of a node: bare, with host keys of its own, under the old name and address; or switch a spare one on."""
     if one not in (*NODES, *SPARES):
         raise LabError(f"{one.name} is no node of the cluster")
-    images = layers.below(str(running()), chosen())[one]
+    vm_kinds = {one.name: kind} if kind else {}
+    _check_vm_kinds(vm_kinds, chosen())
     node.switch_off(one)
     one.isolated.unlink(missing_ok=True)
     node.discard_disk(one)
+    vm.set_kinds(vm_kinds)
+    images = layers.below(str(running()), chosen())[one]
     access.new_host_key(one)
     _new_disk(one, images, chosen())
     node.switch_on(one)
@@ -134,6 +146,9 @@ def save(called: str) -> None:
     if new := [one.name for one in NODES if access.renewed(one).exists()]:
         raise LabError(f"{', '.join(new)} has host keys that no save keeps: script/lab reset")
     suite, variant = str(running()), chosen()
+    for one in NODES:
+        if one.vm_kind:  # or the save would lack what is still in the guest's page cache
+            access.answers(one, "sync", timeout=60)
     each(node.switch_off)
     saves.save(called, suite, variant.name)
     load(called)
@@ -143,8 +158,9 @@ def load(called: str) -> None:
     """Have the nodes of a save, in the place of those that there are."""
     saves.check(called)
     suite, variant = saves.kind(called)
-    if (running(), chosen().name) != (suite, variant):
-        up(suite, VARIANTS[variant], called)
+    vm_kinds = saves.get_vm_kinds(called)
+    if (running(), chosen().name, vm.get_kinds()) != (suite, variant, vm_kinds):
+        up(suite, VARIANTS[variant], vm_kinds, called)
     else:
         reset(suite, called)
 
@@ -195,9 +211,7 @@ def restore() -> None:
         limits.relax(one)
         limits.unpin(one)
         if one.isolated.exists():
-            one.isolated.unlink()
-            if network.exists(one.name):
-                network.cable_up(one)
+            node.set_cable(one, plugged=True)
     each(boot)
     if cloud.up():
         cloud.restore()

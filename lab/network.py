@@ -1,6 +1,6 @@
 """The lab's network: a bridge in a namespace of its own, and one cable from it to each node.
 
-Nothing of it exists in the host's namespace, and no node has a default route: no packet can leave.
+Nothing of it exists in the host's namespace, and the hub has no default route: no packet can leave.
 """
 
 from pathlib import Path
@@ -17,6 +17,11 @@ _FILES = Path("/etc/netns") / HUB  # `ip netns exec` lays these over /etc for th
 
 def exists(namespace: str) -> bool:
     return (Path("/run/netns") / namespace).exists()
+
+
+def has_cable(name: str) -> bool:
+    """Whether the hub has a link of that name: a container's veth or a VM's tap."""
+    return exists(HUB) and name in call("ip", "-n", HUB, "-brief", "link", "show").replace("@", " ").split()
 
 
 def inside(*command: str) -> list[str]:
@@ -48,17 +53,25 @@ def remove_hub() -> None:
 def plug(node: Node) -> None:
     """Give a node that is off a new, clean network: like a machine's, it forgets addresses and sockets with the power."""
     unplug(node)
+    if node.vm_kind:
+        call("ip", "-n", HUB, "tuntap", "add", "dev", node.name, "mode", "tap")
+    else:
+        _create_namespace(node)
+    call("ip", "-n", HUB, "link", "set", node.name, "master", BRIDGE)
+    if not node.isolated.exists():
+        call("ip", "-n", HUB, "link", "set", node.name, "up")
+
+
+def _create_namespace(node: Node) -> None:
+    """Create a container's network namespace, with its address and a veth pair to the hub."""
     call("ip", "netns", "add", node.name)
     call("ip", "-n", node.name, "link", "set", "lo", "up")
     cable = ["type", "veth", "peer", "name", "eth0", "address", node.mac, "netns", node.name]
     call("ip", "-n", HUB, "link", "add", node.name, *cable)
-    call("ip", "-n", HUB, "link", "set", node.name, "master", BRIDGE)
     call("ip", "-n", node.name, "address", "add", f"{node.address}/24", "broadcast", "+", "dev", "eth0")
     call("ip", "-n", node.name, "link", "set", "eth0", "up")
     # As a router's DNAT would: clients outside are answered through the gateway. No default route: no packet can leave.
     call("ip", "-n", node.name, "route", "add", OUTSIDE, "via", GATEWAY)
-    if not node.isolated.exists():
-        call("ip", "-n", HUB, "link", "set", node.name, "up")
 
 
 def unplug(node: Node) -> None:
@@ -68,7 +81,7 @@ def unplug(node: Node) -> None:
 
 def detach(name: str) -> None:
     """Remove the cable and the namespace of that name. The cable goes first: deleting a namespace takes its links only later."""
-    if exists(HUB) and name in call("ip", "-n", HUB, "-o", "link", "show", "type", "veth").replace("@", " ").split():
+    if has_cable(name):
         call("ip", "-n", HUB, "link", "delete", name)
     if exists(name):
         call("ip", "netns", "delete", name)
@@ -121,6 +134,8 @@ def cable_down(node: Node) -> None:
 def cable_up(node: Node) -> None:
     """Plug in, and wait until packets pass: the kernel takes up to a second to notice a carrier."""
     call("ip", "-n", HUB, "link", "set", node.name, "up")
+    if node.vm_kind:  # the other end is the guest's (vm.set_carrier)
+        return
     ends = ((HUB, node.name), (node.name, "eth0"))
     wait(
         lambda: all("state UP" in call("ip", "-n", where, "-o", "link", "show", link) for where, link in ends),

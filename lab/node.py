@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lab import access, network
+from lab import access, network, vm
 from lab.group import Group
 from lab.layout import DOMAIN, RUN, STATE, LabError, Node, call
 from lab.patience import patient
@@ -26,10 +26,22 @@ ff02::2 ip6-allrouters
 
 def new_disk(node: Node, *images: Path) -> None:
     """A bare disk: the image (several: the uppermost first), and what tells this machine from the others."""
-    make_folders(node)
-    mount_images(node, images)
+    if node.vm_kind:
+        with vm.create_disk(node, images):
+            _write_identity(node)
+    else:
+        make_folders(node)
+        mount_images(node, images)
+        _write_identity(node)
+
+
+def _write_identity(node: Node) -> None:
+    """Write the machine's id, name and keys to its mounted disk."""
     # Without a machine-id of its own systemd takes the boot for the first one and enables every unit by preset.
     (node.root / "etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
+    if node.vm_kind == "cloud":
+        vm.write_cloud_seed(node)
+        return
     (node.root / "etc/hostname").write_text(f"{node.name}\n")
     (node.root / "etc/hosts").write_text(_HOSTS.format(name=node.name, domain=DOMAIN))
     key = access.host_key(node)
@@ -109,6 +121,8 @@ def machine(node: Node) -> Group:
 
 def switch_on(node: Node) -> None:
     """Start the keeper, which boots the node and boots it again when it reboots (lab/keeper.py)."""
+    if node.vm_kind:
+        vm.start_dhcp_server()
     keeper = [sys.executable, "-P", "-m", "lab.keeper", node.name]
     Group(f"{node.name}/keeper").start(*keeper, log=node.console)
 
@@ -120,25 +134,37 @@ def wait_until_reachable(node: Node, *, bare: bool) -> None:
 
     A BARE node is also waited for until all its units are up; one that carries the stack may not get there by itself.
     """
-    patience = patient(60)
+    patience = patient(60, node)
     deadline = time.monotonic() + patience
     while not access.answers(node, "test ! -e /run/nologin"):
         if not is_on(node):
             raise LabError(f"{node.name} went off while booting: see {node.console}")
         if time.monotonic() > deadline:
             raise LabError(f"{node.name} is on but gives no ssh login after {patience:.0f} s: see {node.console}")
-        time.sleep(0.1)
+        time.sleep(2 if node.vm_kind else 0.1)  # each login attempt slows an emulated boot
     if bare:
         access.answers(node, "systemctl is-system-running --wait", timeout=30)
 
 
 def switch_off(node: Node) -> None:
     """A power cut. The cable goes first: a kernel that still could would close its connections, and peers would know."""
-    if network.exists(node.name):
+    if network.has_cable(node.name):
         network.cable_down(node)
     access.let_go(node)
     Group(node.name).kill()
     network.unplug(node)
+
+
+def set_cable(node: Node, *, plugged: bool) -> None:
+    """Plug or unplug the node's cable. It stays so through reboots."""
+    if plugged:
+        node.isolated.unlink(missing_ok=True)
+    else:
+        node.isolated.touch()
+    if network.has_cable(node.name):
+        (network.cable_up if plugged else network.cable_down)(node)
+        if node.vm_kind:
+            vm.set_carrier(node, up=plugged)
 
 
 def pause(node: Node) -> None:
@@ -149,3 +175,5 @@ def pause(node: Node) -> None:
 def resume(node: Node) -> None:
     """Let it go on where it was."""
     machine(node).thaw()
+    if node.vm_kind:  # the cable may have changed meanwhile
+        vm.set_carrier(node, up=not node.isolated.exists())

@@ -5,12 +5,14 @@ import time
 from collections.abc import Callable
 from functools import cache
 
-from lab.layout import LabError
+from lab.layout import NODES, SPARES, LabError, Node, has_kvm
 
 # Rounds that Debian 12's Python makes in a quarter of a second on each processor of the usual machine, two cores of an AMD EPYC.
 _WORK = 3_000_000
 _USUAL = 0.25
 _STARVED = 2.0
+# How many times longer than a container a VM node takes: it boots a kernel, and may be emulated.
+_KVM, _EMULATED = 2.0, 10.0
 
 
 @cache
@@ -33,8 +35,10 @@ def starved() -> bool:
     return factor() >= _STARVED
 
 
-def patient(seconds: float) -> float:
-    """Return the time-out for this machine."""
+def patient(seconds: float, node: Node | None = None) -> float:
+    """Return the timeout for this machine and this node; without a node, for the lab's slowest one."""
+    if any(candidate.vm_kind for candidate in ([node] if node else (*NODES, *SPARES))):
+        seconds *= _KVM if has_kvm() else _EMULATED
     return seconds * factor()
 
 

@@ -14,7 +14,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from lab import node
+from lab import node, vm
 from lab.layout import NODES, STATE, LabError, Node, call
 
 SAVES = STATE / "saves"
@@ -35,7 +35,8 @@ def name(suite: str, variant: str) -> str:
             digest.update(f"{path.relative_to(ROOT)} {hashlib.sha256(path.read_bytes()).hexdigest()}\n".encode())
     archive = os.environ.get("WEBHA_DRUPAL_ARCHIVE")
     digest.update(Path(archive).read_bytes() if archive else b"")
-    return f"{suite}-{variant}-{digest.hexdigest()[:12]}"
+    vms = "".join(f"-{name}={kind}" for name, kind in vm.get_kinds().items())
+    return f"{suite}-{variant}{vms}-{digest.hexdigest()[:12]}"
 
 
 def save(called: str, suite: str, variant: str) -> None:
@@ -48,7 +49,7 @@ def save(called: str, suite: str, variant: str) -> None:
     if SECRETS.is_dir():
         shutil.copytree(SECRETS, partial / "secrets")
         (partial / "secrets").chmod(0o700)
-    known = {"suite": suite, "variant": variant, "images": below, "protected": protected}
+    known = {"suite": suite, "variant": variant, "images": below, "protected": protected, "vms": vm.get_kinds()}
     (partial / _RECORD).write_text(json.dumps(known))
     shutil.rmtree(SAVES / called, ignore_errors=True)
     partial.rename(SAVES / called)
@@ -59,6 +60,9 @@ def save(called: str, suite: str, variant: str) -> None:
 def _keep(one: Node, folder: Path) -> list[str]:
     """Copy what is changed in place, keep the rest of what the node wrote as a layer; return the images below it."""
     (folder / "data").mkdir(parents=True)
+    if one.vm_kind:
+        one.vm_disk.rename(folder / one.vm_disk.name)
+        return []
     there = [path for path in IN_PLACE if (one.root / path).is_dir()]
     if there:
         copied = ["cp", "-a", "--sparse=always", "--parents", *there, str(folder / "data")]
@@ -94,6 +98,9 @@ def load(called: str) -> None:
     give_back_secrets(called)
     for one in NODES:
         kept = SAVES / called / one.name
+        if one.vm_kind:
+            vm.copy_disk(kept / one.vm_disk.name, one)
+            continue
         node.make_folders(one)
         call("cp", "-a", "--sparse=always", f"{kept}/data/.", str(one.disk / "upper"))
         node.mount_images(one, [*sorted(kept.glob("layer-*")), *map(Path, known["images"][one.name])])
@@ -105,6 +112,11 @@ def kind(called: str) -> tuple[str, str]:
     """Return the save's suite and variant."""
     known = _record(called)
     return known["suite"], known["variant"]
+
+
+def get_vm_kinds(called: str) -> dict[str, str]:
+    """Return the kind of each VM node in the save."""
+    return dict(_record(called).get("vms", {}))
 
 
 def check(called: str) -> None:

@@ -5,15 +5,22 @@ from pathlib import Path
 
 import pytest
 
-from lab import access, layers, variant
+from lab import access, layers, layout, variant, vm
 from lab.layout import NODES
+from lab.patience import patient
 from lab.variant import PLAIN, VARIANTS
 
 SCRIPTS = sorted(Path(layers.__file__).with_name("variants").glob("*.sh"))
 
 
+@pytest.fixture(autouse=True)
+def _without_this_machines_lab(tmp_path, monkeypatch):
+    monkeypatch.setattr(layout, "RUN", tmp_path)
+
+
 def test_every_script_is_of_some_variant():
     named = {name for one in VARIANTS.values() for name in (*one.everywhere, *one.first)}
+    named |= {"vm", *(f"vm-{kind}" for kind in vm.KINDS)}
     assert named == {path.stem for path in SCRIPTS}
     assert set(VARIANTS) == {PLAIN, "hardened", "packaged", "spanish", "used"}
 
@@ -50,6 +57,18 @@ def test_layers_lie_over_the_image_and_are_made_once(made):
     assert layers.below("trixie", VARIANTS["used"]) == images
     assert made == ["used", "used-first"]
     assert {len(one) for one in layers.below("trixie", VARIANTS[PLAIN]).values()} == {1}
+
+
+def test_a_vm_has_one_more_layer_and_a_cloud_vm_changes_the_login(made, monkeypatch):
+    monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
+    vm.set_kinds({NODES[1].name: "cloud"})
+    images = layers.below("trixie", VARIANTS["packaged"])
+    assert made == ["packaged", "vm-cloud"]
+    assert images[NODES[1]][1:] == images[NODES[0]]
+    assert access.environment()["WEBHA_SSH_USER"] == "debian"
+    assert patient(10, NODES[0]) < patient(10, NODES[1]) == patient(10)
+    vm.set_kinds({NODES[1].name: vm.CONTAINER})
+    assert vm.get_kinds() == {}
 
 
 def test_a_layer_over_another_image_is_another(made, tmp_path, monkeypatch):
