@@ -26,7 +26,7 @@ class Standing:
     hour: int  # bytes that the cluster writes to the database in an hour, on average
     kept: int | None  # bytes of writes that Galera keeps for a node that was away; None: not told
     boot: int = BOOT  # megabytes on /boot
-    no_disks: tuple[str, ...] = ()  # disks that the boot loader would be written to, and that are not there
+    boot_loader: str = ""  # why an upgrade of GRUB would fail
 
 
 def target(asked: object, reboot: object = None) -> str:
@@ -83,10 +83,8 @@ def _of_one(name: str, one: Standing, to: str, *, begun: bool) -> list[str]:
         found.append(
             f"{name} has {one.boot} MB free on /boot, {BOOT} MB are needed for the next kernel: apt-get autoremove --purge there removes old ones"
         )
-    if one.no_disks:
-        found.append(
-            f"{name} would write its boot loader to {', '.join(one.no_disks)}, which is not there: dpkg-reconfigure grub-pc"
-        )
+    if one.boot_loader:
+        found.append(f"{name} {one.boot_loader}")
     if one.held:
         found.append(f"{name} holds packages back: apt-mark unhold {' '.join(one.held)}")
     if one.newer:

@@ -65,7 +65,7 @@ def in_turn(
             wait_until_whole(nodes, order, [name] if name in out else [], HEAL, {*apart} & {*order[place:]} - {name})
             if work.do(nodes, name, asked) == "reboot":
                 work.restart_machine(nodes, name)
-                work.do(nodes, name, {"do": "back"})
+                work.do(nodes, name, {"do": "rebooted"})
         except PyinfraError as error:
             raise PyinfraError(decisions.stopped(name, order, str(error))) from error
     wait_until_whole(nodes, order, seconds=HEAL)

@@ -13,7 +13,17 @@ from shutil import disk_usage
 from webha_node import sql
 from webha_node.commands import run, said
 from webha_node.files import replace
-from webha_node.upkeep import pacemaker, packages, pool, service, services, sources, transfer
+from webha_node.upkeep import (
+    boot_loader,
+    interface_names,
+    pacemaker,
+    packages,
+    pool,
+    service,
+    services,
+    sources,
+    transfer,
+)
 from webha_node.upkeep.values import UpkeepError, Values
 
 RELEASE, BOOT = Path("/etc/os-release"), Path("/proc/sys/kernel/random/boot_id")
@@ -49,19 +59,13 @@ def examine(_: Values, to: str) -> str:
         "begun": RECORD.exists(),
         "free": min(disk_usage(one).free for one in DISKS) // 2**20,
         "boot": disk_usage("/boot").free // 2**20,
-        "no_disks": no_disks(said("debconf-show", "grub-pc", seconds=60) or ""),
+        "boot_loader": boot_loader.find_problem(),
         "held": (said("apt-mark", "showhold", seconds=60) or "").split(),
         "newer": packages.pending() if now != to and not RECORD.exists() else [],
         "hour": hour,
         "kept": kept,
     }
     return json.dumps(found)
-
-
-def no_disks(text: str) -> list[str]:
-    """Return the disks that the boot loader's package would write to and that are not there, as on a copied machine."""
-    found = re.search(r"^.? ?grub-pc/install_devices: (.+)$", text, re.MULTILINE)
-    return [one for one in (found[1].split(", ") if found else ()) if not Path(one).exists()]
 
 
 def traffic(text: str) -> tuple[int, int | None]:
@@ -101,16 +105,18 @@ def move(values: Values, to: str) -> str:
                 service.leave(values, f"upgrade to Debian {to}")
         _hold()
         _installs_in(BOOT.read_text().strip())
-        services.stopped_well(services.DATABASE)  # the next version need not read what a killed one has left
+        services.stop_database_cleanly()
+        interface_names.pin_names()
         print("installing: there is no way back for this node from here on", flush=True)
         packages.moved("systemd-cryptsetup" if _settings(CRYPTTAB) else "")
         _php()
-        if _settings(SYSCTL) and not READ.exists():  # Debian 13 reads the folder alone
-            READ.symlink_to(SYSCTL)
         if release() != to:
             raise UpkeepError(
                 f"apt has ended, but this node still runs {release()}: 'apt-cache policy {BASE}' says why"
             )
+    if "\nboot " in RECORD.read_text():  # also after an interruption just after apt's end
+        _keep_sysctl_settings()
+        boot_loader.update_arm64_cloud_loader()
     if BOOT.read_text().strip() in RECORD.read_text():
         print("the machine restarts", flush=True)
         return "reboot"
@@ -148,6 +154,15 @@ def _settings(file: Path) -> bool:
     """Whether a file has lines that are no comments."""
     lines = file.read_text().splitlines() if file.exists() else ()
     return any(one.strip() and one.strip()[0] not in "#;" for one in lines)
+
+
+def _keep_sysctl_settings() -> None:
+    """Keep /etc/sysctl.conf in effect: Debian 13's procps moves an edited one aside, and systemd reads only sysctl.d."""
+    moved_aside = SYSCTL.with_name(f"{SYSCTL.name}.dpkg-bak")
+    if not SYSCTL.exists() and _settings(moved_aside):
+        moved_aside.rename(SYSCTL)
+    if _settings(SYSCTL) and not READ.exists():
+        READ.symlink_to(SYSCTL)
 
 
 def _hold() -> None:
@@ -191,5 +206,6 @@ def settle(_: Values) -> str:
         words = " ".join((done.stderr or done.stdout).split()[-40:])
         raise UpkeepError(f"mariadb-upgrade failed: {words}")
     pool.raised()
+    interface_names.remove_unneeded_pins()
     RECORD.unlink(missing_ok=True)
     return ""

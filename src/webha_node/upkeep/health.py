@@ -18,7 +18,8 @@ _SQL = (
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size')"
 )
 CLIENTS = 2  # of each node: its mount and its self-heal daemon
-_OWED = re.compile(r"^Number of entries in (?:heal pending|split-brain): (\S+)$", re.MULTILINE)
+# The total also counts files that are being healed right now, which are not "in heal pending" (glfs-heal.c).
+_OWED = re.compile(r"^Total Number of entries: (\S+)$", re.MULTILINE)
 
 
 def problems(
@@ -102,7 +103,7 @@ def _connections(keeper: docroot.Keeper, values: Values, without: Collection[str
 def _owed(volume: str, bricks: int) -> list[str]:
     owed = said("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
     counts = _OWED.findall(owed or "")
-    if len(counts) != 2 * bricks or not all(one.isdigit() for one in counts):
+    if len(counts) != bricks or not all(one.isdigit() for one in counts):
         return ["Gluster does not say whether files need healing"]
     return [f"{sum(map(int, counts))} files need healing"] if any(map(int, counts)) else []
 

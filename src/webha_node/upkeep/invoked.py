@@ -39,14 +39,20 @@ def main(values: Values) -> None:
 
 
 def ancestor(pid: int) -> int | None:
-    """Return the process above ``pid`` that is an unattended-upgrade; None: there is none."""
+    """Return the unattended-upgrade above ``pid``, or None.
+
+    apt runs its hooks in a short-lived fork with the same name, so the outermost of adjacent matches is the real one.
+    """
+    caller = None
     while pid > 1:
         status = (PROC / str(pid) / "status").read_text()
         found = dict(line.split(":\t", 1) for line in status.splitlines() if ":\t" in line)
         if found["Name"] == CALLER:
-            return pid
+            caller = pid
+        elif caller is not None:
+            break
         pid = int(found["PPid"])
-    return None
+    return caller
 
 
 def _hold(values: Values, caller: int, answer: int) -> None:

@@ -15,8 +15,14 @@ PROC, BOOT = Path("/proc"), Path("/boot")
 # Written by packages, where unattended-upgrades or another notifier is installed.
 REQUIRED = Path("/run/reboot-required")
 _UNIT = re.compile(r"/([^/\n]+\.(?:service|mount))(?:/[^/\n]*)*$", re.MULTILINE)
-# They hold sessions, or everybody is connected to them: a restart would cost more than a reboot.
-WITH_THE_MACHINE = ("dbus.service", "dbus-broker.service", "systemd-logind.service")
+# Only a reboot renews these. They hold sessions, or a restart would take the network or the owner's guests and containers
+# down under the running cluster. needrestart leaves the same kinds alone (needrestart.conf, override_rc).
+_NEEDS_REBOOT = re.compile(
+    r"(dbus|dbus-broker|systemd-logind"
+    r"|networking|ifup|ifupdown-pre|dhcpcd|NetworkManager|ModemManager|wpa_supplicant|ppp|ovs-vswitchd|ovsdb-server"
+    r"|bird6?|frr|openvpn(-client|-server)?|strongswan(-starter)?|tinc|tailscaled|zerotier-one"
+    r"|docker|containerd|libvirtd|virtlogd|lxc|lxcfs)(@.*)?\.service"
+)
 
 
 def replaced(folders: str = "/(?:usr|lib|lib64|bin|sbin)") -> re.Pattern[str]:
@@ -58,11 +64,20 @@ def machine(stale: Iterable[str] = ()) -> str:
     """Say why the machine has to be started anew; empty: it has not. ``stale``: units that run replaced code."""
     if REQUIRED.exists():
         return "a package asks for it (/run/reboot-required)"
+    held = sorted(filter(needs_reboot, stale))
+    return describe_old_kernel() or (f"{', '.join(held)} runs replaced code" if held else "")
+
+
+def needs_reboot(name: str) -> bool:
+    """Whether the unit must not be restarted on a running node."""
+    return _NEEDS_REBOOT.fullmatch(name) is not None
+
+
+def describe_old_kernel() -> str:
+    """Return a sentence if a newer kernel is installed than the running one, otherwise an empty string."""
     running = os.uname().release
-    if (newest := newest_kernel(running, [one.name for one in BOOT.glob("vmlinuz-*")])) != running:
-        return f"the kernel {newest} is installed, {running} runs"
-    held = sorted(set(stale) & set(WITH_THE_MACHINE))
-    return f"{', '.join(held)} runs replaced code" if held else ""
+    newest = newest_kernel(running, [path.name for path in BOOT.glob("vmlinuz-*")])
+    return f"the kernel {newest} is installed, {running} runs" if newest != running else ""
 
 
 def newest_kernel(running: str, files: Iterable[str]) -> str:

@@ -59,12 +59,15 @@ def refreshed(*, always: bool = False) -> None:
     """Fetch apt's lists, where they are old."""
     newest = max((one.stat().st_mtime for one in LISTS.glob("*_Packages*")), default=0.0)
     if always or time.time() - newest > FRESH:
-        _call(*_APT, "update", seconds=1200)
+        # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
+        _call(*_APT, "--error-on=any", "update", seconds=1200)
 
 
 def pending(how: Sequence[str] = WITHIN) -> list[str]:
-    """Return the packages that an upgrade would bring, by name; new ones that those need, too, a kernel say."""
-    return re.findall(r"^Inst (\S+) ", _simulated(how), re.MULTILINE)
+    """Return the packages that an upgrade would install, new dependencies included, or finish installing."""
+    unfinished_names = list_unfinished()
+    repair = ("--fix-broken",) if unfinished_names else ()  # apt simulates nothing else while dependencies are unmet
+    return sorted({*unfinished_names, *re.findall(r"^Inst (\S+) ", _simulated((*repair, *how)), re.MULTILINE)})
 
 
 def _simulated(how: Sequence[str]) -> str:
@@ -77,8 +80,27 @@ def _simulated(how: Sequence[str]) -> str:
 def upgraded() -> None:
     """Upgrade; first finish what was cut off. A changed configuration file stays as it is."""
     with _no_starts():
-        _call(*_CONFIGURE, seconds=1800)
+        _finish_interrupted_run("--no-remove")
         _call(*_APT, *WITHIN, seconds=7200)
+    if names := list_unfinished():
+        raise UpkeepError(f"apt has ended, but {', '.join(names)} are not fully installed: see 'dpkg --audit'")
+
+
+def _finish_interrupted_run(*options: str) -> None:
+    # dpkg fails on packages whose dependencies were not unpacked yet. apt repairs those, and reports what remains.
+    run(*_CONFIGURE, seconds=1800, env=_QUIET)
+    _call(*_APT, *options, "--fix-broken", "install", seconds=7200)
+
+
+def install(name: str) -> None:
+    """Install one package without starting any service."""
+    with _no_starts():
+        _call(*_APT, "install", name, seconds=1800)
+
+
+def is_installed(name: str) -> bool:
+    """Whether the package's files are on this machine, configured or not."""
+    return run("dpkg-query", "-W", "-f", "${db:Status-Abbrev}", name, seconds=60).stdout[1:2] not in ("", "n", "c")
 
 
 def fetched() -> None:
@@ -121,21 +143,24 @@ def moved(besides: str = "") -> None:
     ``besides``: a package that the machine needs there, and did not need before.
     """
     with _no_starts():
-        run(
-            *_CONFIGURE, seconds=1800, env=_QUIET
-        )  # as far as it goes: what misses others that are not unpacked apt mends
-        _call(*_APT, "--fix-broken", "install", seconds=7200)
+        _finish_interrupted_run()
         _call(*_APT, *TO_THE_NEXT, seconds=7200)
-        if besides:
-            _call(*_APT, "install", besides, seconds=1800)
+    if besides:
+        install(besides)
 
 
 def unfinished() -> bool:
     """Whether dpkg was cut off at its work, or packages miss others."""
-    states = run("dpkg-query", "-W", "-f", "${db:Status-Abbrev}\\n", seconds=60).stdout
+    return bool(list_unfinished()) or run("apt-get", "-q", "check", seconds=300).returncode != 0
+
+
+def list_unfinished() -> list[str]:
+    """Return the packages that an interrupted dpkg has left behind."""
+    done = run("dpkg-query", "-W", "-f", "${db:Status-Abbrev} ${Package}\\n", seconds=60)
+    if done.returncode != 0:
+        raise UpkeepError(f"dpkg-query cannot list the packages: {_last(done.stderr)}")
     # The second letter says what a package is: half-installed, unpacked, half-configured, or its triggers wait (dpkg-query(1)).
-    cut = re.search(r"^.[HUFWt]", states, re.MULTILINE) is not None
-    return cut or run("apt-get", "-q", "check", seconds=300).returncode != 0
+    return re.findall(r"^.[HUFWt]. (\S+)$", done.stdout, re.MULTILINE)
 
 
 @contextmanager

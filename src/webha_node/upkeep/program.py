@@ -27,6 +27,7 @@ DONE: dict[str, Callable[..., str]] = {
     "look": look,
     "move": debian.move,
     "plan": renewal.plan,
+    "rebooted": renewal.finish_reboot,
     "renew": renewal.renew,
     "settle": debian.settle,
 }

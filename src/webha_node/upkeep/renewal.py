@@ -6,8 +6,8 @@ A turn that was cut off is gone on with by the next one: the node's note says th
 import json
 from dataclasses import dataclass
 
-from webha_node.upkeep import left_out, outdated, pacemaker, packages, service, services
-from webha_node.upkeep.values import Values
+from webha_node.upkeep import boot_loader, left_out, outdated, pacemaker, packages, service, services
+from webha_node.upkeep.values import UpkeepError, Values
 
 NEEDED, ALWAYS, NEVER = "needed", "always", "never"
 
@@ -25,7 +25,10 @@ def _plan(*, upgrade: bool) -> Plan:
     stale = outdated.units()
     if upgrade:
         packages.refreshed()
-    return Plan(packages.pending() if upgrade else [], sorted(stale), outdated.machine(stale))
+    pending = packages.pending() if upgrade else []
+    if boot_loader.PACKAGE in pending and (problem := boot_loader.find_problem()):
+        raise UpkeepError(f"this node {problem}")
+    return Plan(pending, sorted(filter(services.is_renewable, stale)), outdated.machine(stale))
 
 
 def plan(_: Values, upgrade: bool) -> str:
@@ -61,3 +64,14 @@ def renew(values: Values, upgrade: bool, restart: bool, reboot: str) -> str:
         print(f"a restart of the machine is left to do: {why}", flush=True)
     services.renewed(values, stale, everything=restart)
     return service.back(values)
+
+
+def finish_reboot(values: Values) -> str:
+    """Bring the node back after its reboot. Raises UpkeepError afterwards if it did not boot its newest kernel."""
+    service.back(values)
+    if problem := outdated.describe_old_kernel():
+        raise UpkeepError(
+            f"it is back in service, but after the reboot {problem}: check GRUB_DEFAULT in /etc/default/grub and run "
+            "update-grub. To keep the old kernel, remove the new one or pass --data reboot=False"
+        )
+    return ""

@@ -3,15 +3,19 @@
 import re
 import time
 from collections.abc import Collection
+from pathlib import Path
 
+from webha_node import grastate
 from webha_node.commands import run, said
-from webha_node.upkeep.outdated import WITH_THE_MACHINE
+from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
 
 START = 1900.0  # seconds: a database may take a full copy
 STOP = 300.0
 CLUSTER = ("corosync.service", "pacemaker.service")
 GLUSTERD, DATABASE, KEEPER = "glusterd.service", "mariadb.service", "webha-docroot.timer"
+APACHE = "apache2.service"
+GRASTATE = Path("/var/lib/mysql/grastate.dat")
 # glusterd starts both, of all volumes. The docroot's client ends with its mount, and other mounts are somebody's.
 _PROCESSES = "^/usr/sbin/glusterfsd |^/usr/sbin/glusterfs .*glustershd"
 # They log people out, or are what asks.
@@ -28,6 +32,21 @@ def started(values: Values) -> None:
         if run("systemctl", "-q", "is-active", unit).returncode != 0:
             print(f"starting {unit}", flush=True)
             start(unit)
+
+
+def is_renewable(unit: str) -> bool:
+    """Whether a node's turn replaces the unit's processes without a reboot."""
+    if needs_reboot(unit) or _LEFT.match(unit):
+        return False
+    # Restarting a oneshot unit would repeat its job. Apache's is one, but Pacemaker restarts the server itself.
+    return unit == APACHE or _read_property(unit, "Type") != "oneshot"
+
+
+def _read_property(unit: str, name: str) -> str:
+    value = said("systemctl", "show", "-p", name, "--value", unit, seconds=60)
+    if value is None:
+        raise UpkeepError(f"systemd does not answer: see 'systemctl show -p {name} {unit}'")
+    return value.strip()
 
 
 def renewed(values: Values, stale: Collection[str], *, everything: bool) -> None:
@@ -52,10 +71,7 @@ def renewed(values: Values, stale: Collection[str], *, everything: bool) -> None
         stop(*reversed(CLUSTER))
         for unit in CLUSTER:
             start(unit)
-    for unit in sorted(units - ours - {*WITH_THE_MACHINE}):
-        kind = said("systemctl", "show", "-p", "Type", "--value", unit) or "oneshot"
-        if _LEFT.match(unit) or kind.strip() == "oneshot":  # what does something once does it with what it began with
-            continue
+    for unit in filter(is_renewable, sorted(units - ours - {APACHE})):
         _say(unit)
         done = run("systemctl", "try-restart", unit, seconds=STOP)
         if done.returncode != 0:
@@ -97,17 +113,33 @@ def stop(*units: str) -> None:
             raise UpkeepError(f"{unit} does not stop: {' '.join(done.stderr.split())}")
 
 
-def stopped_well(unit: str) -> None:
-    """Stop a unit; where systemd had to kill it, start it and stop it once more. Raises UpkeepError where it is killed again."""
+def stop_database_cleanly() -> None:
+    """Leave MariaDB stopped after a clean shutdown: the next major version does not recover from this one's crash.
+
+    One that crashed or was killed is started, so that it recovers, and stopped again. Raises UpkeepError if that fails.
+    """
+    if _is_database_cleanly_stopped():
+        return
     for _ in range(2):
-        if run("systemctl", "-q", "is-active", unit).returncode != 0:
+        if _read_property(DATABASE, "ActiveState") != "active":
+            print(f"{DATABASE} did not shut down cleanly: starting it, so that it recovers", flush=True)
+            start(DATABASE)
+        stop(DATABASE)
+        if _read_property(DATABASE, "Result") == "success":
             return
-        stop(unit)
-        if (said("systemctl", "show", "-p", "Result", "--value", unit) or "").strip() == "success":
-            return
-        print(f"{unit} was killed as it did not stop in time: it is started, and stopped again", flush=True)
-        start(unit)
-    raise UpkeepError(f"{unit} does not stop by itself in time: journalctl -u {unit}")
+    raise UpkeepError(f"{DATABASE} does not stop by itself in time: journalctl -u {DATABASE}")
+
+
+def _is_database_cleanly_stopped() -> bool:
+    """Ask both witnesses: systemd forgets a crash at a reboot, and Galera saves its position before InnoDB has shut down."""
+    if _read_property(DATABASE, "ActiveState") not in ("inactive", "failed"):
+        return False
+    try:
+        has_position = grastate.parse(GRASTATE.read_text()).seqno >= 0
+    except (OSError, ValueError):
+        return False
+    # "exit-code" with a saved position: a start failed before it touched the data, as with half-installed packages.
+    return has_position and _read_property(DATABASE, "Result") in ("success", "exit-code")
 
 
 def _say(*what: str) -> None:

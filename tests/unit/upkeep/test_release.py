@@ -39,7 +39,7 @@ def test_what_was_cut_off_at_its_last_step_is_gone_on_with():
         (replace(OLD, release="bullseye"), f"{B} runs bullseye: only Debian 12 goes to 13"),
         (replace(OLD, free=900), f"{B} has 900 MB of free disk, 3000 MB are needed"),
         (replace(OLD, boot=90), f"{B} has 90 MB free on /boot, 300 MB are needed"),
-        (replace(OLD, no_disks=("/dev/sdx",)), f"{B} would write its boot loader to /dev/sdx, which is not there"),
+        (replace(OLD, boot_loader="has no disk configured"), f"{B} has no disk configured"),
         (replace(OLD, held=("apache2",)), "apt-mark unhold apache2"),
         (replace(OLD, newer=("bash", "tar")), f"{B} lacks 2 newer packages of its own release: run tasks/upgrade.py"),
         (replace(OLD, hour=900 << 20), 'wsrep_provider_options = {"gcache.size": "1G"}'),

@@ -40,7 +40,10 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(debian.pacemaker, "view", lambda: state.pacemaker)
     monkeypatch.setattr(debian.service, "leave", step("leave"))
     monkeypatch.setattr(debian.service, "back", lambda _: done.append("back") or "")
-    monkeypatch.setattr(debian.services, "stopped_well", step("stop"))
+    monkeypatch.setattr(debian.services, "stop_database_cleanly", step("stop"))
+    monkeypatch.setattr(debian.interface_names, "pin_names", step("pin"))
+    monkeypatch.setattr(debian.interface_names, "remove_unneeded_pins", step("unpin"))
+    monkeypatch.setattr(debian.boot_loader, "CLOUD_RELEASE", tmp_path / "none")
     monkeypatch.setattr(debian.packages, "unfinished", lambda: state.unfinished)
     monkeypatch.setattr(debian.packages, "pending", lambda *_: state.pending)
     monkeypatch.setattr(debian.pool, "raised", step("raised"))
@@ -57,7 +60,7 @@ def node(tmp_path, monkeypatch):
     return state
 
 
-WHOLE = ["prepare", "leave", "systemctl", "stop", "moved", "php"]
+WHOLE = ["prepare", "leave", "systemctl", "stop", "pin", "moved", "php"]
 
 
 def test_a_node_leaves_service_is_upgraded_and_restarts(node):
@@ -132,22 +135,29 @@ def test_kernel_settings_are_read_as_before_and_encrypted_disks_opened(node):
     assert debian.READ.read_text() == debian.SYSCTL.read_text()
 
 
-def test_a_boot_loader_for_a_disk_that_is_not_there_is_found(tmp_path):
-    (tmp_path / "sda").touch()
-    there, lost = tmp_path / "sda", tmp_path / "ata-of-the-template"
-    assert debian.no_disks(f"* grub-pc/install_devices: {there}, {lost}\n  grub-pc/timeout: 5\n") == [str(lost)]
-    assert debian.no_disks("") == []
+def test_kernel_settings_come_back_after_procps_has_moved_them_aside(node, monkeypatch):
+    debian.SYSCTL.write_text("net.core.somaxconn=4096\n")
+    install = debian.packages.moved
+
+    def install_procps(besides):
+        debian.SYSCTL.rename(f"{debian.SYSCTL}.dpkg-bak")
+        install(besides)
+
+    monkeypatch.setattr(debian.packages, "moved", install_procps)
+    debian.move(VALUES, "trixie")
+    assert node.done == WHOLE
+    assert debian.READ.read_text() == "net.core.somaxconn=4096\n"
 
 
 def test_the_last_step_is_done_once(node):
     debian.move(VALUES, "trixie")
     node.done.clear()
     debian.settle(VALUES)
-    assert node.done == ["systemctl", "mariadb-upgrade", "raised"]
+    assert node.done == ["systemctl", "mariadb-upgrade", "raised", "unpin"]
     assert not debian.HELD.exists()
     assert not debian.RECORD.exists()
     debian.settle(VALUES)
-    assert node.done == ["systemctl", "mariadb-upgrade", "raised"]
+    assert node.done == ["systemctl", "mariadb-upgrade", "raised", "unpin"]
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node.upkeep import packages, services
+from webha_node.upkeep import packages
 from webha_node.upkeep.values import UpkeepError
 
 SIMULATED = """\
@@ -56,7 +56,13 @@ def test_what_would_take_the_site_or_the_disk_is_refused(apt, change, words):
 
 @pytest.mark.parametrize(
     ("states", "cut"),
-    [("ii \nrc \nhi \n", False), ("ii \niU \n", True), ("iF \n", True), ("iHR\n", True), ("it \n", True)],
+    [
+        ("ii  bash\nrc  bash\nhi  bash\n", False),
+        ("ii  bash\niU  bash\n", True),
+        ("iF  bash\n", True),
+        ("iHR bash\n", True),
+        ("it  bash\n", True),
+    ],
 )
 def test_only_what_dpkg_left_half_done_is_unfinished(apt, states, cut):
     apt.states = states
@@ -73,17 +79,3 @@ def test_another_apt_is_waited_for_and_what_failed_is_named(apt):
     with pytest.raises(UpkeepError, match=r"'apt-get update' failed at grub-pc, shim: E: Sub-process"):
         packages.refreshed(always=True)
     assert len(apt.asked) == 3
-
-
-@pytest.mark.parametrize(
-    ("results", "well"), [(["success"], True), (["timeout", "success"], True), (["timeout"] * 2, False)]
-)
-def test_a_database_that_was_killed_is_stopped_once_more(monkeypatch, results, well):
-    monkeypatch.setattr(services, "run", lambda *_, **__: SimpleNamespace(returncode=0, stderr=""))
-    monkeypatch.setattr(services, "said", lambda *_, **__: f"{results.pop(0)}\n")
-    if well:
-        services.stopped_well("mariadb.service")
-    else:
-        with pytest.raises(UpkeepError, match="does not stop by itself"):
-            services.stopped_well("mariadb.service")
-    assert results == []

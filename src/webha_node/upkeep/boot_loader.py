@@ -1,0 +1,45 @@
+"""Checks and steps that keep a machine bootable through an upgrade of GRUB."""
+
+import platform
+import re
+from pathlib import Path
+
+from webha_node.commands import said
+from webha_node.upkeep import packages
+
+PACKAGE = "grub-pc"
+CORE_IMAGES = (Path("/boot/grub/core.img"), Path("/boot/grub/i386-pc/core.img"))
+EFI, CLOUD_RELEASE = Path("/sys/firmware/efi"), Path("/etc/cloud-release")
+ENABLE_CLOUD = Path("/etc/grub.d/enable_cloud")
+
+
+def find_problem() -> str:
+    """Return why an upgrade of grub-pc would fail on this machine, or an empty string."""
+    # Its postinst writes to the disks only where a core image exists.
+    if not packages.is_installed(PACKAGE) or not any(path.exists() for path in CORE_IMAGES):
+        return ""
+    return check_install_devices(said("debconf-show", PACKAGE, seconds=60) or "")
+
+
+def check_install_devices(debconf: str) -> str:
+    """Judge the output of ``debconf-show grub-pc``. Without a terminal the postinst fails instead of asking for a disk."""
+    answers = dict(re.findall(r"^[* ]*grub-pc/(\w+):[ \t]*(.*)$", debconf, re.MULTILINE))
+    if "install_devices" not in answers or answers.get("cloud_style_installation") == "true":
+        return ""
+    devices = answers["install_devices"].replace(",", " ").split()
+    if missing := [device for device in devices if not Path(device).exists()]:
+        return (
+            f"would write its boot loader to {', '.join(missing)}, which does not exist: run dpkg-reconfigure grub-pc"
+        )
+    if not devices and answers.get("install_devices_empty") != "true":
+        return "has no disk configured for its boot loader: run dpkg-reconfigure grub-pc"
+    return ""
+
+
+def update_arm64_cloud_loader() -> None:
+    """Update the UEFI loader of Debian's arm64 cloud image, which may not boot Debian 13 otherwise (release notes, 5.1.30)."""
+    is_cloud_image = CLOUD_RELEASE.exists() and platform.machine() == "aarch64" and EFI.exists()
+    # grub-efi-arm64 updates the loader by itself, and conflicts with the cloud package.
+    if is_cloud_image and not packages.is_installed("grub-efi-arm64"):
+        ENABLE_CLOUD.touch()
+        packages.install("grub-cloud-arm64")

@@ -1,0 +1,93 @@
+"""Interrupted upgrades and unreachable mirrors, with the real apt and dpkg in a temporary root."""
+
+import os
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from webha_node.upkeep import invoked, packages
+from webha_node.upkeep.values import UpkeepError
+
+pytestmark = pytest.mark.skipif(shutil.which("apt-get") is None or os.geteuid() != 0, reason="needs apt and root")
+
+
+@pytest.fixture
+def root(tmp_path, monkeypatch):
+    """An empty system that apt and dpkg use instead of this machine's."""
+    folders = (
+        "etc/apt/apt.conf.d",
+        "etc/apt/preferences.d",
+        "var/lib/dpkg",
+        "var/lib/apt/lists",
+        "var/log/apt",
+        "repo",
+    )
+    for folder in (*folders, "var/cache/apt/archives"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "var/lib/dpkg/status").touch()
+    (tmp_path / "etc/apt/sources.list").write_text(f"deb [trusted=yes] copy:{tmp_path}/repo ./\n")
+    (tmp_path / "repo/Packages").touch()
+    (tmp_path / "apt.conf").write_text(
+        f'Dir "{tmp_path}"; Dir::State::status "{tmp_path}/var/lib/dpkg/status"; APT::Sandbox::User "root";\n'
+        f'DPkg::Options {{ "--log={tmp_path}/dpkg.log"; }}; Acquire::Retries::Delay "false"; Acquire::http::Proxy "DIRECT";\n'
+    )
+    monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
+    monkeypatch.setenv("DPKG_ROOT", str(tmp_path))
+    monkeypatch.setenv("DPKG_ADMINDIR", str(tmp_path / "var/lib/dpkg"))
+    monkeypatch.setattr(packages, "BLOCK", tmp_path / "policy-rc.d")
+    return tmp_path
+
+
+def publish_package(root: Path, name: str, depends: str = "") -> Path:
+    """Build an empty package and add it to the repository."""
+    control = f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n"
+    control += f"Depends: {depends}\n" if depends else ""
+    (root / name / "DEBIAN").mkdir(mode=0o755, parents=True)
+    (root / name / "DEBIAN/control").write_text(control)
+    deb = root / f"repo/{name}.deb"
+    subprocess.run(["dpkg-deb", "--build", root / name, deb], check=True, capture_output=True)
+    digest = subprocess.run(["sha256sum", deb], check=True, capture_output=True, text=True).stdout.split()[0]
+    with (root / "repo/Packages").open("a") as index:
+        index.write(f"{control}Filename: {deb.name}\nSize: {deb.stat().st_size}\nSHA256: {digest}\n\n")
+    return deb
+
+
+@pytest.mark.parametrize("depends", ["", "library"])
+def test_a_package_that_was_only_unpacked_is_pending_and_gets_configured(root, depends):
+    publish_package(root, "library")
+    kernel = publish_package(root, "kernel", depends)
+    subprocess.run(["dpkg", f"--log={root}/dpkg.log", "--unpack", kernel], check=True, capture_output=True)
+    packages.refreshed(always=True)
+    assert packages.pending() == ["kernel", *depends.split()]
+    packages.upgraded()
+    assert packages.pending() == []
+    assert not packages.unfinished()
+
+
+def test_an_unreachable_mirror_is_an_error(root):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))  # ours, and not listening
+        (root / "etc/apt/sources.list").write_text(
+            f"deb http://127.0.0.1:{closed.getsockname()[1]}/debian stable main\n"
+        )
+        with pytest.raises(UpkeepError, match=r"'apt-get update' failed.*127\.0\.0\.1"):
+            packages.refreshed(always=True)
+
+
+def test_the_hook_finds_the_upgrade_itself_and_not_its_short_lived_fork(root):
+    """Like libapt: the process forks to run its hook, and the fork keeps the name."""
+    hook = (
+        f"{sys.executable} -c 'import os; from webha_node.upkeep import invoked; print(invoked.ancestor(os.getppid()))'"
+    )
+    program = root / invoked.CALLER
+    program.write_text(
+        f"#!{sys.executable}\nimport os, sys\nprint(os.getpid(), flush=True)\n"
+        "if os.fork() == 0:\n    os.system(sys.argv[1])\n    os._exit(0)\nos.wait()\n"
+    )
+    program.chmod(0o755)
+    upgrade, found = subprocess.run([program, hook], check=True, capture_output=True, text=True).stdout.split()
+    assert found == upgrade

@@ -1,0 +1,157 @@
+"""What a node's turn restarts and refuses on a real machine. systemctl and debconf-show are shell scripts here."""
+
+import json
+import os
+from types import SimpleNamespace
+
+import pytest
+
+from webha_node.upkeep import boot_loader, outdated, packages, renewal, services
+from webha_node.upkeep.values import UpkeepError
+
+from ...stubs import fake_program
+from .test_debian import VALUES
+
+
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    """A node on which ``stale`` units run replaced code and ``pending`` packages wait. ``steps``: what was done to it."""
+    log = tmp_path / "log"
+    log.touch()
+    state = SimpleNamespace(stale=set(), pending=[], steps=lambda: log.read_text().splitlines())
+    fake_program(
+        tmp_path / "bin",
+        "systemctl",
+        f'case "$*" in "show -p Type"*once*) echo oneshot;; "show -p Type"*) echo simple;; *) echo "$*" >> {log};; esac',
+    )
+    monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
+    monkeypatch.setattr(outdated, "units", lambda: state.stale)
+    monkeypatch.setattr(outdated, "REQUIRED", tmp_path / "reboot-required")
+    monkeypatch.setattr(outdated, "BOOT", tmp_path)
+    monkeypatch.setattr(packages, "refreshed", lambda: None)
+    monkeypatch.setattr(packages, "pending", lambda: state.pending)
+    monkeypatch.setattr(renewal.pacemaker, "note", lambda _: None)
+    monkeypatch.setattr(renewal.service, "leave", lambda *_: os.system("systemctl leave"))  # noqa: S605 (the script above)
+    monkeypatch.setattr(renewal.service, "back", lambda _: os.system("systemctl back") or "")  # noqa: S605
+    return state
+
+
+NETWORK_UNITS = ["ifup@ens3.service", "networking.service", "bird.service", "frr.service", "openvpn@office.service"]
+
+
+@pytest.mark.parametrize("unit", [*NETWORK_UNITS, "docker.service"])
+def test_network_and_container_services_are_renewed_only_by_a_reboot(node, unit):
+    node.stale = {unit, "cron.service"}
+    assert renewal.renew(VALUES, upgrade=False, restart=False, reboot="never") == ""
+    assert node.steps() == ["leave", "try-restart cron.service", "back"]
+    assert renewal.renew(VALUES, upgrade=False, restart=False, reboot="needed") == "reboot"
+
+
+@pytest.mark.parametrize("unit", ["networking.service", "getty@tty1.service", "once.service"])
+def test_a_node_is_not_drained_for_a_unit_that_would_not_be_restarted(node, unit):
+    node.stale = {unit}
+    renewal.renew(VALUES, upgrade=False, restart=False, reboot="never")
+    assert node.steps() == []
+
+
+def test_booting_an_old_kernel_stops_the_run_with_the_node_in_service(node, tmp_path, monkeypatch):
+    monkeypatch.setattr(outdated.os, "uname", lambda: SimpleNamespace(release="6.1.0-9-amd64"))
+    assert renewal.finish_reboot(VALUES) == ""
+    (tmp_path / "vmlinuz-6.1.0-10-amd64").touch()
+    with pytest.raises(
+        UpkeepError, match=r"the kernel 6\.1\.0-10-amd64 is installed, 6\.1\.0-9-amd64 runs.*update-grub"
+    ):
+        renewal.finish_reboot(VALUES)
+    assert node.steps() == ["back", "back"]
+
+
+@pytest.mark.parametrize(
+    ("debconf", "problem"),
+    [
+        (
+            "* grub-pc/install_devices: /dev/null, /dev/disk/by-id/template",
+            "/dev/disk/by-id/template, which does not exist",
+        ),
+        ("  grub-pc/install_devices:\n  grub-pc/install_devices_empty: false", "no disk configured"),
+        ("* grub-pc/install_devices: /dev/null\n  grub-pc/install_devices_disks_changed:", None),
+        ("  grub-pc/install_devices:\n* grub-pc/install_devices_empty: true", None),
+        ("  grub-pc/install_devices:\n* grub-pc/cloud_style_installation: true", None),
+    ],
+)
+def test_an_upgrade_of_grub_that_would_fail_is_refused_before_the_node_leaves(
+    node, tmp_path, monkeypatch, debconf, problem
+):
+    fake_program(tmp_path / "bin", "debconf-show", f"echo '{debconf}'")
+    fake_program(tmp_path / "bin", "dpkg-query", "printf 'ii '")
+    monkeypatch.setattr(boot_loader, "CORE_IMAGES", [tmp_path])
+    node.pending = ["bash"]
+    assert json.loads(renewal.plan(VALUES, upgrade=True))["packages"] == ["bash"]
+    node.pending = ["grub-pc"]
+    if problem is None:
+        assert json.loads(renewal.plan(VALUES, upgrade=True))["packages"] == ["grub-pc"]
+    else:
+        with pytest.raises(UpkeepError, match=f"{problem}.*dpkg-reconfigure grub-pc"):
+            renewal.renew(VALUES, upgrade=True, restart=False, reboot="needed")
+    assert node.steps() == []
+
+
+@pytest.mark.parametrize(
+    ("machine", "own_loader", "installed"),
+    [("aarch64", False, ["grub-cloud-arm64"]), ("aarch64", True, []), ("x86_64", False, [])],
+)
+def test_only_the_arm64_cloud_image_gets_the_cloud_boot_loader(tmp_path, monkeypatch, machine, own_loader, installed):
+    calls = []
+    for name, path in (("EFI", tmp_path), ("CLOUD_RELEASE", tmp_path), ("ENABLE_CLOUD", tmp_path / "enable_cloud")):
+        monkeypatch.setattr(boot_loader, name, path)
+    monkeypatch.setattr(boot_loader.platform, "machine", lambda: machine)
+    monkeypatch.setattr(packages, "is_installed", lambda _: own_loader)
+    monkeypatch.setattr(packages, "install", calls.append)
+    boot_loader.update_arm64_cloud_loader()
+    assert (calls, (tmp_path / "enable_cloud").exists()) == (installed, bool(installed))
+
+
+@pytest.fixture
+def database(tmp_path, monkeypatch):
+    """Return a function that stops a MariaDB in the given state, and returns the starts and stops that this took."""
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setattr(services, "GRASTATE", tmp_path / "grastate.dat")
+    fake_program(
+        tmp_path,
+        "systemctl",
+        f"""cd {tmp_path}; case $1 in
+          show) cat $3;;
+          start) echo start >> log; echo active > ActiveState;;
+          stop) echo stop >> log; echo inactive > ActiveState; head -n 1 stops > Result; sed -i 1d stops;;
+        esac""",
+    )
+
+    def stop_database(state, result, seqno, stops=("success",)):
+        files = {"ActiveState": state, "Result": result, "stops": "\n".join(stops), "log": ""}
+        for name, text in (files | {"grastate.dat": f"uuid: 1\nseqno: {seqno}"}).items():
+            (tmp_path / name).write_text(f"{text}\n")
+        services.stop_database_cleanly()
+        return (tmp_path / "log").read_text().split()
+
+    return stop_database
+
+
+@pytest.mark.parametrize(
+    ("state", "result", "seqno", "steps"),
+    [
+        pytest.param("active", "success", -1, ["stop"], id="running"),
+        pytest.param("inactive", "success", 7, [], id="stopped cleanly"),
+        pytest.param("failed", "exit-code", 7, [], id="cannot start between packages"),
+        pytest.param("failed", "signal", -1, ["start", "stop"], id="crashed"),
+        pytest.param("inactive", "success", -1, ["start", "stop"], id="power cut"),
+        pytest.param("failed", "timeout", 7, ["start", "stop"], id="killed while InnoDB shut down"),
+        pytest.param("activating", "success", 7, ["start", "stop"], id="starting"),
+    ],
+)
+def test_the_next_version_gets_a_cleanly_stopped_database(database, state, result, seqno, steps):
+    assert database(state, result, seqno) == steps
+
+
+def test_a_database_that_is_killed_while_it_stops_gets_one_more_try(database):
+    assert database("active", "success", -1, ("timeout", "success")) == ["stop", "start", "stop"]
+    with pytest.raises(UpkeepError, match="does not stop by itself"):
+        database("active", "success", -1, ("timeout", "timeout"))
