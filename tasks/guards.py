@@ -3,13 +3,13 @@
 from webha.cluster.facts import Cluster
 from webha.galera.facts import Galera
 from webha.gluster.facts import Gluster
-from webha.machine import clocks
-from webha.machine.decisions import shortcomings
+from webha.machine import clocks, state
+from webha.machine.decisions import find_reboot_collisions, shortcomings
 from webha.machine.facts import Machine
 from webha.machine.releases import not_alike
 from webha.replace import look
 from webha.replace.facts import Places
-from webha.run import ahead, context, survey
+from webha.run import ahead, context, ending, survey
 from webha.run.distribution import Distribution
 from webha.site.facts import Drupal
 
@@ -27,11 +27,15 @@ if context.on_a_node():
         }
     )
 
+    def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
+        for warning in find_reboot_collisions(machines):
+            ending.say_at_end(warning)
+        return shortcomings(
+            clocks.compared(machines, data.maximum_clock_skew), addresses, data, context.SUPPORTED_DEBIAN
+        ) + not_alike({name: one.release for name, one in machines.items() if one is not None})
+
     survey.preflight(
-        lambda machines: (
-            shortcomings(clocks.compared(machines, data.maximum_clock_skew), addresses, data, context.SUPPORTED_DEBIAN)
-            + not_alike({name: one.release for name, one in machines.items() if one is not None})
-        ),
+        check_machines,
         Machine(),
         heading="these machines cannot become the cluster, nothing was changed:",
         vip=data.vip,

@@ -16,7 +16,8 @@ SERVERS = frozenset({"sshd", "dropbear"})
 CONFIGURED = "$(command -v sshd || echo /usr/sbin/sshd) -T; said=$?; systemctl show -p ActiveState,Listen ssh.socket 2>/dev/null; exit $said"
 _RULES = re.compile(r"(?:\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+)+")
 _ONE = re.compile(r"\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+")
-_SOCKET = re.compile(r"(?:tcp\s+)?LISTEN\s+\d+\s+\d+\s+\S+:(\d+)\s.*users:\((.*)\)")
+# Not on the loopback interface: there sshd also listens for X11 and port forwarding.
+_SOCKET = re.compile(r"(?:tcp\s+)?LISTEN\s+\d+\s+\d+\s+(?!127\.|\[::1\])\S+:(\d+)\s.*users:\((.*)\)")
 
 
 @dataclass(frozen=True)

@@ -15,6 +15,7 @@ STATUS = """127.0.0.1
 ServerVersion: Apache/2.4.66 (Debian)
 CurrentTime: Sunday, 22-Nov-2026 20:14:11 UTC
 RestartTime: Sunday, 22-Nov-2026 20:00:49 UTC
+ServerUptimeSeconds: 802
 Scoreboard: ____W_
 """
 
@@ -23,19 +24,13 @@ def test_the_time_of_loading_is_counted_back_from_now():
     assert started_at(STATUS, 1_000_000) == 1_000_000 - 802
 
 
-def test_the_servers_zone_does_not_matter():
-    assert started_at(STATUS.replace("UTC", "CEST"), 5000) == started_at(STATUS, 5000)
-
-
-def test_a_restart_before_midnight_is_yesterday():
-    text = "CurrentTime: Monday, 01-Mar-2027 00:00:10 UTC\nRestartTime: Sunday, 28-Feb-2027 23:59:50 UTC\n"
-    assert started_at(text, 100) == 80
+def test_a_change_to_winter_time_does_not_matter():
+    text = STATUS.replace("20:00:49 UTC", "21:00:49 CEST").replace("20:14:11 UTC", "20:14:11 CET")
+    assert started_at(text, 5000) == 5000 - 802
 
 
 @pytest.mark.parametrize(
-    "text",
-    ["", "garbage", STATUS.replace("RestartTime", "Restarted"), STATUS.replace("22-Nov-2026 20:00:49", "yesterday")],
-    ids=["empty", "garbage", "no restart time", "no date"],
+    "text", ["", "garbage", STATUS.replace("ServerUptimeSeconds", "Up"), STATUS.replace("802", "long")]
 )
 def test_a_status_page_without_its_times_tells_nothing(text):
     assert started_at(text, 100) is None

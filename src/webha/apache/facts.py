@@ -37,7 +37,7 @@ class Apache(Probe[state.Server]):
                 "sites": "ls /etc/apache2/sites-enabled 2>/dev/null || true",
                 "confs": "ls /etc/apache2/conf-enabled 2>/dev/null || true",
                 "unit": SHOW_UNIT,
-                "status": f"curl -s -f -m 5 'http://127.0.0.1:{health_port}/server-status?auto'",
+                "status": f"{probe.CURL} -s -f -m 5 'http://127.0.0.1:{health_port}/server-status?auto'",
                 "reloaded": f'[ "$(cat {RELOADED} 2>/dev/null)" != "$(cat {PID} 2>/dev/null)" ] || stat -c %Y {RELOADED} 2>/dev/null || true',
                 "changed": "find /etc/apache2 /etc/php ! -type d -printf '%T@\\n' 2>/dev/null | sort -n | tail -n 1",
                 "now": "date +%s",

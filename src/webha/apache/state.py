@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from datetime import datetime
 from pathlib import Path
 from shlex import quote
 
@@ -18,7 +17,6 @@ PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})
 _ACCESS_MODULES = ("alias", "setenvif")  # enabled by default in Debian
 
 AGENT = "/usr/lib/ocf/resource.d/webha/apache"  # ours, ocf:webha:apache
-_CLOCK = "%A, %d-%b-%Y %H:%M:%S"
 
 
 @dataclass(frozen=True)
@@ -74,17 +72,10 @@ def modules(asked: Iterable[str], debian: int, *, encrypted: bool = False) -> tu
 def started_at(status: str, now: float) -> float | None:
     """Return when the running Apache was started, from ``server-status?auto``.
 
-    RestartTime is that of the last start (a graceful reload does not count, seen on 2.4); like CurrentTime it is in the
-    server's zone, so only their difference is used.
+    A graceful reload does not reset the uptime (seen on 2.4). RestartTime is in local time, which daylight saving shifts.
     """
-    values = dict(line.split(": ", 1) for line in status.splitlines() if ": " in line)
-    try:
-        current, restarted = (
-            datetime.strptime(values[key].rsplit(" ", 1)[0], _CLOCK) for key in ("CurrentTime", "RestartTime")
-        )
-    except (KeyError, ValueError):
-        return None
-    return now - (current - restarted).total_seconds()
+    found = re.search(r"^ServerUptimeSeconds: (\d+)$", status, re.MULTILINE)
+    return now - int(found[1]) if found else None
 
 
 def own_rules(path: str | None) -> str:

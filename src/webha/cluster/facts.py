@@ -80,7 +80,7 @@ class LiveCib(Probe[cib.Cib]):
 
 # The site tells its own nodes by this header that it is the one (templates/apache/webha.conf.j2).
 # Whose certificate it is says nothing of whether the page is served.
-LOOK_AT_PAGE = "curl -sk -o /dev/null -m {seconds} -w '%{{http_code}} %header{{x-webha-site}}' {url}"
+LOOK_AT_PAGE = probe.CURL + " -sk -o /dev/null -m {seconds} -w '%{{http_code}} %header{{x-webha-site}}' {url}"
 
 
 class SitePage(Probe[state.Page]):

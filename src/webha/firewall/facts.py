@@ -84,7 +84,7 @@ def _listeners(sockets: list[str]) -> tuple[Listener, ...]:
         if line.split()[0] not in ("tcp", "udp", "raw"):  # a warning, or a socket type that no rule can name
             continue
         if (read := _SOCKET.match(line)) is None:
-            raise probe.ProbeError(f"ss: {line}")
+            raise probe.ProbeError(f"unexpected line {line!r}")
         protocol, address, port, process = read.groups()
         if port == "*":
             continue
@@ -107,10 +107,12 @@ class Connections(Probe[tuple[Connection, ...]]):
         """Read each line, and leave out what the machine says to itself."""
         found = []
         for line in answers["connections"].lines:
+            if not line.lstrip()[0].isdigit():  # a message, not a socket
+                continue
             if (read := _PEER.fullmatch(line.strip())) is None:
-                raise probe.ProbeError(f"ss: {line}")
+                raise probe.ProbeError(f"unexpected line {line!r}")
             port, peer, peer_port = read.groups()
-            address = ip_address(peer.strip("[]").partition("%")[0])
+            address = ip_address(peer.partition("%")[0].strip("[]"))
             mapped = getattr(address, "ipv4_mapped", None)
             if not (mapped or address).is_loopback:
                 found.append(Connection(int(port), str(mapped or address), int(peer_port)))

@@ -137,6 +137,6 @@ class Account(Probe[set[str]]):
         grants = answers["grants"]
         if grants.ok:
             return set(parse_grants(grants.text))
-        if grants.text.startswith("ERROR 1141 "):
+        if any(line.startswith("ERROR 1141 ") for line in grants.lines):
             return set()
         raise probe.ProbeError(grants.text or "mariadbd does not answer")

@@ -5,18 +5,31 @@ exec however much it wants to know. What a node did not say is never taken for "
 closing frame is missing from the result, and asking for it raises :class:`ProbeError`.
 """
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from shlex import quote
 
 OPENING = "@@webha-begin"
 CLOSING = "@@webha-end"
+STDERR = "@@webha-stderr"
 # Programs speak the language of whoever logged in; what is read, or looked for in their words, is English.
 ENGLISH = "export LC_ALL=C.UTF-8; unset LANGUAGE"
+# For the cluster's own addresses: a proxy in /etc/environment or ~/.curlrc would answer in their place.
+CURL = "curl -q --noproxy '*'"
 
 
 # A file's name or a message in another encoding: what is no UTF-8 would end the reading of all that follows.
 _AS_TEXT = "| iconv -c -f UTF-8 -t UTF-8"
+
+# Lines on standard error that are no answer and no failure. Indented lines after one continue it.
+_WARNING = re.compile(
+    r"(\S+: )*(warning|notice|deprecated)\b|[WN]: |PHP (Warning|Notice|Deprecated)\b|(\[[^]]*\] )*\[\w*:warn\]|AH00558: "
+    r"|Dump was interrupted|\S+: Deprecated program name",
+    re.IGNORECASE,
+)
+
+_BEFORE, _AFTER = "webha_errors=$( { ", "\n} 2>&1 >&3 3>&- </dev/null )"  # around each command
 
 
 class ProbeError(ValueError):
@@ -25,7 +38,7 @@ class ProbeError(ValueError):
 
 @dataclass(frozen=True)
 class Answer:
-    """What one question printed (both streams) and its exit status."""
+    """One question's output (standard output, then standard error without warnings) and exit status."""
 
     text: str
     status: int
@@ -44,18 +57,32 @@ class Answer:
 class Answers(dict[str, Answer]):
     """The answers of one probe by the question's name."""
 
+    last_read: str | None = None  # the question that a parser was at when it failed
+
+    def __getitem__(self, key: str) -> Answer:
+        self.last_read = key
+        return super().__getitem__(key)
+
     def __missing__(self, key: str) -> Answer:
         raise ProbeError(f"the node did not answer {key!r}")
 
 
 def script(questions: Mapping[str, str]) -> str:
     """Return the shell script that asks ``questions`` (name to command) and frames each answer."""
-    parts = [ENGLISH]
+    parts = [ENGLISH, "exec 3>&1"]
     for name, command in questions.items():
         parts.append(
-            f"printf '%s\\n' '{OPENING} {name}'; ( {command}\n) 2>&1 </dev/null; printf '\\n%s %s\\n' '{CLOSING} {name}' $?"
+            f"printf '%s\\n' '{OPENING} {name}'; {_BEFORE}{command}{_AFTER}; webha_status=$?; "
+            f"""[ -z "$webha_errors" ] || printf '\\n%s\\n%s' '{STDERR} {name}' "$webha_errors"; """
+            f"printf '\\n%s %s\\n' '{CLOSING} {name}' $webha_status"
         )
     return f"{{ {'; '.join(parts)}; }} {_AS_TEXT}"
+
+
+def find_command(text: str, question: str) -> str | None:
+    """Return the command of a question in the ``text`` of a :func:`script`."""
+    _, found, rest = text.partition(f"'{OPENING} {question}'; {_BEFORE}")
+    return rest.partition(_AFTER)[0] if found else None
 
 
 # Its lines are what each answer begins with. What has no status yet is cut off.
@@ -130,11 +157,26 @@ def read(output: Iterable[str]) -> Answers:
         if line.startswith(f"{OPENING} "):
             name, text = line.split(" ", 1)[1], []
         elif name is not None and line.startswith(f"{CLOSING} {name} "):
-            answers[name] = Answer("\n".join(text).rstrip("\n"), int(line.rsplit(" ", 1)[1]))
+            answers[name] = Answer(_join_streams(text, f"{STDERR} {name}"), int(line.rsplit(" ", 1)[1]))
             name = None
         elif name is not None:
             text.append(line)
     return answers
+
+
+def _join_streams(lines: list[str], separator: str) -> str:
+    """Append standard error to standard output, without its warnings.
+
+    Errors stay even with exit status 0: in a pipeline they are the only sign that the output is incomplete.
+    """
+    split = lines.index(separator) if separator in lines else len(lines)
+    kept = ["\n".join(lines[:split]).rstrip("\n")]
+    in_warning = False
+    for line in lines[split + 1 :]:
+        in_warning = bool(_WARNING.match(line)) or (in_warning and line[:1].isspace())
+        if not in_warning:
+            kept.append(line)
+    return "\n".join(filter(None, kept))
 
 
 def apart(output: Iterable[str]) -> Answers:

@@ -1,11 +1,15 @@
 """What is asked of the machines before anything changes, and the sentence for each that falls short."""
 
+import re
 from collections.abc import Collection, Mapping
 from itertools import combinations
 
 from webha.ground import ports
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
+
+REBOOT_GAP_MINUTES = 15  # for a node to boot and catch up before the next one goes down
+_DAY_MINUTES = 24 * 60
 
 
 def shortcomings(
@@ -67,6 +71,30 @@ def dropped_by_networkd(machines: Mapping[str, Machine | None], vip: str) -> lis
         f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run tasks/vip.py"
         for name, link in links.items()
         if link is not None and link.drops
+    ]
+
+
+def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
+    """Return a sentence if unattended-upgrades would reboot several nodes at nearly the same time of day.
+
+    A reboot at "now" happens within the node's turn. One at a fixed time happens after the turn has ended.
+    """
+    minutes = {
+        name: int(time[1]) * 60 + int(time[2])
+        for name, machine in sorted(machines.items())
+        if machine is not None and (time := re.fullmatch(r"(\d{1,2}):(\d{1,2})", machine.reboot_time or ""))
+    }
+    colliding = {
+        name
+        for first, second in combinations(minutes, 2)
+        if min(gap := abs(minutes[first] - minutes[second]), _DAY_MINUTES - gap) < REBOOT_GAP_MINUTES
+        for name in (first, second)
+    }
+    if not colliding:
+        return []
+    return [
+        f"unattended-upgrades would reboot {', '.join(sorted(colliding))} together and take the site down: set "
+        f'Unattended-Upgrade::Automatic-Reboot-Time to "now", or to times at least {REBOOT_GAP_MINUTES} minutes apart'
     ]
 
 

@@ -161,6 +161,13 @@ class Daemon(Probe[DaemonState]):
         )
 
 
+# When unattended-upgrades reboots this machine; nothing if it does not.
+_REBOOT_TIME = (
+    '[ -e /usr/bin/unattended-upgrade ] || exit 0; on=; at=now; eval "$(apt-config shell '
+    'on Unattended-Upgrade::Automatic-Reboot/b at Unattended-Upgrade::Automatic-Reboot-Time 2>/dev/null)"; '
+    '[ "$on" != true ] || echo "$at"'
+)
+_LISTENER = re.compile(r"(tcp|udp)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s")
 _PROCESS = re.compile(r'users:\(\("([^"]+)"')
 
 
@@ -185,10 +192,11 @@ class Machine(Probe[state.Machine]):
                 "ram": "sed -n 's/^MemTotal: *\\([0-9]*\\) kB/\\1/p' /proc/meminfo",
                 "disk": "df -Pk / /var | awk 'NR > 1 { print $4 }' | sort -n | head -n 1",
                 "addresses": "ip -4 -o address show scope global | awk '{ print $4 }' | cut -d/ -f1",
-                "hardware": "cat /sys/class/net/*/address",
+                "hardware": "cat /sys/class/net/*/address 2>/dev/null; true",  # a container's link may vanish meanwhile
                 "listeners": "ss -H -l -n -t -u -p",
                 "vip": holder,
                 **networkd.questions(vip),
+                "reboot time": _REBOOT_TIME,
                 "clock": "date +%s.%N",
             }
         )
@@ -199,11 +207,9 @@ class Machine(Probe[state.Machine]):
         system, _, version = answers["os"].text.strip().partition(" ")
         listeners = []
         for line in answers["listeners"].lines:
-            protocol, *words = line.split()
-            process = _PROCESS.search(line)
-            if len(words) > 3:  # noqa: PLR2004 (state, queues, local address)
-                address, _, port = words[3].rpartition(":")
-                listeners.append(state.Listener(int(port), process.group(1) if process else "", protocol, address))
+            if socket := _LISTENER.match(line):
+                process = _PROCESS.search(line)
+                listeners.append(state.Listener(int(socket[3]), process[1] if process else "", socket[1], socket[2]))
         return state.Machine(
             system=system,
             release=int(version) if version.isdigit() else None,
@@ -216,4 +222,5 @@ class Machine(Probe[state.Machine]):
             listeners=tuple(listeners),
             vip_holder=probe.first_word(answers["vip"]),
             vip_link=networkd.link(answers) if "device" in answers else None,
+            reboot_time=probe.first_word(answers["reboot time"]) if "reboot time" in answers else None,
         )

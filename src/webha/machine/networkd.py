@@ -39,7 +39,7 @@ def questions(address: str) -> Mapping[str, str]:
     a = quote(address)
     return {
         "device": f"d=$(ip -4 -o address show to {a}/32 | awk '{{ print $2; exit }}'); "
-        f"[ \"$d\" ] || d=$(ip -4 route get {a} | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); echo $d; "
+        f"[ \"$d\" ] || d=$(ip -4 route get {a} 2>/dev/null | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); echo $d; "
         # The network's file is told since 250 (networkctl(1), --json=).
         '! systemctl -q is-active systemd-networkd.service || timeout 10 networkctl --json=short status "$d" 2>/dev/null',
         "drop-ins": f"ls -d {DROP_INS} 2>/dev/null; true",

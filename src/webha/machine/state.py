@@ -55,6 +55,7 @@ class Machine(AsJson):
     listeners: tuple[Listener, ...]
     vip_holder: str | None  # hardware address that answers for the vip from elsewhere; None: nobody does
     vip_link: Link | None = None  # the device that has the vip or would have it; None: not told
+    reboot_time: str | None = None  # when unattended-upgrades reboots it ("now", "02:00"); None: it does not
 
 
 @dataclass(frozen=True)

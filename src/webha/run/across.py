@@ -8,6 +8,7 @@ from typing import Any, TypeVar, cast
 
 import gevent
 from paramiko import SSHException
+from pyinfra import logger
 from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, auth_argument_meta, pop_global_arguments
 from pyinfra.api.command import FunctionCommand, StringCommand
 from pyinfra.api.exceptions import PyinfraError
@@ -15,13 +16,14 @@ from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
 from webha.ground import probe, shell
-from webha.ground.fact import Probe
+from webha.ground.fact import Probe, name_source
 from webha.ground.forms import all_of
 from webha.ground.manifest import ARCHIVE
 from webha.ground.verdict import Verdict
 from webha.run import looks
 
 T = TypeVar("T")
+_OUTPUT_BEGINS = "@@webha-output"  # whatever precedes it is the login shell's: a greeting in .bashrc, say
 
 
 def facts_of_all(fact: Any, names: Iterable[str], **arguments: Any) -> dict[str, Any]:
@@ -93,14 +95,15 @@ def run_or_raise(one: Host, command: StringCommand, seconds: float, more: Mappin
     arguments = privileges(one) | dict(more or {}) | command.connector_arguments
     try:
         with gevent.Timeout(seconds, TimeoutError(f"not within {seconds:.0f} s")):
-            well, output = one.run_shell_command(command, print_output=False, print_input=False, **arguments)
+            marked = StringCommand("echo", f"{_OUTPUT_BEGINS};", command)
+            well, output = one.run_shell_command(marked, print_output=False, print_input=False, **arguments)
     except (SSHException, OSError, EOFError) as error:
         raise PyinfraError(f"{one.name}: {error}") from error
+    stdout = str(output.stdout).split(_OUTPUT_BEGINS, 1)[-1].removeprefix("\n")
     if not well:
-        raise PyinfraError(
-            f"{one.name}: {' '.join(output.stderr_lines[-3:]) or output.stdout[-300:] or 'the connection was lost'}"
-        )
-    return str(output.stdout)
+        errors = [line for line in output.stderr_lines if not line.startswith("sudo: unable to resolve host")]
+        raise PyinfraError(f"{one.name}: {' '.join(errors[-3:]) or stdout[-300:] or 'the connection was lost'}")
+    return stdout
 
 
 def run_or_refuse(work: Callable[[], object], words: Callable[[str], str] = str) -> Generator[Any, None, bool]:
@@ -185,6 +188,16 @@ def together(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:
     return {name: str(job.value) for name, job in jobs.items()}
 
 
+def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) -> T | None:
+    """Parse the output of a fact's ``command``. If that fails, log why and return None: the caller decides what follows."""
+    try:
+        with name_source(node.name, command):
+            return fact.process(lines)
+    except PyinfraError as error:
+        logger.info("%s%s", node.print_prefix, error)
+        return None
+
+
 def ask(one: Host, fact: Probe[T], seconds: float, more: Mapping[str, Any] | None = None, **arguments: Any) -> T | None:
     """Read ``fact`` on ``one`` within ``seconds``; None: no answer, or not in the expected form. ``more``: as in :func:`run_or_none`."""
     command = str(fact.command(**arguments))
@@ -192,10 +205,7 @@ def ask(one: Host, fact: Probe[T], seconds: float, more: Mapping[str, Any] | Non
     def answer() -> T | None:
         with looks.harmless():
             lines = run_or_none(one, StringCommand(command), seconds, more)
-        try:
-            return None if lines is None else fact.process(lines)
-        except PyinfraError:
-            return None
+        return None if lines is None else parse_or_warn(one, fact, command, lines)
 
     remembered = looks.of(one)
     if remembered is None or not fact.lasting:

@@ -11,7 +11,7 @@ from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
 from webha.ground.inventory import Node, problems
-from webha.run import ahead, command_line, holding, looks, progress
+from webha.run import ahead, command_line, failure, holding, looks, progress
 from webha.run.distribution import Distribution
 from webha.run.extending import extend
 from webha.settings import failover, schema
@@ -193,6 +193,7 @@ def nodes() -> tuple[Node, ...]:
     _tune_connection()
     _stop_for_a_failed_node(hosts)
     progress.show(state)
+    failure.install(state)
     looks.remember(hosts)
     holding.hold(hosts)
     ahead.begin(state, hosts)

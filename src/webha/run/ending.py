@@ -40,6 +40,14 @@ def served(address: str, holder: str) -> None:
     _rows["virtual IP"] = f"{address}, at {holder} now"
 
 
+def end_failed_run() -> None:
+    """Print the notes now, without the summary of a successful run, so that the error comes last."""
+    if _said:
+        print("\n".join(["", *_said, ""]), file=sys.stderr)
+    _said.clear()
+    _rows.clear()
+
+
 def text() -> str:
     shown = [name for name in _ROWS if name in _rows and (name in _always or "virtual IP" in _rows)]
     return "\n".join(["", *(f"{name:12}{_rows[name]}" for name in shown), *_said])
@@ -47,4 +55,9 @@ def text() -> str:
 
 def _register() -> None:
     if not _said and not _rows:
-        atexit.register(lambda: print(text(), file=sys.stderr))
+        atexit.register(_print_ending)
+
+
+def _print_ending() -> None:
+    if _said or _rows:
+        print(text(), file=sys.stderr)

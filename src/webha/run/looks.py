@@ -22,7 +22,7 @@ from pyinfra.api.state import StateStage
 from pyinfra.context import host, state
 
 from webha.ground import shell
-from webha.ground.fact import Probe
+from webha.ground.fact import Probe, name_source
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -142,14 +142,16 @@ class Looks:
 
     def get_fact(self, host: Host, original: Callable[..., Any], fact: Any, *arguments: Any, **named: Any) -> Any:
         """Read a fact as ``original``, pyinfra's own way, does, or remember it."""
-        if not issubclass(fact, Probe) or not fact.lasting:
-            _may_ask()
-            with harmless():
-                return original(fact, *arguments, **named)
+        read = partial(original, fact, *arguments, **named)
+        if not issubclass(fact, Probe):
+            return _read_uncached(read)
         general = self._general(host)
         own = {key: value for key, value in named.items() if key not in general}
-        asked = question(host, fact, str(fact().command(*arguments, **own)), {**general, **named})
-        return self.ask(asked, lambda: original(fact, *arguments, **named))
+        command = str(fact().command(*arguments, **own))
+        with name_source(host.name, command):
+            if not fact.lasting:
+                return _read_uncached(read)
+            return self.ask(question(host, fact, command, {**general, **named}), read)
 
     def _general(self, host: Host) -> Mapping[str, Any]:
         """Return pyinfra's own arguments of what is run on ``host`` now: those of its operation, else what it has by itself."""
@@ -179,6 +181,12 @@ class Looks:
         self._changes += 1
         self._answers.clear()
         self.unreadable.clear()
+
+
+def _read_uncached(read: Callable[[], T]) -> T:
+    _may_ask()
+    with harmless():
+        return read()
 
 
 def _sent(original: Callable[..., T], *arguments: Any, **named: Any) -> T:

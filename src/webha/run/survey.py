@@ -11,7 +11,7 @@ from pyinfra.context import host, inventory, state
 
 from webha.ground.fact import Probe
 from webha.run import looks
-from webha.run.across import ask, run_or_none
+from webha.run.across import ask, parse_or_warn, run_or_none
 from webha.run.context import members
 
 T = TypeVar("T")
@@ -76,18 +76,16 @@ def _gathered(
 
 def _patiently(one: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
     """Read ``fact`` on ``one`` within ``seconds``; for longer, and again for what is missing, where the node is only slow."""
-    lines = _lines(one, StringCommand(str(fact.command(**arguments))), seconds)
+    script = str(fact.command(**arguments))
+    lines = _lines(one, StringCommand(script), seconds)
     if lines is None:
         return None
     asked: Mapping[str, Any] = {}
-    try:
-        while more := fact.again(lines, asked):
-            asked = more
-            command = StringCommand(str(fact.command(**arguments | dict(more))))
-            lines += _lines(one, command, more["seconds"] + REACHED) or []
-        return fact.process(lines)
-    except PyinfraError:
-        return None
+    while more := fact.again(lines, asked):
+        asked = more
+        command = StringCommand(str(fact.command(**arguments | dict(more))))
+        lines += _lines(one, command, more["seconds"] + REACHED) or []
+    return parse_or_warn(one, fact, script, lines)
 
 
 def _lines(one: Host, command: StringCommand, seconds: float) -> list[str] | None:

@@ -16,7 +16,7 @@ root={root}; cd "$root" || exit 1
 say() {{
   leads=$(readlink -m -- "$3"); case $leads/ in "$root"/*) return;; esac
   there=$leads; while [ ! -e "$there" ]; do there=$(dirname -- "$there"); done
-  case $(findmnt -n -o FSTYPE -T "$there") in {shared}) return;; esac
+  case $(findmnt -n -o FSTYPE -T "$there" | tail -n 1) in {shared}) return;; esac
   printf '%s\t%s\t%s\n' "$1" "$2" "$leads"
 }}
 for one in {uploads} sites/*/files sites/*/private sites/*/files/private; do [ ! -L "$one" ] || say link "$one" "$one"; done

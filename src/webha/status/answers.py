@@ -60,5 +60,5 @@ def refused(answer: probe.Answer) -> str | None:
     """Read ``apache2ctl -t``: what it refuses, empty where it takes all; None where it did not come to a judgement."""
     if answer.ok:
         return ""
-    words = [line for line in answer.lines if "Syntax error" in line or "AH" not in line[:2]]
+    words = [line for line in answer.lines if "Syntax error" in line or not (line.startswith("AH") or ":warn]" in line)]
     return " ".join(words[:2]) if answer.status == 1 and words else None

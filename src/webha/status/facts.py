@@ -114,12 +114,12 @@ class Status(Together[Seen]):
             "machine": Machine().command(vip),
             "bricks": _patiently(f"{volume_.format('status')} --xml", turn + (RECONNECTED if only else 0)),
             "heal": _patiently(f"{volume_.format('heal')} statistics heal-count", turn + 0.5),
-            "health": f"curl -s -m {patience - 2} http://127.0.0.1:{health_port}/",
+            "health": f"{probe.CURL} -s -m {patience - 2} http://127.0.0.1:{health_port}/",
             "page": f"{LOOK_AT_PAGE.format(seconds=patience - 2, url=f'http://{vip}/')} || true",
             "secure": f"{LOOK_AT_PAGE.format(seconds=patience - 2, url=f'https://{vip}/')} || true"
             if https
             else "true",
-            "served": f"curl -sk -o /dev/null -m {patience - 2} --resolve {https}:443:127.0.0.1 -w '%{{certs}}' https://{https}/"
+            "served": f"{probe.CURL} -sk -o /dev/null -m {patience - 2} --resolve {https}:443:127.0.0.1 -w '%{{certs}}' https://{https}/"
             if https
             else "true",
             "certificate": certificates_of(CERTIFICATE),

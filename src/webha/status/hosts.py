@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from itertools import combinations
 
-from webha.machine.decisions import under_way
+from webha.machine.decisions import find_reboot_collisions, under_way
 from webha.status.state import Expected, Layer, Seen
 
 FULL = 95  # per cent of a file system: Galera and Gluster need room to go on
@@ -25,6 +25,7 @@ def judged(known: Mapping[str, Seen], expected: Expected) -> Layer:
     for (one, first), (other, second) in combinations(sorted(clocks.items()), 2):
         if abs(first - second) > expected.data.maximum_clock_skew:
             found.append(f"{one} and {other}: their clocks are {abs(first - second):.1f} s apart: look at chrony")
+    found += find_reboot_collisions({name: seen.machine for name, seen in known.items()})
     found += _twice(known, expected)
     lost = [name for name in expected.names if name not in known] if known else []
     found += [f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in lost]

@@ -10,6 +10,7 @@ from webha.cluster import operations as cluster
 from webha.cluster.decisions import classify_existing_cluster
 from webha.cluster.facts import Cluster
 from webha.cluster.manifest import DAEMONS
+from webha.ground import probe
 
 from ..captured_facts import text
 from ..stubs import NAMES, fake_program, perform
@@ -24,7 +25,7 @@ OURS = '<primitive id="HA_VIP" class="ocf" provider="heartbeat" type="IPaddr2"/>
 def seen(folder, cib):
     """What the fact makes of a node's configuration: its own question about it, and a real node's other answers."""
     (folder / "cib.xml").write_text(cib)
-    question = Cluster().command().split("'@@webha-begin cib';")[1].split("; printf")[0]
+    question = probe.find_command(Cluster().command(), "cib")
     question = question.replace("/var/lib/pacemaker/cib", str(folder))
     told = subprocess.run(["sh", "-c", question], capture_output=True, text=True, check=False).stdout
     before, rest = text("trixie", "cluster").split("@@webha-begin cib\n")

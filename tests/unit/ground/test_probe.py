@@ -1,4 +1,5 @@
 import subprocess
+from shlex import quote
 
 import pytest
 
@@ -87,3 +88,24 @@ def test_the_first_word_of_nothing_is_none(text, word):
 
 def test_lines_leave_empty_ones_out():
     assert probe.Answer("a\n\n  \nb", 0).lines == ["a", "b"]
+
+
+@pytest.mark.parametrize(
+    "warning",
+    [
+        "Warning: The unit file of mariadb.service changed on disk.",
+        "dpkg-query: warning: parsing file '/var/lib/dpkg/status' near line 9 package 'agent':\n missing 'Maintainer' field",
+        "W: Target Packages is configured multiple times",
+        "Dump was interrupted and may be inconsistent.",
+        "PHP Deprecated:  Directive 'allow_url_include' is deprecated in Unknown on line 0",
+        "[Sat Dec 26 17:00:00 2026] [so:warn] [pid 7] AH01574: module php_module is already loaded, skipping",
+    ],
+)
+def test_a_warning_is_no_part_of_the_answer_unless_it_is_on_standard_output(warning):
+    answers = answered({"warned": f"echo {quote(warning)} >&2; echo 42", "data": f"echo {quote(warning)}"})
+    assert answers == {"warned": probe.Answer("42", 0), "data": probe.Answer(warning, 0)}
+
+
+def test_an_error_in_a_pipeline_stays_in_the_answer():
+    answer = answered({"it": "{ echo 'ls: Input/output error' >&2; echo first; } | head -n 5"})["it"]
+    assert answer == probe.Answer("first\nls: Input/output error", 0)

@@ -1,11 +1,17 @@
+import os
+import shutil
 from dataclasses import replace
 
 import pytest
 
+from webha.ground import shell
 from webha.ground.ports import table
-from webha.machine.decisions import shortcomings
+from webha.machine.decisions import find_reboot_collisions, shortcomings
+from webha.machine.facts import _REBOOT_TIME
 from webha.machine.state import Listener, Machine
 from webha.settings.schema import Settings
+
+from ..stubs import execute
 
 NEEDS = (Settings({"vip": "10.0.0.250"}), (12, 13))
 ADDRESSES = {"a": "10.0.0.1", "b": "10.0.0.2", "c": "10.0.0.3"}
@@ -135,3 +141,30 @@ def test_a_vip_that_a_stranger_answers_for_is_refused_once():
 
 def test_every_shortcoming_is_listed():
     assert len(found(root=False, ram_mb=1, disk_mb=1, listeners=(Listener(80, "nginx"),))) == 4
+
+
+@pytest.mark.parametrize(
+    ("times", "colliding"),
+    [
+        (("02:00", "02:00", "02:00"), "a, b, c"),
+        (("23:55", "0:05", "03:00"), "a, b"),
+        (("02:00", "02:15", "02:30"), None),
+        (("now", "now", None), None),
+    ],
+)
+def test_automatic_reboots_at_the_same_time_are_reported(times, colliding):
+    problems = find_reboot_collisions(
+        {name: machine(1, reboot_time=time) for name, time in zip("abc", times, strict=True)}
+    )
+    assert [line.partition(" together")[0] for line in problems] == (
+        [f"unattended-upgrades would reboot {colliding}"] if colliding else []
+    )
+
+
+@pytest.mark.skipif(shutil.which("apt-config") is None, reason="needs apt")
+@pytest.mark.parametrize(("enabled", "time"), [("true", "02:00\n"), ("false", "")])
+def test_the_reboot_time_is_read_from_apt(tmp_path, enabled, time):
+    config = tmp_path / "apt.conf"
+    config.write_text(f'Unattended-Upgrade {{ Automatic-Reboot "{enabled}"; Automatic-Reboot-Time "02:00"; }};\n')
+    script = _REBOOT_TIME.replace("/usr/bin/unattended-upgrade", str(config))
+    assert execute(shell.script(script), env={**os.environ, "APT_CONFIG": str(config)}).stdout == time

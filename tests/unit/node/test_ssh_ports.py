@@ -25,3 +25,8 @@ SOCKET = 'LISTEN 0 128 {}:{} 0.0.0.0:* users:(("{}",pid=62,fd=6),("systemd",pid=
 )
 def test_where_ssh_answers(configured, sockets, found):
     assert ports(configured, sockets) == found
+
+
+def test_a_forwarded_port_is_no_port_of_sshd():
+    forwarded = 'tcp LISTEN 0 128 {}:6010 0.0.0.0:* users:(("sshd",pid=900,fd=7))'
+    assert ports(["port 22"], [forwarded.format("127.0.0.1"), forwarded.format("[::1]")]) == (22,)

@@ -8,6 +8,7 @@ from pyinfra.api.command import StringCommand
 
 from webha.galera.facts import Account, Galera
 from webha.galera.manifest import TRANSFER_ACCOUNT
+from webha.ground import probe
 from webha.reset import operations
 from webha.reset.decisions import OURS, packages
 from webha.reset.facts import Remains
@@ -127,7 +128,7 @@ def test_lists_of_packages_are_asked_by_name_and_never_by_place():
 def test_what_readiness_wrote_while_a_reset_erased_is_no_site_of_somebodys(tmp_path, left):
     (tmp_path / left).write_text("1795600000\n")
     command = Drupal().command(str(tmp_path), "drupal", "drupal")
-    question = re.search(r"@@webha-begin code'; (\(.*?\n\)) 2>&1", command, re.DOTALL)[1]
+    question = probe.find_command(command, "code")
     done = execute_text(question)
     assert done == "none"
     (tmp_path / "shop.php").write_text("")

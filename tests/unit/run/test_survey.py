@@ -48,7 +48,9 @@ def look(monkeypatch):
     def prepare(answers, active=(*NAMES, CONTROL), limit=(*NAMES, CONTROL)):
         hosts.update(
             {
-                name: SimpleNamespace(name=name, run_shell_command=shell(name, answers.get(name, lambda: FRAMES)))
+                name: SimpleNamespace(
+                    name=name, print_prefix="", run_shell_command=shell(name, answers.get(name, lambda: FRAMES))
+                )
                 for name in (*NAMES, CONTROL)
             }
         )

@@ -241,7 +241,7 @@ def test_a_damaged_answer_is_none_and_harms_no_other(suite, name):
     ids=["empty", "banner", "error", "cut off"],
 )
 def test_an_output_without_the_frames_is_an_error_and_no_node_without_problems(output):
-    with pytest.raises(FactProcessError, match="Status: the node did not answer"):
+    with pytest.raises(FactProcessError, match=r"Status.*the node did not answer"):
         Status().process(output)
 
 

@@ -1,0 +1,69 @@
+"""Ends a failed run with its cause. pyinfra's own last line only says that hosts have failed."""
+
+import logging
+from collections.abc import Callable
+
+import click
+import gevent
+from pyinfra import logger
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.api.state import BaseStateCallback, State
+from pyinfra_cli import exceptions
+
+from webha.ground.fact import UnreadableFactError
+from webha.run import ending
+from webha.run.extending import extend
+
+_MAX_LINES = 12
+_WITHOUT_CAUSE = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
+_ERRORS = (
+    exceptions.WrappedError,
+    exceptions.CliError,
+    exceptions.UnexpectedExternalError,
+    exceptions.UnexpectedInternalError,
+)
+
+
+class ErrorRecorder(logging.Handler, BaseStateCallback):
+    """Keeps the errors that pyinfra logs during the current operation."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.ERROR)
+        self.operation = ""
+        self.lines: list[str] = []
+
+    def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]  # pyinfra declares it static
+        self.operation, self.lines = ", ".join(state.get_op_meta(op_hash).names), []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        line = click.unstyle(record.getMessage()).strip()
+        if not any(text in line for text in _WITHOUT_CAUSE):
+            self.lines.append(line.replace(f"{UnreadableFactError.__name__}: ", ""))
+
+    def describe(self) -> str:
+        """Return the failed operation and its last error lines, or an empty string if none failed."""
+        if not (self.operation and self.lines):
+            return ""
+        return "\n    ".join([f"--> Failed in {self.operation}:", *self.lines[-_MAX_LINES:]])
+
+
+_recorder = ErrorRecorder()
+
+
+def install(state: State) -> None:
+    """Record this run's errors, and print them last if it fails. Further calls do nothing."""
+    if _recorder not in state.callback_handlers:
+        state.callback_handlers.append(_recorder)
+    logger.addHandler(_recorder)
+    # A failed fact raises in its host's greenlet. pyinfra reports that error, but gevent would first print a traceback.
+    hub = gevent.get_hub()
+    hub.NOT_ERROR = tuple({*hub.NOT_ERROR, PyinfraError})
+    for error in _ERRORS:
+        extend(error, "show", _show_error)
+
+
+def _show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
+    ending.end_failed_run()
+    show(error, *arguments)
+    if cause := _recorder.describe():
+        click.echo(cause, err=True)

@@ -1,0 +1,79 @@
+"""How pyinfra's real command line ends when an operation fails or a fact cannot be read."""
+
+import pytest
+
+from ..lock.control import Control
+
+SUMMARY = """
+from webha.run import ending
+
+
+@operation()
+def serves():
+    ending.served("10.0.0.250", "nodoha")
+    ending.say_at_end("a note")
+    host.noop("served")
+    return
+    yield
+
+
+ending.close_with(page="http://10.0.0.250/", at_risk="no fencing", next="tasks/status.py")
+serves(name="The page")
+"""
+FACT = """
+from webha.ground import probe
+from webha.ground.fact import Probe
+
+
+class Count(Probe):
+    lasting = {lasting}
+
+    def command(self):
+        return probe.script({{"first": "echo 1", "count": {command!r} if host.name == "nodoha2" else "echo 2"}})
+
+    def answer(self, answers):
+        return int(answers["first"].text) + int(answers["count"].text)
+
+
+@operation()
+def counts():
+    host.noop(str(host.get_fact(Count)))
+    return
+    yield
+
+
+counts(name="Counting")
+"""
+
+
+@pytest.fixture
+def control(tmp_path):
+    return Control(tmp_path / "control", tmp_path / "nodes")
+
+
+def test_a_successful_run_ends_with_its_summary(control):
+    done = control.run(SUMMARY)
+    assert done.code == 0
+    assert done.err.endswith("next        tasks/status.py\na note\n")
+
+
+def test_a_failed_run_ends_with_its_error_and_has_no_summary(control):
+    done = control.run(f'{SUMMARY}refuses(name="The last step")\n')
+    assert done.code == 1
+    assert "tasks/status.py" not in done.err
+    before, _, end = done.err.rpartition("--> Failed in The last step:\n")
+    assert "a note" in before
+    assert len(end.splitlines()) == 3
+    assert all(line.endswith("refused: it is somebody's") for line in end.splitlines())
+
+
+@pytest.mark.parametrize("lasting", [True, False])
+@pytest.mark.parametrize(
+    ("command", "detail"),
+    [("echo many", "unexpected output 'many'"), ("echo no such table >&2; exit 2", "exit status 2: no such table")],
+)
+def test_an_unreadable_fact_is_one_sentence_with_node_command_and_line(control, command, detail, lasting):
+    done = control.run(FACT.format(command=command, lasting=lasting))
+    assert done.code == 1
+    assert f"cannot read `{command}` on nodoha2: {detail}" in done.err.rpartition("--> Failed in Counting:")[2]
+    assert "Traceback" not in done.err
