@@ -8,7 +8,7 @@ from webha.galera import operations as galera
 from webha.gluster import decisions, encryption, identity, replacement
 from webha.gluster import operations as gluster
 from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FORMERLY, KEY, MANAGEMENT, SECURE, Gluster
-from webha.gluster.manifest import GLUSTERD_DROP_IN, KEEPER_SERVICE, KEEPER_TIMER, LOGS, TMPFILES
+from webha.gluster.manifest import GLUSTERD_DROP_IN, GSYNCD_PYTHON, KEEPER_SERVICE, KEEPER_TIMER, LOGS, TMPFILES
 from webha.gluster.state import mount_unit
 from webha.ground.manifest import HEADER, UNITS, program
 from webha.ground.render import render
@@ -72,12 +72,17 @@ if context.on_a_node():
     node.placed(
         name="Gluster: systemd drop-in for glusterd",
         files=[
+            node.File(GSYNCD_PYTHON, render("gluster/gsyncd-python.sh.j2"), mode="755"),
             node.File(
                 GLUSTERD_DROP_IN,
                 render(
-                    "gluster/glusterd.service.conf.j2", secure=SECURE, management=MANAGEMENT, logs=creating(TMPFILES)
+                    "gluster/glusterd.service.conf.j2",
+                    secure=SECURE,
+                    management=MANAGEMENT,
+                    logs=creating(TMPFILES),
+                    python=GSYNCD_PYTHON,
                 ),
-            )
+            ),
         ],
     )
 
@@ -154,7 +159,6 @@ if context.on_a_node():
             nodes=names,
             brick=brick,
             root=root,
-            _if=context.on_new_machine,
         )
 
     gluster.brick_directory(name="Gluster: brick directory", brick=brick, root=root)

@@ -23,10 +23,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node import address, commands, maintenance
-from webha_node.site import layout, serving
+from webha_node.site import distribute, layout, serving
 from webha_node.values import PATH
 
 TIMER = "webha-docroot.timer"
+FETCH_UNIT = "webha-release.service"  # transient: unpacks the current release on this node
 # A start of Python costs more than a look: so many looks by one process, and the seconds between two, which are the timer's, too.
 LOOKS, EVERY = 12, 10.0
 MANAGEMENT = "24007"
@@ -39,6 +40,8 @@ HANDOVER = 5.0  # seconds that the virtual IP may take to leave
 LOCKED = re.compile("Another transaction|Locking failed")
 TRIES = 6
 NOTES = Path("/run/webha/gluster-clients")
+# Exists until Gluster has recorded that this node's new brick lacks everything. Started before that, it would be trusted.
+REPLACING = Path("/var/lib/webha/gluster-replacing")
 VOLUMES = Path("/var/lib/glusterd/vols")
 
 
@@ -159,6 +162,9 @@ class Keeper:
 
     def start_what_is_missing(self, reason: str) -> None:
         """Make glusterd start whatever of the volume's does not run here."""
+        if REPLACING.exists():
+            print(f"{reason}, but this node's replacement is unfinished: run tasks/nodes.py")
+            return
         done = self.gluster("volume", "start", self.values.volume, "force")
         words = " ".join((done.stdout + done.stderr).split())
         print(f"{reason}: {words or 'gluster did not answer in time'}")
@@ -218,9 +224,24 @@ class Keeper:
         if not self.mounted() or self.stat_root().returncode != 0:
             return
         try:
-            serving.follow(root)
+            if distribute.lacking(root, layout.running(root)):
+                self.start_release_fetch()
+            else:
+                serving.follow(root)
         except (layout.LayoutError, OSError) as error:
             print(f"cannot switch to the current release: {error}")
+
+    def start_release_fetch(self) -> None:
+        """Unpack the release in a unit without a time limit, unless that runs already. This keeper has a limit, and other work."""
+        if self.run("systemctl", "is-active", "-q", FETCH_UNIT).returncode == 0:
+            return
+        done = self.run(
+            *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),
+            *(f"--property=PartOf={TIMER}", '--property=StandardInputText={"do": "follow"}'),
+            *(sys.executable, sys.argv[0], "site"),
+        )
+        problem = done.stderr.strip() if done.returncode != 0 else ""
+        print(f"fetching the current release: {problem or f'journalctl -u {FETCH_UNIT}'}", flush=True)
 
 
 def connected(sockets: str, pid: str) -> set[str]:

@@ -9,18 +9,23 @@ from webha.cluster import facts as cluster
 from webha.firewall import facts as firewall
 from webha.galera import facts as galera
 from webha.gluster import facts as gluster
+from webha.gluster.debts import Debts
 from webha.ground.exporters import EXPORTERS
 from webha.hosts import facts as hosts
 from webha.lock import facts as lock
 from webha.machine import facts as node
 from webha.metrics import facts as metrics
+from webha.replace import facts as replace
 from webha.reset import facts as reset
+from webha.run.distribution import Distribution
 from webha.site import facts as drupal
 from webha.site import facts as site
 from webha.status import facts as status
+from webha.upkeep import facts as upkeep
 from webha.vip import facts as vip
 
 CAPTURED = Path(__file__).parent / "captured"
+CAPTURED_ON_VMS = CAPTURED.with_name("captured_on_vms")
 SUITES = sorted(one.name for one in CAPTURED.iterdir())
 CONVERGED = [suite for suite in SUITES if not suite.endswith("-bare")]
 BARE = [suite for suite in SUITES if suite.endswith("-bare")]
@@ -79,6 +84,21 @@ FACTS = {
     ),
     "written": (node.Written, {}),
     "units": (node.Units, {"names": ("corosync.service", "apache2.service", "nosuch.service")}),
+}
+
+# Captured only on the virtual machines (captured_on_vms/<suite>-<kind>[-bare]/), where no cloud is at hand.
+VM_FACTS = {name: entry for name, entry in FACTS.items() if name != "project"} | {
+    "debts": (Debts, {"volume": "fs_ha", "brick": "/gluster"}),
+    "distribution": (Distribution, {}),
+    "health": (replace.Health, {"health_port": 8081}),
+    "places": (
+        replace.Places,
+        {"volume": "fs_ha", "brick": "/gluster", "root": "/var/www/html/drupal", "vip": "10.0.0.250"},
+    ),
+    "python": (upkeep.Python, {}),
+    "readiness": (replace.Readiness, {"health_port": 8081}),
+    "release": (upkeep.Ready, {"to": "trixie"}),
+    "work": (upkeep.Work, {"upgrade": True}),
 }
 
 

@@ -10,7 +10,7 @@ from pyinfra.api.exceptions import FactProcessError
 from pyinfra_cli.util import json_encode
 
 from webha.ground.fact import Probe
-from webha.replace.facts import Health, Places
+from webha.replace.facts import Health, Places, Readiness
 from webha.upkeep.facts import Python, Ready, Work
 
 from .captured_facts import BARE, CAPTURED, CONVERGED, FACTS, SUITES, fact, text
@@ -28,7 +28,7 @@ def all_facts():
 
 
 # Places is made of answers that are captured for other facts; the others are our own programs' words, or none.
-ELSEWHERE = {Health, Places, Python, Ready, Work}
+ELSEWHERE = {Health, Places, Python, Readiness, Ready, Work}
 
 
 def test_there_are_captures_of_a_converged_and_of_a_bare_node():

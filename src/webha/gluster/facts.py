@@ -10,6 +10,7 @@ from webha.ground.fact import ABSENT, ANY, Probe
 from webha.machine.state import active_states
 from webha.secrets.facts import certificates_of, parse_certificates
 from webha.site.state import HEADER, MARKER, STAGING
+from webha_node import docroot
 from webha_node.site.apps import APPS
 
 _ATTRIBUTES = re.compile(r"[-A-Za-z]{15,}")  # lsattr's flags
@@ -21,7 +22,7 @@ MANAGEMENT = "/run/webha/glusterd.management"  # how the running glusterd speaks
 FILTER = "/run/webha/gluster-filter"  # what writes that into the volfiles
 IN_CLEAR = "/var/lib/webha/gluster-in-clear"  # nodes whose bricks speak in clear, while the volume is on its way
 IDENTITY = "/var/lib/glusterd/glusterd.info"  # glusterd's own: UUID= and operating-version=
-REPLACING = "/var/lib/webha/gluster-replacing"  # while this node takes the place of a machine that is lost
+REPLACING = str(docroot.REPLACING)
 # What was started before the newest of the keys came. A second's difference is none.
 _STALE = """
 [ -e {key} ] || exit 0
@@ -36,6 +37,15 @@ older client '^/usr/sbin/glusterfs .*glustershd'
 _SETTINGS = " ".join(one.settings for one in APPS.values())
 FEW = 5  # names are enough to tell a person what lies there
 CLI = "timeout 20 gluster --mode=script"
+# A shell function for commands that change something. They get the CLI's own two minutes, and further tries, because
+# glusterd refuses them at once while another transaction holds its lock (glusterd-locks.c, glusterd_mgmt_v3_lock).
+CHANGE = """
+change_gluster() {
+  for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; sleep 2; done
+  echo "gluster $*: ${said:-no answer within 120 s}" >&2; return 1
+}
+"""
+CHANGE_TIMEOUT = 800  # seconds for all of its tries; more than systemd gives glusterd to stop and to start
 
 
 _RUNNING = "systemctl is-active -q glusterd || exit 9"

@@ -3,28 +3,31 @@
 from pathlib import PurePosixPath
 
 from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FILTER, FORMERLY, IN_CLEAR, KEY, MANAGEMENT, REPLACING, SECURE
-from webha.ground.manifest import NOTES, Part, drop_in
-from webha_node.docroot import TIMER
+from webha.ground.manifest import LIBRARY, NOTES, Part, drop_in
+from webha_node.docroot import FETCH_UNIT, TIMER
+from webha_node.site.distribute import PROGRESS
 from webha_node.site.layout import LOCAL
 from webha_node.site.serving import NOTE
 
 KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", TIMER
 GLUSTERD_DROP_IN = drop_in("glusterd.service")
+GSYNCD_PYTHON = f"{LIBRARY}/gsyncd-python"
 TMPFILES = "/etc/tmpfiles.d/webha-gluster.conf"
 LOGS = {"/var/log/glusterfs": "0755 root root", "/var/log/glusterfs/bricks": "0755 root root"}
 
 DOCROOT_MOUNT = Part(
     "the mount",
     # The keeper brings a release to this node's disk, and notes it, for as long as it runs: all go together.
-    files=(f"{NOTES}/gluster-clients", str(LOCAL), str(NOTE)),
+    files=(f"{NOTES}/gluster-clients", str(LOCAL), str(NOTE), str(PROGRESS)),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),
-    stop=f"systemctl stop {KEEPER_SERVICE} || :",
+    stop=f"systemctl stop {KEEPER_SERVICE} || :; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
 )
 GLUSTERD = Part(
     "glusterd",
     files=(
         GLUSTERD_DROP_IN,
+        GSYNCD_PYTHON,
         TMPFILES,
         *(
             f"{folder}/{PurePosixPath(one).name}"

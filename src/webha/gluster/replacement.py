@@ -1,6 +1,7 @@
 """Machines come and go: the identity of a lost one for a new one, bricks that go to another node, and their healing."""
 
 from collections.abc import Generator, Iterable, Mapping
+from dataclasses import dataclass
 
 from pyinfra.api.command import PyinfraCommand
 from pyinfra.context import host
@@ -8,13 +9,15 @@ from pyinfra.context import host
 from webha.gluster import encryption, identity
 from webha.gluster.debts import Debts
 from webha.gluster.decisions import strangers
-from webha.gluster.facts import CLI, IDENTITY, REPLACING, Gluster, settled
+from webha.gluster.facts import CHANGE, CHANGE_TIMEOUT, CLI, IDENTITY, REPLACING, Gluster, settled
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
+from webha.gluster.rolling import QUORUM
 from webha.ground import shell
 from webha.ground.forms import all_of
 from webha.machine.operations import Commands
 from webha.run.across import Nodes, facts_of_all, is_due, run_or_refuse
 from webha.run.looks import operation
+from webha.run.progress import Progress
 
 _PEERS = "/var/lib/glusterd/peers"
 # In the form of glusterd's own files (glusterd-store.c, glusterd_store_peer_write): state 3 is "Peer in Cluster". What else there is to know, the
@@ -33,8 +36,7 @@ sync; mv {IDENTITY}.new {IDENTITY}
 # from others it has no path of its own brick in memory, and takes the same one for a new one (glusterd-utils.c, glusterd_import_new_brick).
 # A disk's own lost+found would keep the top folder from ever being healed: it bears no gfid (afr-self-heal-entry.c, afr_selfheal_recreate_entry).
 # e2fsck makes it anew where it needs one.
-_FILL = f"""
-gluster_() {{ for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script volume "$@" 2>&1) && return; sleep 2; done; echo "$said" >&2; return 1; }}
+_FILL = f"""{CHANGE}
 mkdir -p {REPLACING.rpartition("/")[0]} "$3"; : > {REPLACING}
 if systemctl is-active -q {KEEPER_TIMER}; then
   systemctl stop {KEEPER_TIMER} {KEEPER_SERVICE}; trap 'systemctl start {KEEPER_TIMER}' EXIT
@@ -43,31 +45,78 @@ fi
 systemctl restart glusterd.service
 {shell.waiting(settled("$4"), 60, "all peers to connect")}
 [ ! -d "$3/lost+found" ] || rmdir "$3/lost+found"
-gluster_ reset-brick "$1" "$2:$3" start
-gluster_ reset-brick "$1" "$2:$3" "$2:$3" commit force
+change_gluster volume reset-brick "$1" "$2:$3" start
+change_gluster volume reset-brick "$1" "$2:$3" "$2:$3" commit force
 sync; rm {REPLACING}
-gluster_ heal "$1" || : # now, not when the daemon looks again (cluster.heal-timeout)
+change_gluster volume heal "$1" || : # now, not when the daemon looks again (cluster.heal-timeout)
 """
 
 
-# $1: the volume, $2: the lost brick, $3: the new one, or how many are left. replace-brick notes what the new one lacks, as reset-brick does. What
-# a run that was cut off has done is not done again.
+# $1: the volume, $2: the lost brick, $3: the new one, or how many are left. Prints "committed" if this call did the move.
+# Gluster commits on this node first and never rolls back, and only the new node marks its brick as lacking everything
+# (glusterd-mgmt.c, glusterd_mgmt_v3_commit). So a brick can be in the volume although the command has failed.
 _MOVE = f"""
 moved() {{ there=$({CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: //p' | grep -qxF -- "$2"; }}
 move() {{
   case $3 in
     *:*) timeout 120 gluster --mode=script volume replace-brick "$1" "$2" "$3" commit force;;
     *) timeout 120 gluster --mode=script volume remove-brick "$1" replica "$3" "$2" force;;
-  esac
+  esac && echo committed || {{ sleep 2; false; }}
 }}
 {shell.waiting('moved "$@" || move "$@"', 180, "another node to take the brick of the one that left", f"{CLI} peer status")}
 """
-_ROOM = 'mkdir -p "$1"; [ ! -d "$1/lost+found" ] || rmdir "$1/lost+found"'
-_FORGOTTEN = shell.waiting(
-    f'there=$({CLI} pool list) && ! printf "%s\\n" "$there" | awk "{{ print \\$2 }}" | grep -qxF -- "$1"',
-    60,
-    "glusterd to forget the node that left",
-)
+# While the marker exists, brick_filled marks the brick again and the keeper does not start it.
+_PREPARE_BRICK = f"""
+mkdir -p {REPLACING.rpartition("/")[0]} "$1"; : > {REPLACING}; sync {REPLACING}
+[ ! -d "$1/lost+found" ] || rmdir "$1/lost+found"
+"""
+# A probed node imports the volume in the background (glusterd-utils.c, glusterd_compare_friend_data). Until it has,
+# each attempt to move the brick fails, and slows that node down.
+_KNOWS_VOLUME = shell.waiting(f'{CLI} volume info "$1" >/dev/null 2>&1', 300, "glusterd to learn of the volume")
+# A detach reaches only the peers that are connected at that moment (glusterd-sm.c), so each node is checked.
+_DETACH = f"""{CHANGE}
+forgotten() {{ there=$({CLI} pool list) && ! printf '%s\\n' "$there" | awk '{{ print $2 }}' | grep -qxF -- "$1"; }}
+forgotten "$1" || change_gluster peer detach "$1" force || :
+{shell.waiting('forgotten "$1"', 60, "glusterd to forget the node that left")}
+"""
+
+
+@dataclass(frozen=True)
+class _PoolEditor:
+    """Changes the pool and the volume from the node ``own``."""
+
+    nodes: Nodes
+    own: str
+    volume: str
+    brick: str
+
+    def run(self, name: str, text: str, *arguments: str) -> str:
+        return self.nodes.run(name, shell.script(text, *arguments), CHANGE_TIMEOUT)
+
+    def set_options(self, options: Mapping[str, str]) -> None:
+        words = (word for pair in sorted(options.items()) for word in pair)
+        self.run(self.own, f'{CHANGE}change_gluster volume set "$@"', self.volume, *words)
+
+    def move_bricks(self, moves: Mapping[str, str], count: int) -> None:
+        """Replace each lost brick, or remove it if no node is free. ``count``: how many bricks the volume has now."""
+        for old, new in moves.items():
+            taker = new.partition(":")[0]
+            if not taker:
+                count -= 1
+                self.run(self.own, _MOVE, self.volume, old, str(count))
+                continue
+            Progress.how_far = f"waiting for {taker} to join the pool"
+            self.run(taker, _PREPARE_BRICK, self.brick)
+            self.run(self.own, f'{CHANGE}[ "$1" = "$2" ] || change_gluster peer probe "$1"', taker, self.own)
+            self.run(taker, _KNOWS_VOLUME, self.volume)
+            Progress.how_far = f"waiting for {taker} to start its brick"
+            if "committed" in self.run(self.own, _MOVE, self.volume, old, new).split():
+                self.run(taker, f"rm {REPLACING}")
+
+    def detach_peer(self, peer: str, members: Iterable[str]) -> None:
+        Progress.how_far = f"detaching {peer}"
+        for name in sorted(members, key=lambda name: name != self.own):
+            self.run(name, _DETACH, peer)
 
 
 @operation()
@@ -90,31 +139,30 @@ def former_left(
     mine, known = stores[own], identity.volume_of(volume, stores)
     if mine is None or mine.pool is None:
         raise shell.RefusedError(f"glusterd on {own} does not answer, so its pool cannot be read")
-    gone = strangers(names, aliases, mine.pool)
+    pools = {name: store.pool for name, store in stores.items() if store is not None and store.pool is not None}
+    # Of the others' pools only members count: a new machine may have a pool of its own, which a later step refuses.
+    members = [name for name in pools if name == own or volume in (stores[name] or mine).known]
+    gone = list(dict.fromkeys(peer for name in members for peer in strangers(names, aliases, pools[name])))
     moves = identity.moves(known, names, brick) if known is not None else {}
     if not gone and not moves:
         host.noop("the pool has no other members")
         return
-    all_nodes = Nodes()
-    members = [name for name, one in stores.items() if one is not None and one.glusterd == "active"]
+    pool = _PoolEditor(Nodes(), own, volume, brick)
 
     def leave() -> None:
-        def here(text: str, *arguments: str) -> None:
-            all_nodes.run(own, shell.script(text, *arguments), 400)
-
-        if moves and options and known is not None and encryption.encrypts(known):
-            here(f'{CLI} volume set "$@"', volume, *(word for pair in sorted(options.items()) for word in pair))
-        left = len(known.bricks) if known is not None else 0
-        for old, new in moves.items():
-            if taker := new.partition(":")[0]:
-                all_nodes.run(taker, shell.script(_ROOM, brick))
-                here(f'[ "$1" = "$2" ] || {CLI} peer probe "$1"', taker, own)
-            else:
-                left -= 1
-            here(_MOVE, volume, old, new or str(left))
-        for one in gone:
-            here(f'{CLI} peer detach "$1" force', one)
-            all_nodes.run_on_all(members, shell.script(_FORGOTTEN, one))
+        # Until the lost node is detached it counts, so the quorum would depend on the new machine: if that failed, both
+        # good bricks would be stopped (glusterd-server-quorum.c). The clients' quorum still protects writes.
+        lifts_quorum = any(moves.values()) and known is not None and known.options.get(QUORUM) == "server"
+        if lifts_quorum:
+            pool.set_options({QUORUM: "none"})
+        if moves and known is not None:
+            if options and encryption.encrypts(known):
+                pool.set_options(options)
+            pool.move_bricks(moves, len(known.bricks))
+        for peer in gone:
+            pool.detach_peer(peer, pools)
+        if lifts_quorum:  # after an interruption the operation gluster.volume restores it
+            pool.set_options({QUORUM: "server"})
 
     yield from run_or_refuse(leave, "{}: run this again".format)
 

@@ -13,7 +13,7 @@ from functools import partial
 
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.gluster.facts import CLI, FILTER, IN_CLEAR, SECURE, settled
+from webha.gluster.facts import CHANGE, CHANGE_TIMEOUT, FILTER, IN_CLEAR, SECURE, settled
 from webha.ground import shell
 from webha.ground.manifest import ARCHIVE, HEADER, NOTES, program
 from webha.run import across
@@ -118,7 +118,9 @@ class Rolling:
         """The nodes that have a brick."""
         return self.holders or self.names
 
-    def on(self, name: str, text: str, *arguments: str, stdin: str | None = None, seconds: float = 120) -> str:
+    def on(
+        self, name: str, text: str, *arguments: str, stdin: str | None = None, seconds: float = CHANGE_TIMEOUT
+    ) -> str:
         """Run the shell ``text`` on one node and return what it printed."""
         return self.nodes.run(name, shell.script(text, *arguments, stdin=stdin), seconds)
 
@@ -133,13 +135,11 @@ class Rolling:
     def give(self, options: Mapping[str, str]) -> None:
         """Give the volume ``options``; glusterd then writes all volfiles anew."""
         words = [word for pair in sorted(options.items()) for word in pair]
-        self.on(self.names[0], f'{CLI} volume set "$@"', self.volume, *words)
+        self.on(self.names[0], f'{CHANGE}change_gluster volume set "$@"', self.volume, *words)
 
     def start(self, name: str) -> None:
         """Start what of the volume does not run on the node."""
-        self.on(
-            name, f'for i in 1 2 3 4 5; do {CLI} volume start "$1" force && exit 0; sleep 1; done; exit 1', self.volume
-        )
+        self.on(name, f'{CHANGE}change_gluster volume start "$1" force', self.volume)
 
     def peers_settled(self) -> None:
         """Wait until each glusterd is connected to all others."""
@@ -153,10 +153,11 @@ class Rolling:
             self.root,
             str(len(self.bricks)),
         )
-        count = f'{CLI} volume heal "$1" info summary 2>/dev/null | grep -cE "^Number of entries in (heal pending|split-brain): 0$"'
+        # The total: a file that is being healed right now is neither "in heal pending" nor "in split-brain" (glfs-heal.c).
+        count = 'timeout 120 gluster --mode=script volume heal "$1" info summary 2>/dev/null | grep -c "^Total Number of entries: 0$"'
         self.on(
             self.names[0],
-            shell.waiting(f'[ "$({count})" = {2 * len(self.bricks)} ]', 1800, "all files to heal"),
+            shell.waiting(f'[ "$({count})" = {len(self.bricks)} ]', 1800, "all files to heal"),
             self.volume,
             seconds=1900,
         )

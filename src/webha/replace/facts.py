@@ -1,7 +1,9 @@
 """What a node says of its part in the cluster, before machines come into it or leave it."""
 
+import json
 import re
 from collections.abc import Sequence
+from dataclasses import dataclass
 from shlex import quote
 from typing import ClassVar
 
@@ -12,8 +14,11 @@ from webha.gluster.facts import Gluster
 from webha.ground import probe
 from webha.ground.fact import Probe, Together, read_part
 from webha.replace.decisions import Place
+from webha_node import readiness
+from webha_node.docroot import FETCH_UNIT
+from webha_node.site.distribute import PROGRESS
 
-LOOK = "curl -s -m 10 http://127.0.0.1:{}/"
+LOOK = probe.CURL + " -s -m 10 http://127.0.0.1:{}/"
 SECONDS = 45  # for all parts together; gluster's CLI is given 20 for each of two
 
 
@@ -46,7 +51,7 @@ class Places(Together[Place]):
             debts=read_part(Debts(), answers["debts"]),
             serves=answers["serves"].ok,
             answering=tuple(line.lower() for line in answers["answering"].lines) if answers["answering"].ok else (),
-            holds_vip=bool(answers["vip"].lines),
+            holds_vip=" inet " in answers["vip"].text,
         )
 
 
@@ -60,3 +65,40 @@ class Health(Probe[str]):
 
     def answer(self, answers: probe.Answers) -> str:
         return answers["page"].text.strip()
+
+
+@dataclass(frozen=True)
+class ReadinessState:
+    """Why a node cannot serve the site yet."""
+
+    page: str  # the health page's text; empty if it does not answer
+    problems: tuple[str, ...]  # as webha-ready has found them
+    fetch: str  # the invocation ID of the unit that is unpacking the release; empty if none is
+    percent: str  # how much of the release it has read; empty if unknown
+
+    def describe(self) -> str:
+        """Return the progress or the problems, for a person."""
+        if self.fetch:
+            return f"unpacking the release, {self.percent} %" if self.percent else "unpacking the release"
+        return "; ".join(dict.fromkeys((*self.problems, *self.page.splitlines()))) or "the health page does not answer"
+
+
+class Readiness(Probe[ReadinessState]):
+    """The health page, the findings of webha-ready, and the progress of the release's transfer."""
+
+    lasting: ClassVar = False
+
+    def command(self, health_port: int) -> str:
+        return probe.script(
+            {
+                "page": f"{LOOK.format(health_port)} || :",
+                "findings": f"cat {readiness.NOTE} 2>/dev/null || :",
+                "fetch": f"systemctl show -p InvocationID --value {FETCH_UNIT}",
+                "percent": f"cat {PROGRESS} 2>/dev/null || :",
+            }
+        )
+
+    def answer(self, answers: probe.Answers) -> ReadinessState:
+        wrong = json.loads(answers["findings"].text or "{}").get("wrong", {})
+        page, fetch, percent = (answers[name].text.strip() for name in ("page", "fetch", "percent"))
+        return ReadinessState(page, tuple(f"{part}: {problem}" for part, problem in wrong.items()), fetch, percent)

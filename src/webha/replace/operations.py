@@ -1,18 +1,52 @@
 """The end of a replacement: the new machine could serve the site."""
 
-from pyinfra.context import host
+import time
 
-from webha.ground import shell
+import gevent
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host, inventory
+
 from webha.machine.operations import Commands
-from webha.replace.facts import LOOK, Health
+from webha.replace.facts import Health, Readiness
+from webha.run.across import Nodes, ask, run_or_refuse
 from webha.run.looks import operation
+from webha.run.progress import Progress
+from webha_node.docroot import FETCH_UNIT
+
+_POLL_SECONDS = 3.0
+_QUERY_TIMEOUT = 120.0
 
 
 @operation()
 def ready(health_port: int, seconds: int = 300) -> Commands:
-    """Own that this node's health page says ``ready``; waits for it. Does nothing where it does."""
+    """Wait until this node's health page says ``ready``.
+
+    + health_port: the port of the health page on the loopback interface
+    + seconds: how long to wait, not counting the time in which the node unpacks the site's release
+    """
     if host.get_fact(Health, health_port=health_port) == "ready":
         host.noop("this node is ready to serve the site")
         return
-    page = LOOK.format(health_port)
-    yield shell.until(f'[ "$({page})" = ready ]', seconds, "this node to be ready to serve the site", page)
+    name, nodes = host.name, Nodes()
+    yield from run_or_refuse(lambda: _wait_until_ready(nodes, name, health_port, seconds))
+
+
+def _wait_until_ready(nodes: Nodes, name: str, health_port: int, seconds: int) -> None:
+    node, deadline = inventory.get_host(name), time.monotonic() + seconds
+    fetch = ""
+    while True:
+        state = ask(node, Readiness(), _QUERY_TIMEOUT, nodes.privileges, health_port=health_port)
+        if state is not None and state.page == "ready":
+            return
+        Progress.how_far = state.describe() if state is not None else "no answer"
+        if state is not None and state.fetch:
+            # Only the first attempt that is seen: a fetch that fails and starts again must not wait for ever.
+            fetch = fetch or state.fetch
+            if state.fetch == fetch:
+                deadline = time.monotonic() + seconds
+        if time.monotonic() > deadline:
+            raise PyinfraError(
+                f"{name} is not ready to serve the site after {seconds} s: {Progress.how_far} "
+                f"(journalctl -u webha-ready -u {FETCH_UNIT})"
+            )
+        gevent.sleep(_POLL_SECONDS)

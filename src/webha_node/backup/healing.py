@@ -12,14 +12,14 @@ from webha_node.commands import run
 HEALED = 900.0  # seconds to wait for files that wait for healing
 RESTARTED = 60.0  # seconds for this node's brick to be there again
 _STEP = 2.0
-_WORDS = "Number of entries in heal pending", "Number of entries in split-brain"
+_WORDS = "Total Number of entries", "Number of entries in split-brain"
 
 
 @dataclass(frozen=True)
 class Brick:
     """A brick that answered; None: it did not."""
 
-    pending: int | None  # names in its list of what other bricks lack
+    pending: int | None  # names in its list of what other bricks lack, those being healed right now included
     split: int | None  # of what nobody knows which is right
 
 

@@ -4,18 +4,25 @@ So a node that was away, or whose disk is new, comes to the release that runs wi
 """
 
 import fcntl
+import hashlib
 import json
 import os
 import shutil
 import subprocess
+import tempfile
 import threading
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
+from typing import IO, cast
 
 from webha_node import files
-from webha_node.site import layout
+from webha_node.site import layout, progress
 from webha_node.site.layout import ON_DISK, RELEASES, LayoutError
 
 PACK = ("tar", "--use-compress-program", "gzip -1", "-c", "-f")
+PROGRESS = Path("/run/webha/release.percent")  # exists while a release is being unpacked here
+_CHUNK = 1 << 20
 DIGEST = "tar"  # the key of the file's checksum, on the volume and on the node's disk
 
 
@@ -78,8 +85,7 @@ def _unpacked(file: Path, release: str) -> None:
     shutil.rmtree(part, ignore_errors=True)
     part.mkdir()
     try:
-        digest = files.sha256(file)
-        _done("tar", "-x", "-z", "-f", str(file), "-C", str(part), "--no-same-owner", "-p")
+        digest = _extract(file, part)
         os.sync()  # a power cut must not leave the name, or the note, beside files that are empty
         (layout.LOCAL / f"{release}.json").unlink(missing_ok=True)
         shutil.rmtree(home, ignore_errors=True)
@@ -87,6 +93,22 @@ def _unpacked(file: Path, release: str) -> None:
     finally:
         shutil.rmtree(part, ignore_errors=True)
     _whole(release, digest)
+
+
+def _extract(file: Path, folder: Path) -> str:
+    """Unpack the archive and return its SHA-256. Reads it from the volume once, and records the progress."""
+    digest = hashlib.sha256()
+    command = ("tar", "-x", "-z", "-f", "-", "-C", str(folder), "--no-same-owner", "-p")
+    with file.open("rb") as archive, tempfile.TemporaryFile("w+", errors="replace") as errors:
+        # If tar stops reading, its exit status says why.
+        with suppress(BrokenPipeError), subprocess.Popen(command, stdin=subprocess.PIPE, stderr=errors) as tar:
+            for chunk in progress.noted(iter(partial(archive.read, _CHUNK), b""), archive, file, PROGRESS):
+                digest.update(chunk)
+                cast("IO[bytes]", tar.stdin).write(chunk)
+        if tar.returncode != 0:
+            errors.seek(0)
+            raise LayoutError(f"tar of a release failed: {errors.read().strip()}")
+    return digest.hexdigest()
 
 
 def _whole(release: str, digest: str) -> None:

@@ -112,7 +112,7 @@ def test_an_empty_brick_is_filled_by_the_others(brick):
     (command,) = perform(
         replacement.brick_filled, "fs_ha", NAMES, on=B, peers=stores(nodoha2=member(B, brick=brick)), **WHERE
     ).texts
-    start, commit = (line for line in command.splitlines() if line.startswith("gluster_ reset-brick"))
+    start, commit = (line for line in command.splitlines() if line.startswith("change_gluster volume reset-brick"))
     assert start.endswith("start")
     assert commit.endswith("commit force")
     assert command.endswith("webha fs_ha nodoha2 /gluster 2")
@@ -203,19 +203,16 @@ def test_a_node_without_a_brick_is_given_none():
 class Pool:
     """What is run on which node, noted instead of done."""
 
-    def __init__(self):
-        self.done = []
+    def __init__(self, output):
+        self.done, self.output = [], output
 
     def run(self, name, command, _seconds=120):
         self.done.append((name, command.get_raw_value()))
-        return ""
-
-    def run_on_all(self, names, command, seconds=120):
-        return {name: self.run(name, command, seconds) for name in names}
+        return self.output
 
 
-def left(monkeypatch, nodes, peers):
-    pool = Pool()
+def left(monkeypatch, nodes, peers, output="committed"):
+    pool = Pool(output)
     monkeypatch.setattr(replacement, "Nodes", lambda: pool)
     options = {"auth.ssl-allow": "all"}
     outcome = perform(
@@ -231,15 +228,37 @@ def test_a_node_that_left_is_out_of_volume_and_pool(monkeypatch):
     encrypted = volume(bricks=BRICKS, **{"client.ssl": "on", "server.ssl": "on"})
     there = {A: member(A, volumes=(encrypted,)), C: member(C, volumes=(encrypted,)), "d": NEW}
     _, done = left(monkeypatch, (A, "d", C), there)
-    lets, room, probe_, move, detach, *forgotten = done
+    lets, room, probe_, waits, move, unmark, *detach = done
     assert lets[1].endswith("webha fs_ha auth.ssl-allow all")
     assert room[0] == "d"
     assert "lost+found" in room[1]
     assert probe_[1].endswith("webha d nodoha")
     assert move[1].endswith("webha fs_ha nodoha2:/gluster d:/gluster")
-    assert "peer detach" in detach[1]
-    assert detach[1].endswith("force' webha nodoha2")
-    assert [name for name, _ in forgotten] == [A, C]
+    assert (waits[0], unmark[0]) == ("d", "d")
+    assert f"rm {replacement.REPLACING}" in unmark[1]
+    assert all("peer detach" in text and text.endswith("webha nodoha2") for _, text in detach)
+    assert [name for name, _ in detach][:2] == [A, C]
+
+
+def test_a_move_that_failed_halfway_leaves_the_brick_marked_for_filling(monkeypatch):
+    _, done = left(monkeypatch, (A, "d", C), {A: member(A), C: member(C), "d": NEW}, output="")
+    (prepare,) = [text for name, text in done if name == "d" and replacement.REPLACING in text]
+    assert f": > {replacement.REPLACING}" in prepare
+
+
+def test_the_good_bricks_do_not_depend_on_the_new_machine_while_the_lost_one_is_in_the_pool(monkeypatch):
+    guarded = volume(bricks=BRICKS, **{"cluster.server-quorum-type": "server"})
+    there = {A: member(A, volumes=(guarded,)), C: member(C, volumes=(guarded,)), "d": NEW}
+    _, (first, *_, last) = left(monkeypatch, (A, "d", C), there)
+    assert first[1].endswith("cluster.server-quorum-type none")
+    assert last[1].endswith("cluster.server-quorum-type server")
+
+
+def test_a_node_that_missed_the_detach_forgets_the_lost_one_in_the_next_run(monkeypatch):
+    moved = volume(bricks=(f"{A}:/gluster", f"{C}:/gluster"))
+    there = {A: member(A, volumes=(moved,), pool=()), C: member(C, volumes=(moved,))}
+    _, done = left(monkeypatch, (A, C), there)
+    assert [name for name, text in done if text.endswith("webha nodoha2")] == [A, C]
 
 
 def test_where_nobody_left_the_pool_is_left_alone(monkeypatch):

@@ -282,3 +282,9 @@ def test_a_node_that_only_mounts_the_volume_is_missed_by_nobody(node, tmp_path):
         (notes / f"{name}:-gluster").touch()
     assert node.keeper.holders() == ["nodoha", "nodoha2"]
     assert node.keeper.missing(sockets(socket(MOUNT, A)), MOUNT) == ["nodoha2"]
+
+
+def test_a_brick_whose_replacement_is_unfinished_is_not_started(node, tmp_path, monkeypatch):
+    monkeypatch.setattr(docroot, "REPLACING", tmp_path)
+    node.processes["brick"] = []
+    assert node.look(5) == []

@@ -107,7 +107,10 @@ def test_it_is_waited_for_and_a_brick_that_does_not_come_is_its_nodes_own_troubl
     says["summary"] = SAID.replace("Transport endpoint is not connected", "Connected").replace(": -", ": 0")
     with pytest.raises(BackupError, match="3 on nodoha:/gluster, 0 on nodoha2:/gluster"):
         healing.wait("v", A, lambda: "")
-    says["summary"] = says["summary"].replace("pending: 3", "pending: 0")
+    says["summary"] = says["summary"].replace("pending: 3", "pending: 0").replace("healing: 0", "healing: 3", 1)
+    with pytest.raises(BackupError, match="3 on nodoha:/gluster"):  # being healed right now
+        healing.wait("v", A, lambda: "")
+    says["summary"] = says["summary"].replace(": 3", ": 0")
     healing.wait("v", A, lambda: "")
     says["heal-count"] = ""
     healing.wait("v", A, lambda: "")

@@ -3,9 +3,11 @@
 import json
 import os
 import shutil
+from types import SimpleNamespace
 
 import pytest
 
+from webha_node import docroot
 from webha_node.site import change, distribute, first_release, layout, placing
 
 from .volume import CODE, NEW, OLD, Site, archive, tree, volume
@@ -210,3 +212,35 @@ def test_a_releases_own_sites_is_not_served(root):
     changed(Site(root, updates=0))
     assert (layout.home(root, LOCAL) / layout.OWN_SITES).is_dir()
     assert not os.path.lexists(root / layout.OWN_SITES)
+
+
+def test_unpacking_records_its_progress_and_a_damaged_archive_is_an_error(root, monkeypatch):
+    place(root)
+    another_node()
+    written = []
+    monkeypatch.setattr(distribute, "PROGRESS", SimpleNamespace(write_text=written.append, unlink=lambda **_: None))
+    distribute.spread(root, LOCAL)
+    assert written == ["100"]
+    another_node()
+    distribute.file_of(root, LOCAL).write_bytes(b"no archive" * 500_000)
+    with pytest.raises(layout.LayoutError, match="tar of a release failed: gzip"):
+        distribute.spread(root, LOCAL)
+    assert not distribute.here(root, LOCAL)
+
+
+@pytest.mark.parametrize("fetching", [False, True])
+def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, fetching):
+    place(root)
+    changed(Site(root, updates=0))
+    another_node()
+    commands = []
+
+    def run(*words, **_):
+        commands.append(words)
+        return SimpleNamespace(returncode=3 if "is-active" in words and not fetching else 0, stderr="")
+
+    keeper = docroot.Keeper(docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}))
+    keeper.run, keeper.mounted = run, lambda: True
+    keeper.follow()
+    assert not distribute.here(root, LOCAL)
+    assert [words[-1] for words in commands if words[0] == "systemd-run"] == ([] if fetching else ["site"])

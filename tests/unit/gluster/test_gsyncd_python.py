@@ -1,0 +1,19 @@
+"""The interpreter that glusterd's geo-replication helper gets."""
+
+import subprocess
+
+import pytest
+
+from webha.ground.render import render
+
+TEMPLATE_CALL = "-c /var/lib/glusterd/geo-replication/gsyncd_template.conf --config-set-rx remote-gsyncd x . ."
+
+
+@pytest.mark.parametrize(
+    ("arguments", "output"),
+    [(TEMPLATE_CALL, ""), (TEMPLATE_CALL.replace("_template", ""), "ran\n"), ("--version", "ran\n")],
+)
+def test_python_starts_for_everything_but_the_calls_that_do_nothing(tmp_path, arguments, output):
+    (tmp_path / "gsyncd.py").write_text("print('ran')")
+    command = ["sh", "-c", render("gluster/gsyncd-python.sh.j2"), "python", tmp_path / "gsyncd.py", *arguments.split()]
+    assert subprocess.run(command, capture_output=True, text=True, check=True).stdout == output

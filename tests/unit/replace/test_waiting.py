@@ -1,0 +1,60 @@
+"""The wait for a new machine that is slow to unpack the release."""
+
+from types import SimpleNamespace
+
+import pytest
+from pyinfra.api.command import FunctionCommand
+from pyinfra.api.exceptions import PyinfraError
+
+from webha.replace import operations
+from webha.replace.facts import Health, ReadinessState
+from webha.run.progress import Progress
+
+from ..stubs import perform
+
+MISSING = ("volume: the current release is not on this node's disk",)
+
+
+@pytest.fixture
+def wait(monkeypatch):
+    """Return a function that waits, on a simulated clock, for a node whose state is a function of the time."""
+
+    def wait_for(get_state):
+        clock, shown = SimpleNamespace(now=0.0), []
+
+        def sleep(seconds):
+            clock.now += seconds
+            shown.append(Progress.how_far)
+
+        monkeypatch.setattr(operations, "time", SimpleNamespace(monotonic=lambda: clock.now))
+        monkeypatch.setattr(operations, "gevent", SimpleNamespace(sleep=sleep))
+        monkeypatch.setattr(operations, "inventory", SimpleNamespace(get_host=str))
+        monkeypatch.setattr(operations, "Nodes", lambda: SimpleNamespace(privileges={}))
+        monkeypatch.setattr(operations, "ask", lambda *_, **__: get_state(clock.now))
+        monkeypatch.setattr(operations, "run_or_refuse", lambda work: [FunctionCommand(work, (), {})])
+        (command,) = perform(operations.ready, 8081, facts={Health: ""}).commands
+        command.function()
+        return shown
+
+    return wait_for
+
+
+def test_a_release_may_take_hours_and_its_progress_is_shown(wait):
+    def get_state(now):
+        if now < 7200:
+            return ReadinessState("", MISSING, "first", f"{now // 72:.0f}")
+        return ReadinessState("ready", (), "", "")
+
+    assert "unpacking the release, 50 %" in wait(get_state)
+
+
+def test_a_timeout_names_the_cause_that_the_node_found(wait):
+    with pytest.raises(
+        PyinfraError, match="not ready to serve the site after 300 s: volume: the current release is not"
+    ):
+        wait(lambda _: ReadinessState("", MISSING, "", ""))
+
+
+def test_a_fetch_that_keeps_starting_again_is_not_waited_for_for_ever(wait):
+    with pytest.raises(PyinfraError, match="webha-release"):
+        wait(lambda now: ReadinessState("", MISSING, f"attempt {now // 60}", "1"))
