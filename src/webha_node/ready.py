@@ -96,6 +96,7 @@ class Looks:
 
     def __init__(self, values: Values) -> None:
         self.values, self.written = values, float("-inf")
+        self.connection = sql.Connection()
         self.few: tuple[float, int] | None = None  # since when the database's component has how few nodes
         self.galera: dict[str, str] = {}  # its status variables, of the last look that was answered
 
@@ -122,7 +123,7 @@ class Looks:
 
     def database(self) -> None:
         """MariaDB is a synced member of the primary component. One that lets nobody of ours in answers, and nothing else is known of it."""
-        done = sql.ask(SQL, seconds=self.values.patience + 5)
+        done = self.connection.query(SQL, seconds=self.values.patience + 5)
         if done.returncode != 0:
             self.few, self.galera = None, {}
             if sql.shut_out(done.stderr):

@@ -1,13 +1,20 @@
 """One way to ask the node's mariadbd: through its socket, whatever an option file of somebody's says of user, host or port."""
 
+import os
 import re
+import select
 import subprocess
+import time
+from contextlib import suppress
 from hashlib import sha1
+from typing import IO, cast
 
-from webha_node.commands import run
+from webha_node.commands import TIMED_OUT, run
 
 SOCKET = "/run/mysqld/mysqld.sock"
 _PATIENCE = 3  # seconds for the connection
+_END = b"webha-end\n"
+_RECONNECT_SECONDS = 60.0
 # Access denied, by the password or without one; the account is locked; its password has expired, or must be changed first.
 SHUT_OUT = "^ERROR (1045|1698|4151|1862|1820) "
 
@@ -50,3 +57,61 @@ def ask(statement: str, seconds: float = 5.0) -> subprocess.CompletedProcess[str
     if done.returncode != 0 and shut_out(done.stderr):
         return run(*as_mysql(), "-e", statement, seconds=seconds)
     return done
+
+
+class Connection:
+    """A client that stays connected, for a query that one thread repeats: starting one costs far more than the query.
+
+    Anything but a clean answer is handed to :func:`ask`, so errors read the same. It reconnects every minute, and at once
+    if the socket file changes, to notice a server that no longer accepts new connections.
+    """
+
+    def __init__(self) -> None:
+        self._client: subprocess.Popen[bytes] | None = None
+        self._socket_inode = 0
+        self._expires = 0.0
+
+    def query(self, statement: str, seconds: float = 5.0) -> subprocess.CompletedProcess[str]:
+        """Run one statement without a trailing semicolon, and return what :func:`ask` would."""
+        try:
+            return subprocess.CompletedProcess((), 0, self._exchange(statement, time.monotonic() + seconds), "")
+        except TimeoutError:
+            self.close()
+            return subprocess.CompletedProcess((), TIMED_OUT, "", f"mariadbd gave no answer within {seconds:.0f} s")
+        except (OSError, EOFError):
+            self.close()
+            return ask(statement, seconds)
+
+    def close(self) -> None:
+        """End the client. At the end of its input it logs out, which keeps "Aborted connection" out of the server's log."""
+        process, self._client = self._client, None
+        if process is not None:
+            with suppress(subprocess.TimeoutExpired):
+                process.communicate(timeout=1)
+                return
+            process.kill()
+            process.communicate()
+
+    def _exchange(self, statement: str, deadline: float) -> str:
+        inode = os.stat(SOCKET).st_ino  # noqa: PTH116 (pathlib costs more than the call)
+        if inode != self._socket_inode or time.monotonic() > self._expires:
+            self.close()
+        if self._client is None:
+            command = (*client(), "--unbuffered", "--skip-reconnect")
+            self._client = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+            )
+            self._socket_inode, self._expires = inode, time.monotonic() + _RECONNECT_SECONDS
+        to_client, from_client = (
+            cast("IO[bytes]", pipe).fileno() for pipe in (self._client.stdin, self._client.stdout)
+        )
+        os.write(to_client, f"{statement}; SELECT '{_END.decode().strip()}';\n".encode())
+        output = b""
+        while not output.endswith(_END):
+            if not select.select([from_client], [], [], max(0.0, deadline - time.monotonic()))[0]:
+                raise TimeoutError
+            chunk = os.read(from_client, 65536)
+            if not chunk:  # in batch mode the client exits at its first error
+                raise EOFError
+            output += chunk
+        return output.removesuffix(_END).decode(errors="replace")

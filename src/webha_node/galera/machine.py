@@ -22,8 +22,10 @@ NOTES = Path("/run/webha")
 PORT = 4567
 ROOM = 200_000_000  # bytes
 RECOVERY = 900.0
+_DATABASE_PROGRAMS = (b"mariadbd", b"mysqld", b"mariadb-backup", b"mariabackup")
 _SHOWN = "ActiveState,Job,UnitFileState,InactiveEnterTimestampMonotonic,MainPID"
 _SQL = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_state_uuid')"
+_CONNECTION = sql.Connection()
 
 
 class Machine:
@@ -190,7 +192,7 @@ class Machine:
 
 def _status() -> dict[str, str]:
     """Return what mariadbd says of its component, in lower case; nothing where it does not answer."""
-    answer = sql.ask(_SQL)
+    answer = _CONNECTION.query(_SQL)
     lines = answer.stdout.lower().splitlines() if answer.returncode == 0 else []
     return dict(line.split("\t", 1) for line in lines if "\t" in line)
 
@@ -206,10 +208,18 @@ def refused(address: str) -> bool:
     return connects(address, PORT, 2) is False
 
 
+def _read_namespace_depth(process: Path) -> int:
+    """Return in how many PID namespaces the process has an ID (proc_pid_status(5), NSpid)."""
+    found = re.search(rb"^NSpid:(.*)$", (process / "status").read_bytes(), re.MULTILINE)
+    return len(found[1].split()) if found else 1
+
+
 def alive() -> bool:
-    """Whether any process works in a data directory of MariaDB's, under systemd or not."""
-    for path in Path("/proc").glob("[0-9]*/comm"):
+    """Whether a MariaDB process runs on this machine, under systemd or not. One in a container does not count."""
+    own_depth = _read_namespace_depth(Path("/proc/self"))
+    for process in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            if path.read_text().strip() in ("mariadbd", "mysqld", "mariadb-backup", "mariabackup"):
+            name = (process / "comm").read_bytes().strip()
+            if name in _DATABASE_PROGRAMS and _read_namespace_depth(process) == own_depth:
                 return True
     return False

@@ -82,3 +82,18 @@ def test_a_script_names_its_shell_first_and_is_read_whole_by_it(template, values
     text = render(template, **values)
     assert text.startswith("#!/bin/sh\n")
     subprocess.run(["sh", "-n"], input=text, text=True, check=True)
+
+
+@pytest.mark.parametrize(
+    ("running", "page", "stock_agent_runs"), [(True, 0, False), (True, 22, True), (False, 0, True)]
+)
+def test_only_a_healthy_server_is_monitored_without_the_stock_agent(here, running, page, stock_agent_runs):
+    here.program("apache-agent", "exit 7")
+    here.program("curl", f"exit {page}")
+    (here.folder / "apache2.pid").write_text("42\n")
+    (here.folder / "42").mkdir()
+    (here.folder / "42/comm").write_text("apache2\n" if running else "bash\n")
+    text = render("apache/agent.sh.j2").replace(STANDARD_AGENT, str(here.folder / "apache-agent"))
+    text = text.replace("/run/apache2", str(here.folder)).replace("/proc", str(here.folder))
+    done = here(text, "monitor", OCF_RESKEY_configfile=__file__, OCF_RESKEY_statusurl="http://127.0.0.1/status")
+    assert (done.returncode, "apache-agent monitor" in here.done()) == (7 if stock_agent_runs else 0, stock_agent_runs)

@@ -1,0 +1,71 @@
+"""The CPU time of idle nodes: ``script/bench idle --against CHECKOUT``.
+
+The other checkout deploys three bare nodes. Then the two checkouts deploy to that cluster by turns, and after each deploy
+the nodes are left alone. Prints one JSON object: percent of one core, the mean of the three nodes.
+"""
+
+import argparse
+import shutil
+import sys
+import time
+from functools import partial
+from pathlib import Path
+from statistics import mean
+
+from lab import node
+from lab.bench import ROOT
+from lab.layout import NODES, LabError
+from lab.saves import SECRETS
+from tests.faults.again import converge
+from tests.faults.report import machine, told
+from tests.faults.turns import HERE, checkout, compared, measured, slowness, told_in_one_line
+from tests.lab.nodes import lab, whole
+
+SETTLE_SECONDS = 20
+
+
+def read_cpu_seconds() -> list[float]:
+    """Return the CPU time that each node has used, from its control group."""
+    texts = ((node.machine(machine).path / "cpu.stat").read_text() for machine in NODES)
+    return [int(dict(line.split() for line in text.splitlines())["usage_usec"]) / 1e6 for text in texts]
+
+
+def measure_idle_percent(top: Path, seconds: int) -> float:
+    converge(top)
+    whole()
+    time.sleep(SETTLE_SECONDS)
+    before = read_cpu_seconds()
+    time.sleep(seconds)
+    percents = [100 * (end - start) / seconds for start, end in zip(before, read_cpu_seconds(), strict=True)]
+    print(f"bench: by node: {', '.join(f'{percent:.2f}' for percent in percents)}", file=sys.stderr)
+    return round(mean(percents), 2)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="script/bench idle", description=__doc__)
+    parser.add_argument("--against", type=Path, required=True, metavar="CHECKOUT", help="another checkout")
+    parser.add_argument("--times", type=int, default=3, help="measurements of each")
+    parser.add_argument(
+        "--seconds", type=int, default=120, help="the length of one; the slowest check repeats after 120"
+    )
+    parser.add_argument("--json", type=Path, help="keep the result there")
+    arguments = parser.parse_args()
+    other = checkout(arguments.against)
+    if SECRETS.exists():
+        raise LabError(f"{SECRETS} belongs to another cluster: move it away first")
+    lab("up", timeout=1800)
+    lab("reset", timeout=900)
+    converge(other)
+    shutil.copytree(other / "secrets", SECRETS)
+    contenders = {
+        name: partial(measure_idle_percent, top, arguments.seconds) for name, top in ((str(other), other), (HERE, ROOT))
+    }
+    percents = measured(contenders, arguments.times, "% of a core")
+    told(
+        {"machine": machine(), "slowness": slowness(), "percent_of_a_core": compared(percents, str(other))},
+        arguments.json,
+    )
+
+
+if __name__ == "__main__":
+    sys.exit(told_in_one_line(main))
