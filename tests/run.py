@@ -39,6 +39,7 @@ def main(words: list[str]) -> int:
     if words == ["--no-lab"]:
         return everything()
     if words not in ([], ["--all"]):
+        words = ["tests/vm", "-m", "vm", "-rP", *words[1:]] if words[0] == "--vm" else words
         return run("pytest", "-q", *words)
     if lacking:
         return without_a_lab(lacking)
@@ -65,6 +66,7 @@ def main(words: list[str]) -> int:
         )
     if starved() and not words:
         print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
+    print("not run: the tests on virtual machines, which take hours without KVM (script/test --vm)")
     if not words:
         LEFT.write_text(json.dumps(names))
     if not any(codes):

@@ -1,26 +1,47 @@
-"""Writes what the facts' commands print on a node of the lab to tests/unit/captured: ``python -m tests.lab.capture trixie [FACT…]``.
+"""Records the raw output of every fact on a lab node: ``python -m tests.lab.capture FOLDER [FACT…] [--node NAME]``.
 
-The suite's name is the folder's; ``…-bare`` for a lab that was just reset. Secrets of the lab's site do not appear in any answer
-but the hash of its database password, which is replaced.
+FOLDER is the suite's name, then the kind if the node is a VM, then ``bare`` if nothing is deployed: ``trixie``,
+``bookworm-cloud-bare``. The only secret in the output is the hash of the database password, which is replaced.
 """
 
+import argparse
 import re
-import sys
+import shlex
+import subprocess
 
-from tests.lab.nodes import lab
-from tests.unit.captured_facts import CAPTURED, FACTS
+from lab import access
+from lab.layout import NODES, SPARES, Node
+from tests.unit.captured_facts import CAPTURED, CAPTURED_ON_VMS, FACTS, VM_FACTS
 
-HASH = re.compile(r"^\*[0-9A-F]{40}$", re.MULTILINE)
+HASH = re.compile(r"^\|?\*[0-9A-F]{40}$", re.MULTILINE)
 
 
-def main(suite: str, *names: str) -> None:
-    folder = CAPTURED / suite
-    folder.mkdir(exist_ok=True)
-    for name in names or [one for one in FACTS if one != "project"]:
-        fact, arguments = FACTS[name]
-        said = lab("ssh", "nodoha", fact().command(**arguments))
-        (folder / f"{name}.txt").write_text(HASH.sub("*" + "0" * 40, said))
+def capture_facts(node: Node, folder_name: str, names: list[str]) -> None:
+    """Run the facts' commands as the deploy would: on a cloud VM as ``debian`` with sudo."""
+    folder = (CAPTURED_ON_VMS if node.vm_kind else CAPTURED) / folder_name
+    folder.mkdir(parents=True, exist_ok=True)
+    for name in names or [name for name in VM_FACTS if node.vm_kind or name in FACTS]:
+        fact, arguments = VM_FACTS[name]
+        # The status gives all its questions seven seconds, and asks a slow node again. Here one longer try does that.
+        command = fact().command(**arguments, **({"seconds": 300} if name == "status" and node.vm_kind else {}))
+        line = (
+            access.ssh(node, f"sudo -H -n sh -c {shlex.quote(command)}", user="debian")
+            if node.vm_kind == "cloud"
+            else access.ssh(node, command)
+        )
+        output = subprocess.run(line, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=True).stdout
+        (folder / f"{name}.txt").write_text(HASH.sub(lambda found: re.sub(r"\w", "0", found[0]), output))
+
+
+def main() -> None:
+    nodes = {node.name: node for node in (*NODES, *SPARES)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder")
+    parser.add_argument("facts", nargs="*")
+    parser.add_argument("--node", choices=nodes, default=NODES[0].name)
+    arguments = parser.parse_args()
+    capture_facts(nodes[arguments.node], arguments.folder, arguments.facts)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

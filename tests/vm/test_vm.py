@@ -1,0 +1,139 @@
+"""What only a machine with its own kernel, boot loader and page cache can show: ``script/test --vm``."""
+
+import time
+import uuid
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from lab import visitor
+from tests.faults import audit
+from tests.faults.site import Site
+from tests.lab.nodes import ADDRESSES, VIP, eventually, everywhere, holder, lab, on, whole
+from tests.vm.conftest import LOG, VM, Cluster
+
+pytestmark = pytest.mark.vm
+
+KINDS = ("trixie-cloud", "trixie-installer", "bookworm-cloud", "bookworm-installer")
+on_trixie_cloud = pytest.mark.parametrize("cluster", ["trixie-cloud"], indirect=True)
+BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
+# A package of the test's own, whose next version depends on a newer kernel from backports, as Debian's linux-image-* do.
+OFFER_KERNEL = r"""
+set -e
+echo 'deb http://deb.debian.org/debian trixie-backports main' > /etc/apt/sources.list.d/backports.list
+echo 'deb [trusted=yes] file:/srv/kernel ./' > /etc/apt/sources.list.d/kernel.list
+mkdir -p /srv/kernel/tree/DEBIAN; cd /srv/kernel; touch Packages; apt-get -q update >/dev/null
+build() {
+  printf 'Package: lab-kernel\nVersion: %s\nArchitecture: all\nMaintainer: none\nDescription: none\nDepends: %s\n' $1 $2 > tree/DEBIAN/control
+  dpkg-deb -b tree kernel.deb >/dev/null
+}
+dpkg -s lab-kernel >/dev/null 2>&1 || { build 0 base-files; dpkg -i kernel.deb >/dev/null; }
+next=$(apt-cache pkgnames linux-image- | sed -n 's/^linux-image-\([0-9].*-cloud-amd64\)$/\1/p' | sort -V | grep -A1 -xF $(uname -r) | tail -n 1)
+build ${next%%+*} linux-image-$next
+{ cat tree/DEBIAN/control; printf 'Filename: ./kernel.deb\nSize: %s\nSHA256: %s\n' $(stat -c %s kernel.deb) $(sha256sum < kernel.deb | cut -d' ' -f1); } > Packages
+sync; echo $next
+"""
+
+
+def wait_until_healthy(cluster: Cluster) -> None:
+    whole(180)
+    eventually(lambda: cluster.start("tasks/status.py").wait() == 0, 60, f"a healthy status (see {LOG})")
+
+
+def move_address_to_vm() -> None:
+    if holder() != VM:
+        on("nodoha2", f"crm_resource --resource HA_VIP --move --node {VM}")
+        eventually(lambda: f" {VIP}/" in on(VM, "ip -4 -o address show"), 60, "the virtual IP on the VM", pause=3)
+        on("nodoha2", "crm_resource --resource HA_VIP --clear")
+
+
+@pytest.mark.parametrize("cluster", KINDS, indirect=True)
+def test_the_readmes_commands_work(cluster: Cluster) -> None:
+    whole()
+    move_address_to_vm()
+    marker = uuid.uuid4().hex
+    assert "<title>" in lab("run", "curl", "-sf", "-m", "300", f"http://{VIP}/?{marker}")
+    assert marker in on(VM, "tail /var/log/apache2/access.log")
+    second_run = cluster.run("deploy.py", "-y")
+    assert "No changes" in second_run
+    assert "] Success" not in " ".join(second_run.split())
+    cluster.run("tasks/status.py")
+
+
+@pytest.fixture
+def site() -> Iterator[Site]:
+    """A page that writes a row and a file for each request."""
+    visitor.arrive()
+    result = Site(rate=2)
+    result.prepare()
+    yield result
+    result.clear()
+    visitor.leave()
+
+
+def reboot_vm() -> None:
+    before = on(VM, BOOT_ID)
+    on(VM, "systemctl --no-block reboot", check=False)
+    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", before), 120, "a new boot", pause=5)
+
+
+def cut_power_of_vm() -> None:
+    lab("cut", VM)
+    time.sleep(20)
+    lab("boot", VM)
+
+
+@on_trixie_cloud
+@pytest.mark.parametrize("interrupt", [reboot_vm, cut_power_of_vm])
+def test_the_vm_rejoins_by_itself_and_loses_no_write(
+    cluster: Cluster, site: Site, interrupt: Callable[[], None]
+) -> None:
+    move_address_to_vm()
+    with site.client() as requests:
+        time.sleep(30)
+        interrupt()
+    wait_until_healthy(cluster)
+    writers = [request.node for request in requests if request.kind == "write" and request.good]
+    print(f"{len(writers)} writes were acknowledged, {writers.count(VM)} of them by the VM")
+    assert VM in writers
+    assert set(writers) != {VM}
+    assert audit.judge(*audit.look(site.acknowledged), site.acknowledged).missing == dict.fromkeys(ADDRESSES, 0)
+    # A mount shows a file that any brick has, so look at the VM's own copy, and at its content.
+    on_brick = on(VM, "cat /gluster/.webha-faults/*/*").split()
+    assert site.acknowledged <= set(map(int, on_brick))
+
+
+@on_trixie_cloud
+def test_an_upgrade_boots_the_new_kernel(cluster: Cluster) -> None:
+    kernel = on(VM, OFFER_KERNEL)
+    assert on(VM, "uname -r") != kernel
+    cluster.run("tasks/upgrade.py", "-y")
+    assert on(VM, "uname -r") == kernel
+    wait_until_healthy(cluster)
+
+
+@on_trixie_cloud
+def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) -> None:
+    kernel = on(VM, OFFER_KERNEL)
+    run = cluster.start("tasks/upgrade.py", "-y")
+    on(VM, f"until grep -qF 'status half-configured linux-image-{kernel}' /var/log/dpkg.log; do sleep 2; done")
+    lab("cut", VM)
+    assert run.wait() == 1
+    lab("boot", VM)
+    assert kernel in on(VM, "dpkg --audit")
+    assert on(VM, "uname -r") != kernel
+    cluster.run("tasks/upgrade.py", "-y", "--data", "takeover=True")
+    assert (on(VM, "uname -r"), on(VM, "dpkg --audit")) == (kernel, "")
+    wait_until_healthy(cluster)
+
+
+@pytest.mark.parametrize("cluster", ["bookworm-installer"], indirect=True)
+def test_an_installer_vm_goes_from_debian_12_to_13(cluster: Cluster) -> None:
+    on(VM, "echo net.core.somaxconn=4000 >> /etc/sysctl.conf")
+    cluster.run("tasks/upgrade.py", "-y", "--data", "release=13", "--data", "confirm=hacloud")
+    assert set(everywhere("cut -d. -f1 /etc/debian_version").values()) == {"13"}
+    assert "deb13" in on(VM, "uname -r")
+    assert on(VM, "sysctl -n net.core.somaxconn") == "4000"
+    assert on(VM, "ls /etc/systemd/network") == "", "the card's name is the same, so its pin is removed"
+    cluster.run("deploy.py", "-y")
+    wait_until_healthy(cluster)
