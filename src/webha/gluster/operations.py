@@ -6,7 +6,7 @@ from pyinfra.api.command import PyinfraCommand
 from pyinfra.context import host
 
 from webha.gluster import decisions, encryption, identity
-from webha.gluster.facts import CLI, SECURE, Gluster, Pool, settled
+from webha.gluster.facts import CHANGE, CLI, SECURE, Gluster, Pool, settled
 from webha.gluster.rolling import QUORUM, Rolling
 from webha.ground import shell
 from webha.ground.forms import all_of
@@ -30,7 +30,7 @@ def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds:
         yield shell.refusal(verdict.reason)
     elif verdict.action == "probe":
         for name in verdict.names:
-            yield shell.script(f'{CLI} peer probe "$1"', name)
+            yield shell.script(f'{CHANGE}change_gluster peer probe "$1"', name)
         yield shell.until(settled(len(names) - 1), seconds, "all peers to connect", f"{CLI} peer status")
     elif not all(peer.settled for peer in pool or ()):
         yield shell.until(settled(len(names) - 1), seconds, "all peers to connect", f"{CLI} peer status")
@@ -138,17 +138,21 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
     existing = mine.volume(volume) if mine is not None else None
     if verdict.action == "create":
         # "force", as the document: the bricks are on the root file system.
-        yield shell.script(f'{CLI} volume create "$@" force', volume, "replica", str(len(names)), *bricks)
+        yield shell.script(
+            f'{CHANGE}change_gluster volume create "$@" force', volume, "replica", str(len(names)), *bricks
+        )
     changed = decisions.differing(existing, options) if existing is not None else dict(options)
     # One that serves is taken there by :func:`encrypted`.
     if existing is not None and not encryption.encrypts(existing):
         changed = {name: value for name, value in changed.items() if ".ssl" not in name}
     if changed:
         yield shell.script(
-            f'{CLI} volume set "$@"', volume, *(word for pair in sorted(changed.items()) for word in pair)
+            f'{CHANGE}change_gluster volume set "$@"',
+            volume,
+            *(word for pair in sorted(changed.items()) for word in pair),
         )
     if verdict.action in ("create", "start"):
-        yield shell.script(f'{CLI} volume start "$1"', volume)
+        yield shell.script(f'{CHANGE}change_gluster volume start "$1"', volume)
     if verdict.action == "nothing" and not changed:
         host.noop(f"volume {volume} is started with its options")
 

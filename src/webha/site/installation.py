@@ -132,7 +132,7 @@ def local_cache(path: str) -> Commands:
 _INSTALL = f"""
 database=$1 installer=$2
 configuration=$(cat)
-exec 9>/run/webha-install.lock; flock -w 900 9
+exec 9>/run/webha-install.lock; flock -w 3600 9
 tables=$({SQL} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database'")
 mark=$({SQL} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{INSTALLING}'")
 importing=$({SQL} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{IMPORTING}'")
@@ -140,7 +140,7 @@ if [ "$importing" = 1 ]; then echo "refused: {IMPORT_CUT}" >&2; exit 1; fi
 if [ "$tables" -gt 0 ] && [ "$mark" = 0 ]; then exit 0; fi
 if [ "$mark" = 1 ]; then {SQL} "DROP DATABASE $database; CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MARK}'"; fi
 {SQL} "CREATE TABLE $database.{INSTALLING} (id INT PRIMARY KEY)"
-printf '%s' "$configuration" | timeout 900 runuser -u www-data -- php -d memory_limit=512M "$installer" >&2
+printf '%s' "$configuration" | timeout 3600 runuser -u www-data -- php -d memory_limit=512M "$installer" >&2
 {SQL} "DROP TABLE $database.{INSTALLING}"
 """
 

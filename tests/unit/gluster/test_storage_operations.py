@@ -1,11 +1,12 @@
 import pytest
 
 from webha.gluster import operations as gluster
-from webha.gluster.facts import Gluster, Pool
+from webha.gluster.facts import CHANGE, Gluster, Pool
 from webha.gluster.state import PoolMember
+from webha.ground import shell
 
 from ..captured_facts import CONVERGED, fact
-from ..stubs import NAMES, execute, perform
+from ..stubs import NAMES, execute, fake_program, perform
 from .test_gluster import pool, store, volume
 
 ALIASES = {name: (f"10.0.0.{133 + i}",) for i, name in enumerate(NAMES)}
@@ -149,3 +150,15 @@ def test_a_converged_store_is_left_alone(suite):
     assert seal(one).idle
     assert mounted(one).idle
     assert volumes(one, one, one, options={"network.ping-timeout": "10"}).idle
+
+
+def test_a_change_outlasts_glusterds_lock_and_a_timeout_has_a_message(tmp_path):
+    """On a slow machine `volume set` takes more than the 20 s that queries get, and timeout(1) itself prints nothing."""
+    fake_program(tmp_path, "sleep", ":")
+    fake_program(
+        tmp_path, "timeout", f'echo "$1" >> {tmp_path}/limits; [ "$(wc -l < {tmp_path}/limits)" = 2 ] || exit 124'
+    )
+    command, path = shell.script(f"{CHANGE}change_gluster volume set fs_ha"), {"PATH": f"{tmp_path}:/usr/bin:/bin"}
+    assert execute(command, env=path).returncode == 0
+    assert (tmp_path / "limits").read_text().split() == ["120", "120"]
+    assert execute(command, env=path).stderr == "gluster volume set fs_ha: no answer within 120 s\n"
