@@ -14,6 +14,7 @@ PROGRAMS = {
     "guard": "webha_node.guard",
     "handover": "webha_node.handover",
     "ready": "webha_node.ready",
+    "release": "webha_node.site.fetch",
     "site": "webha_node.site.program",
     "ssh-ports": "webha_node.ssh_ports",
     "watch": "webha_node.watch.program",

@@ -18,6 +18,7 @@ import random
 import re
 import subprocess
 import sys
+import threading
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,6 +29,11 @@ from webha_node.values import PATH
 
 TIMER = "webha-docroot.timer"
 FETCH_UNIT = "webha-release.service"  # transient: unpacks the current release on this node
+_FETCH_SANDBOX = (
+    "NoNewPrivileges=yes",
+    "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_KILL",
+    "RestrictAddressFamilies=AF_UNIX",
+)
 # A start of Python costs more than a look: so many looks by one process, and the seconds between two, which are the timer's, too.
 LOOKS, EVERY = 12, 10.0
 MANAGEMENT = "24007"
@@ -35,6 +41,7 @@ MANAGEMENT = "24007"
 PATIENCE = 2
 # The same where starting it anew did not help: doubled each time, or the address would go round for ever.
 LONGEST = 32
+STAT_TIMEOUT = 5.0
 HANDOVER = 5.0  # seconds that the virtual IP may take to leave
 # With --xml Gluster's command ends with 0 also when it is refused: only its words tell.
 LOCKED = re.compile("Another transaction|Locking failed")
@@ -62,6 +69,8 @@ class Keeper:
 
     def __init__(self, values: Values) -> None:
         self.values = values
+        self._healthy: dict[str, frozenset[str] | None] = {}  # the clients at the last healthy look, with their sockets
+        self._brick = ""  # and the brick's process
         # Anchored: whoever reads glustershd.log is no self-heal daemon.
         self.clients = {
             "self-heal": "^/usr/sbin/glusterfs .*glustershd",
@@ -90,8 +99,20 @@ class Keeper:
         return any(line.split()[1:3] == wanted for line in Path("/proc/mounts").read_text().splitlines())
 
     def stat_root(self) -> subprocess.CompletedProcess[str]:
-        """Return what the mount's client says of its root."""
-        return self.run("env", "LC_ALL=C", "timeout", "-k", "1", "5", "stat", "-t", self.values.root, seconds=10)
+        """Stat the mount's root, in a thread that is left behind if the mount hangs. Returns what stat(1) would."""
+        result = subprocess.CompletedProcess((), commands.TIMED_OUT, "", "")
+
+        def stat() -> None:
+            try:
+                Path(self.values.root).stat()
+                result.returncode = 0
+            except OSError as error:
+                result.returncode, result.stderr = 1, str(error)
+
+        thread = threading.Thread(target=stat, daemon=True)
+        thread.start()
+        thread.join(STAT_TIMEOUT)
+        return result
 
     def dead(self) -> bool:
         """Whether the mount has no client any more, or one that serves nothing."""
@@ -169,14 +190,18 @@ class Keeper:
         words = " ".join((done.stdout + done.stderr).split())
         print(f"{reason}: {words or 'gluster did not answer in time'}")
 
-    def look_after_clients(self) -> None:
-        """Start anew what has stopped trying to reach a brick that serves."""
+    def look_after_clients(self) -> dict[str, frozenset[str] | None]:
+        """Restart clients that have stopped trying to reach a brick. Returns the fully connected ones, with their sockets."""
+        clients = {kind: self.newest(kind) for kind in self.clients}
+        # Before the connections are listed, so that a change in between shows at the next look.
+        connected_clients = {client: read_sockets(client) for client in clients.values() if client is not None}
         sockets = self.connections()
-        for kind in self.clients:
-            client = self.newest(kind)
+        for kind, client in clients.items():
             if client is None:
                 continue
             without = self.missing(sockets, client)
+            if without:
+                del connected_clients[client]
             allowed = patience(kind, not without)
             stuck = [
                 name
@@ -194,10 +219,25 @@ class Keeper:
             else:
                 self.run("kill", client)
                 self.start_what_is_missing(f"the self-heal daemon is restarted, {reason}")
+        return connected_clients
+
+    def is_still_healthy(self) -> bool:
+        """Whether nothing has changed since a look that found nothing wrong. Unlike a look, this starts no process.
+
+        A Gluster client closes the socket of a connection that it has lost, so the same sockets are the same connections.
+        """
+        return (
+            bool(self._healthy)
+            and Path("/proc", self._brick).exists()
+            and all(sockets and read_sockets(pid) == sockets for pid, sockets in self._healthy.items())
+            and bool(self.identified())
+            and self.mounted()
+            and not self.dead()
+        )
 
     def look(self) -> None:
         """Look once, and put right what is wrong."""
-        brick = self.values.brick
+        brick, self._healthy = self.values.brick, {}
         if self.mounted() and self.dead() and not self.without_majority():
             self.mount_again("its client has died")
         if self.run("systemctl", "is-active", "-q", "glusterd").returncode != 0:
@@ -210,13 +250,16 @@ class Keeper:
         if runs and not whole:
             self.run("kill", *runs)
             print(f"{brick} has lost the volume's id, so its brick is stopped: tasks/status.py says how to heal it")
-        if count("port", bool(runs and whole) and self.without_port(runs[-1])) >= PATIENCE:
+        lacks_port = bool(runs and whole) and self.without_port(runs[-1])
+        if count("port", lacks_port) >= PATIENCE:
             self.run("kill", *runs)
             print("glusterd knows no port of this node's brick: it is started again")
         known = (VOLUMES / self.values.volume).is_dir()
         if count("brick", not runs and bool(whole) and known) >= PATIENCE:
             self.start_what_is_missing("this node's brick does not run")
-        self.look_after_clients()
+        clients = self.look_after_clients()
+        if runs and whole and not lacks_port and len(clients) == len(self.clients):
+            self._healthy, self._brick = clients, runs[-1]
 
     def follow(self) -> None:
         """Have this node run the release that the volume says."""
@@ -237,8 +280,8 @@ class Keeper:
             return
         done = self.run(
             *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),
-            *(f"--property=PartOf={TIMER}", '--property=StandardInputText={"do": "follow"}'),
-            *(sys.executable, sys.argv[0], "site"),
+            *(f"--property={setting}" for setting in (f"PartOf={TIMER}", *_FETCH_SANDBOX)),
+            *(sys.executable, "-Iu", sys.argv[0], "release"),
         )
         problem = done.stderr.strip() if done.returncode != 0 else ""
         print(f"fetching the current release: {problem or f'journalctl -u {FETCH_UNIT}'}", flush=True)
@@ -253,6 +296,15 @@ def connected(sockets: str, pid: str) -> set[str]:
             if port != MANAGEMENT:
                 found.add(where)
     return found
+
+
+def read_sockets(pid: str) -> frozenset[str] | None:
+    """Return the process's sockets, by inode. None if it has ended, or closed a file at this very moment."""
+    try:
+        targets = [os.readlink(entry.path) for entry in os.scandir(f"/proc/{pid}/fd")]  # noqa: PTH115 (a third of pathlib's cost)
+    except OSError:
+        return None
+    return frozenset(target for target in targets if target.startswith("socket:")) or None
 
 
 def noted(key: str) -> int:
@@ -292,8 +344,12 @@ def main(values: Values) -> None:
     for number in range(LOOKS):
         if number:
             time.sleep(EVERY)
-            if _deployed() != deployed or keeper.run("systemctl", "is-active", "-q", TIMER).returncode != 0:
+        if _deployed() != deployed:
+            return
+        if maintenance.on():
+            continue
+        if not keeper.is_still_healthy():
+            if number and keeper.run("systemctl", "is-active", "-q", TIMER).returncode != 0:
                 return
-        if not maintenance.on():
             keeper.look()
-            keeper.follow()
+        keeper.follow()

@@ -159,6 +159,9 @@ class Corosync:
             return 2
         self.states = self.peers.pop(0) if self.peers else self.states
         info._obj.node = self.number
+        info._obj.votes[votequorum.TOTAL_VOTES] = 1 + sum(
+            state == votequorum.MEMBER for number, state in self.states.items() if number != self.number
+        )
         info._obj.flags = 0b1101 | self.answers.pop(0) << 1  # the other flags mean other things
         return votequorum.CS_OK
 
@@ -264,6 +267,23 @@ def test_where_corosync_numbers_the_nodes_otherwise_no_connection_is_destroyed(m
     monkeypatch.setattr(reaper, "reap", lambda *which: done.append(which))
     watched(monkeypatch, [1, 1, 1, 1], peers=[ALL, LOST, LOST, LOST], number=2)
     assert done == []
+
+
+def test_the_other_nodes_are_queried_only_when_the_total_of_votes_changes(monkeypatch):
+    library, queried = Corosync([1] * 4), []
+    both, one_lost = {2: votequorum.MEMBER, 3: votequorum.MEMBER}, {2: votequorum.MEMBER, 3: votequorum.DEAD}
+    library.peers, library.number, getinfo = [both, both, one_lost, both], 1, library.votequorum_getinfo
+
+    def count_queries(handle, node, info):
+        queried.append(node)
+        info._obj.state = votequorum.MEMBER
+        return getinfo(handle, node, info)
+
+    library.votequorum_getinfo = count_queries
+    monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
+    corosync = votequorum.Votequorum(VALUES.nodes)
+    assert [len(corosync.look().members) for _ in range(4)] == [3, 3, 2, 3]
+    assert queried == [0, 2, 3, 0, 0, 2, 3, 0, 2, 3]
 
 
 def test_the_structure_is_votequorums():

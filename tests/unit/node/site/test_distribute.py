@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from webha_node import docroot
-from webha_node.site import change, distribute, first_release, layout, placing
+from webha_node.site import change, distribute, fetch, first_release, layout, placing, serving
 
 from .volume import CODE, NEW, OLD, Site, archive, tree, volume
 
@@ -229,7 +229,9 @@ def test_unpacking_records_its_progress_and_a_damaged_archive_is_an_error(root, 
 
 
 @pytest.mark.parametrize("fetching", [False, True])
-def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, fetching):
+def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, monkeypatch, fetching):
+    monkeypatch.setattr(serving, "NOTE", root.parent / "note")
+    monkeypatch.setattr(serving, "PID", root.parent / "no-apache")
     place(root)
     changed(Site(root, updates=0))
     another_node()
@@ -243,4 +245,6 @@ def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, fetc
     keeper.run, keeper.mounted = run, lambda: True
     keeper.follow()
     assert not distribute.here(root, LOCAL)
-    assert [words[-1] for words in commands if words[0] == "systemd-run"] == ([] if fetching else ["site"])
+    assert [words[-1] for words in commands if words[0] == "systemd-run"] == ([] if fetching else ["release"])
+    fetch.main(fetch.Values(str(root)))
+    assert distribute.here(root, LOCAL)
