@@ -20,6 +20,7 @@ import subprocess
 import sys
 import threading
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -29,6 +30,7 @@ from webha_node.values import PATH
 
 TIMER = "webha-docroot.timer"
 FETCH_UNIT = "webha-release.service"  # transient: unpacks the current release on this node
+FETCH_STALL_SECONDS = 1800  # without reading anything; the sync at its end may take long on a slow disk
 _FETCH_SANDBOX = (
     "NoNewPrivileges=yes",
     "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_KILL",
@@ -277,6 +279,11 @@ class Keeper:
     def start_release_fetch(self) -> None:
         """Unpack the release in a unit without a time limit, unless that runs already. This keeper has a limit, and other work."""
         if self.run("systemctl", "is-active", "-q", FETCH_UNIT).returncode == 0:
+            with suppress(FileNotFoundError):
+                if time.time() - distribute.PROGRESS.stat().st_mtime > FETCH_STALL_SECONDS:
+                    print("fetching the current release makes no progress: it is started again", flush=True)
+                    distribute.PROGRESS.unlink()
+                    self.run("systemctl", "--no-block", "stop", FETCH_UNIT)
             return
         done = self.run(
             *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),

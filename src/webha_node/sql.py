@@ -14,7 +14,7 @@ from webha_node.commands import TIMED_OUT, run
 SOCKET = "/run/mysqld/mysqld.sock"
 _PATIENCE = 3  # seconds for the connection
 _END = b"webha-end\n"
-_RECONNECT_SECONDS = 60.0
+_RECONNECT_SECONDS = 20.0
 # Access denied, by the password or without one; the account is locked; its password has expired, or must be changed first.
 SHUT_OUT = "^ERROR (1045|1698|4151|1862|1820) "
 
@@ -62,7 +62,7 @@ def ask(statement: str, seconds: float = 5.0) -> subprocess.CompletedProcess[str
 class Connection:
     """A client that stays connected, for a query that one thread repeats: starting one costs far more than the query.
 
-    Anything but a clean answer is handed to :func:`ask`, so errors read the same. It reconnects every minute, and at once
+    Anything but a clean answer is handed to :func:`ask`, so errors read the same. It reconnects every 20 s, and at once
     if the socket file changes, to notice a server that no longer accepts new connections.
     """
 

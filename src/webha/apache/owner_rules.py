@@ -50,12 +50,19 @@ def add_auth_merging(rules: str, webroot: str, uploads: str) -> str:
         elif word == f"</{stack[-1].kind}>" and len(stack) > 1:
             section = stack.pop()
             if section.has_require and not section.has_merging:
-                lines[section.line_number] += _GENERAL if section.samples else _SPECIFIC
+                lines[section.line_number] += _get_addition(section)
         elif word == "require":
             stack[-1].has_require = True
         elif word == "authmerging":
             stack[-1].has_merging = True
     return "".join(lines)
+
+
+def _get_addition(section: _Section) -> str:
+    if section.samples:
+        return _GENERAL
+    # Directory and Files sections are merged before the built-in rule, which replaces theirs: it must not yield to them.
+    return "" if section.kind.startswith(("directory", "files")) else _SPECIFIC
 
 
 def _matches_url(kind: str, argument: str, url: str, webroot: str) -> bool:

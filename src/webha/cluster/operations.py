@@ -25,6 +25,7 @@ from webha.run import ending
 from webha.run.across import Nodes, facts_of_all, is_due, read_secret, run_or_refuse
 from webha.run.looks import operation, read_or_refuse
 
+_FIRST_PAGE_TIMEOUT = 300
 _DIAGNOSIS = "timeout 10 crm_mon -1rf; journalctl -u corosync -u pacemaker -n 15 --no-pager -o cat"
 
 
@@ -265,12 +266,13 @@ def site_reachable(
         if page is None or not page.served(site, empty):
             missing.append(url)
     for url in missing:
-        probe = LOOK_AT_PAGE.format(seconds=15, url=url)
+        # A slow first page is waited for. Each abandoned request would go on rendering, and slow down the next one.
+        probe = LOOK_AT_PAGE.format(seconds=_FIRST_PAGE_TIMEOUT, url=f"--connect-timeout 15 {url}")
         yield shell.until(
             f'case "$({probe})" in [{"12345" if empty else "1234"}]??" {site}") true;; *) false;; esac',
             seconds,
             f"a page of this site at {url} (if another site answers there: run tasks/apache.py, then 'apachectl -S' on its holder)",
-            f"{probe}; {_DIAGNOSIS}",
+            f"{LOOK_AT_PAGE.format(seconds=15, url=url)}; {_DIAGNOSIS}",
         )
     if not missing:
         host.noop(f"a page of this site answers at {address}")

@@ -39,9 +39,10 @@ FEW = 5  # names are enough to tell a person what lies there
 CLI = "timeout 20 gluster --mode=script"
 # A shell function for commands that change something. They get the CLI's own two minutes, and further tries, because
 # glusterd refuses them at once while another transaction holds its lock (glusterd-locks.c, glusterd_mgmt_v3_lock).
+# Not after a timeout: glusterd may have carried the command out.
 CHANGE = """
 change_gluster() {
-  for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; sleep 2; done
+  for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; [ $? != 124 ] || break; sleep 2; done
   echo "gluster $*: ${said:-no answer within 120 s}" >&2; return 1
 }
 """

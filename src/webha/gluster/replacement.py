@@ -97,8 +97,12 @@ class _PoolEditor:
         words = (word for pair in sorted(options.items()) for word in pair)
         self.run(self.own, f'{CHANGE}change_gluster volume set "$@"', self.volume, *words)
 
-    def move_bricks(self, moves: Mapping[str, str], count: int) -> None:
-        """Replace each lost brick, or remove it if no node is free. ``count``: how many bricks the volume has now."""
+    def move_bricks(self, moves: Mapping[str, str], count: int) -> bool:
+        """Replace each lost brick, or remove it if no node is free. Returns whether all new ones are marked for healing.
+
+        ``count``: how many bricks the volume has now.
+        """
+        all_marked = True
         for old, new in moves.items():
             taker = new.partition(":")[0]
             if not taker:
@@ -112,6 +116,9 @@ class _PoolEditor:
             Progress.how_far = f"waiting for {taker} to start its brick"
             if "committed" in self.run(self.own, _MOVE, self.volume, old, new).split():
                 self.run(taker, f"rm {REPLACING}")
+            else:
+                all_marked = False
+        return all_marked
 
     def detach_peer(self, peer: str, members: Iterable[str]) -> None:
         Progress.how_far = f"detaching {peer}"
@@ -155,13 +162,15 @@ def former_left(
         lifts_quorum = any(moves.values()) and known is not None and known.options.get(QUORUM) == "server"
         if lifts_quorum:
             pool.set_options({QUORUM: "none"})
+        all_marked = True
         if moves and known is not None:
             if options and encryption.encrypts(known):
                 pool.set_options(options)
-            pool.move_bricks(moves, len(known.bricks))
+            all_marked = pool.move_bricks(moves, len(known.bricks))
         for peer in gone:
             pool.detach_peer(peer, pools)
-        if lifts_quorum:  # after an interruption the operation gluster.volume restores it
+        # This may start bricks. With an unmarked one, or after an interruption, the operation gluster.volume does it later.
+        if lifts_quorum and all_marked:
             pool.set_options({QUORUM: "server"})
 
     yield from run_or_refuse(leave, "{}: run this again".format)

@@ -11,7 +11,7 @@ from webha.replace.facts import Health, Readiness
 from webha.run.across import Nodes, ask, run_or_refuse
 from webha.run.looks import operation
 from webha.run.progress import Progress
-from webha_node.docroot import FETCH_UNIT
+from webha_node.docroot import FETCH_STALL_SECONDS, FETCH_UNIT
 
 _POLL_SECONDS = 3.0
 _QUERY_TIMEOUT = 120.0
@@ -22,7 +22,7 @@ def ready(health_port: int, seconds: int = 300) -> Commands:
     """Wait until this node's health page says ``ready``.
 
     + health_port: the port of the health page on the loopback interface
-    + seconds: how long to wait, not counting the time in which the node unpacks the site's release
+    + seconds: how long to wait, unless the node makes progress in unpacking the site's release
     """
     if host.get_fact(Health, health_port=health_port) == "ready":
         host.noop("this node is ready to serve the site")
@@ -33,20 +33,19 @@ def ready(health_port: int, seconds: int = 300) -> Commands:
 
 def _wait_until_ready(nodes: Nodes, name: str, health_port: int, seconds: int) -> None:
     node, deadline = inventory.get_host(name), time.monotonic() + seconds
-    fetch = ""
+    fetch = percent = None
     while True:
         state = ask(node, Readiness(), _QUERY_TIMEOUT, nodes.privileges, health_port=health_port)
         if state is not None and state.page == "ready":
             return
         Progress.how_far = state.describe() if state is not None else "no answer"
-        if state is not None and state.fetch:
-            # Only the first attempt that is seen: a fetch that fails and starts again must not wait for ever.
-            fetch = fetch or state.fetch
-            if state.fetch == fetch:
-                deadline = time.monotonic() + seconds
+        # Only progress of the first attempt counts: a fetch that hangs, or keeps starting again, must not wait for ever.
+        if state is not None and state.fetch and fetch in (None, state.fetch) and state.percent != percent:
+            fetch, percent = state.fetch, state.percent
+            deadline = time.monotonic() + max(seconds, FETCH_STALL_SECONDS)
         if time.monotonic() > deadline:
             raise PyinfraError(
-                f"{name} is not ready to serve the site after {seconds} s: {Progress.how_far} "
+                f"{name} is not ready to serve the site in time: {Progress.how_far} "
                 f"(journalctl -u webha-ready -u {FETCH_UNIT})"
             )
         gevent.sleep(_POLL_SECONDS)

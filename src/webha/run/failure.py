@@ -14,7 +14,7 @@ from webha.ground.fact import UnreadableFactError
 from webha.run import ending
 from webha.run.extending import extend
 
-_MAX_LINES = 12
+_EDGE_LINES = 5  # of a long error: the cause is at its beginning (a timeout, then a diagnosis) or at its end (apt)
 _WITHOUT_CAUSE = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
 _ERRORS = (
     exceptions.WrappedError,
@@ -41,10 +41,13 @@ class ErrorRecorder(logging.Handler, BaseStateCallback):
             self.lines.append(line.replace(f"{UnreadableFactError.__name__}: ", ""))
 
     def describe(self) -> str:
-        """Return the failed operation and its last error lines, or an empty string if none failed."""
+        """Return the failed operation and its error lines, or an empty string if none failed."""
         if not (self.operation and self.lines):
             return ""
-        return "\n    ".join([f"--> Failed in {self.operation}:", *self.lines[-_MAX_LINES:]])
+        lines = self.lines
+        if len(lines) > 2 * _EDGE_LINES + 1:
+            lines = [*lines[:_EDGE_LINES], "… (all lines are above)", *lines[-_EDGE_LINES:]]
+        return "\n    ".join([f"--> Failed in {self.operation}:", *lines])
 
 
 _recorder = ErrorRecorder()

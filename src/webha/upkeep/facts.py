@@ -8,6 +8,7 @@ from webha.ground import probe
 from webha.ground.fact import ANY, Probe
 from webha.ground.manifest import program
 from webha.upkeep.release import Standing
+from webha_node.upkeep.boot_loader import describe_missing_disks
 
 
 @dataclass(frozen=True)
@@ -76,4 +77,6 @@ class Ready(Probe[Standing]):
     def answer(self, answers: probe.Answers) -> Standing:
         found = _read(answers["examine"]).items()
         values: dict[str, Any] = {key: tuple(one) if isinstance(one, list) else one for key, one in found}
+        if disks := values.pop("no_disks", ()):  # from the program of 0.3.0, which a dry run does not replace
+            values["boot_loader"] = describe_missing_disks(disks)
         return Standing(**values)

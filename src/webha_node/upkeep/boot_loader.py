@@ -2,6 +2,7 @@
 
 import platform
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.commands import said
@@ -28,12 +29,14 @@ def check_install_devices(debconf: str) -> str:
         return ""
     devices = answers["install_devices"].replace(",", " ").split()
     if missing := [device for device in devices if not Path(device).exists()]:
-        return (
-            f"would write its boot loader to {', '.join(missing)}, which does not exist: run dpkg-reconfigure grub-pc"
-        )
+        return describe_missing_disks(missing)
     if not devices and answers.get("install_devices_empty") != "true":
         return "has no disk configured for its boot loader: run dpkg-reconfigure grub-pc"
     return ""
+
+
+def describe_missing_disks(disks: Iterable[str]) -> str:
+    return f"would write its boot loader to {', '.join(disks)}, which does not exist: run dpkg-reconfigure grub-pc"
 
 
 def update_arm64_cloud_loader() -> None:

@@ -123,7 +123,13 @@ def stop_database_cleanly() -> None:
     for _ in range(2):
         if _read_property(DATABASE, "ActiveState") != "active":
             print(f"{DATABASE} did not shut down cleanly: starting it, so that it recovers", flush=True)
-            start(DATABASE)
+            try:
+                start(DATABASE)
+            except UpkeepError as error:
+                raise UpkeepError(
+                    f"{error}. If it cannot recover, finish the packages (dpkg --configure -a; apt-get --fix-broken install), "
+                    "move the contents of /var/lib/mysql away, and let tasks/replace.py copy the database from another node"
+                ) from error
         stop(DATABASE)
         if _read_property(DATABASE, "Result") == "success":
             return

@@ -77,6 +77,23 @@ def test_the_manuals_example_and_an_exemption_still_work(tmp_path):
         assert get_status("modules/own/a.php") == 403
 
 
+@needs_apache
+@pytest.mark.parametrize(
+    "section",
+    [
+        "Files tool.php",
+        'FilesMatch "^tool"',
+        'DirectoryMatch "/modules/own"',
+        'Directory "/*/*/*/*/*/*/*/modules/own"',
+        "Location /modules",
+    ],
+)
+@pytest.mark.parametrize("password", ["", f'<Location "/">\n{LOGIN}</Location>\n'], ids=["alone", "with a password"])
+def test_an_owners_denial_opens_no_php_file(tmp_path, section, password):
+    with serve_site(tmp_path, f"<{section}>\nRequire all denied\n</{section.split()[0]}>\n{password}") as get_status:
+        assert get_status("modules/own/tool.php") == 403
+
+
 @pytest.mark.parametrize(
     "rules",
     [

@@ -156,9 +156,12 @@ def test_a_change_outlasts_glusterds_lock_and_a_timeout_has_a_message(tmp_path):
     """On a slow machine `volume set` takes more than the 20 s that queries get, and timeout(1) itself prints nothing."""
     fake_program(tmp_path, "sleep", ":")
     fake_program(
-        tmp_path, "timeout", f'echo "$1" >> {tmp_path}/limits; [ "$(wc -l < {tmp_path}/limits)" = 2 ] || exit 124'
+        tmp_path,
+        "timeout",
+        f'echo "$1" >> {tmp_path}/limits; set -- $(wc -l < {tmp_path}/limits); exit $(($1 == 1 ? 1 : $1 == 2 ? 0 : 124))',
     )
     command, path = shell.script(f"{CHANGE}change_gluster volume set fs_ha"), {"PATH": f"{tmp_path}:/usr/bin:/bin"}
     assert execute(command, env=path).returncode == 0
     assert (tmp_path / "limits").read_text().split() == ["120", "120"]
     assert execute(command, env=path).stderr == "gluster volume set fs_ha: no answer within 120 s\n"
+    assert len((tmp_path / "limits").read_text().split()) == 3

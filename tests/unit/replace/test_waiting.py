@@ -49,12 +49,11 @@ def test_a_release_may_take_hours_and_its_progress_is_shown(wait):
 
 
 def test_a_timeout_names_the_cause_that_the_node_found(wait):
-    with pytest.raises(
-        PyinfraError, match="not ready to serve the site after 300 s: volume: the current release is not"
-    ):
+    with pytest.raises(PyinfraError, match="not ready to serve the site in time: volume: the current release is not"):
         wait(lambda _: ReadinessState("", MISSING, "", ""))
 
 
-def test_a_fetch_that_keeps_starting_again_is_not_waited_for_for_ever(wait):
+@pytest.mark.parametrize("restarts", [True, False], ids=["keeps starting again", "hangs"])
+def test_a_fetch_without_progress_is_not_waited_for_for_ever(wait, restarts):
     with pytest.raises(PyinfraError, match="webha-release"):
-        wait(lambda now: ReadinessState("", MISSING, f"attempt {now // 60}", "1"))
+        wait(lambda now: ReadinessState("", MISSING, f"attempt {now // 60 * restarts}", f"{now % 60 * restarts}"))

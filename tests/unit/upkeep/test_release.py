@@ -1,5 +1,6 @@
 """Whether a cluster may go from one Debian release to the next: each reason is a sentence with the way out."""
 
+import json
 from dataclasses import replace
 
 import pytest
@@ -7,6 +8,7 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.machine.decisions import under_way
 from webha.upkeep import decisions, release
+from webha.upkeep.facts import Ready
 from webha.upkeep.release import Standing
 
 from ..captured_facts import fact
@@ -112,3 +114,11 @@ def test_the_upgrade_is_planned_in_its_order():
         "Upgrade: PHP settings for Debian 13",
         "Upgrade: Debian 13, one node after the other",
     ]
+
+
+@pytest.mark.parametrize("disks", [[], ["/dev/sdx"]])
+def test_the_answer_of_the_previous_releases_program_is_read(disks):
+    answer = {"release": "bookworm", "begun": False, "free": 9000, "boot": 900, "no_disks": disks}
+    answer |= {"held": [], "newer": [], "hour": 0, "kept": 1}
+    standing = Ready().process(["@@webha-begin examine", f"done {json.dumps(answer)}", "@@webha-end examine 0"])
+    assert ("/dev/sdx" in standing.boot_loader) == bool(disks)
