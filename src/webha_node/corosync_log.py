@@ -13,13 +13,14 @@ BACK = 65536  # bytes from which to begin
 class Log:
     """The whole lines that were written since the last look, the first time those at the log's end."""
 
-    def __init__(self) -> None:
-        """Begin with what was written last."""
+    def __init__(self, path: Path | None = None) -> None:
+        """Begin with what was written last. ``path``: another log than Corosync's."""
+        self.path = path or LOG
         self.at = max(0, self._size() - BACK)
 
     def _size(self) -> int:
         try:
-            return LOG.stat().st_size
+            return self.path.stat().st_size
         except OSError:
             return 0
 
@@ -29,7 +30,7 @@ class Log:
             self.at = 0  # the log was rotated
         if size == self.at:
             return ""
-        with LOG.open("rb") as log:
+        with self.path.open("rb") as log:
             log.seek(self.at)
             text = log.read(size - self.at)
         whole = text[: text.rfind(b"\n") + 1]
@@ -53,14 +54,16 @@ class Departures:
         self.nodes, self.log = nodes, Log()
         self.names: set[str] = set()
 
-    def read(self) -> None:
-        """Take in what was written since the last look."""
-        for line in self.log.new_lines().splitlines():
+    def read(self) -> bool:
+        """Take in what was written since the last look. Returns whether there was anything, about departures or not."""
+        lines = self.log.new_lines().splitlines()
+        for line in lines:
             if formed := _FORMED.search(line):
                 self.names |= self._names_of(formed[2])
                 self.names -= self._names_of(formed[1])
             elif failed := _FAILED.search(line):
                 self.names -= self._names_of(failed[1])
+        return bool(lines)
 
     def _names_of(self, numbers: str | None) -> set[str]:
         known = numbering.numbers(self.nodes) if numbers else {}

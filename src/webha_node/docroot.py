@@ -37,7 +37,7 @@ _FETCH_SANDBOX = (
     "RestrictAddressFamilies=AF_UNIX",
 )
 # A start of Python costs more than a look: so many looks by one process, and the seconds between two, which are the timer's, too.
-LOOKS, EVERY = 12, 10.0
+LOOKS, EVERY = 30, 10.0
 MANAGEMENT = "24007"
 # Looks in a row, ten seconds apart, that a client may be without a connection: it tries every three seconds.
 PATIENCE = 2

@@ -22,6 +22,7 @@ from webha_node.detach import NOTE, Detach
 from webha_node.votequorum import Votequorum
 
 STEP = 0.1
+LONGEST_STEP = 0.5
 PATIENCE = 30.0  # seconds for ip, on a node that wakes up starved
 LONGEST_LOOK = 10.0  # seconds that a look at a detach takes at most, else this node stood still in it
 
@@ -36,6 +37,11 @@ class Values:
     patience: float  # seconds without an answer of a quorate corosync
     detection: float  # seconds after which the others have a membership without this node
     confirm: float  # seconds that a loss must last before the node's connections go
+
+    @property
+    def calm_step(self) -> float:
+        """Seconds between two checks while all nodes are members and Corosync's log is quiet."""
+        return min(max(self.detection / 16, STEP), LONGEST_STEP)
 
 
 class Quorum:
@@ -61,7 +67,7 @@ class Quorum:
             os._exit(1)
 
     def _watch(self) -> None:
-        corosync, had = Votequorum(self.values.nodes), None
+        corosync, had, alert_until = Votequorum(self.values.nodes), None, 0.0
         while True:
             now, seen = time.monotonic(), corosync.look()
             if seen is None:
@@ -72,7 +78,9 @@ class Quorum:
                 self.losses, had = reaper.Losses(self.values.nodes, self.values.confirm), False
             # Corosync numbers the nodes as its own file lists them; where this node is another one there, it is an older file.
             if seen.own == self.values.name:
-                self.departures.read()
+                # Corosync logs a late token long before it calls a node dead, so the checks speed up in time.
+                if self.departures.read():
+                    alert_until = now + 2 * self.values.detection
                 self._reap(self.losses.saw(seen.states, seen.quorate, now, self.departures.names))
             # After the others' states, by which a lost majority is judged.
             if seen.quorate:
@@ -82,7 +90,8 @@ class Quorum:
             self.lost = had and not seen.quorate
             if self.lost:
                 self.news.set()
-            time.sleep(STEP / 2)
+            is_calm = seen.quorate and len(seen.members) == len(self.values.nodes) and now > alert_until
+            time.sleep(self.values.calm_step if is_calm else STEP / 2)
 
     def away(self) -> tuple[set[str], set[str]]:
         """Return the other nodes that are no members, and those that have left in order."""
@@ -133,7 +142,8 @@ def main(values: Values) -> None:
     before, wanted, slept = time.monotonic(), None, False
     detach = Detach(values.name, values.nodes, values.vip)
     while True:
-        quorum.news.wait(STEP)
+        until_silence = quorum.heard + values.patience - time.monotonic()
+        quorum.news.wait(STEP if wanted else max(STEP, min(values.calm_step, until_silence)))
         quorum.news.clear()
         now = time.monotonic()
         gap, before = now - before, now

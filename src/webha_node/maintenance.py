@@ -4,6 +4,7 @@ Asked of Pacemaker's own configuration on this node's disk: it is there while Pa
 not. Node maintenance is not it: when such a node leaves, the others start its resources.
 """
 
+from functools import lru_cache
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -13,9 +14,14 @@ CIB = Path("/var/lib/pacemaker/cib/cib.xml")
 _TRUE = {"true", "on", "yes", "y", "1"}  # Pacemaker's
 
 
+@lru_cache(maxsize=1)
+def _parse_cib(content: bytes) -> ElementTree.Element:
+    return ElementTree.fromstring(content)  # noqa: S314 (Pacemaker's own file)
+
+
 def _configured(path: str) -> list[ElementTree.Element]:
     try:
-        return ElementTree.parse(CIB).findall(f"configuration/{path}")  # noqa: S314 (Pacemaker's own file)
+        return _parse_cib(CIB.read_bytes()).findall(f"configuration/{path}")
     except (OSError, ElementTree.ParseError):
         return []
 

@@ -96,7 +96,7 @@ class Looks:
 
     def __init__(self, values: Values) -> None:
         self.values, self.written = values, float("-inf")
-        self.connection = sql.Connection()
+        self.connection = sql.Connection(lifetime=20)
         self.few: tuple[float, int] | None = None  # since when the database's component has how few nodes
         self.galera: dict[str, str] = {}  # its status variables, of the last look that was answered
 

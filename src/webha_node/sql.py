@@ -14,7 +14,6 @@ from webha_node.commands import TIMED_OUT, run
 SOCKET = "/run/mysqld/mysqld.sock"
 _PATIENCE = 3  # seconds for the connection
 _END = b"webha-end\n"
-_RECONNECT_SECONDS = 20.0
 # Access denied, by the password or without one; the account is locked; its password has expired, or must be changed first.
 SHUT_OUT = "^ERROR (1045|1698|4151|1862|1820) "
 
@@ -62,11 +61,12 @@ def ask(statement: str, seconds: float = 5.0) -> subprocess.CompletedProcess[str
 class Connection:
     """A client that stays connected, for a query that one thread repeats: starting one costs far more than the query.
 
-    Anything but a clean answer is handed to :func:`ask`, so errors read the same. It reconnects every 20 s, and at once
+    Anything but a clean answer is handed to :func:`ask`, so errors read the same. It reconnects after ``lifetime`` seconds, and at once
     if the socket file changes, to notice a server that no longer accepts new connections.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, lifetime: float) -> None:
+        self._lifetime = lifetime
         self._client: subprocess.Popen[bytes] | None = None
         self._socket_inode = 0
         self._expires = 0.0
@@ -101,7 +101,7 @@ class Connection:
             self._client = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
             )
-            self._socket_inode, self._expires = inode, time.monotonic() + _RECONNECT_SECONDS
+            self._socket_inode, self._expires = inode, time.monotonic() + self._lifetime
         to_client, from_client = (
             cast("IO[bytes]", pipe).fileno() for pipe in (self._client.stdin, self._client.stdout)
         )

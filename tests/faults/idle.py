@@ -46,7 +46,7 @@ def main() -> None:
     parser.add_argument("--against", type=Path, required=True, metavar="CHECKOUT", help="another checkout")
     parser.add_argument("--times", type=int, default=3, help="measurements of each")
     parser.add_argument(
-        "--seconds", type=int, default=120, help="the length of one; the slowest check repeats after 120"
+        "--seconds", type=int, default=120, help="the length of one; the slowest check repeats after 300"
     )
     parser.add_argument("--json", type=Path, help="keep the result there")
     arguments = parser.parse_args()

@@ -55,6 +55,7 @@ class Peers:
         """Nothing was told yet."""
         self._told = ""
         self._heard: dict[str, tuple[str, float]] = {}  # node to what it said last, and since when it has not changed
+        self._reader = attributes.CachedReader(ATTRIBUTE)
 
     def tell(self, report: Report) -> None:
         """Give the others this node's report, if it is another one than before; again where Pacemaker did not take it."""
@@ -65,7 +66,7 @@ class Peers:
     def hear(self) -> dict[str, Report]:
         """Return what each member said last, if that is not old; none where Pacemaker does not answer."""
         now, found = time.monotonic(), {}
-        for name, value in attributes.hear(ATTRIBUTE).items():
+        for name, value in self._reader.read().items():
             before, since = self._heard.get(name, ("", now))
             self._heard[name] = value, since if value == before else now
             report = decoded(value)

@@ -25,7 +25,7 @@ RECOVERY = 900.0
 _DATABASE_PROGRAMS = (b"mariadbd", b"mysqld", b"mariadb-backup", b"mariabackup")
 _SHOWN = "ActiveState,Job,UnitFileState,InactiveEnterTimestampMonotonic,MainPID"
 _SQL = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_state_uuid')"
-_CONNECTION = sql.Connection()
+_CONNECTION = sql.Connection(lifetime=300)
 
 
 class Machine:

@@ -1,5 +1,8 @@
 """The kept connection to a real MariaDB: one client for many queries, and no slower at noticing trouble."""
 
+import time
+from types import SimpleNamespace
+
 import pytest
 
 from webha_node import sql
@@ -12,7 +15,7 @@ pytestmark = [PRESENT, pytest.mark.usefixtures("server")]
 
 @pytest.fixture
 def connection():
-    result = sql.Connection()
+    result = sql.Connection(lifetime=600)
     yield result
     result.close()
 
@@ -24,9 +27,9 @@ def get_id(connection):
 def test_queries_share_one_connection_until_it_expires(connection, monkeypatch):
     assert len({get_id(connection) for _ in range(5)}) == 1
     assert connection.query("SELECT 1, 2 UNION SELECT 3, 4").stdout == "1\t2\n3\t4\n"
-    monkeypatch.setattr(sql, "_RECONNECT_SECONDS", -1)
-    connection.close()
-    assert get_id(connection) != get_id(connection)
+    first = get_id(connection)
+    monkeypatch.setattr(sql, "time", SimpleNamespace(monotonic=lambda: time.monotonic() + 601))
+    assert get_id(connection) != first
 
 
 def test_a_killed_connection_is_no_failure_of_the_server(connection):

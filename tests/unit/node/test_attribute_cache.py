@@ -1,0 +1,46 @@
+"""An attribute is queried again when Pacemaker's log shows a change."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from webha_node import attributes
+
+CHANGE = (
+    "pacemaker-attrd [7] (update_attr_on_host) notice: Setting webha-watch[nodoha2] in instance_attributes: a -> b\n"
+)
+
+
+@pytest.fixture
+def pacemaker(tmp_path, monkeypatch):
+    state = SimpleNamespace(log=tmp_path / "pacemaker.log", value="old", now=1.0)
+    monkeypatch.setattr(attributes, "LOG", state.log)
+    monkeypatch.setattr(attributes, "hear", lambda _: {"nodoha2": state.value})
+    monkeypatch.setattr(attributes, "time", SimpleNamespace(monotonic=lambda: state.now))
+    return state
+
+
+@pytest.mark.parametrize(
+    ("line", "seconds", "value"),
+    [
+        (CHANGE.replace("webha-watch", "webha-galera"), 5, "old"),
+        (CHANGE, 5, "new"),
+        ("nodoha pacemakerd [6] notice: Shutting down Pacemaker\n", 5, "new"),
+        ("pacemaker-attrd [7] notice: Removing all nodoha3 attributes for node loss\n", 5, "new"),
+        ("", 31, "new"),
+    ],
+)
+def test_the_values_are_kept_until_the_log_or_their_age_says_otherwise(pacemaker, line, seconds, value):
+    pacemaker.log.write_text(CHANGE)
+    reader = attributes.CachedReader("webha-watch")
+    reader.read()
+    pacemaker.log.write_text(CHANGE + line)
+    pacemaker.value, pacemaker.now = "new", pacemaker.now + seconds
+    assert reader.read() == {"nodoha2": value}
+
+
+def test_nothing_is_kept_where_pacemaker_does_not_log_changes(pacemaker):
+    reader = attributes.CachedReader("webha-watch")
+    reader.read()
+    pacemaker.value, pacemaker.now = "new", 2.0
+    assert reader.read() == {"nodoha2": "new"}
