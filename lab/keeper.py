@@ -4,15 +4,18 @@ systemd-nspawn leaves a reboot to its caller (exit code 133). Each boot gets a n
 machine that reboots forgets its addresses: a virtual IP must not outlive the reboot of the node that held it.
 """
 
+import contextlib
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 from lab import network, vm
 from lab.layout import CLOUD, NODES, SHARE, SPARES, Node
 from lab.node import machine
 
 _REBOOT = 133
+_VM_NICENESS = -10
 _ENVIRONMENT = {
     "UNIFIED_CGROUP_HIERARCHY": "1",  # systemd 257 boots on nothing else
     "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",  # sysctl net.*: the namespace is the node's own
@@ -21,6 +24,11 @@ _ENVIRONMENT = {
 
 def run_vm(node: Node) -> int:
     """Run a VM node until it powers off. QEMU handles reboots itself."""
+    # Gluster's daemons spin while a TLS handshake waits for a starting glusterd. At equal priority those in the containers
+    # starve the very VM that they wait for. With autogroups only the session's priority counts (sched(7)).
+    os.nice(_VM_NICENESS)
+    with contextlib.suppress(OSError):
+        Path("/proc/self/autogroup").write_text(str(_VM_NICENESS))
     network.plug(node)
     code = subprocess.run(machine(node).wrap(*vm.build_qemu_command(node)), check=False).returncode
     network.unplug(node)
