@@ -1,9 +1,11 @@
 """A look at all nodes at once that ends in time, whatever is broken; run while pyinfra loads a deploy file."""
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, TypeVar, cast
 
 import gevent
+from paramiko import SSHException
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
@@ -12,11 +14,13 @@ from pyinfra.context import host, inventory, state
 from webha.ground.fact import Probe
 from webha.run import looks
 from webha.run.across import ask, parse_or_warn, run_or_none
+from webha.run.command_line import transport_of
 from webha.run.context import members
 
 T = TypeVar("T")
 SECONDS = 60  # for a look that the run depends on
 REACHED = 3  # more than the node takes for its answers, until they are here
+_SLOW_FACTOR = 6
 _seen: dict[tuple[type, str], dict[str, Any]] = {}
 _remembered: set[type] = set()  # facts of which an answer was not asked for just then
 
@@ -89,13 +93,23 @@ def _patiently(one: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T
 
 
 def _lines(one: Host, command: StringCommand, seconds: float) -> list[str] | None:
-    """Return what ``one`` says within ``seconds``; within twice as many where it still answers a command that does nothing."""
-    job = gevent.spawn(run_or_none, one, command, 2 * seconds)
+    """Return what ``one`` says within ``seconds``; a node that shows a sign of life gets several times as long."""
+    job = gevent.spawn(run_or_none, one, command, _SLOW_FACTOR * seconds)
     job.join(0.6 * seconds)
     if not job.ready():
-        alive = run_or_none(one, StringCommand("true"), 0.4 * seconds) is not None
-        job.join(1.4 * seconds if alive else 0)
+        job.join((_SLOW_FACTOR - 0.6) * seconds if _is_alive(one, 0.4 * seconds) else 0)
     if not job.ready():
         job.kill(block=False)
         return None
     return cast("list[str] | None", job.value)
+
+
+def _is_alive(node: Host, seconds: float) -> bool:
+    """Whether the node's sshd answers. A keepalive needs no new process, which takes seconds through sudo on a busy node."""
+    transport = transport_of(getattr(node, "connector", None))
+    if transport is None:
+        return run_or_none(node, StringCommand("true"), seconds) is not None
+    with gevent.Timeout(seconds, False), suppress(SSHException, OSError, EOFError):
+        transport.global_request("keepalive@openssh.com", wait=True)  # a refusal is an answer, too
+        return transport.is_active()
+    return False

@@ -162,7 +162,9 @@ class Status(Together[Seen]):
             )
         )
         seconds = 2 * asked["seconds"] if asked else LONGER
-        if not missing or seconds > LONGEST or missing == asked.get("only") or (asked and not slow):
+        # On a very slow node not even one question may fit into the second try.
+        hangs = missing == asked.get("only") and (_pace(answers) or 0) < SECONDS
+        if not missing or seconds > LONGEST or hangs or (asked and not slow):
             return None
         return {"only": missing, "seconds": seconds}
 

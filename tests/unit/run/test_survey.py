@@ -166,3 +166,12 @@ def test_without_a_file_nothing_is_written(capsys, tmp_path, monkeypatch):
         screen.show(HEALTHY, None)
     assert capsys.readouterr().out
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_node_whose_sshd_answers_is_slow_and_not_lost(look, monkeypatch):
+    """Even a command that does nothing takes this node longer than the limit, as it does through sudo on a busy VM."""
+    transport = SimpleNamespace(global_request=lambda *_, **__: None, is_active=lambda: True)
+    monkeypatch.setattr(survey, "transport_of", lambda _: transport)
+    from_host = look({NAMES[0]: lambda: gevent.sleep(1.5) or FRAMES}, active=NAMES[:2])
+    from_host(NAMES[0], 0.6)
+    assert from_host(NAMES[1])[NAMES[0]] == "hello"
