@@ -4,7 +4,7 @@ from webha.cluster.facts import Cluster
 from webha.galera.facts import Galera
 from webha.gluster.facts import Gluster
 from webha.machine import clocks, state
-from webha.machine.decisions import find_reboot_collisions, shortcomings
+from webha.machine.decisions import find_memory_shortage, find_reboot_collisions, shortcomings
 from webha.machine.facts import Machine
 from webha.machine.releases import not_alike
 from webha.replace import look
@@ -28,7 +28,7 @@ if context.on_a_node():
     )
 
     def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
-        for warning in find_reboot_collisions(machines):
+        for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines)):
             ending.say_at_end(warning)
         return shortcomings(
             clocks.compared(machines, data.maximum_clock_skew), addresses, data, context.SUPPORTED_DEBIAN

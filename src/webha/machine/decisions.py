@@ -8,6 +8,7 @@ from webha.ground import ports
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
 
+COMFORTABLE_RAM_MB = 1500  # an idle node uses 850 MB (docs/performance.md); the rest is for PHP and the page cache
 REBOOT_GAP_MINUTES = 15  # for a node to boot and catch up before the next one goes down
 _DAY_MINUTES = 24 * 60
 
@@ -71,6 +72,20 @@ def dropped_by_networkd(machines: Mapping[str, Machine | None], vip: str) -> lis
         f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run tasks/vip.py"
         for name, link in links.items()
         if link is not None and link.drops
+    ]
+
+
+def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
+    """Return a warning for machines that can start the stack, but have too little memory left to serve visitors."""
+    small = [
+        f"{name} ({machine.ram_mb} MB)"
+        for name, machine in sorted(machines.items())
+        if machine is not None and machine.ram_mb < COMFORTABLE_RAM_MB
+    ]
+    if not small:
+        return []
+    return [
+        f"little memory on {', '.join(small)}: an idle node uses about 850 MB, so a few visitors can exhaust it; use 2 GB"
     ]
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from webha.ground import shell
 from webha.ground.ports import table
-from webha.machine.decisions import find_reboot_collisions, shortcomings
+from webha.machine.decisions import find_memory_shortage, find_reboot_collisions, shortcomings
 from webha.machine.facts import _REBOOT_TIME
 from webha.machine.state import Listener, Machine
 from webha.settings.schema import Settings
@@ -168,3 +168,10 @@ def test_the_reboot_time_is_read_from_apt(tmp_path, enabled, time):
     config.write_text(f'Unattended-Upgrade {{ Automatic-Reboot "{enabled}"; Automatic-Reboot-Time "02:00"; }};\n')
     script = _REBOOT_TIME.replace("/usr/bin/unattended-upgrade", str(config))
     assert execute(shell.script(script), env={**os.environ, "APT_CONFIG": str(config)}).stdout == time
+
+
+def test_a_machine_of_one_gigabyte_is_accepted_with_a_warning():
+    assert found(ram_mb=967) == []
+    (warning,) = find_memory_shortage({"a": machine(1), "b": machine(2, ram_mb=967), "c": None})
+    assert warning.startswith("little memory on b (967 MB): ")
+    assert find_memory_shortage({"a": machine(1, ram_mb=1974)}) == []

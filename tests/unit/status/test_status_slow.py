@@ -59,6 +59,13 @@ def test_it_is_asked_again_for_longer_as_long_as_it_says_more():
     assert Status().again(paced(2.5, health=("", 28)), then) is None
 
 
+def test_a_very_slow_node_gets_the_longest_try_even_without_a_new_answer():
+    output, tries = paced(10.8, **CUT_OFF), [{}]
+    while more := Status().again(output, tries[-1]):
+        tries.append(more)
+    assert [more["seconds"] for more in tries[1:]] == [15, 30, 60]
+
+
 def test_an_ordinary_node_is_asked_again_once_though_it_has_said_more():
     """Its database hangs, and the virtual IP has left it meanwhile: the page comes, the rest never will."""
     first = Status().again(paced(0.1, **CUT_OFF), {})

@@ -1,0 +1,61 @@
+"""Every fact's parser, run on the raw output of virtual machines, bare and deployed."""
+
+import re
+
+import pytest
+from pyinfra.api.exceptions import FactProcessError
+
+from webha.firewall.decisions import not_as_wished
+
+from .captured_facts import CAPTURED_ON_VMS, VM_FACTS
+
+MACHINES = sorted(folder.name for folder in CAPTURED_ON_VMS.iterdir())  # SUITE-KIND, or SUITE-KIND-bare
+BARE = [machine for machine in MACHINES if machine.endswith("-bare")]
+DEPLOYED = [machine for machine in MACHINES if machine not in BARE]
+# These ask a program that a bare machine does not have.
+NEED_A_DEPLOY = {"account", "cib", "debts", "http", "pool", "release", "work"}
+
+
+def read_output(machine, name):
+    return (CAPTURED_ON_VMS / machine / f"{name}.txt").read_text()
+
+
+def parse(machine, name):
+    return VM_FACTS[name][0]().process(read_output(machine, name).splitlines())
+
+
+@pytest.mark.parametrize("name", VM_FACTS)
+@pytest.mark.parametrize("machine", MACHINES)
+def test_every_fact_is_readable(machine, name):
+    fact, arguments = VM_FACTS[name]
+    asked = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact().command(**arguments))
+    assert re.findall(r"^@@webha-begin (.+)$", read_output(machine, name), re.MULTILINE) == asked, "capture it again"
+    if machine in BARE and name in NEED_A_DEPLOY:
+        with pytest.raises(FactProcessError, match=r"^cannot read "):
+            parse(machine, name)
+    else:
+        assert parse(machine, name) is not None
+
+
+@pytest.mark.parametrize("machine", MACHINES)
+def test_each_kind_is_seen_as_it_is(machine):
+    is_cloud = "cloud" in machine
+    state = parse(machine, "machine")
+    assert (state.release, state.root, state.vip_link.device) == (13 if "trixie" in machine else 12, True, "ens3")
+    assert (state.vip_link.file is not None) == is_cloud, "netplan's file for systemd-networkd"
+    assert (parse(machine, "hosts").template is not None) == is_cloud
+    firewall = parse(machine, "firewall")
+    assert firewall.ssh == (22,)
+    assert ("udp", 68) in {(listener.protocol, listener.port) for listener in firewall.listeners}, "the DHCP client"
+
+
+@pytest.mark.parametrize("machine", DEPLOYED)
+def test_a_deployed_vm_is_a_healthy_member(machine):
+    status = parse(machine, "status")
+    assert status.galera.synced
+    assert status.cluster.status.quorate
+    assert status.gluster.mounted == "fuse.glusterfs"
+    assert status.apache.health == "ready"
+    assert status.system.failed == ()
+    assert not_as_wished(status.firewall, wanted=True) == []
+    assert not status.machine.vip_link.drops
