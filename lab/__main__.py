@@ -21,7 +21,7 @@ def up(suite: str | None, variant: str | None, with_cloud: bool, vms: list[tuple
     with lifecycle.locked():
         current = lifecycle.running()
         wanted = (suite or current or SUITES[0], variant or chosen().name)
-        kinds = dict(vms) if vms else vm.get_kinds()
+        kinds = dict(vms) if vms or suite or variant else vm.get_kinds()
         kinds = {name: kind for name, kind in kinds.items() if kind != vm.CONTAINER}
         if current is None:
             lifecycle.up(wanted[0], VARIANTS[variant or PLAIN], dict(vms))
@@ -199,7 +199,7 @@ def _arguments() -> argparse.Namespace:
         action="append",
         default=[],
         metavar="NODE=KIND",
-        help=f"run NODE as a virtual machine ({' or '.join(vm.KINDS)}); repeatable; default: what is up, or containers",
+        help=f"run NODE as a virtual machine ({' or '.join(vm.KINDS)}); repeatable; the other nodes are containers",
     )
     verbs.add_parser("down", help="leave nothing running; images, packages and keys are kept for the next time")
     verbs.add_parser("status", help="what is up; exit code 1 if the lab is down")
