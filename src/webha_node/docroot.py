@@ -308,7 +308,7 @@ def connected(sockets: str, pid: str) -> set[str]:
 def read_sockets(pid: str) -> frozenset[str] | None:
     """Return the process's sockets, by inode. None if it has ended, or closed a file at this very moment."""
     try:
-        targets = [os.readlink(entry.path) for entry in os.scandir(f"/proc/{pid}/fd")]  # noqa: PTH115 (a third of pathlib's cost)
+        targets = [str(link.readlink()) for link in Path("/proc", pid, "fd").iterdir()]
     except OSError:
         return None
     return frozenset(target for target in targets if target.startswith("socket:")) or None

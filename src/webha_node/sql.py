@@ -7,6 +7,7 @@ import subprocess
 import time
 from contextlib import suppress
 from hashlib import sha1
+from pathlib import Path
 from typing import IO, cast
 
 from webha_node.commands import TIMED_OUT, run
@@ -93,7 +94,7 @@ class Connection:
             process.communicate()
 
     def _exchange(self, statement: str, deadline: float) -> str:
-        inode = os.stat(SOCKET).st_ino  # noqa: PTH116 (pathlib costs more than the call)
+        inode = Path(SOCKET).stat().st_ino
         if inode != self._socket_inode or time.monotonic() > self._expires:
             self.close()
         if self._client is None:
