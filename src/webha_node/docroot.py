@@ -9,8 +9,7 @@
 - A client (the mount's, or the self-heal daemon) that does not connect to a brick that serves is started anew. After a peer
   that stood still or was cut off, Gluster's clients were seen to stop trying for good: every write then leaves a debt at that
   brick, and nobody pays it. The node that holds the virtual IP hands it over first: visitors must not see an empty docroot.
-- The release that runs is fetched from the volume where it belongs on this node's disk and is not there, and Apache is told of it where
-  whoever changed it had no time to.
+- The current release is fetched if this node's disk lacks it, and Apache is reloaded if an interrupted switch did not do that.
 """
 
 import os
@@ -18,32 +17,22 @@ import random
 import re
 import subprocess
 import sys
-import threading
 import time
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node import address, commands, maintenance
-from webha_node.site import distribute, layout, serving
+from webha_node.gluster_client import connected, read_sockets, stat_mount
+from webha_node.site import distribute, fetch, layout, serving
 from webha_node.values import PATH
 
 TIMER = "webha-docroot.timer"
-FETCH_UNIT = "webha-release.service"  # transient: unpacks the current release on this node
-FETCH_STALL_SECONDS = 1800  # without reading anything; the sync at its end may take long on a slow disk
-_FETCH_SANDBOX = (
-    "NoNewPrivileges=yes",
-    "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_KILL",
-    "RestrictAddressFamilies=AF_UNIX",
-)
 # A start of Python costs more than a look: so many looks by one process, and the seconds between two, which are the timer's, too.
 LOOKS, EVERY = 30, 10.0
-MANAGEMENT = "24007"
 # Looks in a row, ten seconds apart, that a client may be without a connection: it tries every three seconds.
 PATIENCE = 2
 # The same where starting it anew did not help: doubled each time, or the address would go round for ever.
 LONGEST = 32
-STAT_TIMEOUT = 5.0
 HANDOVER = 5.0  # seconds that the virtual IP may take to leave
 # With --xml Gluster's command ends with 0 also when it is refused: only its words tell.
 LOCKED = re.compile("Another transaction|Locking failed")
@@ -101,20 +90,7 @@ class Keeper:
         return any(line.split()[1:3] == wanted for line in Path("/proc/mounts").read_text().splitlines())
 
     def stat_root(self) -> subprocess.CompletedProcess[str]:
-        """Stat the mount's root, in a thread that is left behind if the mount hangs. Returns what stat(1) would."""
-        result = subprocess.CompletedProcess((), commands.TIMED_OUT, "", "")
-
-        def stat() -> None:
-            try:
-                Path(self.values.root).stat()
-                result.returncode = 0
-            except OSError as error:
-                result.returncode, result.stderr = 1, str(error)
-
-        thread = threading.Thread(target=stat, daemon=True)
-        thread.start()
-        thread.join(STAT_TIMEOUT)
-        return result
+        return stat_mount(self.values.root)
 
     def dead(self) -> bool:
         """Whether the mount has no client any more, or one that serves nothing."""
@@ -224,10 +200,8 @@ class Keeper:
         return connected_clients
 
     def is_still_healthy(self) -> bool:
-        """Whether nothing has changed since a look that found nothing wrong. Unlike a look, this starts no process.
-
-        A Gluster client closes the socket of a connection that it has lost, so the same sockets are the same connections.
-        """
+        """Whether nothing has changed since a look that found nothing wrong. Unlike a look, this starts no process."""
+        # A Gluster client closes the socket of a connection that it has lost, so the same sockets are the same connections.
         return (
             bool(self._healthy)
             and Path("/proc", self._brick).exists()
@@ -270,48 +244,11 @@ class Keeper:
             return
         try:
             if distribute.lacking(root, layout.running(root)):
-                self.start_release_fetch()
+                fetch.start_unit(TIMER, self.run)
             else:
                 serving.follow(root)
         except (layout.LayoutError, OSError) as error:
             print(f"cannot switch to the current release: {error}")
-
-    def start_release_fetch(self) -> None:
-        """Unpack the release in a unit without a time limit, unless that runs already. This keeper has a limit, and other work."""
-        if self.run("systemctl", "is-active", "-q", FETCH_UNIT).returncode == 0:
-            with suppress(FileNotFoundError):
-                if time.time() - distribute.PROGRESS.stat().st_mtime > FETCH_STALL_SECONDS:
-                    print("fetching the current release makes no progress: it is started again", flush=True)
-                    distribute.PROGRESS.unlink()
-                    self.run("systemctl", "--no-block", "stop", FETCH_UNIT)
-            return
-        done = self.run(
-            *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),
-            *(f"--property={setting}" for setting in (f"PartOf={TIMER}", *_FETCH_SANDBOX)),
-            *(sys.executable, "-Iu", sys.argv[0], "release"),
-        )
-        problem = done.stderr.strip() if done.returncode != 0 else ""
-        print(f"fetching the current release: {problem or f'journalctl -u {FETCH_UNIT}'}", flush=True)
-
-
-def connected(sockets: str, pid: str) -> set[str]:
-    """Return the addresses whose bricks the process is connected to, from ``ss -Htnp``."""
-    found = set()
-    for line in sockets.splitlines():
-        if f"pid={pid}," in line:
-            where, _, port = line.split()[3].rpartition(":")
-            if port != MANAGEMENT:
-                found.add(where)
-    return found
-
-
-def read_sockets(pid: str) -> frozenset[str] | None:
-    """Return the process's sockets, by inode. None if it has ended, or closed a file at this very moment."""
-    try:
-        targets = [str(link.readlink()) for link in Path("/proc", pid, "fd").iterdir()]
-    except OSError:
-        return None
-    return frozenset(target for target in targets if target.startswith("socket:")) or None
 
 
 def noted(key: str) -> int:

@@ -41,7 +41,7 @@ class Values:
     @property
     def calm_step(self) -> float:
         """Seconds between two checks while all nodes are members and Corosync's log is quiet."""
-        return min(max(self.detection / 16, STEP), LONGEST_STEP)
+        return min(max((self.detection - 3) / 10, STEP), LONGEST_STEP)  # short timers leave no margin
 
 
 class Quorum:

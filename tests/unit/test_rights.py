@@ -12,7 +12,7 @@ from .stubs import NAMES, ROOT
 
 UNITS = [one for one in (ROOT / "templates").rglob("*.service.j2") if "User=" not in one.read_text()]
 # The last three run in Debian's own units and programs: mariadb.service, before it stops, apt-daily-upgrade.service, and apt. What upkeep
-# does a person does at root's prompt. "release" runs in a transient unit, whose sandbox webha_node.docroot sets.
+# does a person does at root's prompt. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {"release", "site", "alert", "upkeep", "departure", "upgrades", "upgrade-hook"}
 
 

@@ -4,8 +4,9 @@ from pathlib import PurePosixPath
 
 from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FILTER, FORMERLY, IN_CLEAR, KEY, MANAGEMENT, REPLACING, SECURE
 from webha.ground.manifest import LIBRARY, NOTES, Part, drop_in
-from webha_node.docroot import FETCH_UNIT, TIMER
+from webha_node.docroot import TIMER
 from webha_node.site.distribute import PROGRESS
+from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL
 from webha_node.site.serving import NOTE
 

@@ -15,8 +15,8 @@ from webha.ground import probe
 from webha.ground.fact import Probe, Together, read_part
 from webha.replace.decisions import Place
 from webha_node import readiness
-from webha_node.docroot import FETCH_UNIT
 from webha_node.site.distribute import PROGRESS
+from webha_node.site.fetch import FETCH_UNIT
 
 LOOK = probe.CURL + " -s -m 10 http://127.0.0.1:{}/"
 SECONDS = 45  # for all parts together; gluster's CLI is given 20 for each of two

@@ -11,7 +11,7 @@ from webha.replace.facts import Health, Readiness
 from webha.run.across import Nodes, ask, run_or_refuse
 from webha.run.looks import operation
 from webha.run.progress import Progress
-from webha_node.docroot import FETCH_STALL_SECONDS, FETCH_UNIT
+from webha_node.site.fetch import FETCH_STALL_SECONDS, FETCH_UNIT
 
 _POLL_SECONDS = 3.0
 _QUERY_TIMEOUT = 120.0

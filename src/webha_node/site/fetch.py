@@ -1,9 +1,22 @@
 """Unpacks the current release on this node and switches the web server to it. The docroot's keeper starts it as a unit."""
 
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from webha_node.site import layout, serving
+from webha_node.site import distribute, layout, serving
+
+FETCH_UNIT = "webha-release.service"  # transient: unpacks the current release on this node
+FETCH_STALL_SECONDS = 1800  # without reading anything; the sync at its end may take long on a slow disk
+_FETCH_SANDBOX = (
+    "NoNewPrivileges=yes",
+    "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_KILL",
+    "RestrictAddressFamilies=AF_UNIX",
+)
 
 
 @dataclass(frozen=True)
@@ -11,6 +24,24 @@ class Values:
     """``root``: the docroot."""
 
     root: str
+
+
+def start_unit(part_of: str, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
+    """Start this program in a unit without a time limit, unless it runs already. The unit stops with ``part_of``."""
+    if run("systemctl", "is-active", "-q", FETCH_UNIT).returncode == 0:
+        with suppress(FileNotFoundError):
+            if time.time() - distribute.PROGRESS.stat().st_mtime > FETCH_STALL_SECONDS:
+                print("fetching the current release makes no progress: it is started again", flush=True)
+                distribute.PROGRESS.unlink()
+                run("systemctl", "--no-block", "stop", FETCH_UNIT)
+        return
+    done = run(
+        *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),
+        *(f"--property={setting}" for setting in (f"PartOf={part_of}", *_FETCH_SANDBOX)),
+        *(sys.executable, "-Iu", sys.argv[0], "release"),
+    )
+    problem = done.stderr.strip() if done.returncode != 0 else ""
+    print(f"fetching the current release: {problem or f'journalctl -u {FETCH_UNIT}'}", flush=True)
 
 
 def main(values: Values) -> None:

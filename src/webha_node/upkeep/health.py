@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection
 
 from webha_node import attributes, docroot, sql
 from webha_node.commands import said
+from webha_node.gluster_client import MANAGEMENT
 from webha_node.upkeep import pacemaker
 from webha_node.upkeep.pacemaker import View
 from webha_node.upkeep.values import UpkeepError, Values
@@ -111,7 +112,7 @@ def _owed(volume: str, bricks: int) -> list[str]:
 def clients(sockets: str, brick: str, address: str) -> int:
     """Return how many clients of the node ``address`` are connected to the process ``brick``, from ``ss -Htnp``."""
     peers = [line.split()[3].rpartition(":") for line in sockets.splitlines() if f"pid={brick}," in line]
-    return sum(where == address and port != docroot.MANAGEMENT for where, _, port in peers)
+    return sum(where == address and port != MANAGEMENT for where, _, port in peers)
 
 
 def wait(look: Callable[[], list[str]], seconds: float, what: str) -> None:

@@ -1,7 +1,5 @@
 """The docroot's keeper: what it starts anew, and what it leaves alone."""
 
-import os
-import subprocess
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -290,31 +288,3 @@ def test_a_brick_whose_replacement_is_unfinished_is_not_started(node, tmp_path, 
     monkeypatch.setattr(docroot, "REPLACING", tmp_path)
     node.processes["brick"] = []
     assert node.look(5) == []
-
-
-@pytest.mark.parametrize("change", ["a connection", "the client", "the brick", "the mount", "the brick's id"])
-def test_a_healthy_node_is_checked_without_a_process_until_something_changes(node, monkeypatch, change):
-    open_sockets = {SHD: frozenset({"socket:[1]"}), MOUNT: frozenset({"socket:[2]"})}
-    monkeypatch.setattr(docroot, "read_sockets", open_sockets.get)
-    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as brick:
-        node.processes["brick"] = [str(brick.pid)]
-        assert not node.keeper.is_still_healthy()
-        node.look()
-        node.keeper.run = node.keeper.pids = None
-        assert node.keeper.is_still_healthy()
-        {
-            "a connection": lambda: open_sockets.update({SHD: frozenset({"socket:[3]"})}),
-            "the client": lambda: open_sockets.pop(MOUNT),
-            "the brick": brick.communicate,
-            "the mount": lambda: setattr(node, "dead", True),
-            "the brick's id": lambda: setattr(node.keeper, "identified", lambda: False),
-        }[change]()
-        assert not node.keeper.is_still_healthy()
-
-
-def test_a_client_that_misses_a_brick_is_looked_at_every_time(node, monkeypatch):
-    monkeypatch.setattr(docroot, "read_sockets", lambda _: frozenset({"socket:[1]"}))
-    node.processes["brick"] = [str(os.getpid())]
-    node.sockets = ALL.replace(socket(SHD, C), "")
-    node.look()
-    assert not node.keeper.is_still_healthy()
