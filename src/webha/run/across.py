@@ -95,7 +95,7 @@ def run_or_raise(one: Host, command: StringCommand, seconds: float, more: Mappin
     arguments = privileges(one) | dict(more or {}) | command.connector_arguments
     try:
         with gevent.Timeout(seconds, TimeoutError(f"not within {seconds:.0f} s")):
-            marked = StringCommand("echo", f"{_OUTPUT_BEGINS};", command)
+            marked = StringCommand("echo", f"{_OUTPUT_BEGINS};", command, **command.connector_arguments)
             well, output = one.run_shell_command(marked, print_output=False, print_input=False, **arguments)
     except (SSHException, OSError, EOFError) as error:
         raise PyinfraError(f"{one.name}: {error}") from error
