@@ -126,7 +126,9 @@ def test_a_hung_database_is_unknown_and_holds_nothing_up(look: Look) -> None:
 
 @pytest.mark.any_release
 def test_a_brick_that_does_not_serve_is_named(look: Look) -> None:
-    with broken("nodoha2", "pkill -KILL -x glusterfsd; sleep 1", "gluster volume start fs_ha force"):
+    # The node restarts a dead brick within 10 to 20 s, which can be before the status has finished.
+    kill = "systemctl stop webha-docroot.timer webha-docroot.service; pkill -KILL -x glusterfsd; sleep 1"
+    with broken("nodoha2", kill, "gluster volume start fs_ha force; systemctl start webha-docroot.timer"):
         _, report, _ = look()
         assert "nodoha2:/gluster: the brick is down" in problems(report, "gluster")
 
