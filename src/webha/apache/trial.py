@@ -29,19 +29,20 @@ holder=$(held "$4")
 case " $2 " in *" ssl "*) ;; *) exit 0;; esac
 holder=$(held 443)
 [ -z "$holder" ] || { echo "port 443 is held by $holder: stop and disable it, or set https to off"; exit 1; }
-named=$( . "$copy/envvars"; apache2 -S -d "$copy" -f "$copy/apache2.conf" 2>/dev/null |
+named=$(check -S 2>/dev/null |
   sed -n 's/^ *port 443 namevhost \([^ ]*\) (\(.*\):[0-9]*)$/\1 \2/p')
 ours=$(printf '%s\n' "$named" | sed -n 's#\([^ ]*\) .*/webha\.conf$#\1#p')
 theirs=$(printf '%s\n' "$named" | grep -v '/webha\.conf$' | sed -n "s#^$ours .*/#sites-enabled/#p" | head -n 1)
 [ -z "$theirs" ] || { echo "$theirs is a site called $ours at port 443, too: take it away, or set https to off"; exit 1; }
 """
 
-# With a broken file no Apache starts, on any node.
+# With a broken file no Apache starts, on any node. Apache's runtime folder does not exist until it has run since the boot.
 _SITES = f"""{APPLY}
 copy=$(mktemp -d); trap 'rm -rf "$copy"' EXIT
 cp -a /etc/apache2/. "$copy"
 apply "$copy" "$2" "$3" < "$1"
-( . "$copy/envvars"; apache2 -t -d "$copy" -f "$copy/apache2.conf" )
+check() ( . "$copy/envvars"; APACHE_RUN_DIR=$copy apache2 "$1" -d "$copy" -f "$copy/apache2.conf" )
+check -t
 {_BESIDE}
 """
 
