@@ -16,7 +16,7 @@ from lab import access, lifecycle, network
 from lab.layout import NODES, RUN
 from lab.variant import PACKAGED, PLAIN, chosen
 from tests.lab import patching, standin
-from tests.lab.nodes import ROOT, lab
+from tests.lab.nodes import ROOT, lab, on
 
 patching.prevent()
 
@@ -65,6 +65,9 @@ def cluster(request: pytest.FixtureRequest, _package: None) -> Cluster:
     if (lifecycle.running(), chosen().name, NODES[0].vm_kind) != (suite, variant, kind) or not _OWNS_LAB.exists():
         lab("down")
         lab("up", "--suite", suite, "--variant", variant, "--vm", f"{VM}={kind}", timeout=3600)
+        if variant == PACKAGED:
+            for container in NODES[1:]:
+                on(container.name, "systemctl stop mariadb")  # Debian starts it at boot, and the deploy refuses that
         shutil.rmtree(FOLDER, ignore_errors=True)
         subprocess.run([VENV / "bin/webha", "init", FOLDER], check=True, capture_output=True)
         _OWNS_LAB.touch()

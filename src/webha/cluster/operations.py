@@ -241,6 +241,8 @@ def running(everywhere: str, once: str, nodes: Iterable[str], seconds: int = 180
         seconds,
         f"{everywhere} to run on all nodes and {once} on one",
         _DIAGNOSIS,
+        # On loaded nodes Pacemaker runs one action at a time. Each has its own timeout.
+        overtime="crm_resource --wait --timeout=10min >/dev/null 2>&1",
     )
 
 

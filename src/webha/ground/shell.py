@@ -46,18 +46,21 @@ def refusal(reason: str) -> Refusal:
     return Refusal("printf", "'%s\\n'", QuoteString(f"refused: {reason}"), ">&2;", "exit", "1")
 
 
-def until(probe: str, seconds: int, goal: str, diagnosis: str = ":") -> StringCommand:
+def until(probe: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> StringCommand:
     """Wait until the shell condition ``probe`` holds, at most ``seconds``; then fail with "… waiting for ``goal``" ("all peers to connect").
 
     ``diagnosis`` runs on failure, so that the person reading sees what the node knows.
+    ``overtime`` runs once when the time is up and waits for work that is still in progress. If it succeeds, ``probe`` gets one more try.
     """
-    return run("sh", "-c", f"{ENGLISH}; {waiting(probe, seconds, goal, diagnosis)}")
+    return run("sh", "-c", f"{ENGLISH}; {waiting(probe, seconds, goal, diagnosis, overtime)}")
 
 
-def waiting(probe: str, seconds: int, goal: str, diagnosis: str = ":") -> str:
+def waiting(probe: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> str:
     """Return the same as a piece of a script, whose arguments ``probe`` may use."""
+    # On a slow node, polling takes the processor from what it waits for. So a probe that takes seconds is followed by as long a pause.
     return (
-        f"end=$(( $(date +%s) + {seconds} )); until {{ {probe}\n}}; do "
-        f'if [ "$(date +%s)" -ge $end ]; then echo {quote(f"timed out after {seconds} s waiting for {goal}")} >&2; '
-        f"{{ {diagnosis}\n}} >&2; exit 1; fi; sleep 0.3; done"
+        f"polled=$(date +%s); end=$(( polled + {seconds} )); extended=; until {{ {probe}\n}}; do now=$(date +%s); "
+        f'if [ $now -ge $end ]; then if [ -z "$extended" ] && {{ {overtime}\n}}; then extended=1; continue; fi; '
+        f"echo {quote(f'timed out after {seconds} s waiting for {goal}')} >&2; {{ {diagnosis}\n}} >&2; exit 1; fi; "
+        "pause=$(( now - polled )); pause=$(( pause < 2 ? 0 : pause > 10 ? 10 : pause )); polled=$(( now + pause )); sleep $pause.3; done"
     )

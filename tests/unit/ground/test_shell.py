@@ -61,6 +61,21 @@ def test_whatever_the_login_speaks_programs_answer_in_english(command):
     assert "C.UTF-8 none" in done.stdout
 
 
+@pytest.mark.parametrize(("overtime", "code"), [("touch {}", 0), ("true", 1), ("touch {}; false", 1)])
+def test_a_wait_checks_once_more_after_successful_overtime(tmp_path, overtime, code):
+    result = execute(shell.until(f"[ -e {tmp_path}/done ]", 0, "the file", overtime=overtime.format(tmp_path / "done")))
+    assert result.returncode == code
+    assert ("timed out after 0 s waiting for the file" in result.stderr) == bool(code)
+
+
+@pytest.mark.parametrize(("probe_seconds", "pause"), [(0, "0.3"), (1, "0.3"), (4, "4.3"), (30, "10.3")])
+def test_a_slow_probe_is_followed_by_a_long_pause(probe_seconds, pause):
+    clock = 'clock_time=0; date() { echo $clock_time; }; sleep() { echo "$1"; clock_time=$((clock_time + ${1%.*})); }; tries=0; '
+    check = f"clock_time=$((clock_time + {probe_seconds})); tries=$((tries + 1)); [ $tries = 3 ]"
+    result = execute(shell.script(clock + shell.waiting(check, 100, "the third try")))
+    assert (result.returncode, result.stdout.split()) == (0, [pause, pause])
+
+
 @pytest.mark.parametrize("size", [0, 1, CHUNK, 3 * CHUNK + 7])
 def test_a_file_of_any_size_is_sent_for_root_alone(tmp_path, size):
     content = os.urandom(size)
