@@ -21,6 +21,7 @@ T = TypeVar("T")
 SECONDS = 60  # for a look that the run depends on
 REACHED = 3  # more than the node takes for its answers, until they are here
 _SLOW_FACTOR = 6
+_SESSION_TIMEOUT = 30  # pam_systemd waits 25 s for logind
 _seen: dict[tuple[type, str], dict[str, Any]] = {}
 _remembered: set[type] = set()  # facts of which an answer was not asked for just then
 
@@ -105,11 +106,14 @@ def _lines(one: Host, command: StringCommand, seconds: float) -> list[str] | Non
 
 
 def _is_alive(node: Host, seconds: float) -> bool:
-    """Whether the node's sshd answers. A keepalive needs no new process, which takes seconds through sudo on a busy node."""
+    """Whether the node's sshd answers. A keepalive needs no new process, which takes seconds through sudo on a busy node.
+
+    Right after the login sshd answers nothing until PAM has opened the session, so the keepalive gets longer than ``seconds``.
+    """
     transport = transport_of(getattr(node, "connector", None))
     if transport is None:
         return run_or_none(node, StringCommand("true"), seconds) is not None
-    with gevent.Timeout(seconds, False), suppress(SSHException, OSError, EOFError):
+    with gevent.Timeout(max(seconds, _SESSION_TIMEOUT), False), suppress(SSHException, OSError, EOFError):
         transport.global_request("keepalive@openssh.com", wait=True)  # a refusal is an answer, too
         return transport.is_active()
     return False

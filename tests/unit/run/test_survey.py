@@ -119,6 +119,18 @@ def test_a_node_that_hangs_is_none_within_the_limit(look):
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
 
 
+@pytest.mark.parametrize(("session_timeout", "answer"), [(30, "hello"), (0.01, None)])
+def test_a_node_is_waited_for_while_its_login_session_opens(look, monkeypatch, session_timeout, answer):
+    def answer_late(*_, **__):
+        gevent.sleep(1)
+        return FRAMES
+
+    transport = SimpleNamespace(global_request=answer_late, is_active=lambda: True)
+    monkeypatch.setattr(survey, "transport_of", lambda _: transport)
+    monkeypatch.setattr(survey, "_SESSION_TIMEOUT", session_timeout)
+    assert look({NAMES[0]: answer_late}, active=NAMES[:1])(NAMES[0], 0.6)[NAMES[0]] == answer
+
+
 @pytest.mark.parametrize(
     "behaviour",
     [
