@@ -15,7 +15,7 @@ from lab.layout import CLOUD, NODES, SHARE, SPARES, Node
 from lab.node import machine
 
 _REBOOT = 133
-_VM_NICENESS = -10
+_VM_NICENESS = -5
 _ENVIRONMENT = {
     "UNIFIED_CGROUP_HIERARCHY": "1",  # systemd 257 boots on nothing else
     "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",  # sysctl net.*: the namespace is the node's own
