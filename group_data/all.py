@@ -192,7 +192,7 @@ apache_monitor_interval = None  # how often Pacemaker looks at Apache; None: as 
 # How long Apache's start, stop and monitor may take. Pacemaker's 20 s default is less than the agent's own patience: one
 # slow download would fail a planned stop, and a failed stop without fencing blocks the resource for good.
 apache_timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
-vip_timeouts = {"start": "20s", "stop": "20s", "monitor": "20s"}  # the same for the virtual IP
+vip_timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}  # the same for the virtual IP
 # For every resource: it stays where it is, three failures keep it from a node, and a failure is forgiven after a minute, so that
 # nobody has to clean up after a short trouble.
 resource_defaults = {"resource-stickiness": "100", "migration-threshold": "3", "failure-timeout": "60s"}
