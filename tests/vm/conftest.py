@@ -14,7 +14,7 @@ import pytest
 
 from lab import access, lifecycle, network
 from lab.layout import NODES, RUN
-from lab.variant import PACKAGED, PLAIN, chosen
+from lab.variant import PACKAGED, PLAIN
 from tests.lab import patching, standin
 from tests.lab.nodes import ROOT, lab, on
 
@@ -52,7 +52,8 @@ class Cluster:
 @pytest.fixture(scope="session")
 def _package() -> None:
     """Install this checkout as the README says."""
-    subprocess.run([sys.executable, "-m", "venv", VENV], check=True)
+    if not (VENV / "bin/pip").exists():
+        subprocess.run([sys.executable, "-m", "venv", VENV], check=True)
     subprocess.run([VENV / "bin/pip", "install", "--quiet", ROOT], check=True, capture_output=True)
 
 
@@ -62,7 +63,7 @@ def cluster(request: pytest.FixtureRequest, _package: None) -> Cluster:
     suite, kind = request.param.split("-")
     is_bare = request.param == "trixie-cloud"
     variant = PLAIN if is_bare else PACKAGED
-    if (lifecycle.running(), chosen().name, NODES[0].vm_kind) != (suite, variant, kind) or not _OWNS_LAB.exists():
+    if (lifecycle.running(), NODES[0].vm_kind) != (suite, kind) or not _OWNS_LAB.exists():
         lab("down")
         lab("up", "--suite", suite, "--variant", variant, "--vm", f"{VM}={kind}", timeout=3600)
         if variant == PACKAGED:
