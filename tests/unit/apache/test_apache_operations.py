@@ -49,7 +49,7 @@ def test_sites_in_place_are_left_alone_and_any_difference_is_tried_first():
         (replace(SERVER, sites=frozenset({"webha", "000-default"})), RIGHT),
     ):
         done = sites(server, files)
-        assert done.text.index("apache2 -t") < done.text.rindex("apply /etc/apache2")
+        assert done.text.index("check -t") < done.text.rindex("apply /etc/apache2")
     assert all(
         sites(*unknown).refused
         for unknown in ((None, RIGHT), (SERVER, None), (replace(SERVER, installed=False), RIGHT))
