@@ -11,7 +11,7 @@ from .test_docroot import ALL, MOUNT, SHD, C, node, socket  # noqa: F401 (node i
 
 
 @pytest.mark.parametrize("change", ["a connection", "the client", "the brick", "the mount", "the brick's id"])
-def test_a_healthy_node_is_checked_without_a_process_until_something_changes(node, monkeypatch, change):  # noqa: F811
+def test_a_healthy_node_is_checked_without_a_process_until_something_changes(node, monkeypatch, change):  # noqa: F811 (the fixture)
     open_sockets = {SHD: frozenset({"socket:[1]"}), MOUNT: frozenset({"socket:[2]"})}
     monkeypatch.setattr(docroot, "read_sockets", open_sockets.get)
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as brick:
@@ -30,7 +30,7 @@ def test_a_healthy_node_is_checked_without_a_process_until_something_changes(nod
         assert not node.keeper.is_still_healthy()
 
 
-def test_a_client_that_misses_a_brick_is_looked_at_every_time(node, monkeypatch):  # noqa: F811
+def test_a_client_that_misses_a_brick_is_looked_at_every_time(node, monkeypatch):  # noqa: F811 (the fixture)
     monkeypatch.setattr(docroot, "read_sockets", lambda _: frozenset({"socket:[1]"}))
     node.processes["brick"] = [str(os.getpid())]
     node.sockets = ALL.replace(socket(SHD, C), "")
