@@ -56,6 +56,10 @@ class Probe(FactBase[Any], Generic[T]):
         """Return the arguments with which a slow node is asked again for what its ``output`` lacks, ``asked`` the last time; None: it is not."""
         return None
 
+    def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:  # noqa: ARG002 (each fact has its own)
+        """Given every node's output, return the arguments for one last query, by node."""
+        return {}
+
     def answer(self, answers: probe.Answers) -> T:  # noqa: ARG002 (each fact has its own)
         """Make the fact's value of the node's answers."""
         raise FactProcessError(f"{type(self).__name__} understands nothing")

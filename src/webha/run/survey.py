@@ -23,6 +23,7 @@ REACHED = 3  # more than the node takes for its answers, until they are here
 _SLOW_FACTOR = 6
 _SESSION_TIMEOUT = 30  # pam_systemd waits 25 s for logind
 _seen: dict[tuple[type, str], dict[str, Any]] = {}
+_outputs: dict[type, dict[str, list[str]]] = {}  # raw output of look(), by fact and node
 _remembered: set[type] = set()  # facts of which an answer was not asked for just then
 
 
@@ -32,7 +33,15 @@ def look(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None
     None in the answers: not reached, no answer within ``seconds``, or not in the expected form. pyinfra's own way to a fact
     would wait for a node that hangs, and stop the run where one fails.
     """
-    return _gathered(fact, "look", seconds, arguments, set())
+    answers = _gathered(fact, "look", seconds, arguments, set())
+    if answers is None:
+        return None
+    outputs = _outputs.pop(type(fact), {})
+    for name, retry in fact.plan_final_retries(outputs).items():
+        node, script = inventory.get_host(name), str(fact.command(**arguments | dict(retry)))
+        lines = _lines(node, StringCommand(script), retry["seconds"] + REACHED) or []
+        answers[name] = parse_or_warn(node, fact, script, outputs[name] + lines)
+    return answers
 
 
 def preflight(
@@ -90,6 +99,7 @@ def _patiently(one: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T
         asked = more
         command = StringCommand(str(fact.command(**arguments | dict(more))))
         lines += _lines(one, command, more["seconds"] + REACHED) or []
+    _outputs.setdefault(type(fact), {})[one.name] = lines
     return parse_or_warn(one, fact, script, lines)
 
 

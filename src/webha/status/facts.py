@@ -46,6 +46,7 @@ ANSWERING = (
 )
 NO_PAGE = "000 "  # curl's words where nothing answered in time
 PACE = "pace"
+_VOLUME_QUESTIONS = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
 # What keeps the cluster alive besides the stack's own daemons, and calls somebody.
 DAEMONS = (
     *vip.WATCH.units,
@@ -168,6 +169,18 @@ class Status(Together[Seen]):
             return None
         return {"only": missing, "seconds": seconds}
 
+    def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:
+        """Repeat the reads of the volume that timed out on fast nodes while a slow node was busy with its own status."""
+        answers = {node: probe.apart(output) for node, output in outputs.items()}
+        fast = [node for node in answers if (_pace(answers[node]) or 0) < SLOW]
+        if len(fast) == len(answers):
+            return {}
+        return {
+            node: {"only": failed, "seconds": LONGEST}
+            for node in fast
+            if (failed := tuple(name for name in _VOLUME_QUESTIONS if _has_failed(name, answers[node])))
+        }
+
     def answer(self, answers: probe.Answers) -> Seen:
         """Read each answer by itself."""
         offset = float(answers["clock"].text) - time.time()
@@ -213,6 +226,18 @@ class Status(Together[Seen]):
                 upgrade=bool(answers["upgrade"].lines) if answers["upgrade"].ok else None,
             ),
         )
+
+
+def _has_failed(question: str, answers: probe.Answers) -> bool:
+    """Whether a question failed, including a timeout inside the fact that it runs."""
+    if question not in answers:
+        return False
+    if question == "drupal":
+        site = read_part(Drupal(), answers[question])
+        return site is None or site.code is None
+    if question == "releases":
+        return read_part(Releases(), answers[question]) is None
+    return not answers[question].ok
 
 
 def _pace(answers: probe.Answers) -> float | None:

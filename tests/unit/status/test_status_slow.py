@@ -11,11 +11,12 @@ from webha.ground import probe
 from webha.run import across, survey
 from webha.status.answers import bricks
 from webha.status.decisions import report
-from webha.status.facts import LONGER, Status
+from webha.status.facts import LONGER, LONGEST, Status
 
+from ..captured_facts import text
 from ..stubs import fake_program
 from .test_status_fact import ARGUMENTS, answered
-from .whole_stack import EXPECTED, A, with_
+from .whole_stack import EXPECTED, A, B, with_
 
 
 def paced(seconds, **changes):
@@ -70,6 +71,27 @@ def test_an_ordinary_node_is_asked_again_once_though_it_has_said_more():
     """Its database hangs, and the virtual IP has left it meanwhile: the page comes, the rest never will."""
     first = Status().again(paced(0.1, **CUT_OFF), {})
     assert Status().again(paced(0.1, health=("", 28)), first) is None
+
+
+def time_out_inside(fact, question):
+    """Return a fact's output in which the `timeout` around one question has expired."""
+    return text("trixie", fact).replace(f"{probe.CLOSING} {question} 0", f"{probe.CLOSING} {question} 124"), 0
+
+
+@pytest.mark.parametrize(
+    ("question", "answer"),
+    [
+        ("astray", ("", 124)),
+        ("drupal", ("", 124)),
+        ("drupal", time_out_inside("drupal", "code")),
+        ("releases", time_out_inside("releases", "placed")),
+    ],
+)
+def test_the_volume_is_read_again_only_if_a_peer_is_slow(question, answer):
+    waiting = paced(0.1, **{question: answer})
+    assert Status().plan_final_retries({A: paced(2.5), B: waiting}) == {B: {"only": (question,), "seconds": LONGEST}}
+    assert Status().plan_final_retries({A: paced(0.1), B: waiting}) == {}
+    assert Status().plan_final_retries({A: paced(2.5), B: paced(0.1)}) == {}
 
 
 def test_what_it_says_then_stands_beside_what_it_said_before():
