@@ -53,7 +53,8 @@ def test_the_readmes_commands_work(cluster: Cluster) -> None:
     move_address_to_vm()
     marker = uuid.uuid4().hex
     assert "<title>" in lab("run", "curl", "-sf", "-m", "300", f"http://{VIP}/?{marker}")
-    assert marker in on(VM, "tail /var/log/apache2/access.log")
+    # Apache logs a request when PHP has ended, which is after the visitor has the page.
+    eventually(lambda: marker in on(VM, "tail /var/log/apache2/access.log"), 20, "the request in the VM's log", pause=3)
     second_run = cluster.run("deploy.py", "-y")
     assert "No changes" in second_run
     assert "] Success" not in " ".join(second_run.split())
