@@ -53,6 +53,7 @@ class Seen:
     enabled: bool = True
     stopped_at: str = "0"  # when the unit last became inactive, which names one standstill
     listens: bool = False
+    has_peer: bool = True  # a connection to another node's Galera port, or from one
     new_cluster: bool = False
     status: str | None = None  # wsrep_cluster_status; None: SQL does not answer
     uuid: str = ""
@@ -115,6 +116,7 @@ class View:
     states: Mapping[str, State]  # those members' values that are fresh, the own as just seen
     settled: float = 0.0  # for how long :func:`unsettled` has had nothing to say
     outside: float = 0.0  # for how long the own mariadbd has been outside while another is primary
+    isolated: float = 0.0  # for how long it has been starting without a connection to a peer while another is primary
     confirmed: bool = False  # the own claim came back from the cluster
 
     @property
@@ -176,6 +178,11 @@ def _join(view: View) -> Decision:  # noqa: PLR0911 (one return a case)
             f"{' and '.join(view.primaries)} are primary in different clusters: an administrator must decide"
         )
     uuid = next(iter(view.primaries.values()))
+    if view.isolated >= REJOIN and own.uuid in (NO_HISTORY, uuid):
+        # After a crash Galera waits without a time limit, and may never repeat a first connection that failed.
+        return Decision(
+            "stop", f"stopped to start it again: a minute without a connection to {', '.join(view.primaries)}"
+        )
     if own.kind not in ("down", "claim", "outside"):
         return _nothing(f"the database is {own.kind} and {', '.join(view.primaries)} primary: waiting for Galera")
     if own.uuid not in (NO_HISTORY, uuid):

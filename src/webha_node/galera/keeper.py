@@ -53,6 +53,7 @@ class Keeper:
         self.primary_since: float | None = None
         self.settled_since: float | None = None
         self.outside_since: float | None = None
+        self.isolated_since: float | None = None
         self.stopping_since: float | None = None
         self.claims: set[str] | None = None
         self.said_text, self.said_at, self.beats = "", float("-inf"), 0
@@ -61,13 +62,14 @@ class Keeper:
     def round(self) -> None:
         """Look, tell the others, hear them, decide and act: once."""
         now = self.machine.now()
-        own = self._own(self.machine.look(), now)
+        seen = self.machine.look()
+        own = self._own(seen, now)
         if own.kind == "primary":
             self.primary_since = now if self.primary_since is None else self.primary_since
             if now - self.primary_since >= decisions.REJOIN:
                 self.tries, self.not_before = 0, 0.0
             self._tell(own, now)
-            self.settled_since = self.outside_since = self.claims = None
+            self.settled_since = self.outside_since = self.isolated_since = self.claims = None
             self.machine.say("the database is in the primary component")
             return
         self.primary_since = None
@@ -83,7 +85,14 @@ class Keeper:
         )
         outside = own.kind == "outside" and view.primaries
         self.outside_since = None if not outside else now if self.outside_since is None else self.outside_since
-        view = replace(view, settled=self._since(self.settled_since, now), outside=self._since(self.outside_since, now))
+        isolated = own.kind == "waiting" and not seen.has_peer and view.primaries
+        self.isolated_since = None if not isolated else now if self.isolated_since is None else self.isolated_since
+        view = replace(
+            view,
+            settled=self._since(self.settled_since, now),
+            outside=self._since(self.outside_since, now),
+            isolated=self._since(self.isolated_since, now),
+        )
         decision = decisions.decide(view)
         self.machine.say(decision.reason)
         self._act(decision.action, now)

@@ -96,6 +96,7 @@ class Machine:
         self.seen = replace(
             self.seen,
             listens=any(listens(one) for one in ports),
+            has_peer=not ports or any(has_peer(table) for table in ports),
             new_cluster=b"wsrep-new-cluster" in words.replace(b"_", b"-"),
             grastate=written,
             room=room,
@@ -201,6 +202,15 @@ def listens(table: str) -> bool:
     """Whether /proc/net/tcp (or tcp6) shows a listener on Galera's port."""
     rows = (line.split() for line in table.splitlines()[1:])
     return any(row[1].endswith(f":{PORT:04X}") and row[3] == "0A" for row in rows)
+
+
+def has_peer(table: str) -> bool:
+    """Whether /proc/net/tcp (or tcp6) shows an established connection with another machine on Galera's port."""
+    for row in (line.split() for line in table.splitlines()[1:]):
+        (local, local_port), (remote, remote_port) = row[1].split(":"), row[2].split(":")
+        if row[3] == "01" and local != remote and f"{PORT:04X}" in (local_port, remote_port):
+            return True
+    return False
 
 
 def refused(address: str) -> bool:

@@ -30,6 +30,8 @@ class Node:
     room: bool = True
     fails: int = 0
     hangs: bool = False
+    has_peer: bool = True
+    join_seconds: float = 3
     keeper: bool = True
     said: str = ""
 
@@ -70,7 +72,7 @@ class World:
                 else:
                     assert self.primary == [], (self.seed, name, self.primary)
                     node.unit, node.status, node.new = "active", "Primary", False
-            elif node.unit == "activating" and self.primary and age > 3:
+            elif node.unit == "activating" and self.primary and node.has_peer and age > node.join_seconds:
                 node.unit, node.status = "active", "Primary"
                 node.seqno = self.nodes[self.primary[0]].seqno
             elif node.unit == "activating" and not self.primary and age > 34 and self.dice.random() < 0.3:
@@ -78,6 +80,7 @@ class World:
 
     def rest(self, node, unit, written):
         node.unit, node.status, node.new, node.written = unit, None, False, written
+        node.has_peer = True
         node.standstill += 1
         node.since = self.time
 
@@ -137,6 +140,7 @@ class Pretended:
             unit=node.unit,
             stopped_at=str(node.standstill),
             listens=node.unit == "activating" and self.world.time - node.since > 2,
+            has_peer=node.has_peer,
             new_cluster=node.new,
             status=node.status if node.unit == "active" else None,
             uuid=OURS if node.status == "Primary" else "",
@@ -168,7 +172,7 @@ class Pretended:
         self.node.memory = asked
 
     def stop(self):
-        assert self.world.primary == [], self.world.seed
+        assert self.world.primary == [] or not self.node.has_peer, self.world.seed
         self.node.unit, self.node.since = "deactivating", self.world.time
 
     def kill(self):

@@ -1,6 +1,8 @@
 """What the keeper asks of a node and does to it, with the node's programs replaced."""
 
+import socket
 import time
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -175,3 +177,14 @@ def test_a_bootstrap_that_takes_long_is_left_to_systemd_and_a_reading_is_ended(n
     finally:
         work.kill()
         work.wait()
+
+
+def test_only_an_established_connection_with_another_machine_is_a_peer(monkeypatch):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        monkeypatch.setattr(machine, "PORT", server.getsockname()[1])
+        table = Path("/proc/net/tcp")
+        assert not machine.has_peer(table.read_text())
+        with socket.create_connection(server.getsockname()):
+            assert not machine.has_peer(table.read_text()), "Galera also connects to its own address"
+        with socket.create_connection(server.getsockname(), source_address=("127.0.0.2", 0)):
+            assert machine.has_peer(table.read_text())

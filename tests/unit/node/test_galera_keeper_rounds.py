@@ -130,3 +130,21 @@ def test_without_one_of_the_keepers_nothing_is_bootstrapped(seed):
     here.nodes[here.dice.choice(NAMES)].keeper = False
     here.run(LONG)
     assert here.bootstraps == []
+
+
+def create_world_with_joiner(seed, joiner):
+    return world(seed, **{A: joiner, B: Node("active", status="Primary"), C: Node("active", status="Primary")})
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_a_database_that_never_connects_after_a_crash_is_restarted(seed):
+    here = create_world_with_joiner(seed, Node("activating", since=1000.0, has_peer=False, hangs=True))
+    here.run_until_primary(NAMES)
+    assert (here.primary, here.bootstraps) == (list(NAMES), [])
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_a_long_state_transfer_is_not_interrupted(seed):
+    here = create_world_with_joiner(seed, Node("activating", since=1000.0, join_seconds=600))
+    here.run_until_primary(NAMES)
+    assert (here.primary, here.nodes[A].standstill) == (list(NAMES), 1)
