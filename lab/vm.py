@@ -6,6 +6,7 @@ import os
 import platform
 import shutil
 import socket
+import sys
 import uuid
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -115,14 +116,19 @@ def _get_monitor_path(node: Node) -> Path:
 
 
 def start_dhcp_server() -> None:
-    """Serve the nodes' fixed addresses on the bridge, and a DNS that knows no name. Does nothing if it is running."""
+    """Serve the nodes' fixed addresses on the bridge, the time, and a DNS that knows only the NTP pool.
+
+    Does nothing if they are running.
+    """
     group = Group("dhcp")
     if group.alive():
         return
     command = inside(
         *("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file=", "--log-facility=-"),
         *(f"--interface={BRIDGE}", "--bind-interfaces", "--no-resolv", "--no-hosts", "--address=/#/"),
+        f"--address=/pool.ntp.org/{GATEWAY}",
         *(f"--dhcp-range={GATEWAY},static,12h", "--dhcp-authoritative", "--leasefile-ro", "--no-ping"),
         *(f"--dhcp-host={node.mac},{node.address}" for node in (*NODES, *SPARES)),
     )
     group.start(*command, log=RUN / "dnsmasq.log")
+    Group("ntp").start(*inside(sys.executable, "-P", "-m", "lab.ntp"), log=RUN / "ntp.log")
