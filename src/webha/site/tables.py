@@ -15,7 +15,8 @@ _ROW = "webha_row"  # invisible: SELECT * and INSERT without a list of columns s
 _QUESTION = (
     "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), MAX(c.column_key='PRI') "
     "FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, table_name) "
-    "WHERE t.table_schema='{}' AND t.table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine "
+    # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
+    "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine "
     "HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
 )
 

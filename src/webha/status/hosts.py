@@ -24,7 +24,9 @@ def judged(known: Mapping[str, Seen], expected: Expected) -> Layer:
     clocks = {name: seen.machine.clock_offset for name, seen in known.items() if seen.machine is not None}
     for (one, first), (other, second) in combinations(sorted(clocks.items()), 2):
         if abs(first - second) > expected.data.maximum_clock_skew:
-            found.append(f"{one} and {other}: their clocks are {abs(first - second):.1f} s apart: look at chrony")
+            found.append(
+                f"{one} and {other}: their clocks are {abs(first - second):.1f} s apart: check timedatectl on both"
+            )
     found += find_reboot_collisions({name: seen.machine for name, seen in known.items()})
     found += _twice(known, expected)
     lost = [name for name in expected.names if name not in known] if known else []

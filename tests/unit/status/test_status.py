@@ -149,7 +149,7 @@ def test_a_machine_in_trouble_is_named(changes, words):
 
 
 def test_a_clock_that_is_off_is_off_from_each_of_the_others():
-    ending = "their clocks are 1.5 s apart: look at chrony"
+    ending = "their clocks are 1.5 s apart: check timedatectl on both"
     assert found(with_(B, machine=machine(B, clock_offset=-1.5))) == {
         "hosts": [f"{A} and {B}: {ending}", f"{B} and {C}: {ending}"]
     }
