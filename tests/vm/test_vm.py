@@ -93,7 +93,7 @@ def test_the_vm_rejoins_by_itself_and_loses_no_write(
     with site.client() as requests:
         time.sleep(30)
         interrupt()
-    wait_until_healthy(cluster)
+    whole(180)
     writers = [request.node for request in requests if request.kind == "write" and request.good]
     print(f"{len(writers)} writes were acknowledged, {writers.count(VM)} of them by the VM")
     assert VM in writers
@@ -102,6 +102,7 @@ def test_the_vm_rejoins_by_itself_and_loses_no_write(
     # A mount shows a file that any brick has, so look at the VM's own copy, and at its content.
     on_brick = on(VM, "cat /gluster/.webha-faults/*/*").split()
     assert site.acknowledged <= set(map(int, on_brick))
+    wait_until_healthy(cluster)
 
 
 @on_trixie_cloud
