@@ -16,11 +16,11 @@ pytestmark = pytest.mark.vm
 
 KINDS = ("trixie-cloud", "trixie-installer", "bookworm-cloud", "bookworm-installer")
 on_trixie_cloud = pytest.mark.parametrize("cluster", ["trixie-cloud"], indirect=True)
+on_bookworm_cloud = pytest.mark.parametrize("cluster", ["bookworm-cloud"], indirect=True)
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
-# A package of the test's own, whose next version depends on a newer kernel from backports, as Debian's linux-image-* do.
+# A package of the test's own, whose next version depends on a kernel of Debian 12's 6.12 series, as Debian's linux-image-* do.
 OFFER_KERNEL = r"""
 set -e
-echo 'deb http://deb.debian.org/debian trixie-backports main' > /etc/apt/sources.list.d/backports.list
 echo 'deb [trusted=yes] file:/srv/kernel ./' > /etc/apt/sources.list.d/kernel.list
 mkdir -p /srv/kernel/tree/DEBIAN; cd /srv/kernel; touch Packages; apt-get -q update >/dev/null
 build() {
@@ -28,7 +28,7 @@ build() {
   dpkg-deb -b tree kernel.deb >/dev/null
 }
 dpkg -s lab-kernel >/dev/null 2>&1 || { build 0 base-files; dpkg -i kernel.deb >/dev/null; }
-next=$(apt-cache pkgnames linux-image- | sed -n 's/^linux-image-\([0-9].*-cloud-amd64\)$/\1/p' | sort -V | grep -A1 -xF $(uname -r) | tail -n 1)
+next=$(apt-cache pkgnames linux-image- | sed -n 's/^linux-image-\(6\.12\..*-cloud-amd64\)$/\1/p' | sort -V | grep -vxF "$(ls /lib/modules)" | head -n 1)
 build ${next%%+*} linux-image-$next
 { cat tree/DEBIAN/control; printf 'Filename: ./kernel.deb\nSize: %s\nSHA256: %s\n' $(stat -c %s kernel.deb) $(sha256sum < kernel.deb | cut -d' ' -f1); } > Packages
 sync; echo $next
@@ -105,7 +105,7 @@ def test_the_vm_rejoins_by_itself_and_loses_no_write(
     wait_until_healthy(cluster)
 
 
-@on_trixie_cloud
+@on_bookworm_cloud
 def test_an_upgrade_boots_the_new_kernel(cluster: Cluster) -> None:
     kernel = on(VM, OFFER_KERNEL)
     assert on(VM, "uname -r") != kernel
@@ -114,7 +114,7 @@ def test_an_upgrade_boots_the_new_kernel(cluster: Cluster) -> None:
     wait_until_healthy(cluster)
 
 
-@on_trixie_cloud
+@on_bookworm_cloud
 def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) -> None:
     kernel = on(VM, OFFER_KERNEL)
     run = cluster.start("tasks/upgrade.py", "-y")

@@ -52,7 +52,7 @@ def release() -> str:
 def examine(_: Values, to: str) -> str:
     """Return as JSON what there is to know before this node may go to the release ``to``."""
     now = release()
-    packages.refreshed()
+    packages.refresh_lists()
     hour, kept = traffic(sql.ask(_TRAFFIC).stdout)
     found = {
         "release": now,
@@ -96,7 +96,7 @@ def move(values: Values, to: str) -> str:
         )
     if cut or release() != to or packages.pending(packages.TO_THE_NEXT):
         with _sources_of(to):
-            packages.refreshed(always=True)
+            packages.refresh_lists()
             if not cut:
                 _prepare(to)
             if pacemaker.view() is None:  # a coordinator of a newer version lets no older node in
@@ -127,14 +127,14 @@ def move(values: Values, to: str) -> str:
 def _sources_of(to: str) -> Iterator[None]:
     """Have apt's sources name the release ``to``, and the former one again where something keeps the node from its upgrade."""
     if not sources.archives():  # the lists are of other sources
-        packages.refreshed(always=True)
+        packages.refresh_lists()
     before, off = sources.switch(sources.BEFORE[to], to)
     try:
         yield
     except UpkeepError:
         sources.put_back(before)
         with suppress(UpkeepError):
-            packages.refreshed(always=True)
+            packages.refresh_lists()
         raise
     if off:
         print(f"apt sources that are not Debian's are switched off: {', '.join(off)}", flush=True)

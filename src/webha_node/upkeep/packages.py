@@ -11,8 +11,6 @@ from webha_node.commands import run
 from webha_node.files import replace
 from webha_node.upkeep.values import UpkeepError
 
-LISTS = Path("/var/lib/apt/lists")
-FRESH = 3600.0  # seconds for which apt's lists are used as they are
 LOCKED = (
     600.0  # seconds to wait for another apt: its own option waits for dpkg alone, not for the lists and what is fetched
 )
@@ -55,12 +53,10 @@ _LEFT = re.compile(r"^Errors were encountered while processing:\n((?: .+\n?)+)",
 _QUIET = {"DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1", "APT_LISTCHANGES_FRONTEND": "none"}
 
 
-def refreshed(*, always: bool = False) -> None:
-    """Fetch apt's lists, where they are old."""
-    newest = max((one.stat().st_mtime for one in LISTS.glob("*_Packages*")), default=0.0)
-    if always or time.time() - newest > FRESH:
-        # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
-        _call(*_APT, "--error-on=any", "update", seconds=1200)
+def refresh_lists() -> None:
+    """Fetch apt's lists, however recent they are: one fresh source says nothing about the others."""
+    # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
+    _call(*_APT, "--error-on=any", "update", seconds=1200)
 
 
 def pending(how: Sequence[str] = WITHIN) -> list[str]:

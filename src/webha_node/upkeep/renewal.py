@@ -24,7 +24,7 @@ class Plan:
 def _plan(*, upgrade: bool) -> Plan:
     stale = outdated.units()
     if upgrade:
-        packages.refreshed()
+        packages.refresh_lists()
     pending = packages.pending() if upgrade else []
     if boot_loader.PACKAGE in pending and (problem := boot_loader.find_problem()):
         raise UpkeepError(f"this node {problem}")

@@ -77,5 +77,5 @@ def test_another_apt_is_waited_for_and_what_failed_is_named(apt):
     )
     apt.answers = [locked, locked, broken]
     with pytest.raises(UpkeepError, match=r"'apt-get update' failed at grub-pc, shim: E: Sub-process"):
-        packages.refreshed(always=True)
+        packages.refresh_lists()
     assert len(apt.asked) == 3

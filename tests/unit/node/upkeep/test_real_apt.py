@@ -61,11 +61,19 @@ def test_a_package_that_was_only_unpacked_is_pending_and_gets_configured(root, d
     publish_package(root, "library")
     kernel = publish_package(root, "kernel", depends)
     subprocess.run(["dpkg", f"--log={root}/dpkg.log", "--unpack", kernel], check=True, capture_output=True)
-    packages.refreshed(always=True)
+    packages.refresh_lists()
     assert packages.pending() == ["kernel", *depends.split()]
     packages.upgraded()
     assert packages.pending() == []
     assert not packages.unfinished()
+
+
+def test_a_package_published_just_after_the_last_refresh_is_found(root):
+    publish_package(root, "library")
+    packages.refresh_lists()
+    publish_package(root, "kernel")
+    packages.refresh_lists()
+    assert packages.pending(("install", "kernel")) == ["kernel"]
 
 
 def test_an_unreachable_mirror_is_an_error(root):
@@ -75,7 +83,7 @@ def test_an_unreachable_mirror_is_an_error(root):
             f"deb http://127.0.0.1:{closed.getsockname()[1]}/debian stable main\n"
         )
         with pytest.raises(UpkeepError, match=r"'apt-get update' failed.*127\.0\.0\.1"):
-            packages.refreshed(always=True)
+            packages.refresh_lists()
 
 
 def test_the_hook_finds_the_upgrade_itself_and_not_its_short_lived_fork(root):

@@ -28,7 +28,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(outdated, "units", lambda: state.stale)
     monkeypatch.setattr(outdated, "REQUIRED", tmp_path / "reboot-required")
     monkeypatch.setattr(outdated, "BOOT", tmp_path)
-    monkeypatch.setattr(packages, "refreshed", lambda: None)
+    monkeypatch.setattr(packages, "refresh_lists", lambda: None)
     monkeypatch.setattr(packages, "pending", lambda: state.pending)
     monkeypatch.setattr(renewal.pacemaker, "note", lambda _: None)
     monkeypatch.setattr(renewal.service, "leave", lambda *_: os.system("systemctl leave"))  # noqa: S605 (the script above)
