@@ -132,6 +132,7 @@ def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) 
 @pytest.mark.parametrize("cluster", ["bookworm-installer"], indirect=True)
 def test_an_installer_vm_goes_from_debian_12_to_13(cluster: Cluster) -> None:
     on(VM, "echo net.core.somaxconn=4000 >> /etc/sysctl.conf")
+    cluster.run("tasks/upgrade.py", "-y")  # the release upgrade refuses nodes that lack updates
     cluster.run("tasks/upgrade.py", "-y", "--data", "release=13", "--data", "confirm=hacloud")
     assert set(everywhere("cut -d. -f1 /etc/debian_version").values()) == {"13"}
     assert "deb13" in on(VM, "uname -r")

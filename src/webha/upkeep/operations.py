@@ -6,7 +6,6 @@ import sys
 import time
 from collections.abc import Collection, Iterable
 
-import gevent
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.cluster.facts import Cluster
@@ -63,6 +62,7 @@ def wait_until_whole(
     asked = [name for name in names if name not in {*without, *apart}]
     end, shown = time.monotonic() + seconds, ""
     while True:
+        started = time.monotonic()
         said = all_nodes.call_all(asked, "upkeep", {"do": "look", "without": list(without), "apart": list(apart)})
         found = [line for name, text in said.items() for line in json.loads(work.result(name, text.splitlines()))]
         if not found:
@@ -73,4 +73,4 @@ def wait_until_whole(
         if (words := re.sub(r"\d+ files", "files", reasons)) != shown:
             print(f"    waiting: {reasons}", file=sys.stderr, flush=True)
             shown = words
-        gevent.sleep(2)
+        work.pause_after_poll(started, 2)

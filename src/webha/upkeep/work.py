@@ -22,6 +22,7 @@ ASKED, SAID = f"{NOTES}/upkeep.asked", f"{NOTES}/upkeep.said"
 SILENT = 120.0  # seconds without any answer of the node until the run gives up; its work goes on
 BOOT = 900.0  # seconds for a machine's restart: a server's firmware may take minutes
 EACH = 20.0  # seconds for one look
+MAX_PAUSE = 10.0  # seconds between two polls of a slow node
 DONE, FAILED = "done", "failed: "
 _BEGIN = f"""
 mkdir -p {NOTES}; cat > {ASKED}; : > {SAID}; systemctl reset-failed {UNIT} 2>/dev/null || :
@@ -61,6 +62,7 @@ def _follow(nodes: Nodes, name: str) -> list[str]:
     """Show what the work says until it is over; return its lines."""
     shown = 0
     while True:
+        started = time.monotonic()
         alive, lines = _look(nodes, name)
         for line in lines[shown:]:
             if line.partition(" ")[0] != DONE and not line.startswith(FAILED):
@@ -68,7 +70,12 @@ def _follow(nodes: Nodes, name: str) -> list[str]:
         shown = len(lines)
         if not alive:
             return lines
-        gevent.sleep(1)
+        pause_after_poll(started, 1)
+
+
+def pause_after_poll(started: float, minimum: float) -> None:
+    """Sleep as long as the poll took, so that polling leaves a slow node CPU time for its work."""
+    gevent.sleep(min(max(minimum, time.monotonic() - started), MAX_PAUSE))
 
 
 def restart_machine(nodes: Nodes, name: str) -> None:
