@@ -69,6 +69,7 @@ def write_cloud_seed(node: Node) -> None:
         "manage_etc_hosts": True,
         "fqdn": f"{node.name}.{DOMAIN}",
         "hostname": node.name,
+        "locale": False,  # cloud-init 22 fails to set its default locale, which the image has not generated
         "disable_root": False,  # for script/lab itself; pyinfra logs in as debian
         "ssh_authorized_keys": [access.KEY.with_suffix(".pub").read_text().strip()],
         "ssh_keys": {
