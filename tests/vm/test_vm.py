@@ -18,6 +18,8 @@ KINDS = ("trixie-cloud", "trixie-installer", "bookworm-cloud", "bookworm-install
 on_trixie_cloud = pytest.mark.parametrize("cluster", ["trixie-cloud"], indirect=True)
 on_bookworm_cloud = pytest.mark.parametrize("cluster", ["bookworm-cloud"], indirect=True)
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
+# Emulated, an initramfs with all drivers takes six minutes to build.
+USE_SMALL_INITRAMFS = "echo MODULES=dep > /etc/initramfs-tools/conf.d/lab; sync"
 # A package of the test's own, whose next version depends on a kernel of Debian 12's 6.12 series, as Debian's linux-image-* do.
 OFFER_KERNEL = r"""
 set -e
@@ -116,6 +118,7 @@ def test_an_upgrade_boots_the_new_kernel(cluster: Cluster) -> None:
 
 @on_bookworm_cloud
 def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) -> None:
+    on(VM, USE_SMALL_INITRAMFS)
     kernel = on(VM, OFFER_KERNEL)
     run = cluster.start("tasks/upgrade.py", "-y")
     on(VM, f"until grep -qF 'status half-configured linux-image-{kernel}' /var/log/dpkg.log; do sleep 2; done")
@@ -131,6 +134,7 @@ def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) 
 
 @pytest.mark.parametrize("cluster", ["bookworm-installer"], indirect=True)
 def test_an_installer_vm_goes_from_debian_12_to_13(cluster: Cluster) -> None:
+    on(VM, USE_SMALL_INITRAMFS)
     on(VM, "echo net.core.somaxconn=4000 >> /etc/sysctl.conf")
     cluster.run("tasks/upgrade.py", "-y")  # the release upgrade refuses nodes that lack updates
     cluster.run("tasks/upgrade.py", "-y", "--data", "release=13", "--data", "confirm=hacloud")
