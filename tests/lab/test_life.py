@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from tests.lab.nodes import DOCROOT, VIP, converge, everywhere, lab, on, page, whole
+from tests.lab.nodes import DOCROOT, VIP, converge, eventually, everywhere, lab, on, page, whole
 
 HELD = f"ip -4 -o address show to {VIP}/32"
 
@@ -37,6 +37,20 @@ class TestReboot:
         on("nodoha3", "pkill -KILL -f 'glusterfs.*fs_ha.*drupal'")
         time.sleep(1)
         whole(60)
+
+    @pytest.mark.long
+    def test_a_database_that_finds_no_peer_after_a_crash_is_restarted(self) -> None:
+        whole()
+        since = on("nodoha3", "date +%s")
+        rules = "type filter hook output priority -10; tcp dport 4567 drop; tcp sport 4567 drop;"
+        on("nodoha3", f"echo 'table inet no_galera {{ chain output {{ {rules} }}; }}' | nft -f -")
+        try:
+            on("nodoha3", "pkill -KILL -x mariadbd")
+            journal = f"journalctl -u webha-galera-keeper --since @{since}"
+            eventually(lambda: "a minute without a connection" in on("nodoha3", journal), 120, "the keeper's restart")
+        finally:
+            on("nodoha3", "nft delete table inet no_galera")
+        whole(180)
 
 
 @pytest.mark.needs("deployed")
