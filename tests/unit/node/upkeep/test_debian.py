@@ -35,7 +35,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(debian.sources, "archives", lambda: {"http://deb.debian.org/debian"})
     monkeypatch.setattr(debian.sources, "switch", lambda *_: ({"file": "before"}, []))
     monkeypatch.setattr(debian.sources, "put_back", lambda before: done.append(f"put back {before['file']}"))
-    monkeypatch.setattr(debian.packages, "refresh_lists", lambda **_: None)
+    monkeypatch.setattr(debian.packages, "refresh_lists", lambda: None)
     monkeypatch.setattr(debian.packages, "fetched", step("prepare"))
     monkeypatch.setattr(debian.pacemaker, "view", lambda: state.pacemaker)
     monkeypatch.setattr(debian.service, "leave", step("leave"))
