@@ -43,10 +43,13 @@ def may_come_back(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
     return Verdict("back", f"{node} is out of service")
 
 
-def order(names: Sequence[str], out: Iterable[str], holders: Iterable[str]) -> list[str]:
-    """Return the nodes in the order of their turns: what an earlier run left out of service first, the holder of the virtual IP last."""
-    first, last = set(out), set(holders)
-    return sorted(names, key=lambda name: (name not in first, name in last))
+def order(names: Sequence[str], out: Iterable[str], holders: Iterable[str], absent: Iterable[str] = ()) -> list[str]:
+    """Return the nodes in the order of their turns: those left out of service, those ``absent`` from Pacemaker, the active node last.
+
+    Every turn waits until the other nodes are in service, so no node can come before one that is out.
+    """
+    first, second, last = set(out), set(absent), set(holders)
+    return sorted(names, key=lambda name: (name not in first, name not in second, name in last))
 
 
 def holders(peers: Mapping[str, Peer | None]) -> set[str]:

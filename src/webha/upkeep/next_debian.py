@@ -78,7 +78,7 @@ def moved(nodes: Iterable[str], to: str, *, volume: str, brick: str, root: str, 
         return
     peers = facts_of_all(Cluster, names)
     out, apart = decisions.out_of_service(peers), decisions.apart(peers)
-    order = decisions.order(names, (*out, *apart), decisions.holders(peers))
+    order = decisions.order(names, out, decisions.holders(peers), apart)
     all_nodes = Nodes()
 
     def roll() -> None:

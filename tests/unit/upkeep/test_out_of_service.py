@@ -75,6 +75,11 @@ def test_the_holder_comes_last_and_what_is_half_done_first():
     assert decisions.order(NAMES, [B], [B]) == [B, A, C]
 
 
+def test_a_node_out_of_service_comes_before_one_that_pacemaker_lacks():
+    assert decisions.order(NAMES, [C], [B], absent=[A]) == [C, A, B]
+    assert decisions.order(NAMES, [], [A], absent=[C]) == [C, B, A]
+
+
 def test_where_it_stopped_says_what_is_done_and_how_it_goes_on():
     said = decisions.stopped(C, [B, C, A], f"{C}: mariadb.service does not start")
     assert said == (
