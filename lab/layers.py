@@ -75,7 +75,8 @@ def _layer(name: str, images: tuple[Path, ...], preamble: str = "") -> Path:
 def _packages() -> list[str]:
     """Return what a deploy of this checkout installs."""
     settings = runpy.run_path(str(Path(__file__).parents[1] / "group_data/all.py"))
-    return sorted({one for name, listed in settings.items() if name.endswith("_packages") for one in listed})
+    listed = {package for name, packages in settings.items() if name.endswith("_packages") for package in packages}
+    return sorted({*listed, "php-fpm"})
 
 
 def _build(name: str, made: Path, images: tuple[Path, ...], script: str) -> None:

@@ -1,44 +1,50 @@
-"""§2.2 Apache: packages, the site's vhost, and a loopback vhost for the cluster's eyes. Pacemaker starts it."""
+"""§2.2 Apache and PHP: packages, the site's virtual host, and one on the loopback interface for health checks. Pacemaker starts Apache."""
 
-from webha.apache import limits, php
+from typing import Any
+
+from pyinfra.context import host
+
+from webha.apache import fpm, limits, manifest, php, virtual_hosts
 from webha.apache import operations as apache
 from webha.apache.facts import PID
-from webha.apache.manifest import (
-    APACHE_DROP_IN,
-    CERTIFICATE,
-    HEALTH,
-    LOGS,
-    PROTECTION,
-    STATUS_USERS,
-    TMPFILES,
-)
-from webha.apache.owner_rules import add_auth_merging
 from webha.apache.state import AGENT, modules, own_rules
-from webha.apache.trial import TLS
+from webha.apache.tier import read_web_tier
+from webha.apache.trial import TLS, build_fpm_trial
 from webha.apache.trial import php as php_of
-from webha.firewall.state import networks
-from webha.ground.inventory import addressed_as, certified_for, network_of
+from webha.cluster.facts import Cluster
+from webha.galera.facts import CONFIGURATION
+from webha.ground.inventory import certified_for
 from webha.ground.render import render
 from webha.machine import operations as node
 from webha.machine import packages, trial
 from webha.machine.logs import logs
-from webha.run import context, ending
+from webha.machine.resources import read_sizes
+from webha.machine.sizing import describe_sizes
+from webha.programs.values import files
+from webha.run import context, ending, survey
 from webha.secrets import certificates, keys, status_page
 from webha.secrets.decisions import without_signer
 from webha.site import preflight
-from webha_node.page import live
-from webha_node.site.apps import APPS
-from webha_node.site.webroot import link
+from webha.upkeep import decisions as turns
+from webha.upkeep import operations as upkeep
 
 if context.on_a_node():
     nodes = context.nodes()
+    names = [member.name for member in nodes]
     data = context.settings()
+    debian = context.debian()
 
     preflight.same_application(data)
 
-    node.packages(name="Apache: packages", names=packages.of_layers(data)["apache"])
+    tier = read_web_tier(data)
+    sizes = read_sizes(data, CONFIGURATION)
+    ending.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
 
-    logs(name="Apache: log folder", path=TMPFILES, task="apache", folders=LOGS)
+    node.packages(
+        name="Apache: packages", names=packages.of_layers(data, tier.get_handler_to_install(host.name))["apache"]
+    )
+
+    logs(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.LOGS)
 
     certificate = context.or_stop(
         keys.site,
@@ -49,32 +55,43 @@ if context.on_a_node():
         data.https_key,
     )
     theirs = certificates.read(certificate) if certificate and data.https == "files" else []
-    redirected = theirs[0].patterns if theirs else ()  # whoever comes to port 80 under one of these is sent to 443
     if context.on_first():
         for warning in filter(None, (without_signer(theirs), limits.useless(data.php_settings))):
             ending.say_at_end(warning)
 
     users = context.or_stop(status_page.htpasswd, data.https) if data.status_page else ""
 
-    rules = context.or_stop(own_rules, data.apache_rules)
+    settings, commands = context.or_stop(lambda: php.settings(data, debian, is_fpm=tier.is_fpm))
 
-    settings, commands = context.or_stop(php.settings, data, context.debian())
+    trial.taken(name="Apache: PHP accepts its settings", file=settings, trial=php_of(debian))
 
-    trial.taken(name="Apache: PHP accepts its settings", file=settings, trial=php_of(context.debian()))
+    fpm.create_state_folders(name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.on_first)
 
     node.placed(
         name="Apache: PHP settings, health page, resource agent",
         files=[
             settings,
             commands,
+            php.render_prepend(data, tier, sizes),
             node.File(AGENT, render("apache/agent.sh.j2"), mode="755"),
-            node.File(f"{HEALTH}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)),
-            node.File(APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=PID)),
+            node.File(f"{manifest.HEALTH}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)),
+            node.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=PID)),
         ],
     )
 
+    if tier.is_fpm:
+        pools, drop_in = php.render_fpm_files(data, debian, sizes)
+
+        trial.taken(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_trial(debian))
+
+        node.placed(name="Apache: PHP-FPM pools", files=[pools, drop_in])
+
+        node.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
+
+        fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
+
     if certificate:
-        pair = node.File(CERTIFICATE, certificate, mode="600")
+        pair = node.File(manifest.CERTIFICATE, certificate, mode="600")
 
         trial.taken(name="Apache: OpenSSL accepts the site's certificate", file=pair, trial=TLS)
 
@@ -83,55 +100,73 @@ if context.on_a_node():
     if users:
         node.placed(
             name="Apache: status page's password",
-            files=[node.File(STATUS_USERS, users, mode="640", owner="root:www-data")],
+            files=[node.File(manifest.STATUS_USERS, users, mode="640", owner="root:www-data")],
         )
 
     apache.webroot(name="Apache: web root", docroot=data.drupal_root)
 
-    apache.sites(
-        name="Apache: virtual hosts and modules",
-        contents={
-            "webha": render(
-                "apache/webha.conf.j2",
-                server_name=data.server_name,
-                aliases=addressed_as(nodes, data.vip, data.floating_ip, data.server_name),
-                webroot=link(),
-                shared=APPS[data.app].shared,
-                app=data.app,
-                title=APPS[data.app].title,
-                site=data.cluster_name,
-                network=network_of(nodes, data.vip_netmask),
-                certificate=CERTIFICATE if certificate else None,
-                redirected=redirected,
-                trusted_proxies=list(map(str, networks(data.trusted_proxies))),
-                rules=add_auth_merging(rules, str(link()), APPS[data.app].uploads_url),
-                hsts=context.or_stop(keys.lasting, data.https, data.https_hsts),
-                status_page=live.FILE if users else None,
-                status_users=STATUS_USERS,
-            ),
-            "webha-health": render("apache/webha-health.conf.j2", health_port=data.health_port, health_root=HEALTH),
-        },
-        protections={
-            PROTECTION: render(
-                "apache/webha-protection.conf.j2",
-                docroots=(link(), data.drupal_root),
-                app=data.app,
-                folders=APPS[data.app].folders,
-                # A site of somebody's that comes in needs no installer either.
-                installed=data.drupal_install or data.site_source is not None,
-            ),
-        },
-        modules=modules(data.apache_modules, context.debian(), encrypted=bool(certificate)),
-        health_port=data.health_port,
-    )
+    configuration: dict[str, Any] = {
+        "contents": virtual_hosts.render_sites(
+            data,
+            nodes,
+            tier,
+            rules=context.or_stop(own_rules, data.apache_rules),
+            redirected=theirs[0].patterns if theirs else (),
+            hsts=context.or_stop(keys.lasting, data.https, data.https_hsts),
+        ),
+        "protections": virtual_hosts.render_server_configuration(data, tier, sizes),
+        "modules": modules(
+            data.apache_modules,
+            debian,
+            encrypted=bool(certificate),
+            fpm=tier.is_fpm,
+            cached=tier.cache_seconds > 0,
+            proxied=bool(data.trusted_proxies),
+        ),
+        "health_port": data.health_port,
+    }
+
+    # Another MPM needs a restart. One node at a time leaves service for it, the active node last.
+    if tier.to_switch:
+        peers = survey.of_all(Cluster())
+
+        if tier.is_fpm:
+            apache.sites(name="Apache: the new handler's configuration is valid", **configuration, check_only=True)
+
+        node.placed(name="Apache: programs on the nodes", files=files(nodes))
+
+        for name, is_here in context.one_by_one(
+            turns.order(tier.to_switch, turns.out_of_service(peers), turns.holders(peers))
+        ):
+            step = f"Apache: {name} switches to {tier.handler}"
+
+            fpm.mark_switch(name=f"{step}: begin", present=True, _if=is_here)
+
+            upkeep.out_of_service(name=f"{step}: leave", node=name, nodes=names, reason="PHP switch", _if=is_here)
+
+            node.packages(name=f"{step}: install", names=packages.of_layers(data, tier.handler)["apache"], _if=is_here)
+
+            apache.sites(name=f"{step}: configure", **configuration, _if=is_here)
+
+            upkeep.in_service(name=f"{step}: return", node=name, nodes=names, _if=is_here)
+
+            fpm.mark_switch(name=f"{step}: end", present=False, _if=is_here)
+
+    apache.sites(name="Apache: virtual hosts and modules", **configuration)
 
     # The document's second error: two owners of one server. systemd's unit becomes a way to reload Pacemaker's.
     apache.handed_over(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
 
     apache.configuration_in_force(name="Apache: current configuration is active", health_port=data.health_port)
 
-    if not certificate:
-        node.removed(name="Apache: unused key and certificate removed", paths=(CERTIFICATE,))
+    if not tier.is_fpm:
+        fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
 
-    if not users:
-        node.removed(name="Apache: status page disabled", paths=(STATUS_USERS,))
+    node.removed(
+        name="Apache: unused files removed",
+        paths=(
+            *((manifest.php_settings(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),
+            *(() if certificate else (manifest.CERTIFICATE,)),
+            *(() if users else (manifest.STATUS_USERS,)),
+        ),
+    )

@@ -5,6 +5,7 @@ from typing import Any
 
 from pyinfra.context import host
 
+from webha.apache.fpm import create_state_folders
 from webha.firewall.state import networks
 from webha.galera import last_join
 from webha.galera import operations as galera
@@ -21,6 +22,7 @@ from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_C
 from webha.site.release import wanted
 from webha.site.state import Where
 from webha_node.site.apps import APPS, DRUPAL
+from webha_node.site.state_folders import TEMPORARY
 
 if context.on_a_node():
     nodes = context.nodes()
@@ -40,6 +42,7 @@ if context.on_a_node():
         ),
         "trusted_proxies": list(map(str, networks(data.trusted_proxies))),
         "twig_cache": TWIG_CACHE,
+        "temporary": f"{root}/{TEMPORARY}",
         "server_name": data.server_name,
         "certified": data.https == "files",
     }
@@ -112,6 +115,8 @@ if context.on_a_node():
         paths=tuple(f"{root}/{folder}" for folder in app.writable),
         _if=context.on_first,
     )
+
+    create_state_folders(name="Drupal: folders for sessions and temporary files", root=root, _if=context.on_first)
 
     node.placed(
         name="Drupal: scripts and cron",

@@ -14,6 +14,7 @@ from webha.machine import operations as node
 from webha.machine import packages, trial
 from webha.machine.releases import refuse_mixed
 from webha.machine.repository import repository
+from webha.machine.resources import read_sizes
 from webha.run import context, survey
 from webha.secrets import keys
 from webha.secrets.decisions import authorities, of_another_authority
@@ -63,6 +64,8 @@ if context.on_a_node():
 
     wished = context.or_stop(encryption.without_own, context.timers().wsrep_provider_options)
 
+    sizes = read_sizes(data, CONFIGURATION)
+
     between, configuration = (
         node.File(
             CONFIGURATION,
@@ -76,7 +79,7 @@ if context.on_a_node():
                 applier_threads=data.wsrep_slave_threads,
                 binlog=BASE,
                 binlog_days=data.galera_binlog_days if data.galera_binlog else 0,
-                innodb_buffer_pool_size=data.innodb_buffer_pool_size,
+                sizes=sizes,
                 provider_options=encryption.options(mode, KEYS, AUTHORITIES, wished),
                 encryption=mode,
                 keys=KEYS,

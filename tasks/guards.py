@@ -1,12 +1,14 @@
 """Before anything changes: are these machines fit to become the cluster (and the document's §3: is there memory)?"""
 
+from webha.apache.facts import WebConfiguration
 from webha.cluster.facts import Cluster
-from webha.galera.facts import Galera
+from webha.galera.facts import CONFIGURATION, Galera
 from webha.gluster.facts import Gluster
 from webha.machine import clocks, state
 from webha.machine.decisions import find_memory_shortage, find_reboot_collisions, shortcomings
 from webha.machine.facts import Machine
 from webha.machine.releases import not_alike
+from webha.machine.resources import NodeResources
 from webha.replace import look
 from webha.replace.facts import Places
 from webha.run import ahead, context, ending, survey
@@ -22,6 +24,8 @@ if context.on_a_node():
             Distribution(): {},
             Cluster(): {},
             Galera(): {},
+            WebConfiguration(): {},
+            NodeResources(): {"configuration": CONFIGURATION},
             Gluster(): {"brick": data.gluster_brick, "root": data.drupal_root},
             Drupal(): {"root": data.drupal_root, "database": data.drupal_db, "user": data.drupal_db_user},
         }

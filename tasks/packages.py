@@ -1,5 +1,8 @@
 """Debian's packages of all steps at once: apt and dpkg need not work once a step. Starts no daemon."""
 
+from pyinfra.context import host
+
+from webha.apache.tier import read_web_tier
 from webha.machine import operations as node
 from webha.machine import packages
 from webha.machine.repository import repository
@@ -12,4 +15,6 @@ if context.on_a_node():
     if data.mariadb_repository:
         repository(name="Packages: MariaDB's apt repository", **packages.mariadb_repository(data, context.codename()))
 
-    node.packages(name="Packages: all steps' packages", names=packages.of_deploy(data))
+    handler = read_web_tier(data).get_handler_to_install(host.name)
+
+    node.packages(name="Packages: all steps' packages", names=packages.of_deploy(data, handler))

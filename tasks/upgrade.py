@@ -1,10 +1,13 @@
 """Debian's packages are upgraded, one node after the other, while the site is served; to the next Debian by --data release=13. [--data reboot=False] [--data dry=True]."""
 
 from webha.apache import php
+from webha.apache.tier import read_web_tier
 from webha.backup import operations as backup
+from webha.galera.facts import CONFIGURATION
 from webha.gluster.rolling import QUORUM
 from webha.machine import operations as machine
 from webha.machine.releases import would_begin
+from webha.machine.resources import read_sizes
 from webha.programs.values import files
 from webha.run import context
 from webha.site.state import Where
@@ -32,6 +35,8 @@ if context.on_a_node():
         number = release.NUMBERS[to]
         where = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
 
+        sizes = read_sizes(data, CONFIGURATION)
+
         next_debian.python_runs(name="Upgrade: Python runs on the nodes")
 
         next_debian.may_begin(
@@ -56,7 +61,8 @@ if context.on_a_node():
                 )
 
             machine.placed(
-                name=f"Upgrade: PHP settings for Debian {number}", files=context.or_stop(php.settings, data, number)
+                name=f"Upgrade: PHP settings for Debian {number}",
+                files=context.or_stop(php.render_release_files, data, number, read_web_tier(data), sizes),
             )
 
             next_debian.moved(

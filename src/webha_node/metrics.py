@@ -16,6 +16,7 @@ _HEAD = "# Written by pyinfra-webha: what this node knows of itself and of the c
 # Name in the state's values: name of the metric, and what it says.
 _PLAIN = {
     "ready": ("webha_ready", "Whether this node could serve the site."),
+    "overloaded": ("webha_overloaded", "Whether visitors got 503 in the last minute for lack of a PHP worker."),
     "holds_vip": ("webha_holds_virtual_ip", "Whether this node has the virtual IP."),
     "quorum": ("webha_quorum", "Whether this node is in the majority, as Corosync says."),
     "nodes_online": ("webha_nodes_online", "Members of the cluster that this node sees, itself included."),

@@ -166,6 +166,8 @@ class Looks:
             said = answer.read(MUCH)
         finally:
             connection.close()
+        if answer.status == http.client.SERVICE_UNAVAILABLE:
+            raise BrokenError("Apache answers 503: it cannot reach PHP-FPM")
         if answer.status != http.client.OK:
             raise BrokenError(f"Apache answers {answer.status}")
         if said.strip() != b"alive":

@@ -20,6 +20,7 @@ from urllib.parse import urlencode
 from lab import visitor
 from tests.faults.report import machine, told
 from tests.lab.nodes import ROOT, VIP
+from webha_node.site.serving import CACHE_BYPASS
 
 SCHEMES = ("http", "https")
 BELOW = 0.9  # of http's pages a second: less is said
@@ -69,7 +70,7 @@ def pages(way: Way, seconds: float, clients: int) -> float:
     def ask(which: int) -> None:
         connection = way.connection()
         while time.monotonic() < end and not wrong:
-            connection.request("GET", "/", headers={"Cookie": way.cookie} if way.cookie else {})
+            connection.request("GET", "/", headers={"Cookie": way.cookie or CACHE_BYPASS})
             answer = connection.getresponse()
             answer.read()
             if answer.status != http.client.OK:

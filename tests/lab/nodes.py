@@ -17,6 +17,7 @@ from testinfra.host import Host
 from lab import access, network
 from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import patient
+from webha_node.site.serving import CACHE_BYPASS
 
 ROOT = Path(__file__).parents[2]
 ADDRESSES = {one.name: one.address for one in NODES}
@@ -161,7 +162,7 @@ def eventually(condition: Callable[[], bool], seconds: float, what: str, pause: 
 
 
 def page() -> str:
-    return lab("run", "curl", "-s", "-m", "30", f"http://{VIP}/", check=False)
+    return lab("run", "curl", "-s", "-b", CACHE_BYPASS, "-m", "30", f"http://{VIP}/", check=False)
 
 
 _STATE = (

@@ -43,6 +43,7 @@ def apache(path: Path) -> str:
     """Try a copy of the node's configuration with this file in the place of its own."""
     there = path.parent / "apache2"
     shutil.copytree("/etc/apache2", there, symlinks=True)
+    shutil.copy(there / "mods-available/remoteip.load", there / "mods-enabled/zz.load")  # for trusted_proxies
     shutil.copy(path, there / APACHE[path.name])
     words = f'cd "{there}"; . ./envvars; exec apache2 -t -d "{there}" -f "{there}/apache2.conf"'
     said = problem(ran("sh", "-c", words))

@@ -45,6 +45,7 @@ namespace {
         const VERSION = '@version@';
         const SCHEMA = @schema@;
         public static function service($name) { return new self(); }
+        public static function hasContainer() { return true; }
         public static function state() { return new self(); }
         public function run() { return standin_db()->exec("REPLACE INTO state VALUES ('cron_last', " . time() . ")") > 0; }
         public function get($name) { return (int) standin_db()->query("SELECT value FROM state WHERE name='$name'")->fetchColumn(); }

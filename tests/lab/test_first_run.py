@@ -33,7 +33,7 @@ def test_three_bare_machines_become_the_cluster(
         assert "Galera: packages" in said.partition("Detected changes")[2].partition("Beginning operation run")[0]
     whole()
     assert on("nodoha2", f"ls -d {HELD} {START_BLOCK} 2>/dev/null || :") == "", "apt's run left something"
-    for kind in ("cli", "apache2"):  # PHP came after its extensions
+    for kind in ("cli", "fpm"):  # PHP came after its extensions
         assert on("nodoha2", f"cd /etc/php/*/{kind}/conf.d; ls *-gd.ini *-pdo_mysql.ini *-dom.ini | wc -l") == "3"
     machines.now = DEPLOYED
     if not starved():  # there the core alone runs, which needs no save

@@ -26,7 +26,7 @@ LEFT = {
     *("minimum_ram_mb", "minimum_disk_mb", "maximum_clock_skew"),
     *("nodes_group", "control_group", "failover", "failovers", "https", "https_certificate", "https_key", "vip", "domain"),
     *("vip_netmask", "drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed", "site_keep", "site_source", "site_code", "site_mail_relay"),
-    *("mariadb_repository", "mariadb_repository_key", "apache_rules"),
+    *("mariadb_repository", "mariadb_repository_key", "apache_rules", "php_handler"),
 }  # fmt: skip
 BROKEN = "broken"  # the case in which every file has a line that is none, by which it is seen that it is read
 READ = {
@@ -146,7 +146,7 @@ def test_no_command_runs_that_a_value_holds() -> None:
         assert PAYLOAD in on(NODES[0].name, "gluster volume get fs_ha user.webha-test")
         kept = on(
             NODES[0].name,
-            'php -n -r \'echo parse_ini_file(glob("/etc/php/*/apache2/conf.d/90-webha.ini")[0])["webha.test"];\'',
+            'php -n -r \'echo parse_ini_file(glob("/etc/php/*/fpm/conf.d/90-webha.ini")[0])["webha.test"];\'',
         )
         assert kept == hostile["php_settings"]["webha.test"]
         assert set(everywhere(f"ls {MARK} 2>/dev/null || :").values()) == {""}

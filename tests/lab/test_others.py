@@ -48,7 +48,7 @@ def test_a_settings_php_of_somebodys_stays(own_settings: str, data: tuple[str, .
 
 
 def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced() -> None:
-    path = "/etc/php/*/apache2/conf.d/90-webha.ini"
+    path = "/etc/php/*/fpm/conf.d/90-webha.ini"
     on("nodoha2", f"cp -a {path} /root/90-webha.ini; printf '; theirs\\n\\n\\n\\n\\n' > $(echo {path})")
     try:
         run = pyinfra("tasks/apache.py", "-y")

@@ -1,4 +1,4 @@
-"""PHP's Apache module, switched off by hand on the node that serves: the address leaves, and a deploy puts it right."""
+"""PHP-FPM, stopped by hand on the active node: the address leaves, and a deploy starts it again. PHP's mail."""
 
 import json
 from pathlib import Path
@@ -19,13 +19,10 @@ def holders() -> list[str]:
 
 @pytest.fixture
 def without() -> str:
-    """The node that held the address, its pages handed out as source, with 200."""
+    """The node that held the address, with PHP-FPM stopped."""
     whole()
     (name,) = holders()
-    on(
-        name,
-        "a2dismod -q -f $(cd /etc/apache2/mods-enabled; echo php*.load | sed s/.load//); kill -USR1 $(cat /run/apache2/apache2.pid)",
-    )
+    on(name, "systemctl stop 'php*-fpm.service'")
     return name
 
 
@@ -36,9 +33,9 @@ def test_a_node_without_php_is_left_named_and_mended(without: str, tmp_path: Pat
     run = pyinfra("tasks/status.py", "--data", f"report={tmp_path / 'report'}")
     assert run.code == 1
     problems = json.loads((tmp_path / "report").read_text())["layers"]["apache"]["problems"]
-    assert problems == [f"{without}: Apache hands out PHP's source, its PHP module is off: run tasks/apache.py"]
+    assert problems == [f"{without}: Apache cannot reach PHP-FPM: systemctl status 'php*-fpm', or run tasks/apache.py"]
     changed = converge("tasks/apache.py").changed
-    assert changed["Apache: virtual hosts and modules"] == [without]
+    assert changed["Apache: PHP-FPM runs"] == [without]
     ready = "attrd_updater -Q -n webha-ready -N $(hostname)"
     eventually(lambda: 'value="1000"' in on(without, ready), 60, f"{without} is ready")
     assert converge("tasks/apache.py").converged
@@ -70,7 +67,7 @@ def test_mail_leaves_by_the_relay_as_apaches_php_and_crons_send_it() -> None:
     converge(*relayed)
     try:
         assert converge(*relayed).converged
-        for kind in ("apache2", "cli"):
+        for kind in ("fpm", "cli"):
             on(
                 "nodoha",
                 f"rm -f /run/mail.seen; systemd-run -q --unit=theirs-{kind} python3 -c {quote(RELAY)}; sleep 1",

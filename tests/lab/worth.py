@@ -19,6 +19,7 @@ GREEN = STATE / "green"  # the commit of this machine's last run in which every 
 MODULES = (
     *("first_run", "deploy", "status", "stranger", "protection", "points", "cloud", "faults", "attack", "site"),
     *(
+        "web_tier",
         "replace",
         "habits",
         "keys",

@@ -37,7 +37,7 @@ from webha.machine.operations import File, place_new
 from webha_node.sql import native_password
 
 from .captured_facts import BARE, FACTS, text
-from .prepared import RUNS, SECRETS, SYSTEM, _inventory
+from .prepared import NO_WEB_TIER, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
 from .quick import quick
 from .stubs import NAMES, ROOT, given
 
@@ -48,11 +48,7 @@ _FRAME = re.compile(r"@@webha-begin ([^']+)'")
 
 
 def _framed(**answers: str | tuple[str, int]) -> str:
-    found = []
-    for name, answer in answers.items():
-        said, status = answer if isinstance(answer, tuple) else (answer, 0)
-        found.append(f"@@webha-begin {name}\n{said}\n\n@@webha-end {name} {status}\n")
-    return "".join(found)
+    return frame_answers(answers)
 
 
 _FIXED = {
@@ -60,6 +56,8 @@ _FIXED = {
     ("unit", "configured", "running"): _framed(
         unit="ActiveState=active\nUnitFileState=enabled", configured="a1", running="a1"
     ),
+    tuple(RESOURCES): frame_answers(RESOURCES),
+    tuple(NO_WEB_TIER): frame_answers(NO_WEB_TIER | {"deployed": ""}),  # the captured nodes run mod_php
     ("grants",): _framed(grants="GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost`"),
     ("page",): _framed(page="200 hacloud"),
 }
@@ -158,7 +156,9 @@ class Cluster:
         if "privileges" in questions:
             said = re.sub(r"\*[0-9A-F]{40}", native_password(SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]), said)
         if "modules" in questions:
-            return said.replace("begin modules\n", "begin modules\nssl.load\n")
+            return said.replace("begin modules\n", "begin modules\nssl.load\n").replace(
+                "begin confs\n", "begin confs\nwebha-server.conf\n"
+            )
         if "in force" in questions and (rules := self.files.get((name, webha.firewall.state.RULES))):
             return re.sub(
                 r"(begin text\n).*?(\n*@@webha-end text)",

@@ -42,6 +42,18 @@ SECRETS = {
     "WEBHA_STATUS_PAGE_PASSWORD": "page's secret",
 }
 SYSTEM = "@@webha-begin distribution\ndebian {release} trixie\n\n@@webha-end distribution 0\n"
+
+
+def frame_answers(answers: dict[str, str | tuple[str, int]]) -> str:
+    """Return a probe's output for these answers, each a text or a text and an exit status."""
+    pairs = {name: answer if isinstance(answer, tuple) else (answer, 0) for name, answer in answers.items()}
+    return "".join(
+        f"@@webha-begin {name}\n{output}\n\n@@webha-end {name} {status}\n" for name, (output, status) in pairs.items()
+    )
+
+
+RESOURCES = {"total memory": "2014208", "cores": "2", "database sizes": ""}
+NO_WEB_TIER = {"deployed": ("", 1), "choices": "", "apache runs": ("", 1), "switching": ("", 1), "stale fpm": ""}
 RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@webha-end journal 0\n"
 
 
@@ -84,6 +96,8 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                             ("candidate", "update"),
                         )
                     },
+                    "@@webha-begin total memory": frame_answers(RESOURCES),
+                    "@@webha-begin stale fpm": frame_answers(NO_WEB_TIER),
                     "@@webha-begin lock'": runs,
                     "@@webha-begin os": machine.replace("10.0.0.133", data["ssh_hostname"]),
                     "@@webha-begin distribution": SYSTEM.format(release=13),

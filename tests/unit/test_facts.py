@@ -9,7 +9,9 @@ from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import FactProcessError
 from pyinfra_cli.util import json_encode
 
+from webha.apache.facts import WebConfiguration
 from webha.ground.fact import Probe
+from webha.machine.resources import NodeResources
 from webha.replace.facts import Health, Places, Readiness
 from webha.upkeep.facts import Python, Ready, Work
 
@@ -28,7 +30,7 @@ def all_facts():
 
 
 # Places is made of answers that are captured for other facts; the others are our own programs' words, or none.
-ELSEWHERE = {Health, Places, Python, Readiness, Ready, Work}
+ELSEWHERE = {WebConfiguration, NodeResources} | {Health, Places, Python, Readiness, Ready, Work}
 
 
 def test_there_are_captures_of_a_converged_and_of_a_bare_node():

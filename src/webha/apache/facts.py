@@ -3,6 +3,7 @@
 from typing import ClassVar
 
 from webha.apache import state
+from webha.apache.handler import MOD_PHP, WebNode
 from webha.ground import probe
 from webha.ground.fact import ABSENT, ANY, Probe
 from webha_node.site.webroot import link
@@ -11,6 +12,46 @@ PID = "/run/apache2/apache2.pid"
 RUNNING = f"[ -e {PID} ] && [ -d /proc/$(cat {PID}) ]"
 SHOW_UNIT = f"systemctl show -p Type,ActiveState,SubState,UnitFileState {state.UNIT}"
 RELOADED = "/run/webha/apache.reloaded"  # holds the server's PID, as old as our last graceful reload of it
+
+SERVER_CONF = "webha-server"
+SWITCH_MARKER = "/var/lib/webha/php-switch"
+# PHP-FPM writes its PID file again at each reload.
+_STALE_FPM = """for pid in /run/php/php*-fpm.pid; do
+  v=${pid#/run/php/php}; v=${v%-fpm.pid}
+  [ -z "$(find "/etc/php/$v/fpm" "/etc/php/$v/mods-available" -newer "$pid" 2>/dev/null)" ] || echo "$v"
+done"""
+
+
+class WebConfiguration(Probe[WebNode]):
+    """The PHP handler and the page cache that a node is configured for.
+
+    Example: ``WebNode(handler="fpm", cache_seconds=5, is_running=True, is_switching=False, stale_fpm=())``
+    """
+
+    statuses: ClassVar = {"deployed": (1,), "apache runs": (1,), "switching": (1,)}
+
+    def command(self) -> str:
+        conf = f"/etc/apache2/conf-available/{SERVER_CONF}.conf"
+        return probe.script(
+            {
+                "deployed": "[ -e /etc/apache2/sites-available/webha-health.conf ]",
+                "choices": f"[ ! -e {conf} ] || sed -nE 's/^# (php_handler|page_cache_seconds) = /\\1 /p' {conf}",
+                "apache runs": RUNNING,
+                "switching": f"[ -e {SWITCH_MARKER} ]",
+                "stale fpm": _STALE_FPM,
+            }
+        )
+
+    def answer(self, answers: probe.Answers) -> WebNode:
+        choices = dict(line.split(" ", 1) for line in answers["choices"].lines)
+        return WebNode(
+            # Releases up to 0.3.0 did not record a handler.
+            handler=choices.get("php_handler", MOD_PHP if answers["deployed"].ok else None),
+            cache_seconds=int(choices.get("page_cache_seconds", 0)),
+            is_running=answers["apache runs"].ok,
+            is_switching=answers["switching"].ok,
+            stale_fpm=tuple(answers["stale fpm"].lines),
+        )
 
 
 class Webroot(Probe[str]):

@@ -1,4 +1,4 @@
-"""PHP's limits for what visitors send: whether one makes another useless."""
+"""Limits on requests that follow from php_settings."""
 
 import re
 from collections.abc import Mapping
@@ -17,6 +17,19 @@ def useless(settings: Mapping[str, str | float | None]) -> str:
         f"php_settings: upload_max_filesize is {upload}, but post_max_size is {post}, so no upload larger than that gets in: set post_max_size "
         f'to "{upload}", too'
     )
+
+
+def choose_body_limit(settings: Mapping[str, str | float | None]) -> int:
+    """Return Apache's LimitRequestBody: its default of 1 GiB, or more if post_max_size allows more. 0 means no limit."""
+    post = _bytes(str(settings.get("post_max_size", _OF_PHP["post_max_size"])))
+    return 0 if post == 0 else max(_UNITS["g"], post or 0)
+
+
+def choose_request_timeout(settings: Mapping[str, str | float | None]) -> int:
+    """Return the seconds after which PHP-FPM ends a request: 300, or a minute more than max_execution_time."""
+    value = str(settings.get("max_execution_time", 30))
+    seconds = int(value) if value.isdigit() else 0
+    return max(300, seconds + 60) if seconds else 86400
 
 
 def _bytes(text: str) -> int | None:

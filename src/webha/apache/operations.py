@@ -32,23 +32,28 @@ def webroot(docroot: str) -> Commands:
 
 @operation()
 def sites(
-    contents: Mapping[str, str], protections: Mapping[str, str], modules: Iterable[str], health_port: int
+    contents: Mapping[str, str],
+    protections: Mapping[str, str],
+    modules: Iterable[str],
+    health_port: int,
+    *,
+    check_only: bool = False,
 ) -> Commands:
     """Own the named sites and the server's ``protections`` (name to content), and that they, the ``modules``, and not Debian's default
     site, are enabled.
 
-    Where processes are among the modules, threads are not: PHP's module takes no part in them.
+    Modules that conflict with the MPM among ``modules`` are disabled. With ``check_only`` the configuration is validated, not applied.
 
     ``apache2 -t`` must accept the whole before a file lands. Does nothing where all is so already. The running server
     reads it with :func:`configuration_in_force`.
     """
     server = host.get_fact(Apache, health_port=health_port)
-    texts = [("site", "sites", *one) for one in contents.items()]
-    texts += [("conf", "conf", *one) for one in protections.items()]
+    texts = [("conf", "conf", *one) for one in protections.items()]
+    texts += [("site", "sites", *one) for one in contents.items()]
     files = [File(f"/etc/apache2/{folder}-available/{name}.conf", text) for _, folder, name, text in texts]
     states = host.get_fact(Files, paths=tuple(file.path for file in files))
     wanted = set(all_of(modules))
-    others = state.THREADS - wanted if state.PROCESSES in wanted else frozenset[str]()
+    others = state.find_conflicting_modules(wanted)
     if server is None or states is None:
         yield shell.refusal("cannot read Apache's configuration")
     elif not server.installed:
@@ -68,7 +73,8 @@ def sites(
         )
         on, off = " ".join(sorted(wanted)), " ".join(sorted(others))
         yield tried(sites_and(on, off, health_port), lines.encode())
-        yield shell.script(f'{APPLY}\napply /etc/apache2 "$1" "$2"', on, off, stdin=lines)
+        if not check_only:
+            yield shell.script(f'{APPLY}\napply /etc/apache2 "$1" "$2"', on, off, stdin=lines)
     else:
         host.noop("virtual hosts and modules are as set")
 

@@ -1,7 +1,7 @@
 """Apache: what runs, with which configuration."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from shlex import quote
@@ -11,8 +11,9 @@ from webha.ground.forms import AsJson
 PHP_VERSIONS: Mapping[int, str] = {12: "8.2", 13: "8.4"}  # of Debian's releases
 
 UNIT = "apache2.service"
-# PHP runs inside Apache, in its processes and not in threads.
-PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})
+PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs processes
+_FPM_MODULES = ("mpm_event", "proxy", "proxy_fcgi", "http2")
+_CACHE_MODULES = ("cache", "cache_socache", "socache_shmcb", "buffer", "filter", "env")
 
 _ACCESS_MODULES = ("alias", "setenvif")  # enabled by default in Debian
 
@@ -60,13 +61,28 @@ def running_mpm(status: str) -> str | None:
     return f"mpm_{found[1].lower()}" if found else None
 
 
-def modules(asked: Iterable[str], debian: int, *, encrypted: bool = False) -> tuple[str, ...]:
-    """Return the modules that are enabled on this Debian release: those ``asked`` for, those of the access rules, PHP, and TLS if needed."""
-    return tuple(
-        dict.fromkeys(
-            (*asked, *_ACCESS_MODULES, PROCESSES, f"php{PHP_VERSIONS[debian]}", *(("ssl",) if encrypted else ()))
-        )
-    )
+def modules(
+    asked: Iterable[str],
+    debian: int,
+    *,
+    encrypted: bool = False,
+    fpm: bool = False,
+    cached: bool = False,
+    proxied: bool = False,
+) -> tuple[str, ...]:
+    """Return the modules to enable: those ``asked`` for, and those that the access rules, PHP and the features in use need."""
+    php = _FPM_MODULES if fpm else (PROCESSES, f"php{PHP_VERSIONS[debian]}")
+    features = ("ssl",) * encrypted + _CACHE_MODULES * cached + ("remoteip",) * proxied
+    return tuple(dict.fromkeys((*asked, *_ACCESS_MODULES, *php, *features)))
+
+
+def find_conflicting_modules(desired: Collection[str]) -> frozenset[str]:
+    """Return the modules that cannot be enabled beside the ``desired`` MPM."""
+    if PROCESSES in desired:
+        return THREADS.difference(desired)
+    if "mpm_event" in desired:
+        return frozenset({PROCESSES, "mpm_worker", *(f"php{version}" for version in PHP_VERSIONS.values())})
+    return frozenset()
 
 
 def started_at(status: str, now: float) -> float | None:

@@ -1,6 +1,7 @@
 """How Apache and PHP try a configuration: Apache on a copy of its folder, PHP the settings by themselves, OpenSSL the key and certificate."""
 
-from webha.apache.manifest import CERTIFICATE, php_settings
+from webha.apache.manifest import CERTIFICATE, get_fpm_pools_path, php_settings
+from webha.apache.state import PHP_VERSIONS
 from webha.machine.trial import Trial
 
 # Lines of a kind, its folder, a name and the content as base64 come on standard input; $1 is Apache's folder, $2 the modules, $3 those
@@ -54,6 +55,11 @@ warned=$(php -n -c "$1" -d display_errors=1 -d display_startup_errors=1 -r '' 2>
 """
 
 
+_FPM = """
+{ echo '[global]'; echo "error_log = ${1%/*}/log"; echo "include = $1"; } > "$1.main"
+"/usr/sbin/php-fpm$2" -n -t -y "$1.main"
+"""
+
 # With a key or certificate that its OpenSSL does not take, a graceful reload ends Apache. This server has read both when its socket is there.
 _TLS = """
 command -v openssl >/dev/null || { echo "openssl is not installed: it belongs to apache_packages"; exit 1; }
@@ -77,6 +83,11 @@ def sites_and(modules: str, without: str, health_port: int) -> Trial:
 def php(debian: int) -> Trial:
     """Return the trial of our PHP settings on this Debian release."""
     return Trial("PHP", php_settings(debian), _PHP)
+
+
+def build_fpm_trial(debian: int) -> Trial:
+    """Return the trial of the PHP-FPM pools on this Debian release."""
+    return Trial("PHP-FPM", get_fpm_pools_path(debian), _FPM, (PHP_VERSIONS[debian],))
 
 
 TLS = Trial("OpenSSL", CERTIFICATE, _TLS)

@@ -8,6 +8,7 @@ from webha.cluster import cib, state
 from webha.ground import probe
 from webha.ground.fact import ABSENT, ANY, Probe
 from webha.machine.state import active_states
+from webha_node.site.serving import CACHE_BYPASS
 
 KEY = "/etc/corosync/authkey"
 CONFIGURATION = "/etc/corosync/corosync.conf"
@@ -80,7 +81,10 @@ class LiveCib(Probe[cib.Cib]):
 
 # The site tells its own nodes by this header that it is the one (templates/apache/webha.conf.j2).
 # Whose certificate it is says nothing of whether the page is served.
-LOOK_AT_PAGE = probe.CURL + " -sk -o /dev/null -m {seconds} -w '%{{http_code}} %header{{x-webha-site}}' {url}"
+LOOK_AT_PAGE = (
+    f"{probe.CURL} -sk -b {CACHE_BYPASS} -o /dev/null "
+    "-m {seconds} -w '%{{http_code}} %header{{x-webha-site}} %header{{x-webha-state}}' {url}"
+)
 
 
 class SitePage(Probe[state.Page]):

@@ -265,13 +265,15 @@ def site_reachable(
     missing = []
     for url in (f"{scheme}://{address}/" for scheme in all_of(schemes)):
         page = host.get_fact(SitePage, url=url)
-        if page is None or not page.served(site, empty):
+        if page is not None and page.is_in_maintenance(site):
+            ending.say_at_end("The site is in maintenance mode: visitors get its maintenance page.")
+        elif page is None or not page.served(site, empty):
             missing.append(url)
     for url in missing:
         # A slow first page is waited for. Each abandoned request would go on rendering, and slow down the next one.
         probe = LOOK_AT_PAGE.format(seconds=_FIRST_PAGE_TIMEOUT, url=f"--connect-timeout 15 {url}")
         yield shell.until(
-            f'case "$({probe})" in [{"12345" if empty else "1234"}]??" {site}") true;; *) false;; esac',
+            f'case "$({probe})" in [{"12345" if empty else "1234"}]??" {site} "*|"503 {site} maintenance") true;; *) false;; esac',
             seconds,
             f"a page of this site at {url} (if another site answers there: run tasks/apache.py, then 'apachectl -S' on its holder)",
             f"{LOOK_AT_PAGE.format(seconds=15, url=url)}; {_DIAGNOSIS}",

@@ -136,6 +136,11 @@ class Page(AsJson):
 
     status: int
     site: str = ""
+    state: str = ""  # the reason for a 503, from the header X-Webha-State
+
+    def is_in_maintenance(self, site: str) -> bool:
+        """Whether ``site`` answers with its maintenance page."""
+        return self.site == site and self.state == "maintenance"
 
     def served(self, site: str, empty: bool = False) -> bool:
         """Whether it is a page of ``site``, whatever its status below 500; ``empty``: the site may have no database yet, and any will do."""
@@ -143,9 +148,9 @@ class Page(AsJson):
 
 
 def parse_page(text: str) -> Page:
-    """Read a status and, where the site says so, its name."""
-    status, _, site = text.strip().partition(" ")
-    return Page(int(status or 0), site.strip())
+    """Parse the status and, if present, the site's name and the reason for a 503."""
+    status, site, reason = [*text.strip().split(" ", 2), "", ""][:3]
+    return Page(int(status or 0), site, reason)
 
 
 def parse_crm_mon(text: str) -> CrmStatus:

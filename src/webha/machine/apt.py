@@ -9,7 +9,7 @@ HELD = "/var/lib/webha/install"  # there while apt runs; /run and /tmp may be no
 ALONE = f"{HELD}.lock"  # both are of no layer: any reset removes them
 # Extensions that can be installed without PHP's command and its module for Apache; and what brings those.
 _EXTENSION = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
-_PHP = re.compile(r"php[\d.]*(-cli)?|libapache2-mod-php[\d.]*")
+_PHP = re.compile(r"php[\d.]*(-cli|-fpm)?|libapache2-mod-php[\d.]*")
 
 # Another apt may be at work (apt-daily at boot, one that a killed run left): dpkg alone does not wait for its lock.
 DPKG_AT_REST = """left=300

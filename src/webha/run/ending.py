@@ -8,10 +8,11 @@ from pyinfra.context import state
 
 from webha.run import looks
 
-_ROWS = ("virtual IP", "page", "log in", "status", "at risk", "next")
+_ROWS = ("virtual IP", "page", "log in", "status", "sizes", "at risk", "next")
 _said: list[str] = []
 _rows: dict[str, str] = {}
-_always = {"at risk"}  # the others only of a run that saw the page
+_sizes: dict[str, str] = {}  # by node
+_always = {"at risk", "sizes"}  # the others only of a run that saw the page
 
 
 def say_at_end(sentence: str) -> None:
@@ -27,6 +28,16 @@ def close_with(**rows: str) -> None:
     """End the run with one block of these rows: ``page``, ``log_in``, ``status``, ``next``, and ``at_risk``, which every run shows."""
     _register()
     _rows.update({name.replace("_", " "): text for name, text in rows.items()})
+
+
+def report_sizes(node: str, sizes: str) -> None:
+    """Add a node's sizes to the summary. Nodes with the same sizes share a line."""
+    _sizes[node] = sizes
+    lines = [
+        f"{', '.join(name for name in sorted(_sizes) if _sizes[name] == text)}: {text}"
+        for text in dict.fromkeys(_sizes.values())
+    ]
+    close_with(sizes=f"\n{'':12}".join(lines))
 
 
 def served(address: str, holder: str) -> None:

@@ -30,18 +30,26 @@ class Services:
     galera_binlog: bool = False
     galera_binlog_days: Annotated[int, number(1, 90)] = 3  # for how many days the binary logs are kept
     wsrep_slave_threads: Annotated[int, number(1, 512)] = 4  # threads that apply the other nodes' writes
-    innodb_buffer_pool_size: types.Size = "128M"  # memory for MariaDB's tables
-    # Galera's options, beside those of failovers. gcache.size: a node that missed less than this gets the missed writes, not a full
-    # copy.
+    # Memory for MariaDB's tables, such as "512M". "auto": derived from the node's memory. None: "auto" for a new database; an existing one keeps its size.
+    innodb_buffer_pool_size: types.Size | Literal["auto"] | None = None
+    # MariaDB's max_connections. "auto": enough for the node's PHP workers. None: "auto" for a new database; an existing one keeps its limit.
+    galera_max_connections: Annotated[int, number(40, 100_000)] | Literal["auto"] | None = None
+    # Galera's options, beside those of failovers. gcache.size: a node that missed less than this gets the missed writes, not a full copy.
     wsrep_provider_options: types.ProviderOptions = {}
 
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
-    # Debian's packages: Apache, PHP with what Drupal needs, curl for Pacemaker's look at Apache, openssl to check certificates, msmtp for mail.
+    # Debian's packages: Apache, PHP with what Drupal needs, curl, openssl, msmtp for mail. The package for php_handler is added.
     apache_packages: types.Packages = [
-        "apache2", "curl", "openssl", "php", "libapache2-mod-php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
+        "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
         "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
     ]  # fmt: skip
     apache_modules: Sequence[types.ModuleName] = ["rewrite", "headers", "expires", "status"]  # Apache's modules, beside Debian's own and PHP's
+    # "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": as in the how-to. None: "fpm" for a new cluster; an existing one stays as it is.
+    php_handler: Literal["fpm", "mod_php"] | None = None
+    php_workers: Annotated[int, number(1, 200)] | None = None  # PHP requests that a node runs at once; None: derived from its memory and cores
+    apache_threads: Annotated[int, number(256, 4096)] | None = None  # with "fpm", rounded up to a multiple of 256; None: derived from the cores
+    # Seconds for which pages are cached for anonymous visitors; 0: no cache. Needs "fpm". None: 5 for a new cluster; an existing one stays as it is.
+    page_cache_seconds: Annotated[int, number(0, 50)] | None = None
     server_name: types.HostName = "www.gonzalonazareno.com"  # the site's host name
     # The site at port 443, beside 80. "self-signed": with a certificate of the cluster's own authority (secrets/ca.crt). "files": with your
     # own, and visitors of port 80 are redirected. "off": port 80 alone.
@@ -50,7 +58,7 @@ class Services:
     https_key: str | None = None  # with "files": its key, in PEM, without a password; a file on the control machine
     # With "files": for how many seconds browsers use HTTPS only (Strict-Transport-Security). None: they are not told to.
     https_hsts: Annotated[int, number(0, 10**9)] | None = None
-    # Addresses and networks of proxies in front of the site that end TLS: Drupal believes what they say of the visitor.
+    # Addresses and networks of proxies in front of the site that end TLS. Access rules, logs and PHP use the visitor's address from their X-Forwarded-For.
     trusted_proxies: Sequence[types.Network] = []
     # The mail server that takes the site's mail from the nodes without a password, "mail.example.org" or "mail.example.org:587"; None: no mail leaves.
     site_mail_relay: types.MailRelay | None = None

@@ -10,6 +10,7 @@ from webha.site.manifest import CRON_SERVICE, CRON_TIMER, RESTORING, TMPFILES, T
 from webha.site.state import VALUES
 from webha_node.backup.gate import GATE, INSIDE
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, inner
+from webha_node.site.state_folders import TEMPORARY
 
 GATES = (str(GATE), str(INSIDE))
 _SETTINGS = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "wordpress/wp-config.php.j2"}
@@ -44,6 +45,7 @@ def programs(app: App, root: str, vip: str, minutes: int, url: str) -> list[File
         "drupal/webha-cron.service.j2",
         vip=vip,
         title=app.title,
+        temporary=f"{root}/{TEMPORARY}",
         script=cron(app) if app.program else own,
         needs=f"{root}/index.php" if app.program else own,
     )

@@ -9,7 +9,6 @@ from webha.apache.state import UNIT
 from webha.cluster.administration import administration
 from webha.cluster.decisions import in_force, misplaced, offline
 from webha.cluster.safety import properties, unsafe
-from webha.cluster.state import Page
 from webha.firewall.decisions import not_as_wished
 from webha.galera.decisions import bootstrap, cluster_problems, shut_out
 from webha.galera.durability import endangered
@@ -17,7 +16,7 @@ from webha.galera.flow import held_up
 from webha.gluster import decisions as gluster
 from webha.lock.decisions import holding, newest
 from webha.machine.decisions import dropped_by_networkd, kept_down, masked
-from webha.status import hosts, keys, points, site
+from webha.status import hosts, keys, pages, points, site
 from webha.status.state import LINES, Expected, Layer, Report, Seen
 from webha.vip import manifest as vip
 
@@ -109,6 +108,11 @@ def _apache(known: Mapping[str, Seen], expected: Expected) -> Layer:
         for name, seen in known.items()
         if not seen.apache.handed
     ]
+    found += [
+        f"{name}: overloaded, visitors got 503 within the last minute because all PHP workers were busy: see docs/web-server.md, Overload"
+        for name, seen in known.items()
+        if seen.apache.is_overloaded
+    ]
     found += keys.of_site(known, expected)
     note = keys.noted_of_site(known, expected)
     return Layer(f"ready on {', '.join(ready)}{note and '; '}{note}" if ready else "", tuple(found))
@@ -118,6 +122,8 @@ def _health(said: str | None) -> str:
     """Say what a health page that is not ready means."""
     if said is not None and "<?php" in said:
         return "Apache hands out PHP's source, its PHP module is off: run tasks/apache.py"
+    if said is not None and "503 Service Unavailable" in said:
+        return "Apache cannot reach PHP-FPM: systemctl status 'php*-fpm', or run tasks/apache.py"
     return said or "the health page does not answer"
 
 
@@ -225,7 +231,7 @@ def _bricks_lost(known: Mapping[str, Seen], expected: Expected) -> list[str]:
 
 
 def _vip(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    found, address, cluster_name = [], expected.data.vip, expected.data.cluster_name
+    found, address = [], expected.data.vip
     holders = [name for name, seen in known.items() if seen.vip.held]
     found += [f"{name}: unknown, whether it has {address}" for name, seen in known.items() if seen.vip.held is None]
     everyone_said = len(known) == len(expected.names) and not found
@@ -244,27 +250,8 @@ def _vip(known: Mapping[str, Seen], expected: Expected) -> Layer:
         answering |= {address for seen in known.values() for address in seen.vip.claimants or ()}
         found += [f"{one}, not in the inventory, answers for {address}" for one in sorted(answering - ours)]
     found += dropped_by_networkd({name: seen.machine for name, seen in known.items()}, address)
-    pages = {name: seen.vip.page for name, seen in known.items()}
-    found += [
-        f"{name}: {'unknown, whether ' if page is None else ''}http://{address}/ {_answer(page, cluster_name)}"
-        for name, page in pages.items()
-        if page is None or not page.served(cluster_name)
-    ]
-    if expected.data.https != "off":
-        found += [
-            f"{name}: {'unknown, whether ' if seen.vip.secure is None else ''}https://{address}/ {_answer(seen.vip.secure, cluster_name)}"
-            for name, seen in known.items()
-            if seen.vip.secure is None or not seen.vip.secure.served(cluster_name)
-        ]
+    found += pages.find_page_problems(known, expected)
     status = next((seen.cluster.status for seen in known.values() if seen.cluster and seen.cluster.status), None)
     if status is not None:
         found += misplaced(status, vip.WEB, vip.ADDRESS, expected.names)
     return Layer(f"{address} on {', '.join(holders) or 'no node'}", tuple(found))
-
-
-def _answer(page: Page | None, site: str) -> str:
-    if page is None:
-        return "answers"
-    if page.status and page.site != site:
-        return f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, then tasks/apache.py"
-    return f"answers {page.status}" if page.status else "does not answer"

@@ -31,7 +31,7 @@ from webha.status.answers import bricks, disks, hardware, heal, page, read, refu
 from webha.status.state import LINES, SLOW, Address, Apache, Contents, Copies, Recorded, Seen, System, Watched
 from webha.vip import manifest as vip
 from webha_node.watch import failovers
-from webha_node.watch.looks import FOLDERS, failed_in
+from webha_node.watch.looks import FOLDERS, OVERLOAD_MARKER, OVERLOAD_SECONDS, failed_in
 
 SECONDS = 7  # for all questions together: gluster's CLI waits two minutes for a peer that is gone
 LONGER, LONGEST = 15, 60  # for those that are asked again, the first and the last time
@@ -46,6 +46,7 @@ ANSWERING = (
 )
 NO_PAGE = "000 "  # curl's words where nothing answered in time
 PACE = "pace"
+_OVERLOAD = f"find {OVERLOAD_MARKER} -newermt '-{OVERLOAD_SECONDS} seconds' -printf 'overloaded\\n' 2>/dev/null"
 _VOLUME_QUESTIONS = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
 # What keeps the cluster alive besides the stack's own daemons, and calls somebody.
 DAEMONS = (
@@ -124,7 +125,7 @@ class Status(Together[Seen]):
             if https
             else "true",
             "certificate": certificates_of(CERTIFICATE),
-            "handed": SHOW_UNIT,
+            "handed": f"{_OVERLOAD}; {SHOW_UNIT}",
             "claimants": f"( {ANSWERING.format(address=vip)} ) & ( {ANSWERING.format(address=neighbour)} ) | sed 's/^/{_NEXT}/'; wait"
             if neighbour
             else ANSWERING.format(address=vip),
@@ -205,6 +206,7 @@ class Status(Together[Seen]):
                 handed=handed(answers["handed"].text) if answers["handed"].ok else None,
                 certificate=parse_certificates(answers["certificate"]),
                 served=parse_certificates(answers["served"]),
+                is_overloaded="overloaded" in answers["handed"].lines,
             ),
             site=Contents(
                 drupal=read_part(Drupal(), answers["drupal"]),

@@ -19,6 +19,7 @@ def judged(known: Mapping[str, Seen], expected: Expected) -> Layer:
         found += [f"{name}: {line}" for line in problems(site, expected.data.drupal_root)]
         if seen.site.unfit is None or seen.site.astray is None:
             found.append(f"{name}: unknown, whether all nodes have all of the site's rows and files")
+        found += [f"{name}: {line}" for line in places.describe_changed_code(seen.site.astray or ())]
         if line := sentence(site.unread):
             shared.append(line)
         shared += [

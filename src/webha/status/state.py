@@ -64,6 +64,7 @@ class Apache:
     handed: bool | None = None  # systemd's unit of Apache is the cluster's
     certificate: tuple[Certificate, ...] | None = None  # the site's and those that sign it, as on disk
     served: tuple[Certificate, ...] | None = None  # as the node's own Apache shows them
+    is_overloaded: bool = False  # it turned visitors away within the last minute
 
 
 @dataclass(frozen=True)

@@ -38,6 +38,7 @@ AWAY = ("node-away", "node-left")  # codes that are about another node than the 
 OWN_VIEW = (*AWAY, *OF_THE_SITE)  # problems that each node sees for itself
 OTHERS = {
     "disk-full": (25.0, 60.0),
+    "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "brick-away": (60.0, 300.0),
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR, HOUR),

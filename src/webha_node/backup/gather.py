@@ -21,7 +21,7 @@ from webha_node.backup import healing, record
 from webha_node.backup.listing import difference, listed
 from webha_node.backup.repository import BackupError, OwnError, room_for
 from webha_node.commands import run
-from webha_node.site import apps, journal, layout
+from webha_node.site import apps, journal, layout, state_folders
 from webha_node.site.database import dumping
 from webha_node.sql import client
 
@@ -35,6 +35,7 @@ APART = (
     "/.glusterfs-anonymous-inode-*",
     "/.webha-backup",
     "/.webha-faults",
+    f"/{state_folders.FOLDER}",
     "/lost+found",
     "/.webha-releases/*.sql.gz",
     "/.webha-releases/.lock",

@@ -84,6 +84,7 @@ _WORDS = {
     "code address-restless": ("the address keeps moving", "la dirección cambia de nodo una y otra vez"),
     "code address-shared": ("another machine has the address, too", "otra máquina tiene también la dirección"),
     "code maintenance": ("maintenance mode is on", "el modo de mantenimiento está activo"),
+    "code overload": ("overloaded", "sobrecargado"),
     "code planned": ("planned work", "trabajo previsto"),
 }
 LANGUAGES: Mapping[str, Mapping[str, str]] = {

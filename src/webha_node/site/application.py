@@ -110,7 +110,7 @@ class Application:
     def _page(self) -> tuple[int, str]:
         connection = http.client.HTTPConnection("127.0.0.1", 80, timeout=PAGE)
         try:
-            connection.request("GET", "/", headers={"Host": self.host})
+            connection.request("GET", "/", headers={"Host": self.host, "Cookie": serving.CACHE_BYPASS})
             answer = connection.getresponse()
             return answer.status, answer.read(300).decode("utf-8", "replace").strip()
         except (OSError, http.client.HTTPException) as error:

@@ -138,8 +138,9 @@ def spread(site: Application, release: str) -> None:
 
 
 def follow(site: Application) -> None:
-    """Have this node's web server run what the volume says."""
+    """Have this node's web server run what the volume says, and forget the pages from before the change."""
     serving.follow(site.root)
+    serving.empty_page_cache()
 
 
 def bring(site: Application, what: str, path: str, checksum: str, files: int | None = None) -> None:

@@ -5,9 +5,12 @@ import signal
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import distribute, layout, webroot
+from webha_node.site import distribute, fpm, layout, webroot
 
 PID = Path("/run/apache2/apache2.pid")
+CACHE_MODULE = Path("/etc/apache2/mods-enabled/cache_socache.load")
+# The page cache passes requests with an unknown cookie on to PHP.
+CACHE_BYPASS = "webha-check=1"
 NOTE = Path("/run/webha/site.release")  # the release that this node's web server was told of last
 
 
@@ -26,6 +29,18 @@ def follow(root: Path) -> None:
 def reload(root: Path) -> None:
     """Have this node's web server begin at the release that the volume says; requests that are under way end with the code that they began with."""
     webroot.follow(root)
+    fpm.forget_code()
+    reload_apache()
+
+
+def empty_page_cache() -> None:
+    """Empty this node's page cache, if it has one."""
+    if CACHE_MODULE.exists():
+        reload_apache()
+
+
+def reload_apache() -> None:
+    """Reload Apache gracefully. This closes idle connections and empties the page cache."""
     with suppress(OSError, ValueError):  # none runs here
         os.kill(int(PID.read_text()), signal.SIGUSR1)
 

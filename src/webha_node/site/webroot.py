@@ -7,8 +7,8 @@ on the volume it leads to the docroot itself.
 
 import fcntl
 import os
-import shutil
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from webha_node.site import layout
@@ -39,7 +39,7 @@ def follow(root: Path) -> None:
             layout.link(link(), str(begin))
         for one in folders.iterdir():
             if one != begin:
-                shutil.rmtree(one)
+                _remove_folder(one, begin)
 
 
 def names(root: Path, release: str) -> Iterator[tuple[str, Path]]:
@@ -57,8 +57,24 @@ def _fill(folder: Path, wanted: dict[str, Path]) -> None:
     folder.mkdir(exist_ok=True)
     for name, place in wanted.items():
         path = folder / name
-        if not path.is_symlink() or path.readlink() != place:
+        if not _is_unmanaged(path) and (not path.is_symlink() or path.readlink() != place):
             layout.link(path, str(place))
     for path in folder.iterdir():
-        if path.name not in wanted:
+        if path.name not in wanted and not _is_unmanaged(path):
             path.unlink()
+
+
+def _is_unmanaged(path: Path) -> bool:
+    """Whether a person or a program put a file or folder among the links. The status reports those."""
+    return not path.is_symlink() and path.exists()
+
+
+def _remove_folder(folder: Path, successor: Path) -> None:
+    """Remove a former release's folder of links. Unmanaged files move to its successor; if they cannot, they stay."""
+    for path in folder.iterdir():
+        if not _is_unmanaged(path):
+            path.unlink()
+        elif successor.parent == folder.parent and not os.path.lexists(successor / path.name):
+            path.rename(successor / path.name)
+    with suppress(OSError):  # not empty
+        folder.rmdir()

@@ -18,6 +18,7 @@ from webha_node.upkeep import (
     interface_names,
     pacemaker,
     packages,
+    php,
     pool,
     service,
     services,
@@ -109,7 +110,7 @@ def move(values: Values, to: str) -> str:
         interface_names.pin_names()
         print("installing: there is no way back for this node from here on", flush=True)
         packages.moved("systemd-cryptsetup" if _settings(CRYPTTAB) else "")
-        _php()
+        php.use_newest_version()
         if release() != to:
             raise UpkeepError(
                 f"apt has ended, but this node still runs {release()}: 'apt-cache policy {BASE}' says why"
@@ -175,22 +176,6 @@ def _installs_in(boot: str) -> None:
     """Record the boot in which packages were installed: their programs run from the next one on."""
     text = re.sub(r"^boot .*\n", "", RECORD.read_text(), flags=re.MULTILINE)
     replace(RECORD, f"{text}boot {boot}\n")
-
-
-def _php() -> None:
-    """Have Apache load the newest PHP: Debian's package leaves the older one enabled, and itself disabled beside it."""
-    there = {
-        one.stem
-        for one in Path("/etc/apache2/mods-available").glob("php*.load")
-        if re.fullmatch(r"php\d+\.\d+", one.stem)
-    }
-    if there:
-        newest = max(there, key=lambda name: [int(one) for one in name.removeprefix("php").split(".")])
-        for one in sorted(there - {newest}):
-            run("a2dismod", "-q", "-f", one, seconds=60)
-            for ours in Path("/etc/php").glob(f"{one.removeprefix('php')}/*/conf.d/90-webha.ini"):
-                ours.unlink()
-        run("a2enmod", "-q", newest, seconds=60)
 
 
 def settle(_: Values) -> str:

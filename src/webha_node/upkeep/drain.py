@@ -12,6 +12,7 @@ from contextlib import contextmanager
 
 from webha_node import address
 from webha_node.commands import run, wait_until
+from webha_node.site.serving import reload_apache
 from webha_node.upkeep.values import UpkeepError, Values
 
 CALM = 20.0  # seconds that requests under way are waited for, while new ones come in
@@ -71,9 +72,12 @@ def leave(values: Values) -> None:
     if not address.held(values.vip):
         return
     print(f"{values.vip} goes to another node", flush=True)
+    can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration ends Apache
     if not calm(values.health_port, CALM):
         print(f"requests are still under way after {CALM:.0f} s; they end", flush=True)
     with closed(values.vip):
+        if can_reload:
+            reload_apache()  # ends keep-alive connections, which would go on sending requests
         calm(values.health_port, LAST, _ALL)
         gone = address.left(values.vip, LAST + 3)
     if not gone and not address.left(values.vip, LEAVES):

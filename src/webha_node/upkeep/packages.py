@@ -36,6 +36,7 @@ NEEDED = (
     "openssh-server",
     "pacemaker",
     "php",
+    "php-fpm",
     "python3",
     "resource-agents",
 )

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from webha_node import grastate
 from webha_node.commands import run, said
+from webha_node.site import fpm
 from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
 
@@ -28,7 +29,7 @@ def of(values: Values) -> tuple[str, ...]:
 
 
 def started(values: Values) -> None:
-    for unit in (*of(values), KEEPER):
+    for unit in (*of(values), KEEPER, *fpm.list_units()):
         if run("systemctl", "-q", "is-active", unit).returncode != 0:
             print(f"starting {unit}", flush=True)
             start(unit)
@@ -55,7 +56,7 @@ def renewed(values: Values, stale: Collection[str], *, everything: bool) -> None
     The brick and the mount go on unless they are stale: what others write meanwhile would have to be healed.
     """
     ours = {GLUSTERD, values.unit, DATABASE, *CLUSTER}
-    units = {*stale, *(ours if everything else ())}
+    units = {*stale, *((*ours, *fpm.list_units()) if everything else ())}
     if {GLUSTERD, values.unit} & set(stale):
         _volume(values)
     elif everything:

@@ -2,6 +2,7 @@
 
 from webha_node import address
 from webha_node.commands import said, wait_until
+from webha_node.site.serving import CACHE_BYPASS
 from webha_node.upkeep.values import Values
 
 FAILED = 500  # HTTP's first status of an error of the server
@@ -25,4 +26,4 @@ def answer(values: Values, where: str) -> int:
     """Return the status of the site's start page at an address; 0: nothing answers."""
     url = f"{'https' if values.https else 'http'}://{values.site}/"
     words = ("-sk", "-o", "/dev/null", "-m", str(LONGEST), "-w", "%{http_code}", "--connect-to", f"::{where}:", url)
-    return int(said("curl", *words, seconds=LONGEST + 5) or 0)
+    return int(said("curl", "-b", CACHE_BYPASS, *words, seconds=LONGEST + 5) or 0)

@@ -20,6 +20,8 @@ FOLDERS = ("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp", "/var/lib/my
 STALE = 3  # times its interval after which a look that did not end says nothing any more
 SLACK = 15.0  # seconds more
 SOON = 60.0  # seconds until what was not seen is looked at again, at most
+OVERLOAD_MARKER = Path("/run/webha-php/overloaded")  # prepend.php touches it when a request gets no PHP worker
+OVERLOAD_SECONDS = 60
 _EXPIRES = re.compile(r"notAfter=(.+)")
 _ANSWER = re.compile(r"reply from \S+ \[([0-9a-f:]+)\]")
 
@@ -97,6 +99,14 @@ def points(root: str) -> Mapping[str, object]:
     if not Path(root).is_mount():
         raise FileNotFoundError(f"{root} is not mounted")
     return record.state(Path(root, moment.FOLDER))
+
+
+def is_overloaded(now: float) -> bool:
+    """Whether Apache has recently turned a visitor away. ``now`` is in seconds of the epoch."""
+    try:
+        return now - OVERLOAD_MARKER.stat().st_mtime < OVERLOAD_SECONDS
+    except OSError:
+        return False
 
 
 def failed_units() -> tuple[str, ...] | None:

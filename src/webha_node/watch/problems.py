@@ -123,6 +123,9 @@ def _machine(facts: Facts, now: float) -> Iterator[Problem]:
         if donates(why):
             code = "galera-donor"
         yield Problem(code, layer, f"{thing}: {why}", more)
+    if facts.seen.overloaded:
+        words = "overloaded: visitors get 503 because all PHP workers are busy"
+        yield Problem("overload", "apache", words, "tail /var/log/apache2/access.log; top")
     for folder, part in facts.seen.disk_free.items():
         if part < FULL:
             yield Problem("disk-full", "hosts", f"{folder} is {1 - part:.0%} full", f"df -h {folder}", folder)

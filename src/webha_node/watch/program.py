@@ -102,6 +102,7 @@ class Watch:
             drill_age=_age(points, "drill", "at", now),
             certificate_expires=self.expiry.found(),
             disk_free=self.disks.found() or {},
+            overloaded=looks.is_overloaded(now),
         )
         away = () if members is None else tuple(one for one in values.nodes if one not in members.members)
         self.departures.read()

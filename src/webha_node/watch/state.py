@@ -62,6 +62,7 @@ class Seen:
     drill_age: float | None = None  # seconds since a restore point was tried with success
     certificate_expires: float | None = None  # of the site's certificate, as Apache shows it: seconds of the epoch
     disk_free: Mapping[str, float] = field(default_factory=dict)  # folder to the free part of its file system, 0 to 1
+    overloaded: bool | None = None  # visitors got 503 within the last minute because no PHP worker was free
 
 
 def text(name: str, at: float, problems: Iterable[Problem], seen: Seen) -> str:

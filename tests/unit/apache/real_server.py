@@ -1,4 +1,4 @@
-"""A real Apache on the loopback interface, with the configuration that the deploy renders."""
+"""A real Apache and PHP on the loopback interface, with the configuration that the deploy renders."""
 
 import http.client
 import os
@@ -11,158 +11,173 @@ import tempfile
 import time
 from base64 import b64encode
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
 
-from webha.apache.manifest import CERTIFICATE, STATUS_USERS
+from webha.apache.manifest import CERTIFICATE, HEALTH, PREPEND, RUNTIME, STATUS_USERS
+from webha.apache.state import modules
 from webha.secrets import keys, status_page
 from webha_node.page import live
+from webha_node.site.fpm import HEALTH_SOCKET, SOCKET
 from webha_node.site.webroot import link
 
-from ..prepared import SECRETS, planned
+from ..prepared import SECRETS, prepare
 
+FPM = max(Path("/usr/sbin").glob("php-fpm*"), default=None)
+MOD_PHP = max(Path("/usr/lib/apache2/modules").glob("libphp*.so"), default=None)
 needs_apache = pytest.mark.skipif(
-    shutil.which("apache2") is None or os.geteuid() != 0, reason="needs Debian's package apache2, and root"
+    not (shutil.which("apache2") and FPM and MOD_PHP and os.geteuid() == 0),
+    reason="needs Debian's packages apache2, php-fpm and libapache2-mod-php, and root",
 )
-MODULES = [
-    "mpm_prefork",
-    "authz_core",
-    "authz_host",
-    "authz_user",
-    "authn_core",
-    "authn_file",
-    "auth_basic",
-    "alias",
-    "setenvif",
-    "rewrite",
-    "headers",
-    "dir",
-    "mime",
-    "ssl",
-]
 NOBODY = pwd.getpwnam("www-data")
-
-
-class Server:
-    """Apache on two free ports of 127.0.0.1, in a folder of its own."""
-
-    def __init__(self, folder: Path, **settings: object) -> None:
-        self.folder = folder
-        self.ports = {}
-        for scheme in ("http", "https"):
-            with socket.create_server(("127.0.0.1", 0)) as one:
-                self.ports[scheme] = one.getsockname()[1]
-        plan = planned("tasks/apache.py", status_page=True, **settings)
-        rendered = {template: text for _, template, _, text in plan.rendered}
-        text = rendered["apache/webha-protection.conf.j2"] + rendered["apache/webha.conf.j2"]
-        for old, new in (
-            ("*:80>", f"*:{self.ports['http']}>"),
-            ("*:443>", f"*:{self.ports['https']}>"),
-            *((path, f"{folder}{path}") for path in (str(link()), CERTIFICATE, STATUS_USERS, str(live.FILE))),
-        ):
-            assert old in text
-            text = text.replace(old, new)
-        loaded = "\n".join(f"LoadModule {one}_module /usr/lib/apache2/modules/mod_{one}.so" for one in MODULES)
-        (folder / "apache2.conf").write_text(
-            f"""ServerRoot {folder}
+VOLUME = "/var/www/html/drupal"
+_DEBIANS_MODULES = ("authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "dir", "mime")
+_MODULES = (*_DEBIANS_MODULES, "filter", "deflate", "rewrite", "headers", "expires", "status")
+_PATHS = (link(), VOLUME, CERTIFICATE, STATUS_USERS, live.FILE, HEALTH, PREPEND, RUNTIME, SOCKET, HEALTH_SOCKET)
+_MAIN = """ServerRoot {folder}
 PidFile {folder}/pid
+DefaultRuntimeDir {folder}
 ServerName localhost
 User www-data
 Group www-data
 {loaded}
 TypesConfig /etc/mime.types
+DirectoryIndex index.php
+AddOutputFilterByType DEFLATE text/html
 ErrorLog {folder}/error.log
 LogFormat "%h %r" combined
-Listen 127.0.0.1:{self.ports["http"]}
-Listen 127.0.0.1:{self.ports["https"]}
+Listen 127.0.0.1:{http}
+Listen 127.0.0.1:{https}
 <Directory />
 AllowOverride None
 Require all denied
 </Directory>
-{text}"""
+<IfModule php_module>
+AddHandler application/x-httpd-php .php
+</IfModule>
+"""
+
+
+class Server:
+    """Apache on free ports of 127.0.0.1. Every path of a node is below ``folder``."""
+
+    def __init__(self, folder: Path, **settings: object) -> None:
+        self.folder, self.root = folder, Path(f"{folder}{link()}")
+        self.is_fpm = settings.get("php_handler") != "mod_php"
+        self.fpm: subprocess.Popen[bytes] | None = None
+        with ExitStack() as stack:
+            self.ports = {
+                name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+                for name in ("http", "https", "health")
+            }
+        self.semaphores = 0x50000000 + (self.ports["http"] << 8)  # servers that run side by side must not share them
+        plan = prepare("tasks/apache.py", status_page=True, health_port=self.ports["health"], **settings)
+        rendered = {template: self._relocate(text) for _, template, _, text in plan.rendered}
+        names = modules(_MODULES, 13, encrypted=True, fpm=self.is_fpm, cached=self.is_fpm, proxied=True)
+        loaded = "\n".join(
+            f"LoadModule php_module {MOD_PHP}"
+            if name.startswith("php")
+            else f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so"
+            for name in names
         )
+        parts = [rendered[f"apache/webha{name}.conf.j2"] for name in ("-protection", "-server", "-health", "")]
+        self.write("/apache2.conf", _MAIN.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
+        pools = rendered.get("apache/fpm-pools.conf.j2", "")
+        self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
+        self.write(PREPEND, rendered["apache/prepend.php.j2"])
+        self.write(f"{HEALTH}/index.php", rendered["apache/health.php.j2"])
+
+    def _relocate(self, text: str) -> str:
+        text = text.replace("*:80>", f"*:{self.ports['http']}>").replace("*:443>", f"*:{self.ports['https']}>")
+        for path in map(str, _PATHS):
+            text = text.replace(path, f"{self.folder}{path}")
+        return text.replace("0x57480000", hex(self.semaphores))
+
+    def write(self, path: str, text: str) -> Path:
+        """Write a file at a node's absolute ``path``."""
+        place = Path(f"{self.folder}{path}")
+        place.parent.mkdir(parents=True, exist_ok=True)
+        place.write_text(text)
+        return place
+
+    def publish(self, name: str, text: str) -> None:
+        """Write a file below the DocumentRoot."""
+        self.write(f"{link()}/{name}", text)
 
     def ask(
-        self, path: str, scheme: str = "https", password: str = "", **headers: str
+        self, path: str, scheme: str = "https", password: str = "", source: str = "127.0.0.1", **headers: str
     ) -> tuple[int, str, http.client.HTTPMessage]:
-        """Return status, body and headers."""
+        """Return status, body and headers. ``scheme`` may also be "health"; ``source`` is the client's loopback address."""
         if password:
             headers["Authorization"] = f"Basic {b64encode(f'webha:{password}'.encode()).decode()}"
+        address, options = ("127.0.0.1", self.ports[scheme]), {"timeout": 60, "source_address": (source, 0)}
         connection = (
-            http.client.HTTPConnection("127.0.0.1", self.ports["http"], timeout=10)
-            if scheme == "http"
-            else http.client.HTTPSConnection(
-                "127.0.0.1",
-                self.ports["https"],
-                timeout=10,
-                context=ssl._create_unverified_context(),  # noqa: S323 (its own certificate)
-            )
+            http.client.HTTPSConnection(*address, **options, context=ssl._create_unverified_context())  # noqa: S323 (its own certificate)
+            if scheme == "https"
+            else http.client.HTTPConnection(*address, **options)
         )
         connection.request("GET", path, headers={name.replace("_", "-"): value for name, value in headers.items()})
         answer = connection.getresponse()
-        body = answer.read().decode()
+        body = answer.read().decode(errors="replace")
         connection.close()
         return answer.status, body, answer.headers
 
 
 @contextmanager
 def run_apache(**settings: object) -> Iterator[Server]:
-    """Run Apache with the configuration that tasks/apache.py renders from these settings."""
-    folder = Path(tempfile.mkdtemp(prefix="webha-apache-"))  # www-data gets to it, as it does not to pytest's
-    folder.chmod(0o755)
-    one = Server(folder, **settings)
-    for path, text in (
-        (str(live.FILE), "the state"),
-        (STATUS_USERS, render_users()),
-        (f"{link()}/index.php", "the site"),
-    ):
-        place = Path(f"{folder}{path}")
-        place.parent.mkdir(parents=True, exist_ok=True)
-        place.write_text(text)
-    os.chown(f"{folder}{STATUS_USERS}", 0, NOBODY.pw_gid)
-    Path(f"{folder}{STATUS_USERS}").chmod(0o640)
-    certificate = Path(f"{folder}{CERTIFICATE}")
-    subprocess.run(
-        [
-            *(
-                "openssl",
-                "req",
-                "-x509",
-                "-newkey",
-                "ec",
-                "-pkeyopt",
-                "ec_paramgen_curve:P-256",
-                "-nodes",
-                "-days",
-                "2",
-            ),
-            *("-subj", "/CN=localhost", "-keyout", f"{folder}/key", "-out", certificate),
-        ],
-        check=True,
-        capture_output=True,
-    )
-    certificate.write_text(certificate.read_text() + Path(f"{folder}/key").read_text())
-    process = subprocess.Popen(
-        ["apache2", "-D", "FOREGROUND", "-f", f"{folder}/apache2.conf"],
-        env=os.environ | {"APACHE_LOG_DIR": str(folder)},
-        start_new_session=True,  # at its end it ends its whole process group
-    )
-    try:
-        for _ in range(100):
+    """Run Apache and PHP with the configuration that tasks/apache.py renders from these settings."""
+    with ExitStack() as stack:
+        # Not pytest's folder, which www-data cannot enter. No character of this name needs quoting in a regular expression.
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="webha_apache_")))
+        folder.chmod(0o755)
+        server = Server(folder, **{"php_workers": 4, **settings})
+        _write_files(server)
+        workers = int(str(settings.get("php_workers", 4)))
+        removal = ["ipcrm", "-S", str(server.semaphores), "-S", str(server.semaphores + workers)]
+        stack.callback(subprocess.run, removal, check=False, capture_output=True)
+        if server.is_fpm:
+            server.fpm = _start_daemon(stack, folder, str(FPM), "-F", "-y", f"{folder}/fpm.conf")
+        apache = _start_daemon(stack, folder, "apache2", "-D", "FOREGROUND", "-f", f"{folder}/apache2.conf")
+        for _ in range(300):
             try:
-                socket.create_connection(("127.0.0.1", one.ports["https"]), timeout=1).close()
-                break
+                if server.ask("/?alive", "health")[1] == "alive":
+                    break
             except OSError:
-                assert process.poll() is None, (folder / "error.log").read_text()
-                time.sleep(0.1)
-        yield one
-    finally:
-        process.terminate()
-        process.wait(20)
-        shutil.rmtree(folder)
+                assert apache.poll() is None, (folder / "output").read_text()
+            time.sleep(0.1)
+        else:
+            raise AssertionError("".join(log.read_text() for log in folder.glob("*.log")))
+        yield server
+
+
+def _start_daemon(stack: ExitStack, folder: Path, *command: str) -> subprocess.Popen[bytes]:
+    process = subprocess.Popen(
+        command,
+        env=os.environ | {"APACHE_LOG_DIR": str(folder)},
+        stderr=stack.enter_context((folder / "output").open("a")),
+        start_new_session=True,  # Apache ends its whole process group
+    )
+    stack.callback(process.wait, 30)
+    stack.callback(process.terminate)
+    return process
+
+
+def _write_files(server: Server) -> None:
+    server.write(str(live.FILE), "the state")
+    server.publish("index.php", "the site")
+    users = server.write(STATUS_USERS, render_users())
+    os.chown(users, 0, NOBODY.pw_gid)
+    users.chmod(0o640)
+    Path(f"{server.folder}{SOCKET}").parent.mkdir(parents=True)
+    Path(f"{server.folder}{RUNTIME}").mkdir()
+    os.chown(f"{server.folder}{RUNTIME}", NOBODY.pw_uid, NOBODY.pw_gid)
+    request = (
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -keyout -"
+    )
+    server.write(CERTIFICATE, subprocess.run(request.split(), check=True, capture_output=True, text=True).stdout)
 
 
 def render_users() -> str:

@@ -46,7 +46,9 @@ def test_no_step_of_a_deploy_needs_a_package_that_was_not_installed_at_once(sett
 @pytest.mark.parametrize("step", ["firewall", "galera", "apache", "cluster", "gluster"])
 def test_a_step_alone_installs_what_it_needs(step):
     (names,) = asked_for(f"tasks/{step}.py").values()
-    assert names == set(DEFAULTS[f"{step}_packages"]) | ({"python3"} if step == "firewall" else set())
+    assert names == set(DEFAULTS[f"{step}_packages"]) | {"firewall": {"python3"}, "apache": {"php-fpm"}}.get(
+        step, set()
+    )
 
 
 def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():

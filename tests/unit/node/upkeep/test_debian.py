@@ -29,7 +29,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(debian, "RECORD", tmp_path / "webha/upgrade")
     monkeypatch.setattr(debian, "HELD", tmp_path / "unit.d/00.conf")
     monkeypatch.setattr(debian, "run", lambda *words, **_: done.append(words[0]) or SimpleNamespace(returncode=0))
-    monkeypatch.setattr(debian, "_php", step("php"))
+    monkeypatch.setattr(debian.php, "use_newest_version", step("php"))
     for name in ("SYSCTL", "READ", "CRYPTTAB"):
         monkeypatch.setattr(debian, name, tmp_path / name)
     monkeypatch.setattr(debian.sources, "archives", lambda: {"http://deb.debian.org/debian"})

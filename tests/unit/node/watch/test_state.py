@@ -26,7 +26,7 @@ def test_the_shape_is_what_readers_rely_on():
     assert list(found["values"]) == [
         *("ready", "holds_vip", "quorum", "nodes_online", "nodes", "galera_state", "galera_size"),
         *("galera_flow_control_paused", "volume_mounted", "bricks_up", "bricks", "files_to_heal", "restore_point_age"),
-        *("drill_age", "certificate_expires", "disk_free"),
+        *("drill_age", "certificate_expires", "disk_free", "overloaded"),
     ]
 
 

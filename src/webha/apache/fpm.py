@@ -1,0 +1,83 @@
+"""Operations on PHP-FPM, and on the folders in which PHP keeps state between requests."""
+
+from pyinfra.context import host
+
+from webha.apache.facts import SWITCH_MARKER, WebConfiguration
+from webha.apache.manifest import get_fpm_pools_path, get_fpm_unit
+from webha.apache.state import PHP_VERSIONS
+from webha.ground import shell
+from webha.machine.facts import Directories, Files
+from webha.machine.operations import Commands
+from webha.run.looks import operation, read_or_refuse
+from webha_node.site import state_folders
+from webha_node.site.fpm import SOCKET
+
+# A reload with a broken file ends the master. One without the site's socket was started without the drop-in, too.
+_RELOAD = """
+said=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$said" >&2; exit 1; }
+if [ -S "$3" ]; then systemctl reload "$2"; else systemctl restart "$2"; fi
+"""
+
+
+@operation()
+def reload_fpm(debian: int) -> Commands:
+    """Reload PHP-FPM if its configuration is newer than the running one, and wait until it has read it.
+
+    + debian: the node's Debian release
+    """
+    version = PHP_VERSIONS[debian]
+    if version not in read_or_refuse(WebConfiguration, "cannot read the state of PHP-FPM").stale_fpm:
+        host.noop("PHP-FPM runs the configuration on disk")
+        return
+    unit, pid = get_fpm_unit(debian), f"/run/php/php{version}-fpm.pid"
+    yield shell.script(_RELOAD, version, unit, SOCKET)
+    yield shell.until(
+        f'[ -e {pid} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer {pid})" ]',
+        60,
+        "PHP-FPM to read its configuration",
+        f"journalctl -q -n 15 --no-pager -o cat -u {unit}",
+    )
+
+
+@operation()
+def stop_fpm(debian: int) -> Commands:
+    """Stop and disable PHP-FPM if it has this project's pools. An unmanaged PHP-FPM is left alone.
+
+    + debian: the node's Debian release
+    """
+    path = get_fpm_pools_path(debian)
+    if read_or_refuse(Files, f"cannot read the state of {path}", paths=(path,))[path].exists:
+        yield shell.run("systemctl", "-q", "disable", "--now", get_fpm_unit(debian))
+    else:
+        host.noop("PHP-FPM is not in use")
+
+
+@operation()
+def mark_switch(*, present: bool) -> Commands:
+    """Record that this node is switching its PHP handler, so that the next run finishes an interrupted switch.
+
+    + present: whether the switch begins or has ended
+    """
+    if read_or_refuse(WebConfiguration, "cannot read Apache's configuration").is_switching == present:
+        host.noop("the switch is recorded" if present else "no switch is recorded")
+    elif present:
+        yield shell.script('mkdir -p "${1%/*}"; touch "$1"; sync "$1"', SWITCH_MARKER)
+    else:
+        yield shell.run("rm", "-f", SWITCH_MARKER)
+
+
+@operation()
+def create_state_folders(root: str) -> Commands:
+    """Create the folders for sessions and temporary files on the volume. Does nothing while the volume holds no site.
+
+    + root: the volume's mount point
+    """
+    site = f"{root}/.webha-releases", f"{root}/sites"
+    folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS, state_folders.TEMPORARY))
+    found = read_or_refuse(Directories, f"cannot read {root}", paths=(*folders, *site))
+    if not any(found[path] for path in site):
+        host.noop("the volume holds no site yet")
+    elif missing := [path for path in folders if found[path] is None]:
+        yield shell.script('umask 022; install -d -m 700 -o www-data -g www-data "$@"', *missing)
+    else:
+        host.noop("the folders exist")

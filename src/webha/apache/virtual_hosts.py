@@ -1,0 +1,83 @@
+"""Render Apache's configuration files."""
+
+from collections.abc import Sequence
+
+from webha.apache import limits, manifest
+from webha.apache.facts import SERVER_CONF
+from webha.apache.handler import WebTier
+from webha.apache.owner_rules import add_auth_merging
+from webha.firewall.state import networks
+from webha.ground import render
+from webha.ground.inventory import Node, addressed_as, network_of
+from webha.machine.sizing import THREADS_PER_PROCESS, Sizes
+from webha.settings.schema import Settings
+from webha_node.page import live
+from webha_node.site import fpm
+from webha_node.site.apps import APPS
+from webha_node.site.webroot import link
+
+
+def render_sites(
+    data: Settings, nodes: Sequence[Node], tier: WebTier, *, rules: str, redirected: Sequence[str], hsts: int | None
+) -> dict[str, str]:
+    """Return the site's and the health check's virtual hosts by name.
+
+    + rules: the text of apache_rules
+    + redirected: patterns of the host names that are redirected from port 80 to 443
+    + hsts: the max-age of Strict-Transport-Security, or None
+    """
+    app = APPS[data.app]
+    site = render.render(
+        "apache/webha.conf.j2",
+        server_name=data.server_name,
+        aliases=addressed_as(nodes, data.vip, data.floating_ip, data.server_name),
+        webroot=link(),
+        volume=data.drupal_root,
+        shared=app.shared,
+        app=data.app,
+        title=app.title,
+        site=data.cluster_name,
+        network=network_of(nodes, data.vip_netmask),
+        certificate=manifest.CERTIFICATE if data.https != "off" else None,
+        redirected=redirected,
+        trusted_proxies=list(map(str, networks(data.trusted_proxies))),
+        rules=add_auth_merging(rules, str(link()), app.uploads_url),
+        has_own_index="directoryindex" in rules.lower(),
+        hsts=hsts,
+        status_page=live.FILE if data.status_page else None,
+        status_users=manifest.STATUS_USERS,
+        body_limit=limits.choose_body_limit(data.php_settings),
+        request_timeout=limits.choose_request_timeout(data.php_settings),
+        is_fpm=tier.is_fpm,
+        socket=fpm.SOCKET,
+        prepend=manifest.PREPEND,
+        runtime=manifest.RUNTIME,
+        cache_seconds=tier.cache_seconds,
+    )
+    health = render.render(
+        "apache/webha-health.conf.j2",
+        health_port=data.health_port,
+        health_root=manifest.HEALTH,
+        socket=fpm.HEALTH_SOCKET if tier.is_fpm else None,
+    )
+    return {"webha": site, "webha-health": health}
+
+
+def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> dict[str, str]:
+    """Return the server-wide configuration files by name."""
+    server = render.render(
+        "apache/webha-server.conf.j2",
+        tier=tier,
+        sizes=sizes,
+        threads_per_process=THREADS_PER_PROCESS,
+        socket=fpm.SOCKET,
+        request_timeout=limits.choose_request_timeout(data.php_settings),
+    )
+    protection = render.render(
+        "apache/webha-protection.conf.j2",
+        docroots=(link(), data.drupal_root),
+        app=data.app,
+        folders=APPS[data.app].folders,
+        installed=data.drupal_install or data.site_source is not None,  # an imported site needs no installer either
+    )
+    return {SERVER_CONF: server, manifest.PROTECTION: protection}

@@ -1,0 +1,85 @@
+"""Sizes of the database and the web tier, derived from a node's memory and cores (docs/decisions/0029-web-tier.md)."""
+
+from dataclasses import dataclass
+from math import ceil
+
+from webha.ground.forms import AsJson
+from webha.settings.schema import Settings
+
+AUTO = "auto"
+THREADS_PER_PROCESS = 256
+_BASE_MB = 1000  # an idle node with the smallest buffer pool, plus opcache and the page cache
+_WORKER_MB = 64
+_MIN_WORKERS, _WORKERS_PER_CORE = 4, 16
+_POOL_STEP_MB = 128  # InnoDB's chunk size, and the smallest pool
+_DEFAULT_CONNECTIONS = 151  # MariaDB's own
+_RESERVED_CONNECTIONS = 30  # for cron, backups, health checks and administrators
+
+
+@dataclass(frozen=True)
+class Resources(AsJson):
+    """A node's memory and cores, and the sizes in its MariaDB configuration (None: not written there)."""
+
+    ram_mb: int
+    cores: int
+    buffer_pool: str | None = None
+    max_connections: int | None = None
+
+
+@dataclass(frozen=True)
+class Sizes:
+    """The sizes for one node."""
+
+    buffer_pool: str
+    max_connections: int | None  # None: MariaDB's default
+    php_workers: int
+    apache_threads: int
+
+    @property
+    def apache_processes(self) -> int:
+        """The number of processes of the event MPM."""
+        return self.apache_threads // THREADS_PER_PROCESS
+
+    @property
+    def php_queue(self) -> int:
+        """How many requests may wait for PHP-FPM. Each holds a thread, and most threads must stay free for other requests."""
+        return max(16, self.apache_threads * 3 // 8 - self.php_workers)
+
+    @property
+    def prefork_processes(self) -> int:
+        """The number of processes under mod_php: the workers, plus waiting requests and static files."""
+        return min(256, max(32, 3 * self.php_workers))
+
+
+def choose_sizes(node: Resources, data: Settings) -> Sizes:
+    """Return the configured sizes, and derive those that are unset. An existing database keeps its sizes unless they are "auto"."""
+    has_database = node.buffer_pool is not None
+    pool = data.innodb_buffer_pool_size or node.buffer_pool or AUTO
+    if pool == AUTO:
+        pool = f"{_POOL_STEP_MB * (1 + max(0, node.ram_mb - 1536) // 4 // _POOL_STEP_MB)}M"
+    free_mb = node.ram_mb - _BASE_MB - max(0, _parse_megabytes(str(pool)) - _POOL_STEP_MB)
+    workers = data.php_workers or max(_MIN_WORKERS, min(free_mb // _WORKER_MB, _WORKERS_PER_CORE * node.cores, 200))
+
+    configured = data.galera_max_connections or (node.max_connections if has_database else AUTO)
+    connections = max(_DEFAULT_CONNECTIONS, workers + 50) if isinstance(configured, str) else configured
+    if data.php_workers is None:
+        workers = min(workers, max(_MIN_WORKERS, (connections or _DEFAULT_CONNECTIONS) - _RESERVED_CONNECTIONS))
+
+    threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
+    return Sizes(str(pool), connections, workers, ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS)
+
+
+def describe_sizes(sizes: Sizes, *, is_fpm: bool) -> str:
+    """Return the sizes as a phrase for the operator."""
+    apache = f"{sizes.apache_threads} Apache threads" if is_fpm else f"{sizes.prefork_processes} Apache processes"
+    return (
+        f"{sizes.php_workers} PHP workers, {apache}, {sizes.max_connections or _DEFAULT_CONNECTIONS} database connections, "
+        f"buffer pool {sizes.buffer_pool}"
+    )
+
+
+def _parse_megabytes(size: str) -> int:
+    """Parse a size in MariaDB's notation. An unknown notation counts as 0."""
+    digits = size.rstrip("KMGTkmgt")
+    exponent = " KMGT".find(size[len(digits) :].upper() or " ")
+    return int(digits) * 1024**exponent >> 20 if digits.isdigit() and exponent >= 0 else 0

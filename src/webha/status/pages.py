@@ -1,0 +1,34 @@
+"""The status of the site's front page, as each node gets it through the virtual IP."""
+
+from collections.abc import Mapping
+
+from webha.cluster.state import Page
+from webha.status.state import Expected, Seen
+
+_MAINTENANCE = "the site is in maintenance mode: visitors get its maintenance page until you turn that off"
+
+
+def find_page_problems(known: Mapping[str, Seen], expected: Expected) -> list[str]:
+    """Describe each request for the front page that failed. Maintenance mode is reported once."""
+    site, address = expected.data.cluster_name, expected.data.vip
+    pages = [(name, "http", seen.vip.page) for name, seen in known.items()]
+    if expected.data.https != "off":
+        pages += [(name, "https", seen.vip.secure) for name, seen in known.items()]
+    problems = [
+        _MAINTENANCE
+        if page is not None and page.is_in_maintenance(site)
+        else f"{name}: {'unknown, whether ' if page is None else ''}{scheme}://{address}/ {_describe_answer(page, site)}"
+        for name, scheme, page in pages
+        if page is None or not page.served(site)
+    ]
+    return list(dict.fromkeys(problems))
+
+
+def _describe_answer(page: Page | None, site: str) -> str:
+    if page is None:
+        return "answers"
+    if page.status and page.site != site:
+        return f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, then tasks/apache.py"
+    if page.state == "overloaded":
+        return f"answers {page.status}: no PHP worker was free"
+    return f"answers {page.status}" if page.status else "does not answer"

@@ -1,0 +1,58 @@
+"""Make PHP-FPM forget the previous release.
+
+A reload would make all requests wait for the longest running one, and then kill it. Replacing the workers does neither.
+"""
+
+import os
+import signal
+import socket
+import struct
+from contextlib import suppress
+from pathlib import Path
+
+SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
+HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
+_BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
+_TIMEOUT = 20.0
+
+
+def list_units() -> list[str]:
+    """Return the PHP-FPM units that have this project's pools and are installed. The list is empty under mod_php."""
+    versions = sorted(path.parts[3] for path in Path("/etc/php").glob("*/fpm/pool.d/webha.conf"))
+    return [f"php{version}-fpm.service" for version in versions if Path(f"/usr/sbin/php-fpm{version}").exists()]
+
+
+def forget_code(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> None:
+    """Empty the path caches, the opcache and APCu. Does nothing if PHP-FPM does not run. Raises OSError if it hangs."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(_TIMEOUT)
+        try:
+            connection.connect(health_socket)
+        except (FileNotFoundError, ConnectionRefusedError):
+            return
+        master, _, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+        # Each worker has its own realpath cache. On SIGQUIT it finishes its request, and the master starts a new one.
+        for worker in _list_site_workers(master):
+            with suppress(ProcessLookupError):
+                os.kill(worker, signal.SIGQUIT)
+        connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "1"}))
+        answer = connection.makefile("rb").read()
+    if b"\r\n\r\nreset" not in answer:
+        raise OSError(f"PHP-FPM did not empty its opcache: run tasks/apache.py ({answer[8:200]!r})")
+
+
+def _list_site_workers(master: int) -> list[int]:
+    workers = []
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # it has ended
+            if (process / "cmdline").read_bytes().rstrip(b"\0 ") == b"php-fpm: pool webha":
+                parent = (process / "stat").read_text().rpartition(")")[2].split()[1]
+                workers += [int(process.name)] * (int(parent) == master)
+    return workers
+
+
+def _encode_request(parameters: dict[str, str]) -> bytes:
+    """Encode a FastCGI request without a body. Names and values must be ASCII and shorter than 128 bytes."""
+    pairs = b"".join(bytes((len(name), len(value))) + f"{name}{value}".encode() for name, value in parameters.items())
+    records = ((_BEGIN_REQUEST, struct.pack("!HB5x", 1, 0)), (_PARAMS, pairs), (_PARAMS, b""), (_STDIN, b""))
+    return b"".join(struct.pack("!BBHH2x", 1, kind, 1, len(body)) + body for kind, body in records)

@@ -1,0 +1,5 @@
+"""Folders on the volume for state that must outlive a request and a failover. Restore points leave them out."""
+
+FOLDER = ".webha-state"
+SESSIONS = f"{FOLDER}/sessions"  # Debian's phpsessionclean.timer removes expired ones
+TEMPORARY = f"{FOLDER}/temporary"  # Drupal's temporary://

@@ -1,0 +1,87 @@
+"""The web tier on real nodes: PHP-FPM's failures, shared state, maintenance mode, diverging code, and the handler switch."""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from shlex import quote
+
+import pytest
+
+from tests.lab.client import Client
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, holder, on, pyinfra, whole
+
+pytestmark = pytest.mark.needs("deployed")
+MPM = "curl -s 'http://127.0.0.1:8081/server-status?auto' | sed -n 's/^ServerMPM: //p'"
+WEBROOT = "/var/lib/webha/site/www"
+
+
+def read_problems(tmp_path: Path, layer: str) -> list[str]:
+    pyinfra("tasks/status.py", "--data", f"report={tmp_path / 'report'}")
+    return json.loads((tmp_path / "report").read_text())["layers"][layer]["problems"]
+
+
+@contextmanager
+def publish_script(name: str, text: str) -> Iterator[None]:
+    """Put a PHP file on the volume and wait until every node serves it."""
+    on("nodoha", f"printf %s {quote(text)} > {DOCROOT}/{name}")
+    try:
+        eventually(lambda: all(everywhere(f"ls {WEBROOT}/{name} 2>/dev/null || :").values()), 40, f"{name} is linked")
+        yield
+    finally:
+        on("nodoha", f"rm {DOCROOT}/{name}")
+
+
+def test_a_session_is_known_on_every_node() -> None:
+    with publish_script("visits.php", "<?php session_start(); echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;"):
+        ask = "curl -s -b PHPSESSID=labvisits http://127.0.0.1/visits.php"
+        first, *later = (int(on(name, ask)) for name in ADDRESSES)
+    assert later == [first + 1, first + 2]
+
+
+def test_maintenance_mode_is_named_and_does_not_fail_a_deploy(tmp_path: Path) -> None:
+    def set_mode(action: str) -> None:
+        request = quote(json.dumps({"root": WEBROOT, "host": VIP, "action": action}))
+        on(holder(), f"echo {request} | runuser -u www-data -- php /usr/local/lib/webha/drupal-update.php")
+
+    whole()
+    set_mode("close")
+    try:
+        (problem,) = read_problems(tmp_path, "vip")
+        assert "maintenance mode" in problem
+        run = pyinfra("tasks/vip.py", "-y")
+        assert (run.code, "The site is in maintenance mode" in run.text) == (0, True)
+    finally:
+        set_mode("open")
+
+
+def test_a_file_on_one_nodes_disk_is_kept_and_reported(tmp_path: Path) -> None:
+    on("nodoha2", f"echo mine > {WEBROOT}/mine.txt; systemctl start webha-docroot.service")
+    try:
+        assert on("nodoha2", f"cat {WEBROOT}/mine.txt") == "mine"
+        problems = [line for line in read_problems(tmp_path, "drupal") if "mine.txt" in line]
+        assert [line.partition(",")[0] for line in problems] == ["nodoha2: its code differs from the release"]
+    finally:
+        on("nodoha2", f"rm -f {WEBROOT}/mine.txt")
+
+
+def test_a_hung_fpm_is_restarted() -> None:
+    whole()
+    active = holder()
+    on(active, "pkill -STOP php-fpm")
+    try:
+        alive = "curl -s -m 2 'http://127.0.0.1:8081/?alive' || :"
+        eventually(lambda: on(active, alive) == "alive", 90, "systemd restarts PHP-FPM")
+    finally:
+        on(active, "pkill -CONT php-fpm || :")
+    whole()
+
+
+def test_the_handler_is_switched_under_load_and_then_kept() -> None:
+    whole()
+    for handler, mpm, more in (("mod_php", "prefork", ()), ("fpm", "event", ("--data", "page_cache_seconds=5"))):
+        with Client() as client:
+            converge("tasks/apache.py", "--data", f"php_handler={handler}", *more)
+        assert client.failed == 0
+        assert set(everywhere(MPM).values()) == {mpm}
+        assert converge("tasks/apache.py").converged

@@ -1,0 +1,81 @@
+"""The choice of the PHP handler and of the page cache's lifetime."""
+
+import os
+import re
+import subprocess
+
+import pytest
+
+from webha.apache.facts import WebConfiguration
+from webha.apache.handler import WebNode, WebTier, choose_web_tier
+from webha.apache.limits import choose_body_limit, choose_request_timeout
+from webha.settings.schema import Settings
+
+from ..prepared import planned
+
+NEW, OLD, FPM = WebNode(), WebNode("mod_php", is_running=True), WebNode("fpm", 9, is_running=True)
+
+
+def choose(*nodes, rules="", **settings):
+    return choose_web_tier(dict(zip("abc", nodes, strict=True)), Settings(settings), rules)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "settings", "tier"),
+    [
+        ((NEW, NEW, NEW), {}, WebTier("fpm", 5)),
+        ((NEW, NEW, NEW), {"php_handler": "mod_php"}, WebTier("mod_php")),
+        ((NEW, NEW, NEW), {"rules": "php_flag engine on"}, WebTier("mod_php")),
+        ((NEW, OLD, OLD), {}, WebTier("mod_php")),
+        ((FPM, NEW, FPM), {}, WebTier("fpm", 9)),
+        ((OLD, OLD, WebNode("mod_php")), {"php_handler": "fpm"}, WebTier("fpm", 0, ("a", "b"))),
+        ((FPM, FPM, FPM), {"php_handler": "mod_php"}, WebTier("mod_php", 0, ("a", "b", "c"))),
+        ((FPM, WebNode("fpm", 9, is_switching=True), FPM), {}, WebTier("fpm", 9, ("b",))),
+    ],
+)
+def test_unset_means_what_the_cluster_runs(nodes, settings, tier):
+    assert choose(*nodes, **settings) == tier
+
+
+@pytest.mark.parametrize(
+    ("nodes", "settings", "message"),
+    [
+        ((OLD, OLD, None), {}, "cannot read Apache's configuration on c"),
+        ((FPM, OLD, OLD), {}, "interrupted .a has fpm, b has mod_php"),
+        ((OLD, OLD, OLD), {"php_handler": "fpm", "rules": "# php_flag\n  PHP_value a b"}, "line 2.*PHP_value"),
+        ((FPM, FPM, FPM), {"apache_modules": ["mpm_prefork"]}, "apache_modules has mpm_prefork"),
+        ((OLD, OLD, OLD), {"page_cache_seconds": 5}, "needs PHP-FPM"),
+    ],
+)
+def test_a_conflict_is_refused(nodes, settings, message):
+    with pytest.raises(ValueError, match=message):
+        choose(*nodes, **settings)
+
+
+def test_apaches_limits_follow_phps():
+    limits = [choose_body_limit({"post_max_size": size}) for size in ("32M", "4G", "0")]
+    assert limits == [1 << 30, 4 << 30, 0]
+    assert [choose_request_timeout({"max_execution_time": seconds}) for seconds in (30, 600)] == [300, 660]
+
+
+def test_the_fact_reads_what_the_deploy_wrote(tmp_path):
+    def read():
+        command = re.sub(r"/(etc|run|var)/", rf"{tmp_path}\g<0>", WebConfiguration().command())
+        return WebConfiguration().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())
+
+    def write(path, text="", time=1000):
+        (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / path).write_text(text)
+        os.utime(tmp_path / path, (time, time))
+
+    assert read() == NEW
+    write("etc/apache2/sites-available/webha-health.conf")
+    assert read() == WebNode("mod_php")
+    rendered = {template: text for _, template, _, text in planned("tasks/apache.py").rendered}
+    write("etc/apache2/conf-available/webha-server.conf", rendered["apache/webha-server.conf.j2"])
+    write("etc/php/8.4/fpm/php.ini")
+    write("run/php/php8.4-fpm.pid", time=4e9)
+    assert read() == WebNode("fpm", 5)
+    write("run/php/php8.4-fpm.pid")
+    write("var/lib/webha/php-switch")
+    assert read() == WebNode("fpm", 5, is_switching=True, stale_fpm=("8.4",))

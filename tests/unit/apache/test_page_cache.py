@@ -1,0 +1,144 @@
+"""The page cache, with a real Apache and PHP-FPM."""
+
+import json
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from .real_server import needs_apache, run_apache
+
+pytestmark = needs_apache
+# Each render has its own body. The query chooses the headers; files beside the script make it fail.
+PAGE = """<?php
+usleep((int) ($_GET['sleep'] ?? 0));
+if (is_file(__DIR__ . '/status')) {
+    $status = (int) file_get_contents(__DIR__ . '/status');
+    header("HTTP/1.1 $status Some Words");
+    exit("failed with $status");
+}
+if (($_GET['control'] ?? null) !== '') {
+    header('Cache-Control: ' . ($_GET['control'] ?? 'public, max-age=3600'));
+}
+isset($_GET['control']) && header('Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT');
+isset($_GET['control']) || header('Expires: Sun, 19 Nov 1978 05:00:00 GMT'); // as Drupal does
+isset($_GET['cookie']) && setcookie('session', 'secret');
+echo json_encode(['render' => uniqid('', true), 'filler' => bin2hex(random_bytes(30000))] + $_SERVER);
+"""
+RULES = "<Location /staff>\nRequire ip 127.0.0.2\n</Location>\n<Files closed.php>\nRequire ip 127.0.0.2\n</Files>\n"
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    rules = tmp_path_factory.mktemp("cache") / "rules.conf"
+    rules.write_text(RULES)
+    with run_apache(app="php", page_cache_seconds=30, apache_rules=str(rules)) as server:
+        for name in ("index.php", "other.php", "closed.php"):
+            server.publish(name, PAGE)
+        yield server
+
+
+@pytest.fixture
+def short_lived():
+    with run_apache(app="php", page_cache_seconds=2) as server:
+        server.publish("index.php", PAGE)
+        yield server
+
+
+def fetch(server, path, **arguments):
+    status, body, _ = server.ask(path, **arguments)
+    assert status == 200, body
+    return body
+
+
+@pytest.mark.parametrize("path", ["/", "/a/page", "/a/page?x=1", "/other.php?x=1", "/index.php"])
+@pytest.mark.parametrize("encoding", ["identity", "gzip"])
+def test_a_page_is_rendered_once(server, path, encoding):
+    first = fetch(server, path, Accept_Encoding=encoding)
+    reload = {"Cache_Control": "no-cache", "Pragma": "no-cache", "Cookie": "_ga=GA1.2; _gid=3"}
+    assert fetch(server, path, Accept_Encoding=encoding, **reload) == first
+
+
+def test_scheme_host_path_and_query_are_the_key(server):
+    requests = [{"path": path} for path in ("/key", "//key", "/%6bey", "/key?a", "/key?b", "/key/", "/", "/index.php")]
+    requests += [{"path": "/key", **more} for more in ({"scheme": "http"}, {"Host": "b"}, {"X_Forwarded_Host": "b"})]
+    assert len({fetch(server, **request) for request in requests}) == len(requests)
+
+
+@pytest.mark.parametrize(("path", "script"), [("/seen?a=b%20c", "/index.php"), ("/other.php?a=b%20c", "/other.php")])
+def test_php_sees_the_visitors_request(server, path, script):
+    seen = json.loads(fetch(server, path, Cookie="_ga=1"))
+    assert (seen["REQUEST_URI"], seen["QUERY_STRING"]) == (path, "a=b%20c")
+    assert (seen["SCRIPT_NAME"], seen["PHP_SELF"], seen["SCRIPT_FILENAME"]) == (
+        script,
+        script,
+        f"{server.root}{script}",
+    )
+    assert not seen.get("PATH_INFO")
+    assert "HTTP_COOKIE" not in seen
+
+
+@pytest.mark.parametrize(
+    "credentials", [{"Cookie": "SESS1=a"}, {"Cookie": "_ga=1; SESS1=a"}, {"Authorization": "Bearer a"}], ids=str
+)
+def test_credentials_neither_read_nor_fill_the_cache(server, credentials):
+    personal = fetch(server, "/account", **credentials)
+    public = fetch(server, "/account")
+    assert len({personal, public, fetch(server, "/account", **credentials)}) == 3
+    ((name, value),) = credentials.items()
+    assert json.loads(personal)[f"HTTP_{name.upper()}"] == value
+
+
+@pytest.mark.parametrize(
+    "query", ["cookie", "control=private,max-age=9", "control=no-store", "control=no-cache,max-age=9", "control="]
+)
+def test_a_private_response_is_not_stored(server, query):
+    assert fetch(server, f"/private?{query}") != fetch(server, f"/private?{query}")
+
+
+@pytest.mark.parametrize("path", ["/staff/plan", "/closed.php"])
+def test_access_rules_run_before_the_cache(server, path):
+    assert fetch(server, path, source="127.0.0.2") == fetch(server, path, source="127.0.0.2")
+    assert server.ask(path)[0] == 403
+
+
+def test_a_key_cannot_be_requested_directly(server):
+    page = fetch(server, "/staff/plan", source="127.0.0.2")
+    status, body, _ = server.ask(f"/index.php/webha-cache/{json.loads(page)['REDIRECT_WEBHA_CACHE_KEY']}")
+    assert (status, body == page) == (404, False)
+
+
+def test_one_request_refreshes_an_expired_page(short_lived):
+    old = fetch(short_lived, "/crowd?sleep=1500000")
+    time.sleep(3)
+    with ThreadPoolExecutor(12) as pool:
+        pages = set(pool.map(lambda _: fetch(short_lived, "/crowd?sleep=1500000"), range(12)))
+    assert len(pages - {old}) == 1
+
+
+def test_concurrent_requests_for_a_private_page_get_their_own(server):
+    with ThreadPoolExecutor(4) as pool:
+        assert len(set(pool.map(lambda _: fetch(server, "/crowd?sleep=300000&cookie"), range(8)))) == 8
+
+
+def test_the_lifetime_caps_the_applications(short_lived):
+    first = fetch(short_lived, "/")
+    time.sleep(3)
+    assert fetch(short_lived, "/") != first
+
+
+def test_an_old_copy_replaces_only_a_failure(short_lived):
+    pages = {status: fetch(short_lived, f"/{status}") for status in (500, 403, 404, 503, "down")}
+    time.sleep(3)
+    short_lived.publish("status", "500")
+    assert fetch(short_lived, "/500") == pages[500]
+    for status in (403, 404, 503):
+        short_lived.publish("status", str(status))
+        if status == 503:
+            code, _, headers = short_lived.ask("/503")
+            assert (code, headers["Location"]) == (307, "/503")
+        assert short_lived.ask(f"/{status}")[:2] == (status, f"failed with {status}")
+    short_lived.fpm.terminate()
+    short_lived.fpm.wait(30)
+    assert fetch(short_lived, "/down") == pages["down"]
+    assert short_lived.ask("/never-seen")[0] == 503

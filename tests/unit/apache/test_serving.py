@@ -1,0 +1,120 @@
+"""Crowds, overload, proxies and challenges, with a real Apache and both PHP handlers."""
+
+import http.client
+import os
+import shutil
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pytest
+
+from webha.apache.manifest import HEALTH
+from webha_node.site import fpm
+from webha_node.site.serving import CACHE_BYPASS
+from webha_node.watch.looks import OVERLOAD_MARKER
+
+from .real_server import VOLUME, needs_apache, run_apache
+
+pytestmark = needs_apache
+# Runs until the test lets it end, so that no assertion depends on the machine's speed.
+SLOW = (
+    "<?php for ($i = 0; $i < 500 && !is_file(__DIR__ . '/go'); $i++) { usleep(100000); clearstatcache(); } echo 'done';"
+)
+VISITOR = "<?php echo $_SERVER['REMOTE_ADDR'], ' ', $_SERVER['HTTPS'] ?? 'off';"
+
+
+@pytest.fixture(scope="module", params=["fpm", "mod_php"])
+def server(request, tmp_path_factory):
+    rules = tmp_path_factory.mktemp("serving") / "rules.conf"
+    rules.write_text("<Location /office>\nRequire ip 127.0.0.0/24\n</Location>\n")
+    settings = {"app": "php", "trusted_proxies": ["127.0.0.2"], "apache_rules": str(rules)}
+    with run_apache(php_handler=request.param, **settings) as server:
+        for name, text in (("slow.php", SLOW), ("visitor.php", VISITOR), ("a.txt", "static"), ("office/a.txt", "plan")):
+            server.publish(name, text)
+        yield server
+
+
+def test_idle_connections_do_not_lock_visitors_out(server):
+    with ExitStack() as stack:
+        for _ in range(400):
+            connection = http.client.HTTPConnection("127.0.0.1", server.ports["http"], timeout=30)
+            stack.enter_context(closing(connection)).request("GET", "/a.txt")
+            assert connection.getresponse().read() == b"static"
+        assert server.ask("/")[:2] == (200, "the site")
+
+
+def test_overload_gets_503_while_files_and_health_checks_are_served(server):
+    server.publish("index.php", "<?php if ($_SERVER['REQUEST_URI'] !== '/') { require 'slow.php'; exit; } ?>the site")
+    time.sleep(3)  # opcache.revalidate_freq
+    with ThreadPoolExecutor(260) as pool:
+        requests = [pool.submit(server.ask, f"/slow/{number}", "http") for number in range(260)]
+        deadline = time.monotonic() + 40
+        while sum(request.done() for request in requests) < 256 and time.monotonic() < deadline:
+            assert server.ask("/a.txt")[:2] == (200, "static")
+            assert server.ask("/?alive", "health")[1] == "alive"
+            time.sleep(0.2)
+        server.publish("go", "")
+        answers = [request.result() for request in requests]
+    assert sorted(status for status, _, _ in answers) == [200] * 4 + [503] * 256
+    labels = {(head["Retry-After"], head["X-Webha-State"]) for status, _, head in answers if status == 503}
+    assert labels == {("10", "overloaded")}
+    assert server.ask("/visitor.php")[0] == 200
+    assert Path(f"{server.folder}{OVERLOAD_MARKER}").exists()
+
+
+def test_the_visitors_address_comes_from_a_trusted_proxy_only(server):
+    forwarded = {"scheme": "http", "X_Forwarded_For": "127.0.0.9, 203.0.113.7", "X_Forwarded_Proto": "https"}
+    assert server.ask("/visitor.php", source="127.0.0.2", **forwarded)[1] == "203.0.113.7 on"
+    assert server.ask("/visitor.php", **forwarded)[1] == "127.0.0.1 off"
+    assert server.ask("/office/a.txt", source="127.0.0.2", **forwarded)[0] == 403
+    assert "203.0.113.7 GET /visitor.php" in (server.folder / "access.log").read_text()
+
+
+def test_a_challenge_on_the_volume_is_served_at_once(server):
+    server.write(f"{VOLUME}/.well-known/acme-challenge/to-ken_1", "proof")
+    assert server.ask("/.well-known/acme-challenge/to-ken_1", "http")[:2] == (200, "proof")
+
+
+@pytest.mark.parametrize(("closed", "state"), [("true", "maintenance"), ("false", "closed")])
+def test_the_applications_503_is_labelled(server, closed, state):
+    script = f"<?php $wpdb = 1; function webha_closed() {{ return {closed}; }} http_response_code(503); echo 'later';"
+    server.publish(f"{state}.php", script)
+    status, body, headers = server.ask(f"/{state}.php", Cookie=CACHE_BYPASS)
+    assert (status, body, headers.get_all("X-Webha-State")) == (503, "later", [state])
+
+
+def test_an_uploaded_script_does_not_run(server):
+    server.publish("files/a.php", "<?php echo 6 * 7;")
+    server.publish("files/a.jpg", "<?php echo 6 * 7;")
+    for path in ("/files/a.php", "/files/a.php/b", "/files/a.jpg/b.php", "/files/a.jpg/b.php/webha-cache/1"):
+        assert server.ask(path)[1] != "42"
+
+
+@pytest.mark.skipif(shutil.which("curl") is None, reason="needs curl")
+def test_http2_comes_with_fpm(server):
+    url = f"https://127.0.0.1:{server.ports['https']}/"
+    command = ["curl", "-sk", "--noproxy", "*", "-w", " %{http_version}", url]
+    assert subprocess.check_output(command, text=True) == f"the site {2 if server.is_fpm else 1.1}"
+
+
+def test_a_release_switch_reaches_fpm_and_lets_requests_finish():
+    with run_apache(app="php", page_cache_seconds=0) as server, ThreadPoolExecutor(1) as pool:
+        for release in ("old", "new"):
+            script = server.write(f"/releases/{release}.php", f"<?php echo '{release}';")
+            os.utime(script, (1e9, 1e9))  # the opcache skips files that were just written
+        index = server.root / "index.php"
+        index.unlink()
+        index.symlink_to(server.folder / "releases/old.php")
+        server.publish("slow.php", SLOW)
+        running = pool.submit(server.ask, "/slow.php")
+        assert {server.ask("/")[1] for _ in range(20)} == {"old"}
+        index.unlink()
+        index.symlink_to(server.folder / "releases/new.php")
+        fpm.forget_code(f"{server.folder}{fpm.HEALTH_SOCKET}", f"{server.folder}{HEALTH}/index.php")
+        assert {server.ask("/")[1] for _ in range(20)} == {"new"}
+        server.publish("go", "")
+        assert running.result()[:2] == (200, "done")
+        assert {server.ask("/")[1] for _ in range(20)} == {"new"}

@@ -1,0 +1,42 @@
+"""Sizes follow the node's memory and cores, unless they are set."""
+
+import subprocess
+
+import pytest
+
+from webha.machine.resources import NodeResources
+from webha.machine.sizing import Resources, Sizes, choose_sizes
+from webha.settings.schema import Settings
+
+EXISTING = Resources(32000, 16, "128M")
+
+
+@pytest.mark.parametrize(
+    ("node", "settings", "sizes"),
+    [
+        (Resources(950, 1), {}, Sizes("128M", 151, 4, 512)),
+        (Resources(1967, 2), {}, Sizes("128M", 151, 15, 512)),
+        (Resources(7900, 4), {}, Sizes("1664M", 151, 64, 1024)),
+        (Resources(32000, 16), {}, Sizes("7680M", 250, 200, 2048)),
+        (Resources(3900, 4), {"innodb_buffer_pool_size": "2G"}, Sizes("2G", 151, 15, 1024)),
+        (Resources(950, 1), {"php_workers": 150, "apache_threads": 300}, Sizes("128M", 200, 150, 512)),
+        (EXISTING, {}, Sizes("128M", None, 121, 2048)),
+        (
+            EXISTING,
+            {"innodb_buffer_pool_size": "auto", "galera_max_connections": "auto"},
+            Sizes("7680M", 250, 200, 2048),
+        ),
+    ],
+)
+def test_sizes(node, settings, sizes):
+    assert choose_sizes(node, Settings(settings)) == sizes
+
+
+def test_the_fact_reads_this_machine_and_an_existing_configuration(tmp_path):
+    def read():
+        command = NodeResources().command(str(tmp_path / "galera.cnf"))
+        return NodeResources().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())
+
+    assert (read().buffer_pool, read().ram_mb > 0, read().cores > 0) == (None, True, True)
+    (tmp_path / "galera.cnf").write_text("[mysqld]\ninnodb_buffer_pool_size = 1G\nmax_connections = 200\n")
+    assert (read().buffer_pool, read().max_connections) == ("1G", 200)

@@ -1,0 +1,35 @@
+"""After a release upgrade a node runs the newest PHP with the handler that it had."""
+
+import pytest
+
+from webha_node.upkeep import php
+
+
+@pytest.fixture
+def commands(tmp_path, monkeypatch):
+    ran = []
+    monkeypatch.setattr(php, "ETC", tmp_path)
+    monkeypatch.setattr(php, "run", lambda *words, **_: ran.append(" ".join(words)))
+    return ran
+
+
+def write(root, *paths):
+    for version in ("8.2", "8.4"):
+        for path in paths:
+            (root / "php" / version / path).parent.mkdir(parents=True, exist_ok=True)
+            (root / "php" / version / path).touch()
+
+
+def test_mod_php(tmp_path, commands):
+    write(tmp_path, "apache2/conf.d/90-webha.ini")
+    php.use_newest_version()
+    assert commands == ["a2dismod -q -f php8.2", "a2enmod -q php8.4"]
+    assert [path.parts[-4] for path in tmp_path.rglob("*.ini")] == ["8.4"]
+
+
+def test_fpm(tmp_path, commands):
+    write(tmp_path, "fpm/conf.d/90-webha.ini", "fpm/pool.d/webha.conf")
+    php.use_newest_version()
+    assert commands[1] == "systemctl -q disable --now php8.2-fpm.service"
+    assert commands[-2:] == ["a2enmod -q mpm_event", "systemctl -q enable php8.4-fpm.service"]
+    assert {path.parts[-4] for path in tmp_path.rglob("*webha.*")} == {"8.4"}
