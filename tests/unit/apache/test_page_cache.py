@@ -22,6 +22,7 @@ if (($_GET['control'] ?? null) !== '') {
 }
 isset($_GET['control']) && header('Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT');
 isset($_GET['control']) || header('Expires: Sun, 19 Nov 1978 05:00:00 GMT'); // as Drupal does
+header('Date: Mon, 01 Jan 2024 00:00:00 GMT'); // as Drupal does
 isset($_GET['cookie']) && setcookie('session', 'secret');
 echo json_encode(['render' => uniqid('', true), 'filler' => bin2hex(random_bytes(30000))] + $_SERVER);
 """
