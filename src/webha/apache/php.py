@@ -45,7 +45,7 @@ def render_prepend(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         runtime=manifest.RUNTIME,
         overload_marker=str(OVERLOAD_MARKER),
         socket=fpm.SOCKET,
-        queue=sizes.php_queue if tier.is_fpm else 0,
+        queue=max(sizes.php_connections * 9 // 10, sizes.php_workers + 32) if tier.is_fpm else 0,
         workers=sizes.php_workers,
         wait_seconds=_FPM_WAIT_SECONDS if tier.is_fpm else _MOD_PHP_WAIT_SECONDS,
         cache_seconds=tier.cache_seconds,

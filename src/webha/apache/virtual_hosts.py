@@ -9,7 +9,7 @@ from webha.apache.owner_rules import add_auth_merging
 from webha.firewall.state import networks
 from webha.ground import render
 from webha.ground.inventory import Node, addressed_as, network_of
-from webha.machine.sizing import THREADS_PER_PROCESS, Sizes
+from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
 from webha.settings.schema import Settings
 from webha_node.page import live
 from webha_node.site import fpm
@@ -49,6 +49,7 @@ def render_sites(
         body_limit=limits.choose_body_limit(data.php_settings),
         request_timeout=limits.choose_request_timeout(data.php_settings),
         is_fpm=tier.is_fpm,
+        connections=CONNECTIONS_PER_PROCESS,
         socket=fpm.SOCKET,
         prepend=manifest.PREPEND,
         runtime=manifest.RUNTIME,
@@ -69,6 +70,7 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         "apache/webha-server.conf.j2",
         tier=tier,
         sizes=sizes,
+        connections=CONNECTIONS_PER_PROCESS,
         threads_per_process=THREADS_PER_PROCESS,
         socket=fpm.SOCKET,
         request_timeout=limits.choose_request_timeout(data.php_settings),

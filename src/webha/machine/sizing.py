@@ -8,6 +8,8 @@ from webha.settings.schema import Settings
 
 AUTO = "auto"
 THREADS_PER_PROCESS = 256
+# Each connection to PHP-FPM holds a thread. Both kinds together leave a quarter of the threads for other requests.
+CONNECTIONS_PER_PROCESS = 96
 _BASE_MB = 1000  # an idle node with the smallest buffer pool, plus opcache and the page cache
 _WORKER_MB = 64
 _MIN_WORKERS, _WORKERS_PER_CORE = 4, 16
@@ -41,9 +43,9 @@ class Sizes:
         return self.apache_threads // THREADS_PER_PROCESS
 
     @property
-    def php_queue(self) -> int:
-        """How many requests may wait for PHP-FPM. Each holds a thread, and most threads must stay free for other requests."""
-        return max(16, self.apache_threads * 3 // 8 - self.php_workers)
+    def php_connections(self) -> int:
+        """How many requests of one kind, cacheable or not, may run in or wait for PHP-FPM."""
+        return self.apache_processes * CONNECTIONS_PER_PROCESS
 
     @property
     def prefork_processes(self) -> int:

@@ -61,6 +61,7 @@ def test_overload_gets_503_while_files_and_health_checks_are_served(server):
     assert sorted(status for status, _, _ in answers) == [200] * 4 + [503] * 256
     labels = {(head["Retry-After"], head["X-Webha-State"]) for status, _, head in answers if status == 503}
     assert labels == {("10", "overloaded")}
+    assert any("Service Unavailable" in body for _, body, _ in answers) == server.is_fpm, "Apache's own 503"
     assert server.ask("/visitor.php")[0] == 200
     assert Path(f"{server.folder}{OVERLOAD_MARKER}").exists()
 
