@@ -72,7 +72,9 @@ def server(debian: int) -> Part:
         # Pacemaker's Apache, which systemd does not know of.
         stop=f"[ ! -e {APACHE_DROP_IN} ] || systemctl stop {UNIT} || :; "
         "[ ! -e /etc/apache2/sites-enabled/webha.conf ] || pkill -x apache2 || :; "
-        f"[ ! -e {get_fpm_pools_path(debian)} ] || systemctl stop {get_fpm_unit(debian)} || :",
+        f"[ ! -e {get_fpm_pools_path(debian)} ] || systemctl stop {get_fpm_unit(debian)} || :; "
+        # Debian's unit registers its socket as an alternative, and leaves the link behind when it stops.
+        "[ -e /etc/alternatives/php-fpm.sock ] || rm -f /etc/alternatives/php-fpm.sock /var/lib/dpkg/alternatives/php-fpm.sock",
         folders=(
             "/etc/apache2",
             "/etc/php",
