@@ -3,6 +3,7 @@
 from webha.apache.facts import RELOADED, SERVER_CONF, SWITCH_MARKER
 from webha.apache.state import AGENT, PHP_VERSIONS, UNIT
 from webha.ground.manifest import LIBRARY, Part, drop_in
+from webha_node.watch.looks import OVERLOAD_MARKER
 
 HEALTH = f"{LIBRARY}/health"
 SITES = ("webha", "webha-health")
@@ -57,6 +58,7 @@ def server(debian: int) -> Part:
             f"/etc/apache2/conf-available/{SERVER_CONF}.conf",
             *list_fpm_files(debian),
             PREPEND,
+            str(OVERLOAD_MARKER),
             RUNTIME,
             SWITCH_MARKER,
             CERTIFICATE,

@@ -26,6 +26,7 @@ _COPIED = ("inventory.py", "config.py", "deploy.py")
 PAGES = (
     "install.md",
     "sites.md",
+    "web-server.md",
     "operations.md",
     "monitoring.md",
     "troubleshooting.md",

@@ -40,6 +40,7 @@ def test_closed_settings_are_known_from_open_ones(app, tmp_path):
         "trusted_hosts": [],
         "trusted_proxies": [],
         "twig_cache": "/c",
+        "temporary": "/t",
         "server_name": "www.example.org",
         "certified": True,
     }
@@ -152,7 +153,7 @@ def test_apaches_files_are_whole_for_each(app, proxies):
     sections = found["apache/webha-protection.conf.j2"]
     for kind in ("Directory", "DirectoryMatch", "FilesMatch", "Files"):
         assert len(re.findall(f"<{kind} ", sections)) == sections.count(f"</{kind}>")
-    assert ("HTTPS=on" in found["apache/webha.conf.j2"]) == bool(proxies and app != "drupal")
+    assert ("HTTPS=on" in found["apache/webha.conf.j2"]) == bool(proxies)
 
 
 def test_a_docroot_of_ones_own_is_there_without_tables():
@@ -200,6 +201,7 @@ def test_nothing_of_a_secret_ends_the_string_that_it_stands_in(app, password, sa
         "trusted_hosts": [r"^a\.example$"],
         "trusted_proxies": [],
         "twig_cache": "/c",
+        "temporary": "/t",
         "server_name": "www.example.org",
         "certified": False,
     }
