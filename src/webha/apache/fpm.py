@@ -15,7 +15,7 @@ from webha_node.site.fpm import SOCKET
 # A reload with a broken file ends the master. One without the site's socket was started without the drop-in, too.
 _RELOAD = """
 said=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$said" >&2; exit 1; }
-if [ -S "$3" ]; then systemctl reload "$2"; else systemctl restart "$2"; fi
+if [ -S "$3" ]; then systemctl reload-or-restart "$2"; else systemctl restart "$2"; fi
 """
 
 
