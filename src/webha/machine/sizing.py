@@ -44,7 +44,7 @@ class Sizes:
 
     @property
     def php_connections(self) -> int:
-        """How many requests of one kind, cacheable or not, may run in or wait for PHP-FPM."""
+        """The limit on connections to PHP-FPM. Cacheable and other requests each have this many."""
         return self.apache_processes * CONNECTIONS_PER_PROCESS
 
     @property
