@@ -16,7 +16,8 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from pathlib import Path
 
-from lab.layout import LabError
+from lab import limits
+from lab.layout import NODES, LabError
 from tests.faults.report import machine, told
 from tests.faults.scenarios import holder
 from tests.faults.static import session
@@ -26,9 +27,10 @@ from webha_node.site.serving import CACHE_BYPASS
 from webha_node.site.webroot import link
 
 FOLDER = "/run/webha-crowd"
+IDLE_MB = 850  # of a VM, with its kernel (docs/performance.md)
 CACHED_PORT, UNCACHED_PORT = 8090, 8091
-# Each value changes if Apache or PHP-FPM restarts, or if the kernel kills a process of theirs.
-_INCIDENTS = "cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; grep -c 'SIGKILL' /var/log/php*-fpm.log || :"
+# The output changes if Apache or PHP-FPM restarts, or if the kernel kills any process for lack of memory.
+_INCIDENTS = "cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; grep oom_kill /proc/vmstat"
 _FASTCGI = f"""include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME {link()}/index.php;
 fastcgi_param SCRIPT_NAME /index.php; fastcgi_param WEBHA_CACHE_SECONDS 5; fastcgi_pass unix:{FOLDER}/php.sock;"""
 # gzip_vary and the access log match what Apache does here.
@@ -127,11 +129,25 @@ def overload(node: str, seconds: int) -> dict[str, object]:
     }
 
 
+@contextmanager
+def limit_memory(name: str, megabytes: int | None) -> Iterator[None]:
+    """Leave the node the memory that an idle machine of this size has free."""
+    node = next(node for node in NODES if node.name == name)
+    try:
+        if megabytes:
+            limits.squeeze(node, megabytes - IDLE_MB)
+            on(name, "systemctl reload 'php*-fpm.service' apache2.service; sleep 5")  # new processes count in full
+        yield
+    finally:
+        limits.relax(node)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="script/bench crowd")
     parser.add_argument("part", choices=("pages", "connections", "overload"))
     parser.add_argument("--seconds", type=int, help="of each round; by default 5, 120 and 300")
     parser.add_argument("--times", type=int, default=3, help="rounds of pages")
+    parser.add_argument("--memory", type=int, help="MB to which the active node is limited")
     parser.add_argument("--json", type=Path, help="keep the result there")
     given = parser.parse_args()
     node = holder()
@@ -139,12 +155,13 @@ def main() -> None:
         raise LabError("no single node holds the virtual IP: script/demo deploys the lab")
     on(node, _INSTALL)
     before = on(node, _INCIDENTS)
-    if given.part == "pages":
-        result = compare_pages(node, given.seconds or 5, given.times)
-    elif given.part == "connections":
-        result = asdict(send_load(node, given.seconds or 120, 2000, pause=3000))
-    else:
-        result = overload(node, given.seconds or 300)
+    with limit_memory(node, given.memory):
+        if given.part == "pages":
+            result = compare_pages(node, given.seconds or 5, given.times)
+        elif given.part == "connections":
+            result = asdict(send_load(node, given.seconds or 120, 2000, pause=3000))
+        else:
+            result = overload(node, given.seconds or 300)
     incidents = {"restarted_or_killed": on(node, _INCIDENTS) != before, "failed_over": holder() != node}
     told({"machine": machine(), "slowness": slowness(), **result, **incidents}, given.json)
 

@@ -24,7 +24,10 @@ isset($_GET['control']) && header('Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT'
 isset($_GET['control']) || header('Expires: Sun, 19 Nov 1978 05:00:00 GMT'); // as Drupal does
 header('Date: Mon, 01 Jan 2024 00:00:00 GMT'); // as Drupal does
 isset($_GET['cookie']) && setcookie('session', 'secret');
+isset($_GET['vary']) && header("Vary: {$_GET['vary']}");
+isset($_GET['unbuffered']) && ob_end_flush();
 echo json_encode(['render' => uniqid('', true), 'filler' => bin2hex(random_bytes(30000))] + $_SERVER);
+isset($_GET['finish']) && fastcgi_finish_request();
 """
 RULES = "<Location /staff>\nRequire ip 127.0.0.2\n</Location>\n<Files closed.php>\nRequire ip 127.0.0.2\n</Files>\n"
 
@@ -117,9 +120,27 @@ def test_one_request_refreshes_an_expired_page(short_lived):
     assert len(pages - {old}) == 1
 
 
-def test_concurrent_requests_for_a_private_page_get_their_own(server):
+@pytest.mark.parametrize("query", ["", "finish", "vary=Cookie"])
+def test_concurrent_misses_cause_one_render(server, query):
+    with ThreadPoolExecutor(20) as pool:
+        (page,) = set(pool.map(lambda _: fetch(server, f"/cold?sleep=1000000&{query}"), range(20)))
+    assert json.loads(page)["REQUEST_URI"].startswith("/cold")
+
+
+@pytest.mark.parametrize("query", ["cookie", "control=private,max-age=9", "control="])
+def test_concurrent_requests_for_a_private_page_get_their_own(server, query):
     with ThreadPoolExecutor(4) as pool:
-        assert len(set(pool.map(lambda _: fetch(server, "/crowd?sleep=300000&cookie"), range(8)))) == 8
+        assert len(set(pool.map(lambda _: fetch(server, f"/crowd?sleep=300000&{query}"), range(8)))) == 8
+
+
+@pytest.mark.parametrize("query", ["vary=Accept-Language", "unbuffered"])
+def test_a_response_that_may_differ_or_be_incomplete_is_not_shared(server, query):
+    def fetch_language(language):
+        page = fetch(server, f"/languages?sleep=1500000&{query}", Accept_Language=language)
+        return json.loads(page)["HTTP_ACCEPT_LANGUAGE"]
+
+    with ThreadPoolExecutor(3) as pool:
+        assert list(pool.map(fetch_language, ("de", "en", "es"))) == ["de", "en", "es"]
 
 
 def test_the_lifetime_caps_the_applications(short_lived):
