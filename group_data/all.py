@@ -80,7 +80,7 @@ vip_netmask = 24  # the length of that subnet's prefix (§2.3.3: cidr_netmask)
 # --- what a machine needs -----------------------------------------------------------------------------------------
 # tasks/guards.py refuses a machine with less (the how-to's §3: "no había RAM suficiente").
 
-minimum_ram_mb = 900  # the least memory of a machine
+minimum_ram_mb = None  # the least memory of a machine; None: 1200, or 900 in an existing cluster
 minimum_disk_mb = 3000  # the least free disk
 maximum_clock_skew = 1.0  # seconds by which two nodes' clocks may differ
 

@@ -92,6 +92,8 @@ _DAEMONS = (
     Fault("apache-killed-active", _kill("apache2"), bound=10),
     Fault("apache-parent-killed-active", run("kill -KILL $(cat /run/apache2/apache2.pid)"), lasting=20, bound=10),
     Fault("apache-hung-active", _kill("apache2", "STOP"), _kill("apache2", "CONT"), lasting=45, bound=30),
+    Fault("fpm-killed-active", run("pkill -KILL php-fpm"), bound=10),
+    Fault("fpm-hung-active", run("pkill -STOP php-fpm"), run("pkill -CONT php-fpm || :"), lasting=45, bound=30),
     Fault("apache-broken-active",
           run("echo Nonsense > /etc/apache2/conf-enabled/zz-broken.conf; pkill -KILL -x apache2"),
           run("rm /etc/apache2/conf-enabled/zz-broken.conf"), lasting=25, bound=10),

@@ -1,6 +1,7 @@
 """Crowds of visitors on the deployed lab: ``script/bench crowd``. Prints one JSON object.
 
-``pages`` compares the site with nginx and a PHP-FPM of the same size on the same node, code and database, by turns.
+``pages`` compares the site with nginx and a PHP-FPM of the same size, and with a bare prefork Apache and mod_php as in
+the how-to. All run on the same node, code and database, by turns.
 ``connections`` holds keep-alive connections open. ``overload`` sends ten times the uncached capacity.
 wrk runs on the active node and sends only to the virtual IP.
 """
@@ -22,13 +23,13 @@ from tests.faults.report import machine, told
 from tests.faults.scenarios import holder
 from tests.faults.static import session
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
-from tests.lab.nodes import VIP, on
+from tests.lab.nodes import ROOT, VIP, lab, on
 from webha_node.site.serving import CACHE_BYPASS
 from webha_node.site.webroot import link
 
 FOLDER = "/run/webha-crowd"
 IDLE_MB = 850  # of a VM, with its kernel (docs/performance.md)
-CACHED_PORT, UNCACHED_PORT = 8090, 8091
+CACHED_PORT, UNCACHED_PORT, PREFORK_PORT = 8090, 8091, 8092
 # The output changes if Apache or PHP-FPM restarts, or if the kernel kills any process for lack of memory.
 _INCIDENTS = "cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; grep oom_kill /proc/vmstat"
 _FASTCGI = f"""include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME {link()}/index.php;
@@ -43,13 +44,34 @@ http {{
     fastcgi_cache pages; fastcgi_cache_key $scheme$host$request_uri; fastcgi_cache_valid 5s;
     fastcgi_ignore_headers Cache-Control Expires; fastcgi_cache_lock on; fastcgi_cache_use_stale updating; }} }}
 }}"""
+_PREFORK = f"""Include /etc/apache2/mods-available/mpm_prefork.*
+Include /etc/apache2/mods-available/php*
+Include /etc/apache2/mods-enabled/authz_core.load
+Include /etc/apache2/mods-enabled/filter.load
+Include /etc/apache2/mods-enabled/deflate.*
+Include /etc/apache2/mods-enabled/dir.*
+Include /etc/apache2/mods-enabled/mime.*
+ServerName localhost
+Listen {PREFORK_PORT}
+User www-data
+Group www-data
+PidFile {FOLDER}/prefork.pid
+ErrorLog {FOLDER}/prefork.log
+TransferLog /var/log/nginx/access.log
+DocumentRoot {link()}
+<Directory />
+AllowOverride None
+</Directory>
+"""
 _START_PEER = f"""set -e; mkdir -p {FOLDER}; cd {FOLDER}; printf %s {shlex.quote(_NGINX)} > nginx.conf
+printf %s {shlex.quote(_PREFORK)} > prefork.conf
+systemd-run -q --collect -u crowd-prefork apache2 -D FOREGROUND -f {FOLDER}/prefork.conf
 printf '%s\\n' '[global]' 'error_log = {FOLDER}/php.log' '[peer]' 'user = www-data' 'listen = {FOLDER}/php.sock' \\
   'listen.owner = www-data' 'pm = static' "$(grep -m1 ^pm.max_children /etc/php/*/fpm/pool.d/webha.conf)" > php.conf
 systemd-run -q --collect -u crowd-php /usr/sbin/php-fpm* -F -y {FOLDER}/php.conf
 systemd-run -q --collect -u crowd-nginx nginx -c {FOLDER}/nginx.conf; sleep 2"""
 _INSTALL = """command -v wrk >/dev/null || { systemctl -q mask nginx.service; apt-get -q update;
-DEBIAN_FRONTEND=noninteractive apt-get -qy install --no-install-recommends wrk nginx-light; }"""
+DEBIAN_FRONTEND=noninteractive apt-get -qy install --no-install-recommends wrk nginx-light libapache2-mod-php; }"""
 
 
 @dataclass(frozen=True)
@@ -96,17 +118,25 @@ def run_peer(node: str) -> Iterator[None]:
         on(node, _START_PEER)
         yield
     finally:
-        on(node, f"systemctl stop crowd-nginx crowd-php; rm -rf {FOLDER}", check=False)
+        on(node, f"systemctl stop crowd-nginx crowd-php crowd-prefork; rm -rf {FOLDER}", check=False)
+
+
+def log_in() -> str | None:
+    """Return the administrator's session cookie for WordPress or Drupal, or None for another application."""
+    form = ("-d", "log=admin", "--data-urlencode", f"pwd@{ROOT}/secrets/drupal_admin_password")
+    headers = lab("run", "curl", "-si", *form, f"http://{VIP}/wp-login.php")
+    cookie = re.search(r"wordpress_logged_in_[^;]+", headers)
+    return cookie[0] if cookie else session()
 
 
 def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
     cases = {"cached": ("", CACHED_PORT), "uncached": (CACHE_BYPASS, UNCACHED_PORT)}
-    if cookie := session():
+    if cookie := log_in():
         cases["logged in"] = (cookie, UNCACHED_PORT)
     results: dict[str, object] = {}
     with run_peer(node):
         for case, (cookie, peer_port) in cases.items():
-            ports = {"webha": 80, "nginx": peer_port}
+            ports = {"webha": 80, "nginx": peer_port} | ({"mod_php": PREFORK_PORT} if cookie else {})
             contenders = {name: partial(measure_rate, node, seconds, port, cookie) for name, port in ports.items()}
             for warm_up in contenders.values():
                 warm_up()
@@ -115,7 +145,7 @@ def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
 
 
 def overload(node: str, seconds: int) -> dict[str, object]:
-    cookie = session() or CACHE_BYPASS
+    cookie = log_in() or CACHE_BYPASS
     peak = measure_rate(node, 5, 80, cookie)
     # Rejected requests return at once, so the pause sets the rate.
     load = send_load(node, seconds, min(4000, int(peak * 12) + 200), cookie=cookie, pause=1000)

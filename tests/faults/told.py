@@ -37,6 +37,7 @@ NEEDS_NOBODY = {
     "paused-10s-active": "goes on by itself",
     "packet-loss-active": "what is lost is sent again",
     "apache-hung-active": "Pacemaker starts it anew",
+    "fpm-hung-active": "systemd restarts it",
     "memory-exhausted-active": "the kernel ends who takes it",
 }
 # These last until somebody is told. The cluster ends all others by itself, mostly too soon for a message.

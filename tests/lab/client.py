@@ -10,9 +10,9 @@ from tests.lab.nodes import VIP, lab
 class Client:
     """Asks for the page twenty times a second on the usual machine, and counts what was not answered below 500."""
 
-    def __init__(self, scheme: str = "http") -> None:
+    def __init__(self, scheme: str = "http", path: str = "/") -> None:
         self.asked, self.failed, self._ended = 0, 0, threading.Event()
-        self._url = f"{scheme}://{VIP}/"
+        self._url = f"{scheme}://{VIP}{path}"
         self._thread = threading.Thread(target=self._ask)
 
     def _ask(self) -> None:

@@ -19,9 +19,14 @@ FILES = {
     "vendor/autoload.php": r"""<?php
 namespace Symfony\Component\HttpFoundation {
     class Request { public static function create(...$arguments) { return new self(); } }
+    class Response {}
+}
+namespace Symfony\Component\HttpKernel {
+    interface TerminableInterface {}
 }
 namespace Drupal\Core {
-    class DrupalKernel {
+    class DrupalKernel implements \Symfony\Component\HttpKernel\TerminableInterface {
+        public function terminate($request, $response) { error_log('the kernel has terminated'); }
         public static function createFromRequest($request, $loader, $environment) { return new self(); }
         public function boot() {}
         public function preHandle($request) {}
@@ -73,6 +78,7 @@ if (($rows['schema'] ?? 0) != \Drupal::SCHEMA) {
     http_response_code(500);
     exit("the database is not this code's\n");
 }
+isset($_GET['cacheable']) && header('Cache-Control: public, max-age=5');
 echo "<!DOCTYPE html><html><head><title>Welcome! | " . htmlspecialchars($rows['site_name']) . "</title></head>"
     . "<body><p>Stand-in for Drupal " . \Drupal::VERSION . ", served by " . gethostname() . "</p></body></html>\n";
 """,

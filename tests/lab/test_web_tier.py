@@ -1,6 +1,8 @@
 """The web tier on real nodes: PHP-FPM's failures, shared state, maintenance mode, diverging code, and the handler switch."""
 
 import json
+import sys
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -8,8 +10,22 @@ from shlex import quote
 
 import pytest
 
+from tests.lab.browser import needs_chromium
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, holder, on, pyinfra, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    VIP,
+    converge,
+    eventually,
+    everywhere,
+    holder,
+    lab,
+    on,
+    page,
+    pyinfra,
+    whole,
+)
 
 pytestmark = pytest.mark.needs("deployed")
 MPM = "curl -s 'http://127.0.0.1:8081/server-status?auto' | sed -n 's/^ServerMPM: //p'"
@@ -63,6 +79,35 @@ def test_a_file_on_one_nodes_disk_is_kept_and_reported(tmp_path: Path) -> None:
         assert [line.partition(",")[0] for line in problems] == ["nodoha2: its code differs from the release"]
     finally:
         on("nodoha2", f"rm -f {WEBROOT}/mine.txt")
+
+
+def test_cron_terminates_the_kernel() -> None:
+    if "Stand-in" not in page():
+        pytest.skip("only the stand-in logs the end of its kernel")
+    assert "the kernel has terminated" in on(
+        holder(), "runuser -u www-data -- php /usr/local/lib/webha/drupal-cron.php 2>&1"
+    )
+
+
+@needs_chromium
+def test_users_in_a_browser_see_only_their_own_pages() -> None:
+    if "Stand-in" in page():
+        pytest.skip("needs a real Drupal in WEBHA_DRUPAL_ARCHIVE")
+    lab("run", sys.executable, "-m", "tests.lab.browser", "drupal")
+
+
+def test_cached_pages_are_served_while_a_passive_node_loses_power() -> None:
+    whole()
+    passive = min(set(ADDRESSES) - {holder()})
+    try:
+        with Client(path="/?cacheable") as client:
+            assert "X-Cache: " in lab("run", "curl", "-si", f"http://{VIP}/?cacheable")
+            lab("cut", passive)
+            time.sleep(20)
+        assert client.failed == 0
+    finally:
+        lab("boot", passive)
+    whole()
 
 
 def test_a_hung_fpm_is_restarted() -> None:

@@ -2,6 +2,7 @@
 
 import json
 import re
+import sys
 import tarfile
 import urllib.parse
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from lab.layout import NODES
+from tests.lab.browser import needs_chromium
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, Run, converge, everywhere, holder, lab, on, page, whole
 
@@ -111,6 +113,11 @@ def test_somebody_logs_in_writes_and_uploads(written: str) -> None:
     assert "Written through the VIP" in page()
     found = "SELECT COUNT(*) FROM drupal.wp_posts WHERE post_title='Written through the VIP' AND post_status='publish'"
     assert set(everywhere(f'mariadb -N -B -e "SET SESSION wsrep_sync_wait=1; {found}"').values()) == {"1"}
+
+
+@needs_chromium
+def test_users_in_a_browser_see_only_their_own_pages() -> None:
+    lab("run", sys.executable, "-m", "tests.lab.browser", "wordpress")
 
 
 @pytest.mark.parametrize(

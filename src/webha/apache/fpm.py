@@ -11,6 +11,7 @@ from webha.machine.operations import Commands
 from webha.run.looks import operation, read_or_refuse
 from webha_node.site import state_folders
 from webha_node.site.fpm import SOCKET
+from webha_node.site.layout import RELEASES
 
 # A reload with a broken file ends the master. One without the site's socket was started without the drop-in, too.
 _RELOAD = """
@@ -72,7 +73,7 @@ def create_state_folders(root: str) -> Commands:
 
     + root: the volume's mount point
     """
-    site = f"{root}/.webha-releases", f"{root}/sites"
+    site = f"{root}/{RELEASES}", f"{root}/sites"
     folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS, state_folders.TEMPORARY))
     found = read_or_refuse(Directories, f"cannot read {root}", paths=(*folders, *site))
     if not any(found[path] for path in site):

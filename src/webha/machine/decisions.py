@@ -8,7 +8,8 @@ from webha.ground import ports
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
 
-COMFORTABLE_RAM_MB = 1500  # an idle node uses 850 MB (docs/performance.md); the rest is for PHP and the page cache
+MINIMUM_RAM_MB = 1200  # an idle node uses 850 MB, and an overloaded one with four PHP workers 200 MB more
+FORMER_MINIMUM_RAM_MB = 900  # of 0.3.0; existing clusters only get a warning above it
 REBOOT_GAP_MINUTES = 15  # for a node to boot and catch up before the next one goes down
 _DAY_MINUTES = 24 * 60
 
@@ -18,13 +19,14 @@ def shortcomings(
 ) -> list[str]:
     """Return a sentence for everything that keeps ``machines`` from becoming the cluster: node, finding, way out."""
     found = []
+    ram_mb = _choose_minimum_ram(machines, data)
     for name, machine in sorted(machines.items()):
         if machine is None:
             found.append(
                 f"{name}: cannot read its state: is it a Debian machine that lets you in as root or with sudo?"
             )
         else:
-            found += [f"{name}: {sentence}" for sentence in _of_one(machine, addresses[name], data, releases)]
+            found += [f"{name}: {sentence}" for sentence in _of_one(machine, addresses[name], data, releases, ram_mb)]
     known = {name: machine for name, machine in machines.items() if machine is not None}
     for (one, first), (other, second) in combinations(sorted(known.items()), 2):
         skew = abs(first.clock_offset - second.clock_offset)
@@ -80,13 +82,11 @@ def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
     small = [
         f"{name} ({machine.ram_mb} MB)"
         for name, machine in sorted(machines.items())
-        if machine is not None and machine.ram_mb < COMFORTABLE_RAM_MB
+        if machine is not None and machine.ram_mb < MINIMUM_RAM_MB
     ]
     if not small:
         return []
-    return [
-        f"little memory on {', '.join(small)}: an idle node uses about 850 MB, so a few visitors can exhaust it; use 2 GB"
-    ]
+    return [f"little memory on {', '.join(small)}: a node under load needs {MINIMUM_RAM_MB} MB; use 2 GB"]
 
 
 def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
@@ -127,16 +127,23 @@ def kept_down(unit: str, enabled: str) -> str:
     return ""
 
 
-def _of_one(machine: Machine, address: str, data: Settings, releases: Collection[int]) -> list[str]:
+def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) -> int:
+    if data.minimum_ram_mb is not None:
+        return data.minimum_ram_mb
+    processes = {listener.process for machine in machines.values() if machine for listener in machine.listeners}
+    return FORMER_MINIMUM_RAM_MB if "glusterd" in processes else MINIMUM_RAM_MB
+
+
+def _of_one(machine: Machine, address: str, data: Settings, releases: Collection[int], ram_mb: int) -> list[str]:
     found = []
     if machine.system != "debian" or machine.release not in releases:
         wanted = " or ".join(map(str, releases))
         found.append(f"runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian {wanted}")
     if not machine.root:
         found.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
-    if machine.ram_mb < data.minimum_ram_mb:
+    if machine.ram_mb < ram_mb:
         found.append(
-            f"has {machine.ram_mb} MB of memory, {data.minimum_ram_mb} MB are needed (the document's first error: MySQL ran out of memory): "
+            f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed (the document's first error: MySQL ran out of memory): "
             "choose a larger flavor, or lower minimum_ram_mb"
         )
     if machine.disk_mb < data.minimum_disk_mb:

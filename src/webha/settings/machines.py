@@ -83,7 +83,7 @@ class Machines:
     # --- what a machine needs -----------------------------------------------------------------------------------------
     # tasks/guards.py refuses a machine with less (the how-to's §3: "no había RAM suficiente").
 
-    minimum_ram_mb: Annotated[int, number(0, 10**9)] = 900  # the least memory of a machine
+    minimum_ram_mb: Annotated[int, number(0, 10**9)] | None = None  # the least memory of a machine; None: 1200, or 900 in an existing cluster
     minimum_disk_mb: Annotated[int, number(0, 10**9)] = 3000  # the least free disk
     maximum_clock_skew: Annotated[float, number(0, 3600, whole=False)] = 1.0  # seconds by which two nodes' clocks may differ
 

@@ -48,7 +48,8 @@ def test_three_good_machines_have_no_shortcomings():
     "changes",
     [
         {"release": 12},
-        {"ram_mb": 900, "disk_mb": 3000},
+        {"ram_mb": 1200, "disk_mb": 3000},
+        {"ram_mb": 900, "listeners": (Listener(24007, "glusterd"),)},
         {"clock_offset": 1.0},
         {"addresses": ("192.168.0.9", "10.0.0.2", "10.0.0.250")},
         {"addresses": ()},
@@ -65,6 +66,7 @@ def test_three_good_machines_have_no_shortcomings():
     ids=[
         "Debian 12",
         "just enough",
+        "an existing cluster",
         "clock at the limit",
         "more addresses",
         "no address seen",
@@ -85,7 +87,7 @@ def test_what_is_good_enough_is_not_complained_about(changes):
         ({"release": None}, "runs debian ", "install Debian 12 or 13"),
         ({"system": "", "release": None}, "runs an unknown system", "install Debian 12 or 13"),
         ({"root": False}, "commands do not run as root", "set _sudo in inventory.py"),
-        ({"ram_mb": 899}, "has 899 MB of memory, 900 MB are needed", "lower minimum_ram_mb"),
+        ({"ram_mb": 1199}, "has 1199 MB of memory, 1200 MB are needed", "lower minimum_ram_mb"),
         ({"disk_mb": 2999}, "has 2999 MB of free disk, 3000 MB are needed", "free some, or lower minimum_disk_mb"),
         (
             {"addresses": ("10.0.0.9",)},
@@ -170,8 +172,7 @@ def test_the_reboot_time_is_read_from_apt(tmp_path, enabled, time):
     assert execute(shell.script(script), env={**os.environ, "APT_CONFIG": str(config)}).stdout == time
 
 
-def test_a_machine_of_one_gigabyte_is_accepted_with_a_warning():
-    assert found(ram_mb=967) == []
+def test_a_machine_of_one_gigabyte_gets_a_warning():
     (warning,) = find_memory_shortage({"a": machine(1), "b": machine(2, ram_mb=967), "c": None})
     assert warning.startswith("little memory on b (967 MB): ")
     assert find_memory_shortage({"a": machine(1, ram_mb=1974)}) == []
