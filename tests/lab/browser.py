@@ -104,6 +104,7 @@ def check_site(application: type[Drupal | WordPress]) -> None:
                 seen = [name for name in names if name in page]
                 assert seen == expected, f"{path} shows {seen} instead of {expected}"
 
+        anonymous.delete_all_cookies()  # WordPress's login page has set one
         anonymous.read_page("/")
         headers = [anonymous.execute_script(_READ_CACHE_HEADER) for _ in range(3)]
         assert any(str(header).startswith("HIT") for header in headers), f"the front page is not cached: {headers}"

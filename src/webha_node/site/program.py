@@ -28,7 +28,6 @@ from webha_node.site import (
     outgoing,
     placing,
     serving,
-    webroot,
 )
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
@@ -128,7 +127,7 @@ def remove(site: Application, releases: list[str]) -> None:
 def begin(site: Application, release: str) -> None:
     """Make a placed release the first one of a volume that holds none."""
     first_release.begin(site.root, release)
-    webroot.follow(site.root)
+    serving.reload(site.root)  # after a reset, PHP may still hold the previous site's code
     serving.note(site.root)
 
 
