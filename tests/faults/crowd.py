@@ -146,9 +146,9 @@ def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
 
 def overload(node: str, seconds: int) -> dict[str, object]:
     cookie = log_in() or CACHE_BYPASS
-    peak = measure_rate(node, 5, 80, cookie)
-    # Rejected requests return at once, so the pause sets the rate.
-    load = send_load(node, seconds, min(4000, int(peak * 12) + 200), cookie=cookie, pause=1000)
+    peak = measure_rate(node, 20, 80, cookie)
+    # A connection sends a request about every 1.5 s: it pauses for 1 s, and most rejections take 0.5 s.
+    load = send_load(node, seconds, min(4000, int(peak * 17)), cookie=cookie, pause=1000)
     time.sleep(10)
     return {
         "peak_per_s": peak,
