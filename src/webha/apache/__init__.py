@@ -1,4 +1,7 @@
-"""Apache with PHP on every node (§2.2): its typed state and its decisions, which know nothing of pyinfra."""
+"""Apache with PHP on every node (§2.2).
+
+The typed state and the decision logic in this package do not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
 

@@ -1,4 +1,4 @@
-"""The node's Apache."""
+"""Facts about Apache and PHP on a node."""
 
 from typing import ClassVar
 
@@ -11,11 +11,11 @@ from webha_node.site.webroot import link
 PID = "/run/apache2/apache2.pid"
 RUNNING = f"[ -e {PID} ] && [ -d /proc/$(cat {PID}) ]"
 SHOW_UNIT = f"systemctl show -p Type,ActiveState,SubState,UnitFileState {state.UNIT}"
-RELOADED = "/run/webha/apache.reloaded"  # holds the server's PID, as old as our last graceful reload of it
+RELOADED = "/run/webha/apache.reloaded"  # contains the server's PID; its mtime is the last graceful reload
 
 SERVER_CONF = "webha-server"
 SWITCH_MARKER = "/var/lib/webha/php-switch"
-# PHP-FPM writes its PID file again at each reload.
+# PHP-FPM rewrites its PID file on each reload.
 _STALE_FPM = """for pid in /run/php/php*-fpm.pid; do
   v=${pid#/run/php/php}; v=${v%-fpm.pid}
   [ -z "$(find "/etc/php/$v/fpm" "/etc/php/$v/mods-available" -newer "$pid" 2>/dev/null)" ] || echo "$v"
@@ -23,9 +23,12 @@ done"""
 
 
 class WebConfiguration(Probe[WebNode]):
-    """The PHP handler and the page cache that a node is configured for.
+    """The PHP handler and the page cache lifetime that a node is configured for.
 
-    Example: ``WebNode(handler="fpm", cache_seconds=5, is_running=True, is_switching=False, stale_fpm=())``
+    Example::
+
+        host.get_fact(WebConfiguration)
+        # WebNode(handler="fpm", cache_seconds=5, is_running=True, is_switching=False, stale_fpm=())
     """
 
     statuses: ClassVar = {"deployed": (1,), "apache runs": (1,), "switching": (1,)}
@@ -55,7 +58,13 @@ class WebConfiguration(Probe[WebNode]):
 
 
 class Webroot(Probe[str]):
-    """Where the link leads at which the web server begins; empty: it is not there."""
+    """The target of the DocumentRoot symlink, or an empty string if the symlink does not exist.
+
+    Example::
+
+        host.get_fact(Webroot)
+        # "/var/www/html/drupal"
+    """
 
     def command(self) -> str:
         return probe.script({"link": f"[ ! -L {link()} ] || readlink {link()}"})
@@ -65,7 +74,17 @@ class Webroot(Probe[str]):
 
 
 class Apache(Probe[state.Server]):
-    """One :class:`webha.apache.state.Server`; ``health_port`` is where the loopback vhost shows server-status."""
+    """Apache's state: its enabled modules and sites, and when it last loaded its configuration.
+
+    Returns an :class:`ApacheState`.
+
+    + health_port: port of the loopback virtual host that serves server-status
+
+    Example::
+
+        host.get_fact(Apache, health_port=8081)
+        # ApacheState(installed=True, running=True, handed=True, mpm="mpm_event", ...)
+    """
 
     statuses: ClassVar = {"installed": ABSENT, "running": (1,), "status": ANY, "unit": ANY}
 

@@ -1,4 +1,4 @@
-"""Operations on PHP-FPM, and on the folders in which PHP keeps state between requests."""
+"""Operations for PHP-FPM and for the directories in which PHP keeps state between requests."""
 
 from pyinfra.context import host
 
@@ -13,7 +13,8 @@ from webha_node.site import state_folders
 from webha_node.site.fpm import SOCKET
 from webha_node.site.layout import RELEASES
 
-# A reload with a broken file ends the master. One without the site's socket was started without the drop-in, too.
+# A reload with an invalid configuration terminates the master process. A master without the site's socket was also
+# started without the drop-in, so it is restarted.
 _RELOAD = """
 said=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$said" >&2; exit 1; }
 if [ -S "$3" ]; then systemctl reload-or-restart "$2"; else systemctl restart "$2"; fi
@@ -22,18 +23,22 @@ if [ -S "$3" ]; then systemctl reload-or-restart "$2"; else systemctl restart "$
 
 @operation()
 def reload_fpm(debian: int) -> Commands:
-    """Reload PHP-FPM if its configuration is newer than the running one, and wait until it has read it.
+    """Reload PHP-FPM if its configuration has changed, and wait until the new one is loaded.
 
-    + debian: the node's Debian release
+    + debian: major version of the node's Debian release
+
+    Example::
+
+        reload_fpm(debian=13)
     """
     version = PHP_VERSIONS[debian]
     if version not in read_or_refuse(WebConfiguration, "cannot read the state of PHP-FPM").stale_fpm:
         host.noop("PHP-FPM runs the configuration on disk")
         return
-    unit, pid = get_fpm_unit(debian), f"/run/php/php{version}-fpm.pid"
+    unit, pid_file = get_fpm_unit(debian), f"/run/php/php{version}-fpm.pid"
     yield shell.script(_RELOAD, version, unit, SOCKET)
     yield shell.until(
-        f'[ -e {pid} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer {pid})" ]',
+        f'[ -e {pid_file} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer {pid_file})" ]',
         60,
         "PHP-FPM to read its configuration",
         f"journalctl -q -n 15 --no-pager -o cat -u {unit}",
@@ -44,7 +49,11 @@ def reload_fpm(debian: int) -> Commands:
 def stop_fpm(debian: int) -> Commands:
     """Stop and disable PHP-FPM if it has this project's pools. An unmanaged PHP-FPM is left alone.
 
-    + debian: the node's Debian release
+    + debian: major version of the node's Debian release
+
+    Example::
+
+        stop_fpm(debian=13)
     """
     path = get_fpm_pools_path(debian)
     if read_or_refuse(Files, f"cannot read the state of {path}", paths=(path,))[path].exists:
@@ -55,9 +64,15 @@ def stop_fpm(debian: int) -> Commands:
 
 @operation()
 def mark_switch(*, present: bool) -> Commands:
-    """Record that this node is switching its PHP handler, so that the next run finishes an interrupted switch.
+    """Manage the marker file which records that this node is switching its PHP handler.
 
-    + present: whether the switch begins or has ended
+    The marker lets the next run finish an interrupted switch.
+
+    + present: true when the switch begins, false when it has finished
+
+    Example::
+
+        handler_switch_marker(present=True)
     """
     if read_or_refuse(WebConfiguration, "cannot read Apache's configuration").is_switching == present:
         host.noop("the switch is recorded" if present else "no switch is recorded")
@@ -69,16 +84,22 @@ def mark_switch(*, present: bool) -> Commands:
 
 @operation()
 def create_state_folders(root: str) -> Commands:
-    """Create the folders for sessions and temporary files on the volume. Does nothing while the volume holds no site.
+    """Create the directories for PHP sessions and temporary files on the volume.
 
-    + root: the volume's mount point
+    Does nothing while the volume holds no site.
+
+    + root: mount point of the volume
+
+    Example::
+
+        create_state_folders(root="/var/www/html/drupal")
     """
-    site = f"{root}/{RELEASES}", f"{root}/sites"
+    site_paths = f"{root}/{RELEASES}", f"{root}/sites"
     folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS, state_folders.TEMPORARY))
-    found = read_or_refuse(Directories, f"cannot read {root}", paths=(*folders, *site))
-    if not any(found[path] for path in site):
+    states = read_or_refuse(Directories, f"cannot read {root}", paths=(*folders, *site_paths))
+    if not any(states[path] for path in site_paths):
         host.noop("the volume holds no site yet")
-    elif missing := [path for path in folders if found[path] is None]:
+    elif missing := [path for path in folders if states[path] is None]:
         yield shell.script('umask 022; install -d -m 700 -o www-data -g www-data "$@"', *missing)
     else:
         host.noop("the folders exist")

@@ -1,4 +1,7 @@
-"""The choice between PHP-FPM and mod_php, and of the page cache's lifetime. Unset means what the cluster already runs."""
+"""Choose between PHP-FPM and mod_php, and choose the page cache's lifetime.
+
+If a setting is unset, the cluster keeps what it already runs.
+"""
 
 import re
 from collections.abc import Mapping
@@ -15,18 +18,21 @@ _MOD_PHP_MODULE = re.compile(r"mpm_prefork|mpm_itk|php[\d.]*")
 
 @dataclass(frozen=True)
 class WebNode(AsJson):
-    """The web tier of one node, as configured on its disk."""
+    """The PHP handler and page cache settings of one node, as configured on its disk."""
 
-    handler: str | None = None  # None: not deployed yet
+    handler: str | None = None  # None if Apache is not deployed yet
     cache_seconds: int = 0
-    is_running: bool = False  # Apache
-    is_switching: bool = False  # a switch of the handler began here and has not finished
+    is_running: bool = False  # Apache is running
+    is_switching: bool = False  # a handler switch began on this node and has not finished
     stale_fpm: tuple[str, ...] = ()  # PHP versions whose FPM configuration is newer than its last start or reload
 
 
 @dataclass(frozen=True)
 class WebTier:
-    """The desired web tier. ``to_switch`` names the nodes that must leave service to change their handler."""
+    """The desired PHP handler and page cache lifetime of the cluster.
+
+    ``to_switch`` names the nodes that must leave service to change their handler.
+    """
 
     handler: str
     cache_seconds: int = 0
@@ -34,24 +40,30 @@ class WebTier:
 
     @property
     def is_fpm(self) -> bool:
-        """Whether PHP runs in PHP-FPM."""
+        """True if PHP runs in PHP-FPM."""
         return self.handler == FPM
 
     def get_handler_to_install(self, node: str) -> str:
-        """Return the handler whose package can be installed on ``node`` now. mod_php's changes the MPM, so it waits for the node's turn."""
+        """Return the handler whose package can be installed on ``node`` now.
+
+        Installing mod_php's package changes the MPM, so it must wait until the node's turn to switch.
+        """
         return FPM if node in self.to_switch else self.handler
 
 
 def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: str) -> WebTier:
-    """Decide the handler and the cache lifetime. ``rules`` is the text of apache_rules. Raises ValueError on a conflict."""
+    """Choose the PHP handler and the page cache lifetime.
+
+    ``rules`` is the text of apache_rules. Raises ValueError if the settings conflict.
+    """
     if unknown := [name for name, node in nodes.items() if node is None]:
         raise ValueError(f"cannot read Apache's configuration on {', '.join(unknown)}; run tasks/status.py")
     deployed = {name: node for name, node in nodes.items() if node is not None and node.handler is not None}
     current = {str(node.handler) for node in deployed.values()}
     if data.php_handler is None and len(current) > 1:
-        found = ", ".join(f"{name} has {node.handler}" for name, node in deployed.items())
+        handlers = ", ".join(f"{name} has {node.handler}" for name, node in deployed.items())
         raise ValueError(
-            f"a switch of the PHP handler was interrupted ({found}): set php_handler to the one you want and run this again"
+            f"a switch of the PHP handler was interrupted ({handlers}): set php_handler to the one you want and run this again"
         )
     obstacle = _find_fpm_obstacle(data, rules)
     default = min(current, default=MOD_PHP if obstacle else FPM)
@@ -70,10 +82,10 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
 
 
 def _find_fpm_obstacle(data: Settings, rules: str) -> str:
-    """Describe a setting that only works with mod_php; return an empty string if there is none."""
-    if found := _MOD_PHP_DIRECTIVE.search(rules):
-        line = rules.count("\n", 0, found.start()) + 1
-        return f"{data.apache_rules}, line {line} (apache_rules): {found[1]} does not work with PHP-FPM. Move the value to php_settings"
+    """Describe a setting that works only with mod_php, or return an empty string if there is none."""
+    if match := _MOD_PHP_DIRECTIVE.search(rules):
+        line = rules.count("\n", 0, match.start()) + 1
+        return f"{data.apache_rules}, line {line} (apache_rules): {match[1]} does not work with PHP-FPM. Move the value to php_settings"
     if module := next(filter(_MOD_PHP_MODULE.fullmatch, data.apache_modules), None):
         return f"apache_modules has {module}, which does not work with PHP-FPM. Remove it"
     return ""

@@ -1,4 +1,4 @@
-"""What Apache's step puts on every node."""
+"""Files and directories that the Apache task installs on every node."""
 
 from webha.apache.facts import RELOADED, SERVER_CONF, SWITCH_MARKER
 from webha.apache.state import AGENT, PHP_VERSIONS, UNIT
@@ -8,16 +8,16 @@ from webha_node.watch.looks import OVERLOAD_MARKER
 HEALTH = f"{LIBRARY}/health"
 SITES = ("webha", "webha-health")
 PROTECTION = "webha-protection"
-CERTIFICATE = "/etc/apache2/webha-site.pem"  # its key, too
-STATUS_USERS = "/etc/apache2/webha-status.htpasswd"  # who may see the status page
+CERTIFICATE = "/etc/apache2/webha-site.pem"  # also contains the private key
+STATUS_USERS = "/etc/apache2/webha-status.htpasswd"  # users who may view the status page
 APACHE_DROP_IN = drop_in(UNIT)
 TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
 PREPEND = f"{LIBRARY}/prepend.php"
-RUNTIME = "/run/webha-php"  # locks of prepend.php and of the page cache
+RUNTIME = "/run/webha-php"  # lock files of prepend.php and the page cache
 LOGS = {
     "/var/log/apache2": "0750 root adm",
     RUNTIME: "0700 www-data www-data",
-}  # the first as Debian's package makes it
+}  # /var/log/apache2 has the same mode and owner as in Debian's package
 
 
 def php_settings(debian: int, *, fpm: bool = False) -> str:
@@ -41,17 +41,17 @@ def list_fpm_files(debian: int) -> tuple[str, ...]:
 
 
 def commands(debian: int) -> str:
-    """Return the path of our settings of PHP on the command line, cron's."""
+    """Return the path of the managed settings for command-line PHP, which cron uses."""
     return f"/etc/php/{PHP_VERSIONS[debian]}/cli/conf.d/90-webha.ini"
 
 
 def server(debian: int) -> Part:
-    """Return the web server as it is on this Debian release."""
+    """Return the manifest of Apache and PHP on this Debian release."""
     return Part(
         "Apache and PHP",
         files=(
-            *(f"/etc/apache2/sites-enabled/{one}.conf" for one in SITES),
-            *(f"/etc/apache2/sites-available/{one}.conf" for one in SITES),
+            *(f"/etc/apache2/sites-enabled/{site}.conf" for site in SITES),
+            *(f"/etc/apache2/sites-available/{site}.conf" for site in SITES),
             f"/etc/apache2/conf-enabled/{PROTECTION}.conf",
             f"/etc/apache2/conf-available/{PROTECTION}.conf",
             f"/etc/apache2/conf-enabled/{SERVER_CONF}.conf",
@@ -71,7 +71,7 @@ def server(debian: int) -> Part:
             TMPFILES,
             RELOADED,
         ),
-        # Pacemaker's Apache, which systemd does not know of.
+        # Stop the Apache that Pacemaker started, which systemd does not track.
         stop=f"[ ! -e {APACHE_DROP_IN} ] || systemctl stop {UNIT} || :; "
         "[ ! -e /etc/apache2/sites-enabled/webha.conf ] || pkill -x apache2 || :; "
         f"[ ! -e {get_fpm_pools_path(debian)} ] || systemctl stop {get_fpm_unit(debian)} || :; "

@@ -1,4 +1,4 @@
-"""Apache's sites and modules; the server itself is Pacemaker's (the document's §2.2 and §3)."""
+"""Operations for Apache's sites and modules. Pacemaker runs the server (§2.2 and §3 of the how-to)."""
 
 from base64 import b64encode
 from collections.abc import Iterable, Mapping
@@ -19,13 +19,19 @@ from webha_node.site.webroot import link
 
 @operation()
 def webroot(docroot: str) -> Commands:
-    """Own that the sites' DocumentRoot is there, a link on this node's disk. Does nothing where it is.
+    """Ensure that the DocumentRoot exists, as a symlink on this node's disk.
 
-    A new one leads to the ``docroot`` on the volume; who changes the release moves it from then on (:mod:`webha_node.site.webroot`).
+    An existing symlink is left unchanged, because release changes update it (:mod:`webha_node.site.webroot`).
+
+    + docroot: the directory on the volume that a new symlink points to
+
+    Example::
+
+        webroot(docroot="/var/www/html/drupal")
     """
-    leads = read_or_refuse(Webroot, f"cannot read {link()}")
-    if leads:
-        host.noop(f"it leads to {leads}")
+    target = read_or_refuse(Webroot, f"cannot read {link()}")
+    if target:
+        host.noop(f"it leads to {target}")
     else:
         yield shell.script('umask 022; mkdir -p "${1%/*}"; ln -sn "$2" "$1"', str(link()), docroot)
 
@@ -39,31 +45,44 @@ def sites(
     *,
     check_only: bool = False,
 ) -> Commands:
-    """Own the named sites and the server's ``protections`` (name to content), and that they, the ``modules``, and not Debian's default
-    site, are enabled.
+    """Manage and enable Apache's virtual hosts, server-wide configuration files and modules.
 
-    Modules that conflict with the MPM among ``modules`` are disabled. With ``check_only`` the configuration is validated, not applied.
+    Debian's default site is disabled, and so are modules that conflict with the MPM among ``modules``. ``apache2 -t``
+    must accept the whole configuration before any file is written. Does nothing if everything is already as desired. A
+    running server loads the changes with :func:`reload_apache`.
 
-    ``apache2 -t`` must accept the whole before a file lands. Does nothing where all is so already. The running server
-    reads it with :func:`configuration_in_force`.
+    + contents: the text of each file in sites-available, by name
+    + protections: the text of each file in conf-available, by name
+    + modules: names of the modules to enable
+    + health_port: port of the health check's virtual host on the loopback interface
+    + check_only: whether to validate the configuration without applying it
+
+    Example::
+
+        sites(
+            contents={"webha": site_text, "webha-health": health_text},
+            protections={"webha-protection": protection_text},
+            modules=["mpm_event", "proxy", "proxy_fcgi", "rewrite"],
+            health_port=8081,
+        )
     """
     server = host.get_fact(Apache, health_port=health_port)
-    texts = [("conf", "conf", *one) for one in protections.items()]
-    texts += [("site", "sites", *one) for one in contents.items()]
+    texts = [("conf", "conf", *item) for item in protections.items()]
+    texts += [("site", "sites", *item) for item in contents.items()]
     files = [File(f"/etc/apache2/{folder}-available/{name}.conf", text) for _, folder, name, text in texts]
     states = host.get_fact(Files, paths=tuple(file.path for file in files))
-    wanted = set(all_of(modules))
-    others = state.find_conflicting_modules(wanted)
+    desired = set(all_of(modules))
+    conflicting = state.find_conflicting_modules(desired)
     if server is None or states is None:
         yield shell.refusal("cannot read Apache's configuration")
     elif not server.installed:
         yield shell.refusal("Apache is not installed")
-    elif foreign := [path for path, one in states.items() if one.exists and not one.ours]:
+    elif foreign := [path for path, file_state in states.items() if file_state.exists and not file_state.ours]:
         yield shell.refusal(f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first")
     elif (
         any(file.differs(states[file.path]) for file in files)
-        or not wanted <= server.modules
-        or others & server.modules
+        or not desired <= server.modules
+        or conflicting & server.modules
         or not set(contents) <= server.sites
         or not set(protections) <= server.confs
         or "000-default" in server.sites
@@ -71,10 +90,10 @@ def sites(
         lines = "".join(
             f"{kind} {folder} {name} {b64encode(text.encode()).decode()}\n" for kind, folder, name, text in texts
         )
-        on, off = " ".join(sorted(wanted)), " ".join(sorted(others))
-        yield tried(sites_and(on, off, health_port), lines.encode())
+        to_enable, to_disable = " ".join(sorted(desired)), " ".join(sorted(conflicting))
+        yield tried(sites_and(to_enable, to_disable, health_port), lines.encode())
         if not check_only:
-            yield shell.script(f'{APPLY}\napply /etc/apache2 "$1" "$2"', on, off, stdin=lines)
+            yield shell.script(f'{APPLY}\napply /etc/apache2 "$1" "$2"', to_enable, to_disable, stdin=lines)
     else:
         host.noop("virtual hosts and modules are as set")
 
@@ -85,11 +104,20 @@ _BACK = f"! systemctl -q is-active pacemaker || {{ {RUNNING}; }}"
 
 @operation()
 def configuration_in_force(health_port: int) -> Commands:
-    """Own that a running Apache has read the configuration on disk (its own and PHP's): graceful, no request is lost.
+    """Reload Apache gracefully if its own or PHP's configuration has changed since it was loaded.
 
-    Decides from the time the server last read its configuration. One that somebody started with threads is ended, for Pacemaker to
-    start anew: no reload changes that, and what it hands out is no page. Does nothing where Apache does not run: Pacemaker
-    starts it. Refuses to reload what ``apache2 -t`` does not accept.
+    A graceful reload loses no requests. A server that runs with a different MPM than the configured one is terminated
+    instead, so that Pacemaker starts it again. A reload cannot change the MPM, and such a server does not deliver
+    working pages.
+
+    Does nothing if Apache is not running, because Pacemaker starts it. Refuses to load a configuration that ``apache2
+    -t`` rejects.
+
+    + health_port: port of the health check's virtual host on the loopback interface
+
+    Example::
+
+        reload_apache(health_port=8081)
     """
     server = read_or_refuse(Apache, "cannot read the state of Apache", health_port=health_port)
     if not server.running:
@@ -100,15 +128,17 @@ def configuration_in_force(health_port: int) -> Commands:
     elif not server.stale:
         host.noop("Apache runs the configuration on disk")
     else:
-        # Times count whole seconds: that of the reload must end up past those of the files. One that systemd started itself may have ended
-        # meanwhile: its private /tmp goes when its unit is handed over, and PHP's opcache makes a file there at each reload.
+        # Timestamps are in whole seconds, so the sleep makes the reload's later than the files'. A server that systemd
+        # started may have exited in the meantime: it loses its private /tmp when the unit is handed over to Pacemaker,
+        # and PHP's opcache creates a file there on each reload.
         yield shell.script(
             f"apache2ctl -t 2>/dev/null || apache2ctl -t; sleep 1.1; {{ {RUNNING}; }} || exit 0; "
             f"kill -USR1 $(cat {PID}); mkdir -p $(dirname {RELOADED}); cp {PID} {RELOADED}"
         )
 
 
-# A running unit with processes is a server that systemd started itself, before the unit was handed over. It goes on (KillMode=none).
+# A unit in the running state is a server that systemd started before the handover. Stopping the unit leaves that server
+# running (KillMode=none).
 _HAND_OVER = f"""
 {RELOAD_FOR}
 [ "$(systemctl show -p SubState --value {state.UNIT})" != running ] || systemctl stop {state.UNIT}
@@ -120,9 +150,16 @@ systemctl start {state.UNIT} || {{ journalctl -q -n 15 --no-pager -o cat -u {sta
 
 @operation()
 def handed_over(health_port: int) -> Commands:
-    """Own that systemd's unit of Apache is the cluster's: it starts, restarts and stops nothing, and a reload is graceful.
+    """Hand control of Apache over from systemd to Pacemaker.
 
-    A server that systemd runs itself goes on, as Pacemaker's. Does nothing where the unit is handed over already.
+    Afterwards the systemd unit no longer starts, restarts or stops the server, and reloading the unit is graceful. A
+    server that systemd started keeps running under Pacemaker. Does nothing if the unit is already handed over.
+
+    + health_port: port of the health check's virtual host on the loopback interface
+
+    Example::
+
+        hand_over_to_pacemaker(health_port=8081)
     """
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or server.handed is None:
@@ -135,7 +172,16 @@ def handed_over(health_port: int) -> Commands:
 
 @operation()
 def ready_for_the_cluster(health_port: int) -> Commands:
-    """Assert that Apache is there for Pacemaker to start, with its health site; never changes anything."""
+    """Assert that Apache and its health check site are installed, so that Pacemaker can start it.
+
+    This operation never changes anything.
+
+    + health_port: port of the health check's virtual host on the loopback interface
+
+    Example::
+
+        assert_ready_for_pacemaker(health_port=8081)
+    """
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or not server.installed or "webha-health" not in server.sites:
         yield shell.refusal(

@@ -1,7 +1,8 @@
-"""The owner's Apache rules (``apache_rules``), adapted so that they add to the built-in access rules.
+"""Adapt the site owner's ``apache_rules`` so that they add to the built-in access rules.
 
-Apache merges Location and If sections last, and a section's Require lines replace all earlier ones, those of .htaccess
-files included (httpd manual, "Configuration Sections"). A password for the whole site would open every closed folder.
+Apache merges Location and If sections last, and a section's Require lines replace all earlier ones, including those
+from .htaccess files (httpd manual, "Configuration Sections"). Unadapted, a password for the whole site would open every
+denied directory.
 """
 
 import re
@@ -12,12 +13,13 @@ _OPENING = re.compile(r"\s*<(\w+)\s*(.*?)\s*>\s*$", re.DOTALL)
 _LOGICAL_LINE = re.compile(r"(?:.*\\\n)*.*\n?")
 _PATH_SECTIONS = ("location", "locationmatch", "directory", "directorymatch", "files", "filesmatch")
 _SCOPES = (*_PATH_SECTIONS, "if", "elseif", "else")
-# No rule names these, so a section that matches one of them is a general rule.
+# No real rule names these files, so a section that matches one of them is a general rule.
 _SAMPLE_FILES = ("webha-sample/webha-sample.php", "webha-sample/webha-sample.txt")
 
 _GENERAL = "    AuthMerging And\n"
-# Apache merges all matching Location sections before it applies them, so a later "And" also brings back the rule
-# against other PHP files that an earlier section had replaced. That rule yields to this variable (protected-*.part).
+# Apache merges all matching Location sections before it applies them. A later "And" therefore also restores the rule
+# that denies other PHP files, even if an earlier section replaced it. This variable disables that rule
+# (protected-*.part).
 _SPECIFIC = "    SetEnvIfExpr true WEBHA_OWNER_RULE\n"
 
 
@@ -31,29 +33,29 @@ class _Section:
 
 
 def add_auth_merging(rules: str, webroot: str, uploads: str) -> str:
-    """Insert ``AuthMerging And`` into each section that has access rules for the whole site or for all uploads.
+    """Insert ``AuthMerging And`` into sections with access rules for the whole site or all uploads.
 
-    A section for particular paths still replaces earlier rules: it is the documented way to allow a PHP file or to
-    exempt a path from a password. So does a section that sets AuthMerging itself.
+    A section for specific paths still replaces earlier rules, because that is the documented way to allow a PHP file or
+    to exempt a path from a password. A section that sets AuthMerging itself is left unchanged.
 
     + rules: the text of the owner's file
     + webroot: the DocumentRoot
-    + uploads: the URL path of the uploads, without slashes around it
+    + uploads: the URL path of the uploads, without leading or trailing slashes
     """
     lines = _LOGICAL_LINE.findall(rules)
     stack = [_Section("", -1, [f"{folder}/{name}" for folder in ("", f"/{uploads}") for name in _SAMPLE_FILES])]
     for number, line in enumerate(lines):
-        word = next(iter(line.lower().split()), "")
+        directive = next(iter(line.lower().split()), "")
         if (opening := _OPENING.match(line)) and (kind := opening[1].lower()) in _SCOPES:
             samples = [url for url in stack[-1].samples if _matches_url(kind, opening[2], url, webroot)]
             stack.append(_Section(kind, number, samples))
-        elif word == f"</{stack[-1].kind}>" and len(stack) > 1:
+        elif directive == f"</{stack[-1].kind}>" and len(stack) > 1:
             section = stack.pop()
             if section.has_require and not section.has_merging:
                 lines[section.line_number] += _get_addition(section)
-        elif word == "require":
+        elif directive == "require":
             stack[-1].has_require = True
-        elif word == "authmerging":
+        elif directive == "authmerging":
             stack[-1].has_merging = True
     return "".join(lines)
 
@@ -61,12 +63,15 @@ def add_auth_merging(rules: str, webroot: str, uploads: str) -> str:
 def _get_addition(section: _Section) -> str:
     if section.samples:
         return _GENERAL
-    # Directory and Files sections are merged before the built-in rule, which replaces theirs: it must not yield to them.
+    # Directory and Files sections are merged before the built-in rule, which replaces theirs. They must not disable it.
     return "" if section.kind.startswith(("directory", "files")) else _SPECIFIC
 
 
 def _matches_url(kind: str, argument: str, url: str, webroot: str) -> bool:
-    """Whether a section can apply to the URL. Conditions and patterns that Python cannot evaluate count as a match."""
+    """Return True if a section can apply to the URL.
+
+    Conditions and patterns that Python cannot evaluate count as a match.
+    """
     if kind not in _PATH_SECTIONS:
         return True
     subject = {"location": url, "directory": f"{webroot}{url}", "files": url.rpartition("/")[2]}[

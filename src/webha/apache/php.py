@@ -1,4 +1,4 @@
-"""PHP's files on a node: its settings, the PHP-FPM pools and the script that runs before each request."""
+"""Render PHP's settings, the PHP-FPM pools and the script that runs before each request."""
 
 from webha.apache import limits, manifest
 from webha.apache.handler import WebTier
@@ -14,27 +14,31 @@ from webha_node.site.apps import APPS
 from webha_node.site.webroot import link
 from webha_node.watch.looks import OVERLOAD_MARKER
 
-# Limits for pages that would break the installer, updates and drush.
+# Limits for web requests that would break the installer, updates and drush.
 _WEB_ONLY = ("memory_limit", "open_basedir", "disable_functions", "auto_prepend_file", "auto_append_file")
-# How long a request may wait for a worker. Under mod_php a health check can wait as long, and readiness allows it 8 s.
+# The maximum time that a request waits for a worker. Under mod_php a health check can wait just as long, and the
+# readiness check allows it 8 s.
 _FPM_WAIT_SECONDS, _MOD_PHP_WAIT_SECONDS = 5, 3
 
 
 def settings(data: Settings, debian: int, *, is_fpm: bool = False) -> tuple[File, File]:
-    """Return the php.ini additions for pages and for the command line. Raises ValueError for an unusable mail address."""
+    """Return the php.ini additions for web requests and for the command line.
+
+    Raises ValueError if the sender's mail address is unusable.
+    """
     values = {
         **mail(data.site_mail_relay, data.drupal_admin_mail),
         "session.save_path": f"{data.drupal_root}/{state_folders.SESSIONS}",
-        "user_ini.filename": "",  # as under mod_php: no settings from files among the code or the uploads
+        "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,
     }
     if values.get("open_basedir"):
-        needed = (manifest.PREPEND, manifest.RUNTIME, f"{data.drupal_root}/{state_folders.FOLDER}")
-        values["open_basedir"] = ":".join((str(values["open_basedir"]), *needed))
-    for_commands = {name: value for name, value in values.items() if name not in _WEB_ONLY}
+        required_paths = (manifest.PREPEND, manifest.RUNTIME, f"{data.drupal_root}/{state_folders.FOLDER}")
+        values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
+    cli_values = {name: value for name, value in values.items() if name not in _WEB_ONLY}
     return (
         File(manifest.php_settings(debian, fpm=is_fpm), render.render("apache/php.ini.j2", settings=values)),
-        File(manifest.commands(debian), render.render("apache/commands.ini.j2", settings=for_commands)),
+        File(manifest.commands(debian), render.render("apache/commands.ini.j2", settings=cli_values)),
     )
 
 

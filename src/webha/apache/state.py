@@ -1,4 +1,4 @@
-"""Apache: what runs, with which configuration."""
+"""Apache's state on a node, and the modules and settings that it needs."""
 
 import re
 from collections.abc import Collection, Iterable, Mapping
@@ -8,61 +8,67 @@ from shlex import quote
 
 from webha.ground.forms import AsJson
 
-PHP_VERSIONS: Mapping[int, str] = {12: "8.2", 13: "8.4"}  # of Debian's releases
+PHP_VERSIONS: Mapping[int, str] = {12: "8.2", 13: "8.4"}  # by Debian release
 
 UNIT = "apache2.service"
-PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs processes
+PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM
 _FPM_MODULES = ("mpm_event", "proxy", "proxy_fcgi", "http2")
 _CACHE_MODULES = ("cache", "cache_socache", "socache_shmcb", "buffer", "filter", "env")
 
 _ACCESS_MODULES = ("alias", "setenvif")  # enabled by default in Debian
 
-AGENT = "/usr/lib/ocf/resource.d/webha/apache"  # ours, ocf:webha:apache
+AGENT = "/usr/lib/ocf/resource.d/webha/apache"  # this project's resource agent, ocf:webha:apache
 
 
 @dataclass(frozen=True)
 class Server(AsJson):
-    """Apache on one node. Times are seconds since 1970."""
+    """The state of Apache on one node. Times are Unix timestamps."""
 
     installed: bool
     running: bool
     modules: frozenset[str]
     sites: frozenset[str]
-    loaded_at: float | None  # None: it is not running, or does not tell
+    loaded_at: float | None  # last configuration load; None if Apache is stopped or does not report it
     changed_at: float
-    confs: frozenset[str] = frozenset()  # configuration that is enabled beside the sites
-    handed: bool | None = None  # systemd's unit is handed to the cluster; None: unknown
-    mpm: str | None = None  # of processes or threads, in the running server; None: not told
+    confs: frozenset[str] = frozenset()  # names of the files in conf-enabled
+    handed: bool | None = None  # the systemd unit leaves control to Pacemaker; None if unknown
+    mpm: str | None = None  # MPM module of the running server; None if not reported
 
     @property
     def of_another_kind(self) -> bool:
-        """Whether the running server has another MPM than the one on disk: a reload would end it ("cannot be changed during restart")."""
+        """True if the running server uses a different MPM than the one configured on disk.
+
+        A reload would terminate the server ("cannot be changed during restart").
+        """
         return self.running and self.mpm is not None and self.mpm not in self.modules
 
     @property
     def stale(self) -> bool:
-        """Whether a configuration file is newer than the configuration that the running server has read."""
+        """True if a configuration file has changed since the running server loaded its configuration."""
         return self.running and (self.loaded_at is None or self.changed_at > self.loaded_at)
 
 
-# What systemd says of a unit that is the cluster's: see templates/apache/apache2.service.conf.j2.
+# The properties of a unit that leaves control to Pacemaker, see templates/apache/apache2.service.conf.j2.
 _HANDED = {"Type": "oneshot", "ActiveState": "active", "SubState": "exited", "UnitFileState": "enabled"}
 
 
-def handed(shown: str) -> bool | None:
-    """Whether ``systemctl show`` tells of a unit that is handed to the cluster; None where it tells nothing."""
-    values = dict(line.split("=", 1) for line in shown.splitlines() if "=" in line)
-    return None if not values.keys() >= _HANDED.keys() else {key: values[key] for key in _HANDED} == _HANDED
+def handed(output: str) -> bool | None:
+    """Return True if ``systemctl show`` output describes a unit that leaves control to Pacemaker.
+
+    Returns None if the output lacks the required properties.
+    """
+    properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
+    return None if not properties.keys() >= _HANDED.keys() else {key: properties[key] for key in _HANDED} == _HANDED
 
 
 def running_mpm(status: str) -> str | None:
-    """Return the module of processes or threads that the running Apache has (``mpm_event``), from ``server-status?auto``."""
-    found = re.search(r"^ServerMPM: (\w+)$", status, re.MULTILINE)
-    return f"mpm_{found[1].lower()}" if found else None
+    """Return the running server's MPM module, such as ``mpm_event``, from ``server-status?auto``."""
+    match = re.search(r"^ServerMPM: (\w+)$", status, re.MULTILINE)
+    return f"mpm_{match[1].lower()}" if match else None
 
 
 def modules(
-    asked: Iterable[str],
+    requested: Iterable[str],
     debian: int,
     *,
     encrypted: bool = False,
@@ -70,10 +76,10 @@ def modules(
     cached: bool = False,
     proxied: bool = False,
 ) -> tuple[str, ...]:
-    """Return the modules to enable: those ``asked`` for, and those that the access rules, PHP and the features in use need."""
+    """Return the ``requested`` modules plus those that the access rules, PHP and enabled features need."""
     php = _FPM_MODULES if fpm else (PROCESSES, f"php{PHP_VERSIONS[debian]}")
     features = ("ssl",) * encrypted + _CACHE_MODULES * cached + ("remoteip",) * proxied
-    return tuple(dict.fromkeys((*asked, *_ACCESS_MODULES, *php, *features)))
+    return tuple(dict.fromkeys((*requested, *_ACCESS_MODULES, *php, *features)))
 
 
 def find_conflicting_modules(desired: Collection[str]) -> frozenset[str]:
@@ -86,16 +92,20 @@ def find_conflicting_modules(desired: Collection[str]) -> frozenset[str]:
 
 
 def started_at(status: str, now: float) -> float | None:
-    """Return when the running Apache was started, from ``server-status?auto``.
+    """Return the start time of the running Apache, from ``server-status?auto``.
 
-    A graceful reload does not reset the uptime (seen on 2.4). RestartTime is in local time, which daylight saving shifts.
+    A graceful reload does not reset the uptime (observed on 2.4). RestartTime is not used, because it is in local time,
+    which shifts with daylight saving.
     """
-    found = re.search(r"^ServerUptimeSeconds: (\d+)$", status, re.MULTILINE)
-    return now - int(found[1]) if found else None
+    match = re.search(r"^ServerUptimeSeconds: (\d+)$", status, re.MULTILINE)
+    return now - int(match[1]) if match else None
 
 
 def own_rules(path: str | None) -> str:
-    """Return the lines of a file on the control machine for the site's virtual hosts; empty without one. Raises ValueError."""
+    """Read the owner's rules for the site's virtual hosts from a file on the control machine.
+
+    Returns an empty string if ``path`` is None. Raises ValueError if the file cannot be read.
+    """
     if path is None:
         return ""
     try:
@@ -105,9 +115,10 @@ def own_rules(path: str | None) -> str:
 
 
 def mail(relay: str | None, sender: str) -> dict[str, str]:
-    """Return PHP's setting by which mail leaves (msmtp(1)): to ``relay``, a host with or without a port; encrypted where the relay offers it at 587.
+    """Return the PHP setting that sends mail through ``relay`` with msmtp(1).
 
-    Nothing where there is no relay: PHP then finds no program, and says so. Raises ValueError for a ``sender`` that a shell would read otherwise.
+    ``relay`` is a host with an optional port. Port 587 uses TLS. Without a relay the result is empty; PHP then finds no
+    mail program and reports that. Raises ValueError if ``sender`` contains characters that are special to the shell.
     """
     if relay is None:
         return {}
@@ -116,6 +127,6 @@ def mail(relay: str | None, sender: str) -> dict[str, str]:
             f"drupal_admin_mail {sender!r} has characters that the mail command (site_mail_relay) cannot take: use a plainer address"
         )
     server, _, port = relay.partition(":")
-    words = ["/usr/bin/msmtp", f"--host={server}", f"--port={port or 25}", f"--from={sender}", "--timeout=20"]
-    words += ["--tls=on", "--tls-trust-file=system"] if port == "587" else ["--tls=off"]
-    return {"sendmail_path": " ".join((*words, "-t"))}
+    command = ["/usr/bin/msmtp", f"--host={server}", f"--port={port or 25}", f"--from={sender}", "--timeout=20"]
+    command += ["--tls=on", "--tls-trust-file=system"] if port == "587" else ["--tls=off"]
+    return {"sendmail_path": " ".join((*command, "-t"))}

@@ -1,4 +1,4 @@
-"""Read the cluster's web tier while a task is prepared."""
+"""Determine the cluster's PHP handler and page cache settings while a task is prepared."""
 
 from webha.apache.facts import WebConfiguration
 from webha.apache.handler import WebTier, choose_web_tier
@@ -8,6 +8,9 @@ from webha.settings.schema import Settings
 
 
 def read_web_tier(data: Settings) -> WebTier:
-    """Return the desired web tier. Stops the run before any change if the settings conflict."""
+    """Return the desired PHP handler and page cache settings.
+
+    Stops the run before any change if the settings conflict.
+    """
     rules = context.or_stop(own_rules, data.apache_rules)
     return context.or_stop(choose_web_tier, survey.of_all(WebConfiguration()), data, rules)

@@ -1,11 +1,15 @@
-"""How Apache and PHP try a configuration: Apache on a copy of its folder, PHP the settings by themselves, OpenSSL the key and certificate."""
+"""Validate Apache, PHP and TLS configuration before it is installed.
+
+Apache checks a copy of its configuration directory, PHP checks the settings file on its own, and OpenSSL checks the key
+and certificate.
+"""
 
 from webha.apache.manifest import CERTIFICATE, get_fpm_pools_path, php_settings
 from webha.apache.state import PHP_VERSIONS
 from webha.machine.trial import Trial
 
-# Lines of a kind, its folder, a name and the content as base64 come on standard input; $1 is Apache's folder, $2 the modules, $3 those
-# that go.
+# Each line of standard input holds a kind, its directory, a name and the base64-encoded content. $1 is Apache's
+# configuration directory, $2 the modules to enable and $3 the modules to disable.
 APPLY = """
 apply() {
   export APACHE_CONFDIR="$1" APACHE_STATEDIR="$1/.webha-state"; mkdir -p "$APACHE_STATEDIR"
@@ -21,8 +25,9 @@ apply() {
 }
 """
 
-# What no test of the files tells: a taken port, with which a reload ends Apache; and a site of somebody's over TLS by our name, which
-# would lose its visitors to ours, and to a certificate that they do not know.
+# Detects two conflicts that a syntax check misses. A port that is already in use makes a reload terminate Apache. An
+# unmanaged TLS site with the same server name would lose its visitors to the managed site, whose certificate they do
+# not know.
 _BESIDE = r"""
 held() { ss -Hltnp "sport = :$1" | grep -v '"apache2"' | sed -n 's/.*users:(("\([^"]*\)".*/\1/p' | sort -u; }
 holder=$(held "$4")
@@ -37,7 +42,8 @@ theirs=$(printf '%s\n' "$named" | grep -v '/webha\.conf$' | sed -n "s#^$ours .*/
 [ -z "$theirs" ] || { echo "$theirs is a site called $ours at port 443, too: take it away, or set https to off"; exit 1; }
 """
 
-# With a broken file no Apache starts, on any node. Apache's runtime folder does not exist until it has run since the boot.
+# An invalid file would keep Apache from starting on every node. Apache's runtime directory does not exist until Apache
+# has run once since boot.
 _SITES = f"""{APPLY}
 copy=$(mktemp -d); trap 'rm -rf "$copy"' EXIT
 cp -a /etc/apache2/. "$copy"
@@ -47,7 +53,7 @@ check -t
 {_BESIDE}
 """
 
-# PHP goes on with another value than the one that it cannot read, a memory_limit of 0 say, and only warns.
+# If PHP cannot parse a value, it only warns and continues with another one, such as a memory_limit of 0.
 _PHP = """
 command -v php >/dev/null || exit 0
 warned=$(php -n -c "$1" -d display_errors=1 -d display_startup_errors=1 -r '' 2>&1) || :
@@ -60,7 +66,8 @@ _FPM = """
 "/usr/sbin/php-fpm$2" -n -t -y "$1.main"
 """
 
-# With a key or certificate that its OpenSSL does not take, a graceful reload ends Apache. This server has read both when its socket is there.
+# A graceful reload terminates Apache if OpenSSL rejects the key or certificate. The test server has loaded both once
+# its socket exists.
 _TLS = """
 command -v openssl >/dev/null || { echo "openssl is not installed: it belongs to apache_packages"; exit 1; }
 folder=$(mktemp -d)
@@ -76,17 +83,20 @@ grep -m 2 -i error "$folder/said" || cat "$folder/said"; exit 1
 
 
 def sites_and(modules: str, without: str, health_port: int) -> Trial:
-    """Return the trial of the sites with these modules and ``without`` those, names with spaces between."""
+    """Return the validator for the sites, with ``modules`` enabled and ``without`` disabled.
+
+    Both arguments are space-separated module names.
+    """
     return Trial("Apache", "sites", _SITES, (modules, without, str(health_port)))
 
 
 def php(debian: int) -> Trial:
-    """Return the trial of our PHP settings on this Debian release."""
+    """Return the validator for the managed PHP settings on this Debian release."""
     return Trial("PHP", php_settings(debian), _PHP)
 
 
 def build_fpm_trial(debian: int) -> Trial:
-    """Return the trial of the PHP-FPM pools on this Debian release."""
+    """Return the validator for the PHP-FPM pools on this Debian release."""
     return Trial("PHP-FPM", get_fpm_pools_path(debian), _FPM, (PHP_VERSIONS[debian],))
 
 

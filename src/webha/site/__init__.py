@@ -1,4 +1,7 @@
-"""The site (§2.5): which application it is, where its code comes from, its releases, settings, import and export. Its decisions know nothing of pyinfra."""
+"""The site (§2.5): its application, code source, releases, settings, import and export.
+
+The decision logic in this package does not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
 

@@ -1,4 +1,4 @@
-"""A file on the control machine that is there whole, or not at all."""
+"""Atomic creation of files on the control machine."""
 
 import os
 from collections.abc import Generator
@@ -8,12 +8,12 @@ from pathlib import Path
 
 @contextmanager
 def cached(path: Path) -> Generator[Path]:
-    """Yield a file for this user alone to write to, which becomes ``path`` when that went well."""
+    """Yield a private temporary file, and rename it to ``path`` if the block succeeds."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    part = path.with_name(f".{path.name}-{os.getpid()}")
+    temporary_path = path.with_name(f".{path.name}-{os.getpid()}")
     try:
-        part.touch(mode=0o600)
-        yield part
-        part.rename(path)
+        temporary_path.touch(mode=0o600)
+        yield temporary_path
+        temporary_path.rename(path)
     finally:
-        part.unlink(missing_ok=True)
+        temporary_path.unlink(missing_ok=True)

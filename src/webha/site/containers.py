@@ -1,4 +1,7 @@
-"""What a file is, by its content and not by its name, and what lies in an archive: tar in whatever compression, or zip."""
+"""Read the members of tar archives, in any supported compression, and of zip archives.
+
+The format is detected from the file's content, not from its name.
+"""
 
 import lzma
 import stat
@@ -18,12 +21,12 @@ from webha.site.unpacking import unpacked
 
 CHUNK = 1 << 20
 BROKEN = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, OSError, NotImplementedError)
-_HEAD = 1024  # bytes that tell what a file is
+_HEAD = 1024  # enough to identify the file type
 _ZIP = b"PK\x03\x04"
-# How a file begins whose format their Python lacks: zip, and zstd before 3.14.
+# Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
 NOT_ON_NODES = (_ZIP, b"\x28\xb5\x2f\xfd")
-_UTF8 = 0x800  # the flag of a name in UTF-8: APPNOTE.TXT, 4.4.4, bit 11
-# What people bring instead of an archive that can be read here: how it begins, what it is, and what helps.
+_UTF8 = 0x800  # marks a file name as UTF-8: APPNOTE.TXT, 4.4.4, bit 11
+# Files that users supply instead of a supported archive: signature, description and remedy.
 _OTHERS = {
     b"7z\xbc\xaf\x27\x1c": ("a 7z archive", "unpack it (7z x FILE) and pack the folder with tar -czf"),
     b"Rar!": ("a RAR archive", "unpack it (unrar x FILE) and pack the folder with tar -czf"),
@@ -46,7 +49,11 @@ Kind = Literal["file", "folder", "link", "same", "other"]
 
 @dataclass(frozen=True)
 class Member:
-    """What an archive has under a name. ``target``: where a link leads, or which earlier member a hard link (``same``) is."""
+    """One entry of an archive.
+
+    ``target`` is the target of a symlink (kind ``link``), or the earlier member that a hard link (kind ``same``) refers
+    to.
+    """
 
     name: str
     kind: Kind
@@ -55,11 +62,14 @@ class Member:
     target: str = ""
 
 
-Content = Callable[[], Any]  # of a file, to be read as one before the next member is asked for
+Content = Callable[[], Any]  # opens a member's content, which must be read before the next member
 
 
 class _Strict(tarfile.TarInfo):
-    """Python's own takes a damaged header, or a file that was cut off between two members, for the end of the archive."""
+    """A TarInfo that raises an error for a damaged or missing header.
+
+    Python's own class treats a damaged header, or a file truncated between two members, as the end of the archive.
+    """
 
     @classmethod
     def fromtarfile(cls, archive: tarfile.TarFile) -> "_Strict":
@@ -71,7 +81,7 @@ class _Strict(tarfile.TarInfo):
 
 @contextmanager
 def reading(path: Path) -> Generator[None]:
-    """Say by a ReleaseError, with what helps, where the archive turns out to be damaged meanwhile."""
+    """Convert errors from reading a damaged archive into a ReleaseError that suggests a remedy."""
     try:
         yield
     except BROKEN as error:
@@ -81,7 +91,10 @@ def reading(path: Path) -> Generator[None]:
 
 
 def members(path: Path) -> Iterator[tuple[Member, Content]]:
-    """Yield what lies in an archive, in its order. Raises ReleaseError for what is none, or is damaged, with what helps."""
+    """Yield each member of an archive in order, with a function that opens its content.
+
+    Raises ReleaseError, with a remedy, if the file is not an archive or is damaged.
+    """
     with reading(path):
         if not begins(path):
             raise ReleaseError(f"{path} is empty: download or pack it again")
@@ -89,8 +102,8 @@ def members(path: Path) -> Iterator[tuple[Member, Content]]:
             yield from _of_zip(path)
             return
         with unpacked(path) as file:
-            found = yield from _known(path, file)
-        if not found:
+            has_members = yield from _known(path, file)
+        if not has_members:
             raise ReleaseError(f"{path} is empty: download or pack it again")
 
 
@@ -100,69 +113,76 @@ def begins(path: Path) -> bytes:
 
 
 def _known(path: Path, file: BufferedReader) -> Generator[tuple[Member, Content], None, bool]:
-    """Yield what a tar archive has, and return whether that is anything; raise ReleaseError where the file is another one."""
-    head, found = file.peek(_HEAD), False
+    """Yield the members of a tar archive, and return whether there were any.
+
+    Raises ReleaseError if the file is of another type.
+    """
+    head, has_members = file.peek(_HEAD), False
     try:
-        for one in _of_tar(file):
-            found = True
-            yield one
+        for entry in _of_tar(file):
+            has_members = True
+            yield entry
     except tarfile.TarError:
-        if head and not found:
+        if head and not has_members:
             _refuse_others(path, head)
         raise
-    return found
+    return has_members
 
 
 def _refuse_others(path: Path, head: bytes) -> None:
     text = head.removeprefix(b"\xef\xbb\xbf").lstrip()
-    for magic, (what, helps) in _OTHERS.items():
+    for magic, (description, remedy) in _OTHERS.items():
         if text.startswith(magic):
-            raise ReleaseError(f"{path} is {what}: {helps.replace('FILE', path.name)}")
+            raise ReleaseError(f"{path} is {description}: {remedy.replace('FILE', path.name)}")
     raise ReleaseError(f"{path} is not an archive of a known format: pack the folder with tar -czf")
 
 
 def _of_tar(file: IO[bytes]) -> Iterator[tuple[Member, Content]]:
     with tarfile.open(fileobj=file, mode="r|", encoding="utf-8", tarinfo=_Strict) as archive:
-        for one in archive:
-            archive.members.clear()  # type: ignore[attr-defined]  # tarfile's own memory of all that it has read
-            kind: Kind = "link" if one.issym() else "same" if one.islnk() else "other"
-            kind = "file" if one.isfile() else "folder" if one.isdir() else kind
+        for info in archive:
+            archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has read
+            kind: Kind = "link" if info.issym() else "same" if info.islnk() else "other"
+            kind = "file" if info.isfile() else "folder" if info.isdir() else kind
             yield (
-                Member(one.name, kind, one.size, bool(one.mode & 0o100), one.linkname),
-                partial(archive.extractfile, one),
+                Member(info.name, kind, info.size, bool(info.mode & 0o100), info.linkname),
+                partial(archive.extractfile, info),
             )
-    while file.read(CHUNK):  # a compression's checksum comes at its end
+    while file.read(CHUNK):  # the compression's checksum is at the end of the stream
         pass
 
 
 def _of_zip(path: Path) -> Iterator[tuple[Member, Content]]:
     with zipfile.ZipFile(path) as archive:
-        listed = archive.infolist()
-        if any(one.flag_bits & 1 for one in listed):
+        infos = archive.infolist()
+        if any(info.flag_bits & 1 for info in infos):
             raise ReleaseError(f"{path} has a password: unpack it and pack the folder with tar -czf")
-        names = {one: _name_in_zip(path, one) for one in listed}
-        # PowerShell before 7 writes Windows' own separator, against the standard (APPNOTE.TXT, 4.4.17).
-        windows = not any("/" in name for name in names.values())
-        for one, name in names.items():
-            named = name.replace("\\", "/") if windows else name
-            mode = one.external_attr >> 16  # Unix' own mode, 0 in one of Windows
-            if named.endswith("/"):
-                yield Member(named, "folder"), partial(archive.open, one)
+        names = {info: _name_in_zip(path, info) for info in infos}
+        # PowerShell before version 7 writes backslashes, contrary to the standard (APPNOTE.TXT, 4.4.17).
+        uses_backslashes = not any("/" in name for name in names.values())
+        for info, name in names.items():
+            member_name = name.replace("\\", "/") if uses_backslashes else name
+            mode = info.external_attr >> 16  # the Unix mode; 0 in archives made on Windows
+            if member_name.endswith("/"):
+                yield Member(member_name, "folder"), partial(archive.open, info)
             elif stat.S_ISLNK(mode):
-                yield Member(named, "link", target=archive.read(one).decode()), partial(archive.open, one)
+                yield Member(member_name, "link", target=archive.read(info).decode()), partial(archive.open, info)
             else:
-                yield Member(named, "file", one.file_size, bool(mode & 0o100)), partial(archive.open, one)
+                yield Member(member_name, "file", info.file_size, bool(mode & 0o100)), partial(archive.open, info)
 
 
-def _name_in_zip(path: Path, one: zipfile.ZipInfo) -> str:
-    """Return a member's name; where the archive does not say how it is written, UTF-8 (a Mac's) is told from a code page."""
-    if one.flag_bits & _UTF8:
-        return one.orig_filename
-    raw = one.orig_filename.encode("cp437")  # how Python has read it
+def _name_in_zip(path: Path, info: zipfile.ZipInfo) -> str:
+    """Return the decoded name of a zip member.
+
+    If the archive does not declare an encoding, the name must be UTF-8, as macOS writes it. Raises ReleaseError for a
+    name in a Windows code page.
+    """
+    if info.flag_bits & _UTF8:
+        return info.orig_filename
+    raw = info.orig_filename.encode("cp437")  # reverses Python's default decoding
     try:
         return raw.decode()
     except UnicodeDecodeError:
         raise ReleaseError(
-            f"{path} has names in a code page of Windows, which it does not name (one is like {one.filename!r}): pack it with tar -czf where the files "
+            f"{path} has names in a code page of Windows, which it does not name (one is like {info.filename!r}): pack it with tar -czf where the files "
             "are, or with 7-Zip in the format tar"
         ) from None

@@ -1,4 +1,4 @@
-"""What may be done about a site: unpack, install, and the names it trusts."""
+"""Decisions about the site: unpacking, installation, foreign data and trusted host names."""
 
 from collections.abc import Mapping, Sequence
 
@@ -16,10 +16,10 @@ EMPTIED = (
 )
 
 
-def to_unpack(site: Site | None, checksum: str | None, version: str | None = None) -> Verdict:  # noqa: PLR0911 (one return a case)
-    """Decide whether the release is unpacked: once, onto a volume that holds nothing else.
+def to_unpack(site: Site | None, checksum: str | None, version: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
+    """Decide whether to unpack the release, which happens only once and onto an empty volume.
 
-    ``checksum`` and ``version``: of the release that the data name, None where they name none.
+    ``checksum`` and ``version`` describe the configured release. They are None if the settings name none.
     """
     if site is None or site.code is None:
         return refuse("cannot read the docroot")
@@ -47,7 +47,7 @@ def to_unpack(site: Site | None, checksum: str | None, version: str | None = Non
 
 
 def problems(site: Site, root: str) -> list[str]:
-    """Say what is wrong with a site that answered for itself, each with what to do."""
+    """Return the problems of a site whose state could be read, each with its remedy."""
     if site.code != "complete":
         return [f"the code on the volume is {site.code}: run tasks/drupal.py"]
     if site.importing:
@@ -56,24 +56,28 @@ def problems(site: Site, root: str) -> list[str]:
         return ["the site is not installed, or its database was emptied: import its dump, or run tasks/drupal.py"]
     if not site.installed:
         return ["the site is not installed: run tasks/drupal.py"]
-    found = []
+    messages = []
     if site.mounted and site.settings == "absent" and (site.release is not None or site.unmarked):
-        found.append("the site's settings.php is gone: run tasks/drupal.py")
+        messages.append("the site's settings.php is gone: run tasks/drupal.py")
     if site.unmarked and site.settings == "ours":
-        found.append(f"{root}/{MARKER} is gone, so readiness no longer tries a write: run tasks/drupal.py")
+        messages.append(f"{root}/{MARKER} is gone, so readiness no longer tries a write: run tasks/drupal.py")
     shared = APPS[site.app or "drupal"].shared
     if site.writable and (site.release is not None or site.unmarked):
-        found.append(
+        messages.append(
             f'code in the docroot is writable by the site ({", ".join(site.writable)}): "find {root} -path {root}/{shared} -prune -o -exec chown '
             '-h root {} + -exec chmod go-w {} +" on one node, then run tasks/drupal.py'
         )
-    return found
+    return messages
 
 
-def to_install(site: Site | None, confirm: str | None = None) -> Verdict:  # noqa: PLR0911 (one return a case)
-    """Decide whether the installer runs: only into a database that a reachable Primary says is empty (or half filled by us).
+def to_install(site: Site | None, confirm: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
+    """Decide whether to run the installer.
 
-    ``confirm``: what ``--data confirm=`` has to say where the volume holds a site already; None: it was said, or nothing is installed.
+    It runs only if a reachable primary component reports the database as empty, or as partly filled by an interrupted
+    run of the installer.
+
+    ``confirm`` is the value that ``--data confirm=`` must have if the volume already holds a site. It is None if the
+    user has confirmed, or if nothing is to be installed.
     """
     if site is None or not site.primary or site.tables is None:
         return refuse("cannot tell whether a site exists: the database is not in a reachable primary component")
@@ -97,91 +101,104 @@ def to_install(site: Site | None, confirm: str | None = None) -> Verdict:  # noq
 
 
 def trusted_hosts(literals: Sequence[str], patterns: Sequence[str]) -> list[str]:
-    """Return Drupal's ``trusted_host_patterns`` for these names and addresses, and patterns given as they are."""
-    quoted = [
-        "^" + "".join(f"\\{one}" if one in ".-+" else one for one in literal) + "$"
+    """Return Drupal's ``trusted_host_patterns``: the escaped ``literals``, then the ``patterns``."""
+    escaped = [
+        "^" + "".join(f"\\{char}" if char in ".-+" else char for char in literal) + "$"
         for literal in dict.fromkeys(literals)
         if literal
     ]
-    return [*quoted, *patterns]
+    return [*escaped, *patterns]
 
 
 def foreign_data(
     sites: Mapping[str, Site | None], root: str, confirm: str | None = None, app: str = "drupal"
 ) -> list[str]:
-    """Say that the mounted volume holds what is neither a release of ours nor a site of somebody's, or the database a site's tables, or
-    none of those of the site on the volume (``confirm`` as in :func:`to_install`), or another application than ``app`` is there.
+    """Return a message for each conflict between the existing data and the site to deploy.
+
+    These are conflicts: the mounted volume holds files that are neither a managed release nor an unmanaged site; the
+    database holds foreign tables; the database lacks the tables of the site on the volume (``confirm`` as in
+    :func:`decide_install`); the volume holds an application other than ``app``.
     """
-    found = [f"{name}: cannot read {root} and the database" for name, one in sites.items() if one is None]
-    ours = any(one is not None and one.ours for one in sites.values())
-    taken = next((one for one in sites.values() if one is not None and one.taken), None)
-    if taken is not None and not ours:
-        found.append(TAKEN.format(taken.tables))
-    found += another(sites, app) + by_hand(sites, root, app)
-    if confirm is not None and any(one is not None and one.emptied for one in sites.values()):
-        found.append(EMPTIED.format(confirm))
-    foreign = [name for name, site in sites.items() if site is not None and site.mounted and site.code == "foreign"]
-    if foreign:
-        found.append(
-            f"the volume at {root} has files that pyinfra-webha did not put there (seen from {', '.join(foreign)}): move them away, or "
+    messages = [f"{name}: cannot read {root} and the database" for name, site in sites.items() if site is None]
+    is_managed = any(site is not None and site.ours for site in sites.values())
+    foreign_site = next((site for site in sites.values() if site is not None and site.taken), None)
+    if foreign_site is not None and not is_managed:
+        messages.append(TAKEN.format(foreign_site.tables))
+    messages += another(sites, app) + by_hand(sites, root, app)
+    if confirm is not None and any(site is not None and site.emptied for site in sites.values()):
+        messages.append(EMPTIED.format(confirm))
+    foreign_nodes = [name for name, site in sites.items() if site is not None and site.mounted and site.code == "foreign"]
+    if foreign_nodes:
+        messages.append(
+            f"the volume at {root} has files that pyinfra-webha did not put there (seen from {', '.join(foreign_nodes)}): move them away, or "
             "unpack your own Drupal with an index.php"
         )
-    return found
+    return messages
 
 
 def another(sites: Mapping[str, Site | None], app: str) -> list[str]:
-    """Say that the volume holds another application than the data say. Of a node that does not say it, nothing."""
-    theirs = {one.app for one in sites.values() if one is not None and one.mounted and one.app is not None} - {app}
+    """Return a message if the volume holds an application other than the configured ``app``.
+
+    Nodes that do not report an application are ignored.
+    """
+    other_apps = {site.app for site in sites.values() if site is not None and site.mounted and site.app is not None} - {app}
     return [
-        f"the volume has a {APPS[one].title} site, but the setting app is {app!r}, and a site cannot be converted: restore app, or erase "
+        f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be converted: restore app, or erase "
         "the site and its database (tasks/reset.py --data layer=vip,drupal)"
-        for one in sorted(theirs)
+        for other_app in sorted(other_apps)
     ]
 
 
-def open_installer(site: Site | None, shut: bool) -> str | None:
-    """Say that visitors reach the installer of a site that is installed; ``shut``: Apache denies it. None: they do not, or need it.
+def open_installer(site: Site | None, is_denied: bool) -> str | None:
+    """Return a warning if visitors can reach the installer of an installed Drupal site.
 
-    By its holes a stranger has made running sites his own (www.drupal.org/sa-core-2026-019).
+    ``is_denied`` means that Apache denies access to it. Returns None if visitors cannot reach the installer or still
+    need it. Its vulnerabilities have let attackers take over running sites (www.drupal.org/sa-core-2026-019).
     """
-    if shut or site is None or site.app != "drupal" or not site.tables or site.installing:
+    if is_denied or site is None or site.app != "drupal" or not site.tables or site.installing:
         return None
     return "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, then run deploy.py again"
 
 
 def by_hand(sites: Mapping[str, Site | None], root: str, app: str) -> list[str]:
-    """Say that somebody unpacked an application by hand, or made its settings his own, where that is no Drupal: whose owner may."""
+    """Return messages if the application was unpacked by hand or its settings file was replaced.
+
+    Both are allowed for Drupal, so this applies only to the other applications.
+    """
     if app == "drupal":
         return []
-    found = []
-    seen = [one for one in sites.values() if one is not None and one.mounted]
-    if any(one.code == "complete" and one.release is None and not one.unmarked for one in seen):
-        found.append(
+    messages = []
+    mounted_sites = [site for site in sites.values() if site is not None and site.mounted]
+    if any(site.code == "complete" and site.release is None and not site.unmarked for site in mounted_sites):
+        messages.append(
             f"the volume at {root} has code that pyinfra-webha did not put there: move it away and set site_source to it, so that it becomes a release"
         )
-    if any(one.settings == "foreign" for one in seen):
-        found.append(
+    if any(site.settings == "foreign" for site in mounted_sites):
+        messages.append(
             f"{root}/{APPS[app].settings} was replaced or has lost its first lines: move it away, and put your own settings beside it "
             "(docs/sites.md, WordPress)"
         )
-    return found
+    return messages
 
 
-def not_ours(name: str, site: Site | None, database: str, root: str, ours: bool) -> list[str]:
-    """Say what of the site on the volume and in the database is somebody's; ``ours``: its database is proved elsewhere."""
+def not_ours(name: str, site: Site | None, database: str, root: str, is_managed: bool) -> list[str]:
+    """Return a message for each unmanaged part of the site, on the volume or in the database.
+
+    ``is_managed`` means that there is other proof that the database is managed.
+    """
     if site is None:
         return [f"{name}: cannot read the docroot {root} and the database {database}"]
-    found = []
+    messages = []
     if site.mounted and (site.code == "foreign" or (site.code == "complete" and site.release is None)):
-        found.append(
+        messages.append(
             f"{name}: the volume at {root} has a site that pyinfra-webha did not put there: move it away first"
         )
     elif site.mounted and site.settings == "foreign":
-        found.append(
+        messages.append(
             f"{name}: {root}/{APPS[site.app or 'drupal'].settings} is not from pyinfra-webha: save the site with tasks/export_site.py, then move that file to another folder"
         )
-    if site.database and site.tables and not (site.made or ours):
-        found.append(
+    if site.database and site.tables and not (site.made or is_managed):
+        messages.append(
             f"{name}: the database {database} has {site.tables} tables and was not made by pyinfra-webha: dump it, and drop it yourself"
         )
-    return found
+    return messages

@@ -1,9 +1,9 @@
-"""For which other database server a script was written, by the words that only that one has. Pure."""
+"""Detect which database server an SQL script was written for, from its keywords. Does no I/O."""
 
 import re
 
-_STRING = re.compile(rb"'(?:[^'\\]|\\.|'')*'")  # what rows say tells nothing
-# Words that MariaDB and MySQL alone have: their scripts may hold others' words in a column's name or a remark.
+_STRING = re.compile(rb"'(?:[^'\\]|\\.|'')*'")  # row data says nothing about the dialect
+# Syntax specific to MariaDB and MySQL. Their scripts may contain other servers' keywords in a column name or a comment.
 _OWN = re.compile(
     rb"(?im)^-- (MySQL|MariaDB) dump |/\*M?!\d|\bAUTO_INCREMENT\b|\b(ENGINE|TYPE)\s*=\s*(InnoDB|MyISAM|Aria|MEMORY)\b"
 )
@@ -30,12 +30,15 @@ _SERVERS = (
     ("H2 or HSQLDB", rb"^-- H2 \d|^CREATE (CACHED|MEMORY) TABLE\b|^SET DATABASE (UNIQUE|DEFAULT)\b"),
     ("ClickHouse", rb"\bENGINE\s*=\s*\w*MergeTree\b"),
 )
-_WORDS = tuple((name, re.compile(words, re.IGNORECASE | re.MULTILINE)) for name, words in _SERVERS)
+_WORDS = tuple((name, re.compile(pattern, re.IGNORECASE | re.MULTILINE)) for name, pattern in _SERVERS)
 
 
 def server(head: bytes) -> str:
-    """Return the server that a script's first bytes are for; empty for MariaDB, MySQL, and where nothing tells."""
+    """Return the name of the database server that a script is for, judging by its first bytes.
+
+    Returns an empty string for MariaDB and MySQL, and if the dialect cannot be determined.
+    """
     if _OWN.search(head):
         return ""
     text = _STRING.sub(b"''", head)
-    return next((name for name, words in _WORDS if words.search(text)), "")
+    return next((name for name, pattern in _WORDS if pattern.search(text)), "")

@@ -1,4 +1,7 @@
-"""What a file is that somebody gives for a dump, by its first and its last lines; and what to do where it is none, or not all of one. Pure."""
+"""Recognize invalid or incomplete dumps from their first and last lines, and suggest a remedy.
+
+This module does no I/O.
+"""
 
 import re
 from collections.abc import Iterable
@@ -9,7 +12,7 @@ AGAIN = "mysqldump --single-transaction --routines DATABASE | gzip > site.sql.gz
 _SERVER = "start that server, and dump it"
 # https://dev.mysql.com/doc/workbench/en/wb-migration.html
 _COPY = f"copy that database into a MariaDB or MySQL first (MySQL Workbench's Migration Wizard does it), and dump that: {AGAIN}"
-# How other things begin, what they are, and the way out.
+# Signatures of other file types, each with a description and a remedy.
 _OTHERS = (
     (rb"SQLite format 3\0", "a database of SQLite", _COPY),
     (rb"PGDMP", "a dump of PostgreSQL", _COPY),
@@ -42,19 +45,21 @@ _OTHERS = (
         f"dump it again: {AGAIN}",
     ),
 )
-# What a dump's first statement or comment begins with. Before it stands what programs said: warnings, a question for the password.
+# The start of a dump's first statement or comment. Program output, such as warnings or a password prompt, may precede
+# it.
 _SQL = re.compile(
     rb"^[ \t]*(?:Enter password: *\r?\n?)?(--[ \t\r\n-]|#|/\*|(?:CREATE|DROP|INSERT|REPLACE|SET|START TRANSACTION|BEGIN|LOCK TABLES|USE|ALTER|TRUNCATE|DELIMITER)\b)",
     re.IGNORECASE | re.MULTILINE,
 )
-_SAID = 20  # lines, at most, of what programs said
-_SHOWN = 150  # characters of a line
-_MARK = b"\xef\xbb\xbf"  # UTF-8's byte-order mark
+_SAID = 20  # of program output before the SQL
+_SHOWN = 150  # of a line quoted in a message
+_MARK = b"\xef\xbb\xbf"
 _FAILED = re.compile(
     rb"^((?:mysqldump|mariadb-dump|mysqldump\.exe): (?!\[Warning|Deprecated).*|(?:<br />|<b>|PHP )*Fatal error.*)$",
     re.MULTILINE,
 )
-# What a program that writes the first writes at its end, too. The first one is of nearly all: settings that it saves, it gives back.
+# Pairs of a header and the footer that the same dump program writes. The first pair fits almost all programs: they
+# restore the settings that they saved.
 _ENDS = (
     (rb"SET @OLD_\w+\s*=\s*@@", rb"=\s*(IFNULL\()?@OLD_"),
     (rb"^-- (MySQL|MariaDB) dump ", rb"-- Dump completed"),
@@ -65,38 +70,41 @@ _ENDS = (
 _STATEMENT = re.compile(rb"(;|\*/|//|\$\$)\s*\Z")
 _COMMENT = re.compile(rb"^(--|#).*$", re.MULTILINE)
 _NAMES = re.compile(rb"\bSET NAMES\s+'?(\w+)", re.IGNORECASE)
-# One letter of a western language, as Windows' old code page has it, within a word.
+# An accented letter of a Western language inside a word, encoded in a legacy Windows code page.
 _LETTER = re.compile(rb"[A-Za-z][\xc0-\xff][a-z]")
 _MULTIPLE = re.compile(rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}")
 _BINARY = re.compile(rb"_binary '|[\x01-\x08\x0e-\x1f]")
 
 
 def begins(head: bytes) -> tuple[int, str]:
-    """Return where the SQL begins in a file's first bytes, and a sentence where there is none: "is …: do …"."""
+    """Return the offset at which the SQL starts in a file's first bytes, and an error message.
+
+    The message is empty if SQL was found. Otherwise it has the form "is …: do …", to follow the file's name.
+    """
     start = len(_MARK) if head.startswith(_MARK) else 0
     text = head[start:].lstrip()
     if not text:
         return 0, f"is empty: dump the database again, {AGAIN}"
-    for magic, what, way in _OTHERS:
+    for magic, description, remedy in _OTHERS:
         if re.match(magic, text, re.DOTALL) or re.match(magic, head, re.DOTALL):
-            return 0, f"is {what}, not a database dump of MariaDB or MySQL: {way}"
-    if other := dialects.server(text):
-        return 0, f"is a script for {other}, not for MariaDB or MySQL: {_COPY}"
-    found = _SQL.search(head, start)
-    if found is not None and head.count(b"\n", 0, found.start(1)) <= _SAID and b"\0" not in head[: found.start(1)]:
-        return found.start(1), ""
-    if (failed := _FAILED.search(text)) is not None:
-        return 0, f"has no dump, only an error: {_shown(failed[1])}"
-    what = "binary data" if b"\0" in text[:_SHOWN] else repr(_shown(text))
-    return 0, f"is not a database dump (it begins with {what}): make one, {AGAIN}"
+            return 0, f"is {description}, not a database dump of MariaDB or MySQL: {remedy}"
+    if dialect := dialects.server(text):
+        return 0, f"is a script for {dialect}, not for MariaDB or MySQL: {_COPY}"
+    match = _SQL.search(head, start)
+    if match is not None and head.count(b"\n", 0, match.start(1)) <= _SAID and b"\0" not in head[: match.start(1)]:
+        return match.start(1), ""
+    if (error_match := _FAILED.search(text)) is not None:
+        return 0, f"has no dump, only an error: {_shown(error_match[1])}"
+    description = "binary data" if b"\0" in text[:_SHOWN] else repr(_shown(text))
+    return 0, f"is not a database dump (it begins with {description}): make one, {AGAIN}"
 
 
 def unfinished(head: bytes, tail: bytes) -> str:
-    """Return a sentence where the last lines are not those that who wrote the first ones ends with."""
-    if (failed := _FAILED.search(tail)) is not None:
-        return f"is incomplete, it ends with an error: {_shown(failed[1])}"
-    for first, last in _ENDS:
-        if re.search(first, head, re.MULTILINE) and not re.search(last, tail, re.MULTILINE):
+    """Return an error message if the dump does not end as its header implies, else an empty string."""
+    if (error_match := _FAILED.search(tail)) is not None:
+        return f"is incomplete, it ends with an error: {_shown(error_match[1])}"
+    for header, footer in _ENDS:
+        if re.search(header, head, re.MULTILINE) and not re.search(footer, tail, re.MULTILINE):
             return "is incomplete: the last lines of a dump are missing; dump again"
     if not _STATEMENT.search(_COMMENT.sub(b"", tail)):
         return "is incomplete: it ends within a statement; dump again"
@@ -104,18 +112,18 @@ def unfinished(head: bytes, tail: bytes) -> str:
 
 
 def folder(names: Iterable[str]) -> str:
-    """Return the same sentence for a folder with these files."""
-    there = set(names)
-    endings = {one.rpartition(".")[2].lower() for one in there}
-    if "@.json" in there:
+    """Return the error message for a directory with these file names that was given as a dump."""
+    filenames = set(names)
+    extensions = {name.rpartition(".")[2].lower() for name in filenames}
+    if "@.json" in filenames:
         return f"is a dump of MySQL Shell: dump it again as one file, {AGAIN}"
-    if any("-schema" in one for one in there):
+    if any("-schema" in name for name in filenames):
         return f"is a dump of mydumper: dump it again as one file, {AGAIN}"
-    if endings & {"ibd", "frm", "myd"} or "ibdata1" in there:
+    if extensions & {"ibd", "frm", "myd"} or "ibdata1" in filenames:
         return f"is a copy of a server's data directory: {_SERVER}, {AGAIN}"
-    if {"sql", "txt"} <= endings:
+    if {"sql", "txt"} <= extensions:
         return f"is a dump of mysqldump --tab: dump it again without --tab, {AGAIN}"
-    if sum(one.lower().endswith(".sql") for one in there) > 1:
+    if sum(name.lower().endswith(".sql") for name in filenames) > 1:
         return (
             f"has several dumps: if each has one table (MySQL Workbench), dump the database again as one file, {AGAIN}"
         )
@@ -123,13 +131,16 @@ def folder(names: Iterable[str]) -> str:
 
 
 class Letters:
-    """Tells text that was saved in a code page of Windows from UTF-8, by the lines of a dump."""
+    """Detector for dumps that were saved in a Windows code page instead of UTF-8."""
 
     def __init__(self) -> None:
         self._other = self._settled = False
 
     def see(self, line: bytes) -> None:
-        """Look at a line. One with UTF-8, with bytes that are no text, or a dump that names another character set, settles it."""
+        """Inspect one line of the dump.
+
+        A line with multibyte UTF-8 or binary data ends the detection, and the dump is accepted.
+        """
         if self._settled or line.isascii():
             return
         if _MULTIPLE.search(line) or _BINARY.search(line):
@@ -138,9 +149,12 @@ class Letters:
             self._other = True
 
     def lost(self, head: bytes) -> str:
-        """Return a sentence where the letters are not those of the character set that the dump's ``head`` names."""
-        names = {one.lower() for one in _NAMES.findall(head)}
-        if not self._other or self._settled or any(not one.startswith(b"utf8") for one in names):
+        """Return an error message if the dump uses a Windows code page, else an empty string.
+
+        A dump whose ``head`` declares a character set other than UTF-8 is accepted.
+        """
+        charsets = {charset.lower() for charset in _NAMES.findall(head)}
+        if not self._other or self._settled or any(not charset.startswith(b"utf8") for charset in charsets):
             return ""
         return (
             "is not in UTF-8, as it says, but in an old code page: an editor saved it so, and letters like ñ would be lost. "

@@ -1,5 +1,5 @@
-"""What is refused of a file that somebody brings."""
+"""The error raised for an unusable archive or dump supplied by the user."""
 
 
 class ReleaseError(ValueError):
-    """It is not there, not the one that was meant, or not what it has to be."""
+    """Error for a supplied file that is missing, has the wrong checksum or has invalid content."""

@@ -1,4 +1,4 @@
-"""The site's application, database and releases, seen from one node."""
+"""Facts about the site's application, database and releases, as seen from one node."""
 
 import json
 from pathlib import PurePosixPath
@@ -36,13 +36,17 @@ from webha_node.site.serving import NOTE
 
 
 def _app(settings: list[str], marker: dict[str, str]) -> str | None:
-    """Return the application, by its settings, or by what the mark of the release says: nothing where that is of before there was another one."""
-    named = next((line.removeprefix("app ") for line in settings if line.startswith("app ")), None)
-    return named or marker.get("app") or (DRUPAL.name if marker else None)
+    """Return the application's name from its settings file, or else from the release marker.
+
+    A marker without that name predates support for other applications, so it means Drupal.
+    """
+    app_name = next((line.removeprefix("app ") for line in settings if line.startswith("app ")), None)
+    return app_name or marker.get("app") or (DRUPAL.name if marker else None)
 
 
-# Which application's settings are there, and whose. A link, a directory or a file that cannot be read is somebody's; of a volume that does
-# not answer nothing is known. Readiness writes its file only beside the marker. The links to the running release's code are followed.
+# Reports which application's settings file exists and whether it is managed. A symlink, a directory or an unreadable
+# file counts as foreign. If the volume does not respond, the state is unknown. The readiness check writes its file only
+# while the release marker exists. Symlinks to the active release's code are followed.
 _SETTINGS = """
 timeout 10 ls {root}/sites/default >/dev/null 2>&1; [ $? != 124 ] || exit 1
 app= s={root}/sites/default/settings.php
@@ -62,9 +66,19 @@ find -H index.php core wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user w
 
 
 class Candidate(Probe[Packaged]):
-    """The version of a package that apt would install. Its lists are brought up to date first, as Debian's timer does daily."""
+    """The version of a package that apt would install.
 
-    lasting: ClassVar = False  # it brings apt's lists up to date, which takes its time
+    Updates apt's package lists first, as Debian's daily timer does.
+
+    + package: name of the Debian package
+
+    Example::
+
+        host.get_fact(AptCandidate, package="wordpress")
+        # PackageCandidate(version="6.8.1+dfsg1-1", fresh=True)
+    """
+
+    lasting: ClassVar = False  # it updates apt's package lists, which is slow
     statuses: ClassVar = {"update": ANY}
 
     def command(self, package: str) -> str:
@@ -76,12 +90,24 @@ class Candidate(Probe[Packaged]):
         )
 
     def answer(self, answers: probe.Answers) -> Packaged:
-        found = answers["candidate"].text.strip()
-        return Packaged(found if found and found != "(none)" else None, fresh=answers["update"].ok)
+        version = answers["candidate"].text.strip()
+        return Packaged(version if version and version != "(none)" else None, fresh=answers["update"].ok)
 
 
 class Drupal(Probe[Site]):
-    """One :class:`webha.site.state.Site`; needs root."""
+    """The state of the site's code, settings and database, for any supported application.
+
+    Returns a :class:`SiteState`. Requires root.
+
+    + root: mount point of the volume
+    + database: name of the site's database
+    + user: name of the site's database account
+
+    Example::
+
+        host.get_fact(SiteInstallation, root="/var/www/html/drupal", database="drupal", user="drupal")
+        # SiteState(mounted=True, code="complete", primary=True, database=True, settings="ours", ...)
+    """
 
     statuses: ClassVar = {
         "mounted": (1,),
@@ -92,16 +118,19 @@ class Drupal(Probe[Site]):
     }
 
     def command(self, root: str, database: str, user: str) -> str:
-        """Ask the volume and the database. ``database`` and ``user`` are plain names (checked by the operation)."""
-        r = quote(root)
+        """Return the script that queries the volume and the database.
+
+        ``database`` and ``user`` must be plain identifiers; the calling operation checks that.
+        """
+        quoted_root = quote(root)
         return probe.script(
             {
-                "mounted": f"findmnt -n -o FSTYPE --mountpoint {r} | grep -qx fuse.glusterfs",
-                "code": f"cd {r} && timeout 20 sh -c 'if [ -e {MARKER} ]; then echo complete; elif [ -e {STAGING} ]; then echo partial; "
+                "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
+                "code": f"cd {quoted_root} && timeout 20 sh -c 'if [ -e {MARKER} ]; then echo complete; elif [ -e {STAGING} ]; then echo partial; "
                 f'elif [ -e index.php ]; then echo complete; elif [ -n "$(ls -A | grep -vxE {OURS})" ]; then echo foreign; else echo none; fi\'',
-                "release": f"timeout 10 ls -d {r}/{MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; [ ! -e {r}/{MARKER} ] || timeout 10 cat {r}/{MARKER}",
+                "release": f"timeout 10 ls -d {quoted_root}/{MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; [ ! -e {quoted_root}/{MARKER} ] || timeout 10 cat {quoted_root}/{MARKER}",
                 "settings": _SETTINGS.format(
-                    root=r,
+                    root=quoted_root,
                     known=" ".join(f"{name}:{app.settings}" for name, app in APPS.items()),
                     header=quote(HEADER),
                     values=VALUES,
@@ -119,15 +148,15 @@ class Drupal(Probe[Site]):
         )
 
     def answer(self, answers: probe.Answers) -> Site:
-        """A database that does not answer leaves ``tables`` unknown, which is not "none"."""
-        if answers["status"].ok:  # MariaDB answers: what it does not say of the site is unknown, not "none"
-            for question in ("database", "made", "user"):
-                if not answers[question].ok:
-                    raise probe.ProbeError(f"{question}: {answers[question].text}")
+        """Parse the probe's output. If the database does not respond, ``tables`` is None rather than 0."""
+        if answers["status"].ok:  # MariaDB responds, so a failed query means unknown, not absent
+            for query in ("database", "made", "user"):
+                if not answers[query].ok:
+                    raise probe.ProbeError(f"{query}: {answers[query].text}")
         status = parse_status(answers["status"].text) if answers["status"].ok else {}
         member = Member(installed=True, unit="active", status=status)
-        listed = [line.partition("\t")[0] for line in answers["tables"].lines]
-        tables = listed if answers["tables"].ok and member.synced else None
+        table_names = [line.partition("\t")[0] for line in answers["tables"].lines]
+        tables = table_names if answers["tables"].ok and member.synced else None
         settings = answers["settings"].lines
         marker = json.loads(answers["release"].text) if answers["release"].ok and answers["release"].text else {}
         return Site(
@@ -137,7 +166,7 @@ class Drupal(Probe[Site]):
             version=marker.get("version"),
             primary=member.synced,
             database=answers["database"].text.strip() == "1",
-            tables=None if tables is None else len([one for one in tables if one not in MARKS]),
+            tables=None if tables is None else len([table for table in tables if table not in MARKS]),
             installing=INSTALLING in (tables or ()),
             importing=IMPORTING in (tables or ()),
             app=_app(settings, marker),
@@ -155,33 +184,44 @@ class Drupal(Probe[Site]):
 
 
 class Releases(Probe[Volume]):
-    """One :class:`webha.site.state.Volume`; needs root."""
+    """The releases on the volume and on this node's disk, and which of them is active.
+
+    Returns a :class:`ReleaseState`. Requires root.
+
+    + root: mount point of the volume
+    + vip: the cluster's virtual IP address
+
+    Example::
+
+        host.get_fact(SiteReleases, root="/var/www/html/drupal", vip="192.0.2.10")
+        # ReleaseState(mounted=True, flat=False, running="11.4.14-3fa85f64-local", holds=True, ...)
+    """
 
     statuses: ClassVar = {"mounted": (1,), "holds": (1,)}
 
     def command(self, root: str, vip: str) -> str:
-        r = quote(root)
-        # Of a docroot without its volume there is nothing to know; of a volume that does not answer nothing is known.
-        there = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {r} && timeout 10 ls -d . >/dev/null || exit 1"
+        quoted_root = quote(root)
+        # An unmounted docroot has nothing to report. If the volume does not respond, the state is unknown.
+        enter_volume = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . >/dev/null || exit 1"
         return probe.script(
             {
-                "mounted": f"findmnt -n -o FSTYPE --mountpoint {r} | grep -qx fuse.glusterfs",
-                "running": f"{there}; [ ! -e {CURRENT} ] && [ ! -L {CURRENT} ] || readlink {CURRENT}",
-                "top": f"{there}; [ ! -f index.php ] || [ -L index.php ] || echo flat",
-                "placed": f"{there}; [ ! -d {RELEASES} ] || timeout 10 ls -1t {RELEASES}",
-                "journal": f"{there}; [ ! -e {RELEASES}/{NAME} ] || cat {RELEASES}/{NAME}",
+                "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
+                "running": f"{enter_volume}; [ ! -e {CURRENT} ] && [ ! -L {CURRENT} ] || readlink {CURRENT}",
+                "top": f"{enter_volume}; [ ! -f index.php ] || [ -L index.php ] || echo flat",
+                "placed": f"{enter_volume}; [ ! -d {RELEASES} ] || timeout 10 ls -1t {RELEASES}",
+                "journal": f"{enter_volume}; [ ! -e {RELEASES}/{NAME} ] || cat {RELEASES}/{NAME}",
                 "holds": f"ip -4 -o address show | grep -qF ' {vip}/'",
                 "told": f"cat {NOTE} 2>/dev/null || :",
-                "imported": f"{there}; [ ! -e {IMPORTED} ] || cat {IMPORTED}",
+                "imported": f"{enter_volume}; [ ! -e {IMPORTED} ] || cat {IMPORTED}",
                 "here": f"[ ! -d {layout.LOCAL} ] || ls -1 {layout.LOCAL}",
             }
         )
 
     def answer(self, answers: probe.Answers) -> Volume:
-        """Raises where the journal is none of ours."""
-        entry = json.loads(answers["journal"].text or "{}")
-        names = answers["placed"].lines
-        # So the name comes second in both forms.
+        """Parse the probe's output. Raises an exception if the release journal is malformed."""
+        journal = json.loads(answers["journal"].text or "{}")
+        filenames = answers["placed"].lines
+        # Without this prefix, the name is the second path component for both volume and local releases.
         link = answers["running"].text.strip().removeprefix(str(layout.LOCAL))
         return Volume(
             mounted=answers["mounted"].ok,
@@ -189,17 +229,17 @@ class Releases(Probe[Volume]):
             running=link.split("/")[1] if link else None,
             placed=tuple(
                 name
-                for name in (one.removesuffix(".json") for one in names if one.endswith(".json") and one[0] != ".")
+                for name in (filename.removesuffix(".json") for filename in filenames if filename.endswith(".json") and filename[0] != ".")
                 if f"{name}.json" not in (NAME, PurePosixPath(IMPORTED).name)
-                and (not name.endswith(layout.ON_DISK) or f"{name}.tar.gz" in names)
+                and (not name.endswith(layout.ON_DISK) or f"{name}.tar.gz" in filenames)
             ),
-            dumped=tuple(one.removesuffix(".sql.gz") for one in names if one.endswith(".sql.gz") and one[0] != "."),
-            before=entry.get("old") if entry.get("phase") == "done" and entry.get("why") != ASKED else None,
-            returned=entry.get("phase") in ("done", "returned") and entry.get("why") == ASKED,
-            schema=bool(entry.get("schema")),
-            unfinished=entry.get("phase") in OPEN,
+            dumped=tuple(filename.removesuffix(".sql.gz") for filename in filenames if filename.endswith(".sql.gz") and filename[0] != "."),
+            before=journal.get("old") if journal.get("phase") == "done" and journal.get("why") != ASKED else None,
+            returned=journal.get("phase") in ("done", "returned") and journal.get("why") == ASKED,
+            schema=bool(journal.get("schema")),
+            unfinished=journal.get("phase") in OPEN,
             holds=answers["holds"].ok,
             told=answers["told"].text.strip() or None,
             imported=tuple(json.loads(answers["imported"].text or "{}").values()),
-            here=tuple(one.removesuffix(".json") for one in answers["here"].lines if one.endswith(".json")),
+            here=tuple(filename.removesuffix(".json") for filename in answers["here"].lines if filename.endswith(".json")),
         )

@@ -1,7 +1,7 @@
-"""Drupal's own list of its releases (updates.drupal.org), and the release that a site gets by it. Pure.
+"""Parse Drupal's release feed (updates.drupal.org) and choose a release from it. Does no I/O.
 
-The list names each release with its day, its archive, the archive's MD5 and what is known against it (``Insecure``), and the
-branches that are supported (``11.4.``): www.drupal.org/drupalorg/docs/apis/update-status-xml.
+The feed lists each release with its date, its archive, the archive's MD5 and any warning (``Insecure``). It also lists
+the supported branches (``11.4.``). See www.drupal.org/drupalorg/docs/apis/update-status-xml.
 """
 
 import re
@@ -16,19 +16,20 @@ from webha.site.archive import Release, ReleaseError
 from webha_node.site.apps import APPS, DRUPAL, App
 
 NAME = "updates.drupal.org"
-PHP = {12: (8, 2), 13: (8, 4)}  # of a Debian
-# The oldest PHP of each major version (core's composer.json, www.drupal.org/docs/getting-started/system-requirements). Of others
-# nothing is known, so they are not taken.
+PHP = {12: (8, 2), 13: (8, 4)}
+# The minimum PHP version of each major Drupal version (core's composer.json,
+# www.drupal.org/docs/getting-started/system-requirements). Other major versions are never chosen, because their
+# requirements are unknown.
 NEEDS = {10: (8, 1), 11: (8, 3), 12: (8, 5)}
 _VERSION = re.compile(r"(\d{1,3})\.(\d{1,3})\.(\d{1,3})")
-# What any visitor can take over by core/install.php, until Apache denies that: releases of these branches below this patch, and all
-# older branches (www.drupal.org/sa-core-2026-019, 25 November 2026).
+# The first patch release of each branch that fixes www.drupal.org/sa-core-2026-019 (25 November 2026). Any visitor can
+# take over an earlier release, or one of an older branch, through core/install.php unless Apache denies access to it.
 MENDED = {"10.6.": 23, "11.3.": 23, "11.4.": 14}
 ARCHIVE = "https://ftp.drupal.org/files/projects/drupal-{}.tar.gz"
 
 
 class Version(NamedTuple):
-    """A stable release's three numbers."""
+    """The version number of a stable release."""
 
     major: int
     minor: int
@@ -36,7 +37,7 @@ class Version(NamedTuple):
 
     @property
     def branch(self) -> str:
-        """As the list writes it."""
+        """The release's branch in the feed's notation, such as ``11.4.``."""
         return f"{self.major}.{self.minor}."
 
     def __str__(self) -> str:
@@ -44,14 +45,14 @@ class Version(NamedTuple):
 
 
 def version(text: str) -> Version | None:
-    """Return the version that ``text`` names; None: it is none, or not a stable one."""
-    found = _VERSION.fullmatch(text)
-    return Version(*map(int, found.groups())) if found else None
+    """Parse a version number. Returns None if ``text`` is not the version of a stable release."""
+    match = _VERSION.fullmatch(text)
+    return Version(*map(int, match.groups())) if match else None
 
 
 @dataclass(frozen=True)
 class Published:
-    """A stable release of the list. ``md5``: of its archive, None where the list names none."""
+    """A stable release in the feed. ``md5`` is its archive's checksum, or None if the feed has none."""
 
     version: Version
     url: str
@@ -61,37 +62,44 @@ class Published:
 
 @dataclass(frozen=True)
 class Feed:
-    """The list: the supported branches, and the stable releases, in no order."""
+    """The release feed: the supported branches and the stable releases, in no particular order."""
 
     branches: tuple[str, ...]
     releases: tuple[Published, ...]
 
-    def supports(self, one: Published) -> bool:
-        """Whether a release's branch still gets mended."""
-        return one.version.branch in self.branches
+    def supports(self, release: Published) -> bool:
+        """Return True if the release's branch still receives fixes."""
+        return release.version.branch in self.branches
 
 
 @dataclass(frozen=True)
 class Wish:
-    """What the data say of the release. Of another ``app`` than Drupal there are the archive and its checksum alone."""
+    """The settings that select a release.
+
+    For an ``app`` other than Drupal, only the archive and its checksum apply.
+    """
 
     archive: str | None
     checksum: str | None
     version: str | None
-    insecure: bool  # an insecure one is meant
-    # Of this Debian: archive, checksum and, where it is said, the day on which that was the newest; None: there is none.
+    insecure: bool  # the user explicitly accepts an insecure release
+    # The default release for this Debian version: its archive, its checksum and optionally the date on which it was the
+    # newest. None if there is no default.
     default: Sequence[str] | None
     app: App = DRUPAL
 
 
 def wished(data: Settings, debian: int) -> Wish:
-    """Return what the ``data`` of a host with this Debian say. Of keys ``drupal_…`` only Drupal takes a release."""
+    """Return the release settings of a host that runs this Debian version.
+
+    ``drupal_archive`` and ``drupal_version`` apply only if the application is Drupal.
+    """
     app = APPS[data.app]
-    its = app is DRUPAL
+    is_drupal = app is DRUPAL
     return Wish(
-        data.site_source or (data.drupal_archive if its else None),
+        data.site_source or (data.drupal_archive if is_drupal else None),
         data.drupal_checksum,
-        data.drupal_version if its else None,
+        data.drupal_version if is_drupal else None,
         data.drupal_insecure,
         data.drupal_releases[str(debian)] if data.drupal_releases else None,
         app,
@@ -99,30 +107,30 @@ def wished(data: Settings, debian: int) -> Wish:
 
 
 def parse(text: bytes) -> Feed:
-    """Return the list. Raises ReleaseError where it is not one."""
+    """Parse the XML of the release feed. Raises ReleaseError if it is not Drupal's feed."""
     try:
-        root = ET.fromstring(text)  # noqa: S314 (drupal.org's own, over TLS; expat refuses entities that grow)
+        root = ET.fromstring(text)  # noqa: S314 (from drupal.org over TLS; expat limits entity expansion)
     except ET.ParseError as error:
         raise ReleaseError(f"{NAME} did not answer with a list of releases ({error})") from error
-    branches = tuple(one.strip() for one in (root.findtext("supported_branches") or "").split(",") if one.strip())
-    releases = tuple(found for one in root.iterfind("releases/release") if (found := _published(one)))
+    branches = tuple(branch.strip() for branch in (root.findtext("supported_branches") or "").split(",") if branch.strip())
+    releases = tuple(release for element in root.iterfind("releases/release") if (release := _published(element)))
     if root.tag != "project" or root.findtext("short_name") != "drupal" or not releases:
         raise ReleaseError(f"{NAME} did not answer with a list of Drupal's releases")
     return Feed(branches, releases)
 
 
 def _published(release: ET.Element) -> Published | None:
-    """Return a stable release that is published, None for any other; of an archive only one that comes over TLS is known."""
+    """Parse a release element. Returns None unless it is stable, published and has an HTTPS URL."""
     number = version(release.findtext("version") or "")
     url = release.findtext("download_link") or ""
-    # The sum stands in <mdhash>, and again beside each archive in <files>: either may be left out.
-    sums = {one.findtext("url"): one.findtext("md5") for one in release.iterfind("files/file")}
-    md5 = release.findtext("mdhash") or sums.get(url) or ""
+    # The checksum appears in <mdhash> and again beside each archive in <files>. Either may be missing.
+    md5_by_url = {element.findtext("url"): element.findtext("md5") for element in release.iterfind("files/file")}
+    md5 = release.findtext("mdhash") or md5_by_url.get(url) or ""
     if number is None or release.findtext("status") != "published" or not url.startswith("https://"):
         return None
-    terms = {(one.findtext("name"), one.findtext("value")) for one in release.iterfind("terms/term")}
-    sum_of_it = md5 if re.fullmatch("[0-9a-f]{32}", md5) else None
-    return Published(number, url, sum_of_it, ("Release type", "Insecure") in terms)
+    terms = {(element.findtext("name"), element.findtext("value")) for element in release.iterfind("terms/term")}
+    valid_md5 = md5 if re.fullmatch("[0-9a-f]{32}", md5) else None
+    return Published(number, url, valid_md5, ("Release type", "Insecure") in terms)
 
 
 def _runs(number: Version, debian: int) -> bool:
@@ -130,31 +138,35 @@ def _runs(number: Version, debian: int) -> bool:
 
 
 def _newest(releases: Sequence[Published]) -> Published | None:
-    return max(releases, key=lambda one: one.version, default=None)
+    return max(releases, key=lambda release: release.version, default=None)
 
 
 def newest(feed: Feed, debian: int) -> Published | None:
-    """Return the newest release that is supported, not insecure, and run by this Debian's PHP; None: there is none."""
+    """Return the newest supported, secure release that runs on this Debian's PHP, or None."""
     return _newest(
-        [one for one in feed.releases if _runs(one.version, debian) and feed.supports(one) and not one.insecure]
+        [release for release in feed.releases if _runs(release.version, debian) and feed.supports(release) and not release.insecure]
     )
 
 
 def holed(number: str | None) -> bool:
-    """Whether a release is known to be insecure without asking the list; of a later branch nothing is known."""
-    found = version(number or "")
-    if found is None:
-        return False
-    mended = MENDED.get(found.branch)
-    return found < Version(11, 5, 0) if mended is None else found.patch < mended
+    """Return True if a Drupal version is known to be insecure, without consulting the feed.
 
-
-def fall_back(wish: Wish, why: str, today: date) -> tuple[Release, list[str]]:
-    """Return the release for where the list cannot be asked (``why``), and how old it is.
-
-    Raises ReleaseError for a version without a checksum, and where no release is named.
+    Nothing is known about branches newer than the listed ones, so they yield False.
     """
-    release, notes = _fall_back(wish, why, today)
+    parsed = version(number or "")
+    if parsed is None:
+        return False
+    fixed_patch = MENDED.get(parsed.branch)
+    return parsed < Version(11, 5, 0) if fixed_patch is None else parsed.patch < fixed_patch
+
+
+def fall_back(request: Wish, reason: str, today: date) -> tuple[Release, list[str]]:
+    """Return the release to use when the feed is unavailable, with warnings such as its age.
+
+    ``reason`` explains why the feed is unavailable. Raises ReleaseError if a version is set without a checksum, or if
+    no release is configured at all.
+    """
+    release, notes = _fall_back(request, reason, today)
     number = _version_in(release.archive)
     if holed(number):
         notes.append(
@@ -164,70 +176,72 @@ def fall_back(wish: Wish, why: str, today: date) -> tuple[Release, list[str]]:
     return release, notes
 
 
-def _fall_back(wish: Wish, why: str, today: date) -> tuple[Release, list[str]]:
-    archive, checksum, *day = wish.default or ("", "")
-    known = _version_in(archive)
-    if wish.version is not None and wish.version != known:
-        if wish.checksum is None:
+def _fall_back(request: Wish, reason: str, today: date) -> tuple[Release, list[str]]:
+    archive, checksum, *day = request.default or ("", "")
+    default_version = _version_in(archive)
+    if request.version is not None and request.version != default_version:
+        if request.checksum is None:
             raise ReleaseError(
-                f"{why}, so cannot check Drupal {wish.version}: set drupal_checksum (sha512:… or sha256:…) too, or "
+                f"{reason}, so cannot check Drupal {request.version}: set drupal_checksum (sha512:… or sha256:…) too, or "
                 "drupal_archive to a file that you fetched"
             )
-        unknown = f"{why}, so cannot tell whether Drupal {wish.version} is insecure"
-        return Release(ARCHIVE.format(wish.version), wish.checksum), [unknown]
+        warning = f"{reason}, so cannot tell whether Drupal {request.version} is insecure"
+        return Release(ARCHIVE.format(request.version), request.checksum), [warning]
     if not archive:
         raise ReleaseError(
-            f"{why}, so the newest release of Drupal is unknown: let this machine reach {NAME}, or fetch a release and set drupal_archive "
+            f"{reason}, so the newest release of Drupal is unknown: let this machine reach {NAME}, or fetch a release and set drupal_archive "
             "to the file (of a URL drupal_checksum, too)"
         )
     age = f", the newest on {day[0]}, {(today - date.fromisoformat(day[0])).days} days ago" if day else ""
     return (
         Release(archive, checksum),
-        [f"{why}: this pyinfra-webha knows Drupal {known or archive}{age}; a newer one may be out"],
+        [f"{reason}: this pyinfra-webha knows Drupal {default_version or archive}{age}; a newer one may be out"],
     )
 
 
-def choose(feed: Feed, wish: Wish, debian: int) -> tuple[Release, list[str]]:
-    """Return the release by the list, and what is to be said of it.
+def choose(feed: Feed, request: Wish, debian: int) -> tuple[Release, list[str]]:
+    """Choose a release from the feed, and return it with any warnings about it.
 
-    Without a version the newest that is supported; where nothing that this Debian's PHP runs is supported any more, the newest that is
-    not known to be insecure, said. Raises ReleaseError for a version that the list does not know, that its PHP does not run, or that is
-    insecure (until ``wish.insecure``).
+    If no version is set, this is the newest supported release. If no supported release runs on this Debian's PHP, it is
+    the newest one not known to be insecure, with a warning.
+
+    Raises ReleaseError for a version that is not in the feed, does not run on this PHP, or is insecure while
+    ``request.insecure`` is false.
     """
     best = newest(feed, debian)
-    if wish.version is None:
-        runs = [one for one in feed.releases if _runs(one.version, debian)]
-        last = best or _newest([one for one in runs if not one.insecure or wish.insecure])
-        if last is None:
+    if request.version is None:
+        compatible = [release for release in feed.releases if _runs(release.version, debian)]
+        candidate = best or _newest([release for release in compatible if not release.insecure or request.insecure])
+        if candidate is None:
             raise ReleaseError(
                 f"{NAME} names no release that Debian {debian}'s PHP runs and that is not insecure: use a newer Debian, or name one "
                 "by drupal_version, with drupal_insecure = True"
             )
-        return _release(last, wish), [] if best else [_ended(last.version, debian)]
-    found = next((one for one in feed.releases if str(one.version) == wish.version), None)
-    instead = f"; {best.version} is the newest that is supported here" if best else ""
-    if found is None:
-        raise ReleaseError(f"{NAME} has no Drupal {wish.version} (drupal_version){instead}")
-    if not _runs(found.version, debian):
+        return _release(candidate, request), [] if best else [_ended(candidate.version, debian)]
+    published = next((release for release in feed.releases if str(release.version) == request.version), None)
+    suggestion = f"; {best.version} is the newest that is supported here" if best else ""
+    if published is None:
+        raise ReleaseError(f"{NAME} has no Drupal {request.version} (drupal_version){suggestion}")
+    if not _runs(published.version, debian):
         raise ReleaseError(
-            f"Drupal {wish.version} (drupal_version) does not run on the PHP of Debian {debian}{instead}"
+            f"Drupal {request.version} (drupal_version) does not run on the PHP of Debian {debian}{suggestion}"
         )
-    if found.insecure and not wish.insecure:
+    if published.insecure and not request.insecure:
         raise ReleaseError(
-            f"drupal.org calls Drupal {wish.version} (drupal_version) insecure{instead}: set that one, or confirm this one with "
+            f"drupal.org calls Drupal {request.version} (drupal_version) insecure{suggestion}: set that one, or confirm this one with "
             "drupal_insecure = True"
         )
-    notes = [f"drupal.org calls Drupal {wish.version} INSECURE{instead}"] if found.insecure else []
-    if not feed.supports(found):
-        notes.append(f"Drupal {found.version.branch}x is not supported any more{instead}")
-    return _release(found, wish), notes
+    notes = [f"drupal.org calls Drupal {request.version} INSECURE{suggestion}"] if published.insecure else []
+    if not feed.supports(published):
+        notes.append(f"Drupal {published.version.branch}x is not supported any more{suggestion}")
+    return _release(published, request), notes
 
 
-def _release(found: Published, wish: Wish) -> Release:
-    checksum = (wish.version and wish.checksum) or (f"md5:{found.md5}" if found.md5 else None)
+def _release(published: Published, request: Wish) -> Release:
+    checksum = (request.version and request.checksum) or (f"md5:{published.md5}" if published.md5 else None)
     if checksum is None:
-        raise ReleaseError(f"{NAME} names no checksum of Drupal {found.version}: set drupal_checksum")
-    return Release(found.url, checksum)
+        raise ReleaseError(f"{NAME} names no checksum of Drupal {published.version}: set drupal_checksum")
+    return Release(published.url, checksum)
 
 
 def _ended(number: Version, debian: int) -> str:
@@ -235,5 +249,5 @@ def _ended(number: Version, debian: int) -> str:
 
 
 def _version_in(archive: str) -> str | None:
-    found = re.search(r"drupal-(\d+\.\d+\.\d+)\.tar", archive)
-    return found[1] if found else None
+    match = re.search(r"drupal-(\d+\.\d+\.\d+)\.tar", archive)
+    return match[1] if match else None

@@ -1,4 +1,7 @@
-"""Which release a site gets, by drupal.org's list; it comes to the control machine once, and stays only where it is the one that was meant."""
+"""Choose the site's release from drupal.org's release feed, and download it.
+
+A release is downloaded to the control machine once, and is cached only if it passes verification.
+"""
 
 import os
 import shutil
@@ -15,84 +18,91 @@ from webha.site.cached import cached
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", "~/.cache")).expanduser() / "pyinfra-webha"
 
-PATIENCE = 10  # seconds for the list of releases
-_LONGEST = 32 << 20  # bytes; the list had 0.7 MB in 2026
+PATIENCE = 10
+_LONGEST = 32 << 20  # the feed was 0.7 MB in 2026
 
 
 def chosen(
-    wish: feed.Wish, debian: int, url: str | None, there: bool | None, packaged: Packaged | None = None
+    request: feed.Wish, debian: int, url: str | None, there: bool | None, packaged: Packaged | None = None
 ) -> Release | None:
-    """Return the release that the data ask for, and say at the end what is known against it; None: one is ``there``, and none is named
-    (``there`` is None for an update, of what is there).
+    """Return the release that the settings ask for, and report warnings about it at the end of the run.
 
-    ``url``: of drupal.org's list, None: it is not asked; where it cannot be asked the default is taken, and its age said; without one
-    that is refused.
-    ``packaged``: what apt knows of the application's package. Raises ReleaseError for a release that may not be meant.
+    Returns None if the volume already has a release (``has_release``) and no archive is configured. For an update of an
+    existing site, ``has_release`` is None.
+
+    ``url`` is the address of drupal.org's release feed, or None to skip the feed. Without the feed, the default release
+    is used and its age is reported; if there is no default, this is an error. ``packaged`` is apt's candidate for the
+    application's package.
+
+    Raises ReleaseError for a release that the user may not have intended.
     """
-    if wish.archive is not None:
-        if wish.version is not None:
+    if request.archive is not None:
+        if request.version is not None:
             raise ReleaseError(
                 "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release: set one of them"
             )
-        folder = Path(wish.archive).expanduser()
-        named = str(project.packed(folder, CACHE, wish.app)) if folder.is_dir() else wish.archive
-        return given(named, wish.checksum, wish.app)
+        folder = Path(request.archive).expanduser()
+        archive = str(project.packed(folder, CACHE, request.app)) if folder.is_dir() else request.archive
+        return given(archive, request.checksum, request.app)
     if there:
         return None
-    if wish.app.package:
-        return _of_debian(wish, packaged)
-    if not wish.app.version:
+    if request.app.package:
+        return _of_debian(request, packaged)
+    if not request.app.version:
         if there is None:
             raise ReleaseError("your own application has no default release: name yours (site_source)")
-        return Release(str(project.start_page(CACHE)), None, wish.app)
-    listed, why = _listed(url) if url else (None, "drupal_feed is not set")
-    if listed is None:
-        release, notes = feed.fall_back(wish, why, datetime.now(tz=UTC).date())
+        return Release(str(project.start_page(CACHE)), None, request.app)
+    release_feed, reason = _listed(url) if url else (None, "drupal_feed is not set")
+    if release_feed is None:
+        release, notes = feed.fall_back(request, reason, datetime.now(tz=UTC).date())
     else:
-        release, notes = feed.choose(listed, wish, debian)
+        release, notes = feed.choose(release_feed, request, debian)
     for note in notes:
         say_at_end(note)
     return release
 
 
-def _of_debian(wish: feed.Wish, packaged: Packaged | None) -> Release:
+def _of_debian(request: feed.Wish, packaged: Packaged | None) -> Release:
     if packaged is None or packaged.version is None:
-        why = "" if packaged is None or packaged.fresh else ", and its package lists could not be updated"
+        reason = "" if packaged is None or packaged.fresh else ", and its package lists could not be updated"
         raise ReleaseError(
-            f"apt on the first node has no package {wish.app.package}{why}: check its Debian sources, or name an archive of your own "
+            f"apt on the first node has no package {request.app.package}{reason}: check its Debian sources, or name an archive of your own "
             "(site_source)"
         )
     if not packaged.fresh:
         say_at_end(
-            f"apt's package lists could not be updated on the first node: {wish.app.title} {packaged.version} is the newest that it knows; "
+            f"apt's package lists could not be updated on the first node: {request.app.title} {packaged.version} is the newest that it knows; "
             "a newer one may be out"
         )
-    return Release(f"{PACKAGED}{packaged.version}", None, wish.app)
+    return Release(f"{PACKAGED}{packaged.version}", None, request.app)
 
 
 @cache
 def _listed(url: str) -> tuple[feed.Feed | None, str]:
-    """Return the list, or why there is none; looked up once a run, and asked again if the first answer fails."""
+    """Return the release feed, or None and the reason why it is unavailable.
+
+    The result is cached for the run. A failed request is retried once.
+    """
     for _ in range(2):
         try:
-            with urllib.request.urlopen(url, timeout=PATIENCE) as answer:  # noqa: S310 (the setting takes https alone)
-                return feed.parse(answer.read(_LONGEST)), ""
+            with urllib.request.urlopen(url, timeout=PATIENCE) as response:  # noqa: S310 (the setting accepts only https)
+                return feed.parse(response.read(_LONGEST)), ""
         except (OSError, HTTPException, ReleaseError) as error:
-            why = f"{feed.NAME} could not be asked ({getattr(error, 'reason', error)})"
-    return None, why
+            reason = f"{feed.NAME} could not be asked ({getattr(error, 'reason', error)})"
+    return None, reason
 
 
 def fetched(release: Release) -> Path:
-    """Return the release's file on the control machine, fetched there if it is a URL and not there yet."""
+    """Return the path of the release's archive on the control machine, downloading it if needed."""
     if not release.is_url:
         return Path(release.archive).expanduser()
     path = CACHE / f"{(release.checksum or '').split(':')[-1][:16]}-{Path(release.archive).name}"
     if not path.exists():
         try:
-            with cached(path) as part:
-                with urllib.request.urlopen(release.archive, timeout=60) as answer, part.open("wb") as file:  # noqa: S310 (Release.is_url: http and https alone)
-                    shutil.copyfileobj(answer, file)
-                verified(part, release.checksum, release.app)
+            with cached(path) as temporary_path:
+                with urllib.request.urlopen(release.archive, timeout=60) as response, temporary_path.open("wb") as file:  # noqa: S310 (Release.is_url allows only http and https)
+                    shutil.copyfileobj(response, file)
+                verified(temporary_path, release.checksum, release.app)
         except OSError as error:
             raise ReleaseError(
                 f"{release.archive} cannot be fetched ({error}): download it and set drupal_archive to the file"

@@ -1,4 +1,4 @@
-"""What a run says of an import: how far it is while it lasts, and which of the new tables do not belong into a cluster."""
+"""Report an import's progress, and the imported tables that are unsuitable for Galera."""
 
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
@@ -13,8 +13,8 @@ from webha.run.progress import Progress
 from webha.site import tables
 from webha_node.site.progress import SUFFIX
 
-_EVERY = 5.0  # seconds
-# While it is sent, the file has a name of mktemp's (webha.machine.operations.send).
+_EVERY = 5.0
+# During the transfer the file has a temporary name from mktemp (webha.machine.operations.send).
 _HOW_FAR = f"""
 if [ -e "$1{SUFFIX}" ]; then echo "$(cat "$1{SUFFIX}") % imported"; exit; fi
 sent=$(stat -c %s "$1".?????? 2>/dev/null | head -n 1); [ -z "$sent" ] || echo "$((sent * 100 / $2)) % sent"
@@ -23,22 +23,25 @@ sent=$(stat -c %s "$1".?????? 2>/dev/null | head -n 1); [ -z "$sent" ] || echo "
 
 @contextmanager
 def shown(all_nodes: Nodes, name: str, path: str, size: int) -> Generator[None]:
-    """Show meanwhile how much of the ``size`` bytes has reached the node ``name`` as ``path``, and then how much of it was imported."""
+    """Show the upload progress and then the import progress while the block runs.
 
-    def look() -> None:
+    The file has ``size`` bytes and is sent to ``path`` on the node ``name``.
+    """
+
+    def poll_progress() -> None:
         while True:
             gevent.sleep(_EVERY)
-            with suppress(PyinfraError):  # shown for comfort alone
+            with suppress(PyinfraError):  # the progress display is optional
                 Progress.how_far = all_nodes.run(name, shell.script(_HOW_FAR, path, str(max(size, 1))), 20).strip()
 
-    looking = gevent.spawn(look)
+    poller = gevent.spawn(poll_progress)
     try:
         yield
     finally:
-        looking.kill()
+        poller.kill()
 
 
 def unfit_tables(all_nodes: Nodes, name: str, database: str) -> list[str]:
-    """Ask the node ``name`` for the tables that hold the cluster up, or are missing from it; return what to say of them."""
-    answer = all_nodes.run(name, shell.script(STATEMENTS, stdin=tables.question(database)), 120)
-    return tables.sentences(tables.unfit(database, answer))
+    """Query the node ``name`` and return warnings about tables that stall Galera or do not replicate."""
+    output = all_nodes.run(name, shell.script(STATEMENTS, stdin=tables.question(database)), 120)
+    return tables.sentences(tables.unfit(database, output))

@@ -1,4 +1,4 @@
-"""The site's database, settings and installation (the document's §2.5)."""
+"""Operations for the site's database, settings and installation (§2.5 of the how-to)."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -33,8 +33,8 @@ def _check_names(*names: str) -> None:
 _NO_PRIMARY = "the database is not in a reachable primary component; run tasks/galera.py first"
 
 
-def _not_given(site: Site, database: str, user: str, hashed: str) -> str:
-    """Say what keeps the site's database and account from being made; empty where nothing does."""
+def _not_given(site: Site, database: str, user: str, password_hash: str) -> str:
+    """Return the reason why the database and its account cannot be set up, or an empty string."""
     if not site.primary:
         return _NO_PRIMARY
     if site.taken:
@@ -44,8 +44,8 @@ def _not_given(site: Site, database: str, user: str, hashed: str) -> str:
             f"MariaDB's account {user}@localhost does not log in with a native password (SHOW CREATE USER): name another "
             "drupal_db_user, or give it mysql_native_password"
         )
-    known = (None, site.password_hash, *site.other_hashes)
-    if site.password_hash is not None and hashed not in known and not site.ours:
+    known_hashes = (None, site.password_hash, *site.other_hashes)
+    if site.password_hash is not None and password_hash not in known_hashes and not site.ours:
         return (
             f"MariaDB's account {user}@localhost has another password, and the database {database} was not made by pyinfra-webha: "
             "write the password in use into secrets/drupal_db_password, or set another drupal_db and drupal_db_user"
@@ -55,18 +55,30 @@ def _not_given(site: Site, database: str, user: str, hashed: str) -> str:
 
 @operation()
 def database(database: str, user: str, password: str, root: str) -> Commands:
-    """Own the database, the local account with this password, and its privileges on that database; for one node only.
+    """Manage the site's database, its local account and its privileges. Run this on one node only.
 
-    Compares hashes, so a changed password is set and an unchanged one is not; the former one stays beside it until
-    :func:`password_alone`, for the site knows no other one yet. The password goes to MariaDB over its
-    standard input. A database of ours carries a mark; one of a cluster of before the mark is given it. Refuses while the node
-    is no Synced member, and where the account of a database that is not proved ours has another password.
+    The password is compared by hash and set only if it has changed. The old password stays valid until
+    :func:`revoke_old_passwords` runs, because the site does not know the new one yet. The password reaches MariaDB on
+    standard input.
+
+    A managed database carries a marker comment, which is added to databases that predate it. Refuses while the node is
+    not a Synced member. Also refuses if the account has a different password and the database is not known to be
+    managed.
+
+    + database: name of the database
+    + user: name of the account, which gets all privileges on the database
+    + password: password of the account
+    + root: mount point of the volume
+
+    Example::
+
+        database(database="drupal", user="drupal", password="s3cret", root="/var/www/html/drupal")
     """
     _check_names(database, user)
     site = host.get_fact(Drupal, root=root, database=database, user=user)
-    hashed = native_password(password)
-    if site is None or (words := _not_given(site, database, user, hashed)):
-        raise shell.RefusedError(_NO_PRIMARY if site is None else words)
+    password_hash = native_password(password)
+    if site is None or (obstacle := _not_given(site, database, user, password_hash)):
+        raise shell.RefusedError(_NO_PRIMARY if site is None else obstacle)
     statements = []
     if not site.database:
         statements.append(
@@ -75,11 +87,11 @@ def database(database: str, user: str, password: str, root: str) -> Commands:
     elif site.ours and not site.made:
         statements.append(f"ALTER DATABASE `{database}` COMMENT '{MARK}'")
     if site.password_hash is None:
-        statements.append(f"CREATE USER '{user}'@localhost IDENTIFIED BY PASSWORD '{hashed}'")
-    elif hashed not in (site.password_hash, *site.other_hashes):
-        all_of_them = (site.password_hash, *site.other_hashes, hashed)
-        both = " OR ".join(f"mysql_native_password USING '{one}'" for one in all_of_them)
-        statements.append(f"ALTER USER '{user}'@localhost IDENTIFIED VIA {both}")
+        statements.append(f"CREATE USER '{user}'@localhost IDENTIFIED BY PASSWORD '{password_hash}'")
+    elif password_hash not in (site.password_hash, *site.other_hashes):
+        all_hashes = (site.password_hash, *site.other_hashes, password_hash)
+        auth_clause = " OR ".join(f"mysql_native_password USING '{accepted_hash}'" for accepted_hash in all_hashes)
+        statements.append(f"ALTER USER '{user}'@localhost IDENTIFIED VIA {auth_clause}")
     if not site.privileges:
         statements.append(f"GRANT ALL PRIVILEGES ON `{database}`.* TO '{user}'@localhost")
     if not statements:
@@ -88,12 +100,24 @@ def database(database: str, user: str, password: str, root: str) -> Commands:
     yield shell.script(STATEMENTS, stdin=";\n".join(statements) + ";")
 
 
-SEEN = 6  # seconds after which every node's PHP runs another settings.php: opcache looks every two
+SEEN = 6  # until every node's PHP uses a changed settings.php; opcache checks every 2 s
 
 
 @operation()
 def password_alone(database: str, user: str, password: str, root: str) -> Commands:
-    """Own that the account has no other password than this one, once every node's settings have it. Does nothing where it has none."""
+    """Remove all passwords but the current one from the site's database account.
+
+    Run this once the site's settings contain the current password. Does nothing if the account has only one.
+
+    + database: name of the site's database
+    + user: name of the account
+    + password: the password to keep
+    + root: mount point of the volume
+
+    Example::
+
+        revoke_old_passwords(database="drupal", user="drupal", password="s3cret", root="/var/www/html/drupal")
+    """
     site = host.get_fact(Drupal, root=root, database=database, user=user)
     if site is None or not site.primary:
         yield shell.refusal(_NO_PRIMARY)
@@ -106,20 +130,39 @@ def password_alone(database: str, user: str, password: str, root: str) -> Comman
 
 @operation()
 def writable_directories(paths: Iterable[str], owner: str = "www-data") -> Commands:
-    """Own that the directories exist and belong to the web server (mode 2775); what is in them is left alone."""
-    wanted = all_of(paths)
-    state = read_or_refuse(Directories, "cannot read the state of " + ", ".join(wanted), paths=wanted)
-    different = [path for path in wanted if state[path] != f"2775 {owner}:{owner}"]
-    if not different:
+    """Ensure that directories exist with mode 2775 and belong to the web server.
+
+    Their contents are left unchanged.
+
+    + paths: absolute paths of the directories
+    + owner: user and group that own them
+
+    Example::
+
+        writable_directories(paths=["/var/www/html/drupal/sites/default/files"])
+    """
+    directories = all_of(paths)
+    state = read_or_refuse(Directories, "cannot read the state of " + ", ".join(directories), paths=directories)
+    to_fix = [path for path in directories if state[path] != f"2775 {owner}:{owner}"]
+    if not to_fix:
         host.noop("the folders exist and are writable")
         return
-    for path in different:
+    for path in to_fix:
         yield shell.script('mkdir -p "$1"; chown "$2:$2" "$1"; chmod 2775 "$1"', path, owner)
 
 
 @operation()
 def local_cache(path: str) -> Commands:
-    """Own the directory of Drupal's compiled templates on this node, made from its tmpfiles.d entry. Does nothing where it is."""
+    """Ensure that this node has the directory for Drupal's compiled templates.
+
+    The directory is created from its tmpfiles.d entry. Does nothing if it exists with the right owner and mode.
+
+    + path: path of the directory
+
+    Example::
+
+        template_cache(path="/var/cache/webha-twig")
+    """
     state = read_or_refuse(Directories, f"cannot read the state of {path}", paths=(path,))
     if state[path] != "750 www-data:www-data":
         yield shell.run("systemd-tmpfiles", "--create", "/etc/tmpfiles.d/webha-drupal.conf")
@@ -127,8 +170,8 @@ def local_cache(path: str) -> Commands:
         host.noop(f"{path} is as it should be")
 
 
-# Under a lock and with a table of ours as mark: the installer of a killed run is waited for, what it finished is not
-# done again, and only a database that our own installer left half filled is emptied.
+# The script runs under a lock and uses a marker table. It therefore waits for the installer of a killed run and does
+# not repeat a finished installation. It empties a database only if this installer left it partly filled.
 _INSTALL = f"""
 database=$1 installer=$2
 configuration=$(cat)
@@ -160,40 +203,67 @@ def site(
     confirm: str | None = None,
     looked_for: Sequence[File] = (),
 ) -> Commands:
-    """Own settings.php, unless it is somebody's own, and with ``install`` that a site is installed; for one node only.
+    """Manage the site's settings.php and optionally install the site. Run this on one node only.
 
-    Beside a settings.php that does not say that it is ours ``values`` are put, and the run ends with the line that includes
-    them; the site is its owner's then, and nothing is installed (None: the application has no such line). While the installer works settings.php answers every web
-    request with 503 (``closed_settings``): a page served meanwhile would leave a cached 404 behind. ``configuration``, JSON
-    with the administrator's password, reaches the installer on standard input. Never installs over tables; refuses where
-    a reachable Primary cannot tell, and where the volume holds a site whose database is gone, until ``confirm`` was said (None: it was).
+    A settings.php without the managed header is left alone. In that case ``values`` is written beside it, the run ends
+    by printing the line that includes it, and nothing is installed.
 
-    Beside settings of ours each of ``looked_for`` is made where there is none; it is the owner's from then on.
+    While the installer runs, settings.php answers every web request with 503, because a page served at that time would
+    leave a cached 404 behind.
+
+    Never installs over existing tables. Refuses if no primary component can be queried. Also refuses, until confirmed,
+    if the volume holds a site whose database is gone.
+
+    + root: mount point of the volume
+    + database: name of the site's database
+    + user: name of the site's database account
+    + settings: the managed settings file
+    + closed_settings: the settings file that answers with 503, used during the installation
+    + values: the file for a foreign settings.php to include, or None if the application has no such file
+    + installer: path of the installer script on the node
+    + configuration: JSON with the administrator's password, passed to the installer on standard input
+    + install: whether to install the site if the database is empty
+    + confirm: the value that ``--data confirm=`` must have, or None if the user has confirmed
+    + looked_for: files created beside managed settings if they are missing; they are never overwritten
+
+    Example::
+
+        site(
+            root="/var/www/html/drupal",
+            database="drupal",
+            user="drupal",
+            settings=File("/var/www/html/drupal/sites/default/settings.php", settings_text),
+            closed_settings=File("/var/www/html/drupal/sites/default/settings.php", maintenance_text),
+            values=None,
+            installer="/usr/local/lib/webha/drupal-install.php",
+            configuration=json.dumps(installer_options),
+            install=True,
+        )
     """
     _check_names(database, user)
     state = host.get_fact(Drupal, root=root, database=database, user=user)
     verdict = to_install(state, confirm if install else None)
-    foreign = state is not None and state.settings == "foreign"
-    if foreign and values is not None and state is not None and not state.included:
+    is_foreign = state is not None and state.settings == "foreign"
+    if is_foreign and values is not None and state is not None and not state.included:
         say_at_end(
             f"{settings.path} is your own and stays. For this cluster's database and addresses put at its end:\n"
             f"    include $app_root . '/' . $site_path . '/{VALUES}';"
         )
-    wanted = (values or settings) if foreign else settings
-    beside = () if foreign else looked_for
-    files = host.get_fact(Files, paths=(wanted.path, *(one.path for one in beside)))
+    desired_file = (values or settings) if is_foreign else settings
+    extra_files = () if is_foreign else looked_for
+    files = host.get_fact(Files, paths=(desired_file.path, *(file.path for file in extra_files)))
     if files is None or verdict.action == "refuse":
-        raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else f"cannot read {wanted.path}")
-    missing = [one for one in beside if not files[one.path].exists]
+        raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else f"cannot read {desired_file.path}")
+    missing = [file for file in extra_files if not files[file.path].exists]
     yield from map(place_new, missing)
     if verdict.action == "install" and install:
         yield place(closed_settings)
         yield shell.script(_INSTALL, database, installer, stdin=configuration)
         yield place(settings)
-    elif foreign and values is None:
+    elif is_foreign and values is None:
         host.noop(verdict.reason)
-    elif wanted.differs(files[wanted.path]):
-        yield place(wanted)
+    elif desired_file.differs(files[desired_file.path]):
+        yield place(desired_file)
     elif not missing:
         host.noop(
             verdict.reason if verdict.action == "nothing" else "settings are in place; the web installer is left to you"

@@ -1,4 +1,7 @@
-"""What lies in an archive, kept in a temporary file: a site has hundreds of thousands of uploads, and their names would fill the memory."""
+"""A listing of an archive's members that is stored in a temporary file.
+
+A site can have hundreds of thousands of uploads, whose names would fill the memory.
+"""
 
 import json
 import sys
@@ -10,38 +13,41 @@ from typing import TypeVar
 
 from webha.site.containers import Member
 
-_PIECE = 1 << 13  # bytes
-_EVERY = 10.0  # seconds between two lines of progress
+_PIECE = 1 << 13
+_EVERY = 10.0  # between two progress lines
 _Item = TypeVar("_Item")
 
 
 class Listing:
-    """The members of an archive, in their order; can be gone through again and again."""
+    """The members of an archive in their original order, iterable any number of times."""
 
     def __init__(self, members: Iterable[Member]) -> None:
-        self._file = TemporaryFile()  # noqa: SIM115 (it goes with the last one who knows it)
-        for one in members:
-            fields = (one.name, one.kind, one.size, one.executable, one.target)
+        self._file = TemporaryFile()  # noqa: SIM115 (closed when the last reference is dropped)
+        for member in members:
+            fields = (member.name, member.kind, member.size, member.executable, member.target)
             self._file.write(json.dumps(fields).encode() + b"\n")
 
     def __iter__(self) -> Iterator[Member]:
-        at = 0
+        offset = 0
         while True:
-            self._file.seek(at)  # another one may read meanwhile
+            self._file.seek(offset)  # another iterator may have moved the position
             lines = self._file.readlines(_PIECE)
-            at = self._file.tell()
+            offset = self._file.tell()
             if not lines:
                 return
             for fields in json.loads(b"[%s]" % b",".join(lines)):
                 yield Member(*fields)
 
 
-def watched(items: Iterable[_Item], size: Callable[[_Item], int], path: Path, shown: str) -> Iterator[_Item]:
-    """Say now and then how much of ``path`` has been read: of gigabytes minutes pass. ``shown`` may have {count} and {mb}."""
-    due, total = time.monotonic() + _EVERY, 0
-    for count, one in enumerate(items, 1):
-        total += size(one)
-        if time.monotonic() > due:
-            due += _EVERY
-            print(f"    reading {path}: {shown.format(count=count, mb=total >> 20)}", file=sys.stderr, flush=True)
-        yield one
+def watched(items: Iterable[_Item], get_size: Callable[[_Item], int], path: Path, template: str) -> Iterator[_Item]:
+    """Yield the items and periodically print how much of ``path`` has been read.
+
+    Reading gigabytes takes minutes. ``template`` may contain ``{count}`` and ``{mb}``.
+    """
+    next_report, total_bytes = time.monotonic() + _EVERY, 0
+    for count, item in enumerate(items, 1):
+        total_bytes += get_size(item)
+        if time.monotonic() > next_report:
+            next_report += _EVERY
+            print(f"    reading {path}: {template.format(count=count, mb=total_bytes >> 20)}", file=sys.stderr, flush=True)
+        yield item

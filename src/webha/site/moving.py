@@ -1,4 +1,4 @@
-"""What of somebody's site comes from the control machine, and goes there: looked at before any of it reaches a node."""
+"""Input files of a site import, which are checked on the control machine before they are sent."""
 
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -8,7 +8,10 @@ from webha.site.archive import ReleaseError
 
 @dataclass(frozen=True)
 class Given:
-    """A file of somebody's, as it is sent, its checksum as it was given, and how many bytes of SQL are in it."""
+    """A user-supplied file that is ready to be sent to a node.
+
+    ``checksum`` is that of the original file. ``unpacked`` is the number of bytes of SQL that it contains.
+    """
 
     path: Path
     checksum: str
@@ -16,7 +19,7 @@ class Given:
 
 
 def given_paths(database: str | None, uploads: str | None) -> tuple[Path | None, Path | None]:
-    """Return the paths that were given. Raises ReleaseError where none was."""
+    """Return the paths of the dump and the uploads archive. Raises ReleaseError if both are unset."""
     if not (database or uploads):
         raise ReleaseError("say what to import: --data database=DUMP, --data files=ARCHIVE, or both")
-    return tuple(Path(one).expanduser() if one else None for one in (database, uploads))  # type: ignore[return-value]  # two
+    return tuple(Path(path).expanduser() if path else None for path in (database, uploads))  # type: ignore[return-value]  # always two items

@@ -1,4 +1,4 @@
-"""Releases of the site: placed beside the running one, made the running one on all nodes, and left again."""
+"""Operations that unpack, activate, roll back and prune the site's releases."""
 
 import json
 from collections.abc import Iterable
@@ -25,18 +25,30 @@ from webha.site.releases import release_name, to_begin, to_change, to_clear, to_
 from webha.site.state import MARKER, Site, Where
 from webha_node.site.layout import ON_DISK
 
-PATIENCE = 7200  # seconds for a change: updates of the database take what they take
+PATIENCE = 7200  # for a release change; database updates can take very long
 
 
 @operation()
 def placed(wanted: Wanted | None, where: Where, first: bool = False) -> Commands:
-    """Own that a release lies on the volume, whole, beside the running one; for one node only.
+    """Unpack a release onto the volume, beside the active one. Run this on one node only.
 
-    One of the nodes' own disks lies on this node's, and on the volume as one file for the others. What the archive is, and that it is the
-    one that was meant, is seen on the control machine before anything reaches a node. Of modules,
-    themes and libraries that the running one has a release that is core alone gets a copy. Does nothing where it lies there, or runs.
-    Refuses a volume without a site of ours; with ``first`` it is for a volume without any, and does nothing where one is (None: one was
-    when the run began).
+    A release for the nodes' local disks is unpacked on this node's disk and stored on the volume as a single file for
+    the other nodes. The archive's content and checksum are verified on the control machine before anything reaches a
+    node. A release that contains only core gets a copy of the active release's modules, themes and libraries.
+
+    Does nothing if the release is already unpacked or active. Unless ``first`` is set, refuses a volume without a
+    managed site.
+
+    + wanted: the release to unpack, or None if the volume already had one when the run began
+    + where: location of the site
+    + first: whether this is the volume's first release; if so, does nothing when a site already exists
+
+    Example::
+
+        unpack_release(
+            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
     """
     if wanted is None:
         host.noop("a release was there when this run began")
@@ -46,64 +58,91 @@ def placed(wanted: Wanted | None, where: Where, first: bool = False) -> Commands
     verdict = to_begin(volume, site, wanted.name) if first else to_place(volume, site, wanted.name, wanted.checksum)
     if not is_due(verdict):
         return
-    remote = f"{SCRATCH}/webha-{wanted.name}.tar"
+    remote_path = f"{SCRATCH}/webha-{wanted.name}.tar"
     if wanted.release.packaged is not None:
         yield room({SCRATCH: 3 * packaging.SIZE, where.root: packaging.SIZE}, "the release")
-        yield packaging.packed(wanted.release, remote)
-        yield _place(wanted.name, remote, packaging.described(wanted.release))
+        yield packaging.packed(wanted.release, remote_path)
+        yield _place(wanted.name, remote_path, packaging.described(wanted.release))
         return
-    yield shell.run("true")  # what follows fetches: not while changes are only being looked for
+    yield shell.run("true")  # keeps the download below out of the change detection phase
     try:
         archive = fetched(wanted.release)
         checksum = verified(archive, wanted.release.checksum, wanted.release.app)
-        held = arranged(archive, wanted.release.app)
-        apart = uploads(held, wanted.release.app)
-        sent = repacking.repacked(held, CACHE, f"{wanted.name}.tar", apart)
+        contents = arranged(archive, wanted.release.app)
+        upload_links = uploads(contents, wanted.release.app)
+        archive_to_send = repacking.repacked(contents, CACHE, f"{wanted.name}.tar", upload_links)
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error
-    if apart:
+    if upload_links:
         say_at_end(
-            f"{archive}: {', '.join(apart)} leads to uploads elsewhere, which no release has: import them by --data files=ARCHIVE"
+            f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: import them by --data files=ARCHIVE"
         )
-    size = repacking.unpacked_size(held)
-    packed = sent.stat().st_size
-    on_disk, on_volume = (size, packed) if wanted.local else (0, size)
-    yield room({SCRATCH: packed + on_disk, "/var/lib": on_disk, where.root: on_volume}, "the release")
-    yield send(sent, remote)
-    if sent != archive:
-        sent.unlink(missing_ok=True)
-    yield _place(wanted.name, remote, described(archive, checksum, wanted.release.app))
+    unpacked_bytes = repacking.unpacked_size(contents)
+    packed_bytes = archive_to_send.stat().st_size
+    disk_bytes, volume_bytes = (unpacked_bytes, packed_bytes) if wanted.local else (0, unpacked_bytes)
+    yield room({SCRATCH: packed_bytes + disk_bytes, "/var/lib": disk_bytes, where.root: volume_bytes}, "the release")
+    yield send(archive_to_send, remote_path)
+    if archive_to_send != archive:
+        archive_to_send.unlink(missing_ok=True)
+    yield _place(wanted.name, remote_path, described(archive, checksum, wanted.release.app))
 
 
 @operation()
 def changed(wanted: Wanted, nodes: Iterable[str], where: Where) -> Commands:
-    """Own that the placed release runs on all ``nodes``; for one node only, the work is done on the virtual IP's holder.
+    """Make an unpacked release the active one on all nodes. Run this on one node only.
 
-    See :mod:`webha_node.site.change`: a change that fails goes back by itself, and this says so. A change of an earlier run that was cut
-    off is gone back from first. Does nothing where the release runs everywhere.
+    The work is done on the active node, see :mod:`webha_node.site.change`. A failed change is rolled back
+    automatically, and this operation reports it. An interrupted change from an earlier run is rolled back first. Does
+    nothing if the release is already active on all nodes.
+
+    + wanted: the release to activate
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        activate_release(
+            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
     """
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    one = of_the_site(where)
-    verdict = to_change(volumes, one, wanted.name, wanted.checksum)
-    before = release_name(one.version, one.release or "") if one is not None else ""
-    yield from _work(verdict, volumes, {"do": "update", "release": wanted.name, "before": before}, wanted.name)
+    site = of_the_site(where)
+    verdict = to_change(volumes, site, wanted.name, wanted.checksum)
+    previous_name = release_name(site.version, site.release or "") if site is not None else ""
+    yield from _work(verdict, volumes, {"do": "update", "release": wanted.name, "before": previous_name}, wanted.name)
 
 
 @operation()
 def returned(release: str | None, nodes: Iterable[str], where: Where, confirmed: bool) -> Commands:
-    """Own that ``release`` (None: the one before) runs on all ``nodes`` again; for one node only.
+    """Roll all nodes back to an earlier release. Run this on one node only.
 
-    Where the update changed the database it goes back, too, ``confirmed`` by the cluster's name: what was written since is given up, and
-    kept as a dump beside the release that is left.
+    If the update changed the database, the database is restored too, which needs confirmation. Data written since the
+    update is then discarded; a dump of it is kept beside the replaced release.
+
+    + release: name of the release to return to, or None for the previous one
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+    + confirmed: whether the user confirmed the database restore by giving the cluster's name
+
+    Example::
+
+        rollback(
+            release=None,
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            confirmed=False,
+        )
     """
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
     verdict = to_return(volumes, of_the_site(where), release, confirmed)
-    seen = next((one for one in volumes.values() if one is not None), None)
-    target = release or (seen.before if seen else None)
-    asked = {"do": "rollback", "release": target, "restore": verdict.action == "restore"}
-    if seen is not None and seen.unfinished:
-        asked = {"do": "return"}
-    yield from _work(verdict, volumes, asked, target or "")
+    volume = next((state for state in volumes.values() if state is not None), None)
+    target = release or (volume.before if volume else None)
+    request = {"do": "rollback", "release": target, "restore": verdict.action == "restore"}
+    if volume is not None and volume.unfinished:
+        request = {"do": "return"}
+    yield from _work(verdict, volumes, request, target or "")
 
 
 @operation()
@@ -116,11 +155,25 @@ def begun(
     version: str | None = None,
     wait: bool = True,
 ) -> Commands:
-    """Own that the placed release is the first one of a volume that holds none, on all ``nodes``; for one node only.
+    """Activate the first release of a volume on all nodes. Run this on one node only.
 
-    Does nothing where a release runs; where the data name another one (``named``, or its ``version``) it says so. Refuses what is somebody's.
-    A site of ours that has lost its mark gets it back. ``wanted``: None where one was there when the run began.
-    Without ``wait`` the other nodes only begin to unpack it, and :func:`followed` has to come later.
+    The release must already be unpacked. Does nothing if a release is active, but reports it if the settings name a
+    different one. Refuses a volume with foreign files. Restores the release marker of a managed site that has lost it.
+
+    + wanted: the release to activate, or None if the volume already had one when the run began
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+    + named: the release that the settings name, to compare with the active one
+    + version: the version that the settings name, to compare with the active one
+    + wait: whether to wait for the other nodes; if false, they only start unpacking and ``sync_release`` must follow
+
+    Example::
+
+        activate_first_release(
+            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
     """
     verdict = to_unpack(of_the_site(where), named.checksum if named else None, version)
     if verdict.action == "other":
@@ -128,19 +181,19 @@ def begun(
     if verdict.action in ("nothing", "other"):
         host.noop(verdict.reason)
         return
-    if verdict.action == "mark":  # which one it was nobody knows any more
+    if verdict.action == "mark":  # the release's identity can no longer be determined
         marker = json.dumps({"archive": "unknown", "checksum": "unknown"})
         yield shell.script(f'cd "$1"; printf %s "$2" > .webha-new; mv .webha-new {MARKER}', where.root, marker)
         return
     if verdict.action == "refuse" or wanted is None:
-        gone = "the release on the volume has disappeared: run this again"
-        raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else gone)
+        missing_message = "the release on the volume has disappeared: run this again"
+        raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else missing_message)
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
     if volumes.get(host.name) is None:
         raise shell.RefusedError("cannot read the volume")
     all_nodes = Nodes(PATIENCE)
 
-    def work() -> None:
+    def activate_on_nodes() -> None:
         _spread(volumes if wait else [host.name], wanted.name, all_nodes)
         all_nodes.call(host.name, "site", {"do": "begin", "release": wanted.name})
         if wait:
@@ -149,14 +202,24 @@ def begun(
             others = [name for name in volumes if name != host.name]
             all_nodes.run_on_all(others, program_begun("site", {"do": "spread", "release": wanted.name}))
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(activate_on_nodes)
 
 
 @operation()
 def followed(wanted: Wanted | None, nodes: Iterable[str]) -> Commands:
-    """Own that all ``nodes`` have the release that this run has begun, and run it; for one node only. Does nothing without one.
+    """Make all nodes unpack and serve the first release, which this run activated.
 
-    Where a run ends before this, each node's keeper of the docroot does the same.
+    Run this on one node only. If the run ends before this operation, each node's docroot service does the same.
+
+    + wanted: the release that this run activated, or None to do nothing
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        sync_release(
+            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
+            nodes=["web1", "web2", "web3"],
+        )
     """
     if wanted is None:
         host.noop("a release was there when this run began")
@@ -166,57 +229,69 @@ def followed(wanted: Wanted | None, nodes: Iterable[str]) -> Commands:
 
 @operation()
 def kept(keep: int, nodes: Iterable[str], where: Where) -> Commands:
-    """Own that of the releases that do not run the ``keep`` newest are there, and the one before; for one node only.
+    """Remove old releases from the volume and the nodes' local disks. Run this on one node only.
 
-    Of those on the nodes' own disks each node removes its own.
+    The active release and the previous one are always kept. Each node removes its own local copies.
+
+    + keep: number of inactive releases to keep, newest first
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        prune_releases(
+            keep=2,
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
     """
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    own = volumes.get(host.name)
-    gone = to_remove(own, keep)
-    stale = {name: to_clear(one, own, gone) for name, one in volumes.items()}
-    if not gone and not any(stale.values()):
+    own_volume = volumes.get(host.name)
+    obsolete = to_remove(own_volume, keep)
+    stale_by_node = {name: to_clear(volume, own_volume, obsolete) for name, volume in volumes.items()}
+    if not obsolete and not any(stale_by_node.values()):
         host.noop("no old release to remove")
         return
-    here = [*gone, *(one for one in stale.pop(host.name, ()) if one not in gone)]
+    to_remove_here = [*obsolete, *(release for release in stale_by_node.pop(host.name, ()) if release not in obsolete)]
     all_nodes = Nodes(PATIENCE)
-    if here:
-        yield program("site", {"do": "remove", "releases": here})
-    for name, theirs in stale.items():
-        if theirs:
-            asked = {"do": "remove", "releases": list(theirs)}
-            yield from run_or_refuse(partial(all_nodes.call, name, "site", asked))
+    if to_remove_here:
+        yield program("site", {"do": "remove", "releases": to_remove_here})
+    for name, stale_releases in stale_by_node.items():
+        if stale_releases:
+            request = {"do": "remove", "releases": list(stale_releases)}
+            yield from run_or_refuse(partial(all_nodes.call, name, "site", request))
 
 
 def of_the_site(where: Where) -> Site | None:
-    found: Site | None = host.get_fact(Drupal, root=where.root, database=where.database, user=where.user)
-    return found
+    site: Site | None = host.get_fact(Drupal, root=where.root, database=where.database, user=where.user)
+    return site
 
 
-def _place(name: str, archive: str, what: dict[str, Any]) -> Any:
-    return program("site", {"do": "place", "release": name, "archive": archive, "what": {**what, "id": name}})
+def _place(name: str, archive: str, metadata: dict[str, Any]) -> Any:
+    return program("site", {"do": "place", "release": name, "archive": archive, "what": {**metadata, "id": name}})
 
 
-def _work(verdict: Verdict, volumes: dict[str, Any], asked: dict[str, Any], release: str) -> Commands:
+def _work(verdict: Verdict, volumes: dict[str, Any], request: dict[str, Any], release: str) -> Commands:
     if not is_due(verdict):
         return
-    holder = next(name for name, one in volumes.items() if one.holds)
-    others = [name for name in volumes if name != holder]
+    active_node = next(name for name, volume in volumes.items() if volume.holds)
+    others = [name for name in volumes if name != active_node]
     all_nodes = Nodes(PATIENCE)
 
-    def work() -> None:
+    def change_on_nodes() -> None:
         _spread(volumes, release, all_nodes)
-        said = [] if verdict.action == "follow" else all_nodes.call(holder, "site", asked).splitlines()
-        told = json.loads(said[-1]) if said else {}
-        all_nodes.call_all([*others, holder], "site", {"do": "follow"})
-        if told.get("why"):
-            raise PyinfraError(f"the site is unchanged and runs the release {told['running']}: {told['why']}")
-        if told:
-            say_at_end(f"the release {told['running']} runs on all nodes; before: {told['before'] or '-'}")
+        output_lines = [] if verdict.action == "follow" else all_nodes.call(active_node, "site", request).splitlines()
+        result = json.loads(output_lines[-1]) if output_lines else {}
+        all_nodes.call_all([*others, active_node], "site", {"do": "follow"})
+        if result.get("why"):
+            raise PyinfraError(f"the site is unchanged and runs the release {result['running']}: {result['why']}")
+        if result:
+            say_at_end(f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}")
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(change_on_nodes)
 
 
-def _spread(volumes: Iterable[str], release: str, all_nodes: Nodes) -> None:
-    """Have a release of the nodes' own disks on all of them, before any of them runs it."""
+def _spread(node_names: Iterable[str], release: str, all_nodes: Nodes) -> None:
+    """Copy a local-disk release to all given nodes, before any of them serves it."""
     if release.endswith(ON_DISK):
-        all_nodes.call_all(volumes, "site", {"do": "spread", "release": release})
+        all_nodes.call_all(node_names, "site", {"do": "spread", "release": release})

@@ -1,13 +1,17 @@
-"""A release made of Debian's package of the application, on the node that places it: no archive has to be at hand, and nothing is installed."""
+"""Build a release from the application's Debian package, on the node that unpacks it.
+
+This needs no archive from the user and installs no package.
+"""
 
 from pyinfra.api.command import StringCommand
 
 from webha.ground import shell
 from webha.site.archive import Release
 
-# Fetched and verified by apt, and unpacked beside the system: the package's own dependencies would stay, and with them Apache, after a reset.
-# What it has of others by links (scripts, a parser) comes along as files, what it has in /etc does not: a release is whole in itself. Its theme is
-# only recommended there, and without one there is no page.
+# apt downloads and verifies the package, which is then extracted rather than installed. Otherwise its dependencies,
+# including Apache, would remain after a reset. A release must be self-contained, so symlinks into other packages
+# (scripts, a parser) become files, and the package's files in /etc are left out. The theme is only a recommended
+# package, but the site cannot render a page without one.
 _PACK = """
 package=$1 version=$2 archive=$3
 others=$(LC_ALL=C apt-cache depends "$package" | sed -nE "s/^ *[|]?(Depends|Recommends): (libjs-[a-z0-9.+-]+|php-getid3|ca-certificates|$package-theme-[a-z0-9-]+)$/\\2/p" | sort -u)
@@ -22,11 +26,11 @@ rm -f "$code/.htaccess"
 tar -c -h --hard-dereference -C "$whole/root/usr/share" -f "$archive.part" "$package"
 mv "$archive.part" "$archive"
 """
-SIZE = 150 << 20  # bytes, at most, of a release made of a package
+SIZE = 150 << 20  # upper bound for a release built from a package
 
 
 def described(release: Release) -> dict[str, str | None]:
-    """Return what the mark on the volume says of it."""
+    """Return the metadata that the release marker records for a release built from a package."""
     return {
         "archive": release.archive,
         "checksum": release.archive,
@@ -36,5 +40,5 @@ def described(release: Release) -> dict[str, str | None]:
 
 
 def packed(release: Release, archive: str) -> StringCommand:
-    """Return the command that fetches the release's package in its version, and makes an archive of it on the node."""
+    """Return the command that downloads the release's package version and archives it on the node."""
     return shell.script(_PACK, release.app.package, release.packaged or "", archive)

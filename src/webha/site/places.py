@@ -1,4 +1,7 @@
-"""Files of the site that lie on one node alone: after a failover they are missing, and no restore point has them."""
+"""Detect site files that exist on one node only.
+
+Such files are missing after a failover, and no restore point contains them.
+"""
 
 from dataclasses import dataclass
 from shlex import quote
@@ -8,9 +11,9 @@ from webha_node.site import layout
 from webha_node.site.apps import APPS
 from webha_node.site.webroot import FOLDERS, link
 
-# Drupal's folders for uploads, as its settings name them: relative to the folder that is served.
+# Drupal's settings for upload directories. Their values are relative to the served directory.
 SETTINGS = "file_private_path file_public_path"
-# What all nodes may have at the same path: shares, and the volume itself.
+# File systems that all nodes may share at the same path: network shares and the volume itself.
 _SHARED = "nfs|nfs4|cifs|smb3|ceph|fuse.*|ocfs2|gfs2|lustre|glusterfs|9p|virtiofs"
 _QUESTION = r"""
 root={root}; cd "$root" || exit 1
@@ -38,7 +41,11 @@ release=$(readlink "$root/{current}" | sed -n 's#^\({local}/[^/]*\).*#\1#p')
 
 @dataclass(frozen=True)
 class Astray(AsJson):
-    """A folder of the site that leads off the volume. ``kind``: ``link``, ``code`` (a file that is not the release's), or the setting that names it; ``where``: the link, or the file of the setting."""
+    """A path of the site that resolves to a location outside the volume.
+
+    ``kind`` is ``link``, ``code`` (a file that is not part of the release) or the name of the setting that holds the
+    path. ``where`` is the symlink or the settings file. ``leads`` is the resolved path.
+    """
 
     kind: str
     where: str
@@ -46,7 +53,10 @@ class Astray(AsJson):
 
 
 def question(root: str, served: str = str(link())) -> str:
-    """Return the shell that looks at the known places, and no further: it costs the volume a few looks."""
+    """Return the shell script that finds node-local files.
+
+    It checks only the known locations, so it costs the volume just a few lookups.
+    """
     uploads = " ".join(dict.fromkeys(app.uploads for app in APPS.values()))
     return _QUESTION.format(
         root=quote(root),
@@ -60,36 +70,36 @@ def question(root: str, served: str = str(link())) -> str:
     )
 
 
-def astray(answer: str) -> tuple[Astray, ...]:
-    """Read what :func:`question` printed. Raises ValueError for what is none of it."""
-    found = []
-    for line in dict.fromkeys(filter(None, answer.splitlines())):
+def astray(output: str) -> tuple[Astray, ...]:
+    """Parse the output of :func:`build_local_paths_script`. Raises ValueError if it is malformed."""
+    paths = []
+    for line in dict.fromkeys(filter(None, output.splitlines())):
         kind, where, leads = line.split("\t")
-        found.append(Astray(kind, where, leads))
-    return tuple(found)
+        paths.append(Astray(kind, where, leads))
+    return tuple(paths)
 
 
-def sentences(found: tuple[Astray, ...], root: str) -> list[str]:
-    """Return a line for each, with what brings it onto the volume."""
-    lost = "which each node has for itself: after a failover those files are missing, and no restore point has them"
+def sentences(paths: tuple[Astray, ...], root: str) -> list[str]:
+    """Return a warning for each node-local directory, with instructions to move it onto the volume."""
+    consequence = "which each node has for itself: after a failover those files are missing, and no restore point has them"
     lines = []
-    for one in found:
-        if one.kind == "link":
-            mend = f"cd {root} && rm {one.where} && cp -a {one.leads} {one.where}"
-            lines.append(f"{one.where} leads to {one.leads}, {lost}: on the node that has them, {mend}")
-        elif one.kind != "code":
+    for entry in paths:
+        if entry.kind == "link":
+            fix_command = f"cd {root} && rm {entry.where} && cp -a {entry.leads} {entry.where}"
+            lines.append(f"{entry.where} leads to {entry.leads}, {consequence}: on the node that has them, {fix_command}")
+        elif entry.kind != "code":
             lines.append(
-                f"{one.kind} is {one.leads}, {lost}: copy them to {root}/sites/default/private (cp -a), and name "
-                f"'sites/default/private' in {one.where}"
+                f"{entry.kind} is {entry.leads}, {consequence}: copy them to {root}/sites/default/private (cp -a), and name "
+                f"'sites/default/private' in {entry.where}"
             )
     return lines
 
 
-def describe_changed_code(found: tuple[Astray, ...]) -> list[str]:
-    """Return a sentence if a file was added to or changed in this node's copy of the release."""
+def describe_changed_code(paths: tuple[Astray, ...]) -> list[str]:
+    """Return a warning if a file was added to or changed in this node's copy of the release."""
     return [
         f"its code differs from the release, so the other nodes serve something else ({entry.leads}): "
         "put the change into site_source and run tasks/site.py (docs/sites.md, Modules and drush)"
-        for entry in found
+        for entry in paths
         if entry.kind == "code"
     ]

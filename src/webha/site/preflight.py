@@ -1,4 +1,4 @@
-"""What every task of the site asks of all nodes before it changes anything."""
+"""The check that every site task runs on all nodes before it changes anything."""
 
 from webha.run import survey
 from webha.settings.schema import Settings
@@ -7,7 +7,7 @@ from webha.site.facts import Drupal
 
 
 def same_application(data: Settings) -> None:
-    """Stop the run where the volume holds another application than the ``data`` of the host say."""
+    """Stop the run if the volume holds an application other than the configured one."""
     survey.preflight(
         lambda sites: another(sites, data.app),
         Drupal(),

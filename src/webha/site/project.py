@@ -1,4 +1,4 @@
-"""A project of somebody's on the control machine, built by composer, as a release: the same archive from the same files."""
+"""Pack a Composer-built project on the control machine into a reproducible release archive."""
 
 import io
 import os
@@ -15,19 +15,23 @@ _START = b"""<!DOCTYPE html>
 <title>It works</title>
 <p>Your own site goes here: name it as site_source, and run tasks/site.py.</p>
 """
-LEFT = frozenset({".git", ".ddev", "node_modules"})  # folders that no site serves
+LEFT = frozenset({".git", ".ddev", "node_modules"})  # directories that no site serves
 
 
 def packed(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
-    """Return the folder's archive, in ``cache``: with vendor/, without uploads (sites/*/files). Raises ReleaseError where it is not built."""
+    """Pack a project directory into an archive in ``cache``, and return the archive's path.
+
+    The archive includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
+    built.
+    """
     if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
         raise ReleaseError(f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first")
-    unnamed = cache / f"project-{os.getpid()}.tar"
+    unnamed_archive = cache / f"project-{os.getpid()}.tar"
     try:
-        with cached(unnamed) as part, tarfile.open(part, "w") as archive:
+        with cached(unnamed_archive) as temporary_path, tarfile.open(temporary_path, "w") as archive:
             for path in _kept(folder, _uploads(folder, app)):
-                archive.members.clear()  # type: ignore[attr-defined]  # tarfile's own memory of all that it has written
-                archive.inodes.clear()  # type: ignore[attr-defined]  # the same: a second name of a file is a file, too
+                archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has written
+                archive.inodes.clear()  # type: ignore[attr-defined]  # store hard links as regular files
                 info = archive.gettarinfo(path, f"project/{path.relative_to(folder)}")
                 info.uid = info.gid = info.mtime = 0
                 info.uname = info.gname = ""
@@ -40,35 +44,38 @@ def packed(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
                     )
                 elif info.isdir() or info.issym():
                     archive.addfile(info)
-        return unnamed.rename(cache / f"project-{digest(unnamed).partition(':')[2][:16]}.tar")
+        return unnamed_archive.rename(cache / f"project-{digest(unnamed_archive).partition(':')[2][:16]}.tar")
     except OSError as error:
         raise ReleaseError(f"{folder} could not be packed: {error}") from error
 
 
 def _uploads(folder: Path, app: App) -> set[Path]:
-    """Return what belongs to no release: of a Drupal the uploads of each of its sites, of others what leads to the shared folder,
-    but for an owner's settings: the first release brings them there."""
+    """Return the paths in a project that do not belong in a release.
+
+    For Drupal these are the uploads of each site. For other applications they are the paths that link to the shared
+    directory, except the owner's settings files, which the first release copies there.
+    """
     if app is DRUPAL:
         sites = list(folder.glob("**/sites/*"))
-        return {one / "files" for one in sites} | {one / "private" for one in sites if (one / "private").is_symlink()}
-    found = of(folder)
-    return set() if found is None else {folder / inner(found[1], one) for one in app.links if one not in app.own}
+        return {site / "files" for site in sites} | {site / "private" for site in sites if (site / "private").is_symlink()}
+    detected = of(folder)
+    return set() if detected is None else {folder / inner(detected[1], link) for link in app.links if link not in app.own}
 
 
 def start_page(cache: Path) -> Path:
-    """Return the archive of a docroot that says what belongs there."""
+    """Create the archive of a placeholder site that explains how to deploy a real one."""
     path = cache / "start.tar"
     info = tarfile.TarInfo("start/index.php")
     info.size = len(_START)
-    with cached(path) as part, tarfile.open(part, "w") as archive:
+    with cached(path) as temporary_path, tarfile.open(temporary_path, "w") as archive:
         archive.addfile(info, io.BytesIO(_START))
     return path
 
 
-def _kept(folder: Path, uploads: set[Path]) -> Iterator[Path]:
+def _kept(folder: Path, excluded: set[Path]) -> Iterator[Path]:
     for path in sorted(folder.iterdir()):
-        if path.name in LEFT or path in uploads:
+        if path.name in LEFT or path in excluded:
             continue
         yield path
         if path.is_dir() and not path.is_symlink():
-            yield from _kept(path, uploads)
+            yield from _kept(path, excluded)

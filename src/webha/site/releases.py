@@ -1,4 +1,4 @@
-"""What may be done about the site's releases."""
+"""Decisions about unpacking, activating, rolling back and pruning releases, and about imports."""
 
 from collections.abc import Iterable, Mapping
 
@@ -9,16 +9,19 @@ from webha_node.site.apps import APPS
 from webha_node.site.layout import ON_DISK
 
 NO_HOLDER = "no node has the virtual IP, or several have it: run tasks/status.py"
-DIGITS = 8  # of a checksum, in a release's name
+DIGITS = 8  # number of checksum digits in a release's name
 
 
 def release_name(version: str | None, checksum: str, local: bool = False) -> str:
-    """Return the name of a release: its version, where it has one, the beginning of its checksum (``sha512:…``), and where it lies."""
+    """Return a release's name, made of its version, checksum prefix and storage location.
+
+    ``checksum`` has the form ``sha512:…``. A release without a version is called ``site``.
+    """
     return f"{version or 'site'}-{checksum.partition(':')[2][:DIGITS]}{ON_DISK if local else ''}"
 
 
-def _seen(volume: Volume | None, site: Site | None) -> str:  # noqa: PLR0911 (one return a case)
-    """Say what keeps anything from being done; empty where nothing does."""
+def _seen(volume: Volume | None, site: Site | None) -> str:  # noqa: PLR0911 (one return per case)
+    """Return the reason why releases cannot be changed now, or an empty string."""
     if volume is None or site is None:
         return "cannot read the volume"
     if not volume.mounted:
@@ -38,9 +41,9 @@ def _seen(volume: Volume | None, site: Site | None) -> str:  # noqa: PLR0911 (on
 
 
 def to_place(volume: Volume | None, site: Site | None, release: str, checksum: str | None) -> Verdict:
-    """Decide whether a release is unpacked beside the running one."""
-    if (words := _seen(volume, site)) or volume is None or site is None:
-        return refuse(words)
+    """Decide whether to unpack a release beside the active one."""
+    if (obstacle := _seen(volume, site)) or volume is None or site is None:
+        return refuse(obstacle)
     if volume.flat and checksum is not None and site.release == checksum:
         return Verdict("nothing", f"the release {release} runs")
     if release in volume.placed:
@@ -49,7 +52,7 @@ def to_place(volume: Volume | None, site: Site | None, release: str, checksum: s
 
 
 def to_begin(volume: Volume | None, site: Site | None, release: str) -> Verdict:
-    """Decide whether ``release`` is unpacked as the first one, onto a volume that holds none."""
+    """Decide whether to unpack ``release`` as the first release of an empty volume."""
     if volume is not None and release in volume.placed:
         return Verdict("nothing", f"the release {release} is on the volume")
     verdict = to_unpack(site, None)
@@ -58,56 +61,57 @@ def to_begin(volume: Volume | None, site: Site | None, release: str) -> Verdict:
     return Verdict("nothing", verdict.reason) if verdict.action == "mark" else verdict
 
 
-def to_change(  # noqa: PLR0911 (one return a case)
+def to_change(  # noqa: PLR0911 (one return per case)
     volumes: Mapping[str, Volume | None], site: Site | None, release: str, checksum: str | None
 ) -> Verdict:
-    """Decide whether ``release`` is made the running one, on whichever node holds the virtual IP."""
-    unknown = [name for name, one in volumes.items() if one is None]
-    if unknown:
-        return refuse(f"cannot read the volume on {', '.join(unknown)}")
-    seen = [one for one in volumes.values() if one is not None]
-    if words := _seen(seen[0], site):
-        return refuse(words)
-    if sum(one.holds for one in seen) != 1:
+    """Decide whether to activate ``release``. The change runs on the node that has the virtual IP."""
+    unreadable_nodes = [name for name, volume in volumes.items() if volume is None]
+    if unreadable_nodes:
+        return refuse(f"cannot read the volume on {', '.join(unreadable_nodes)}")
+    states = [volume for volume in volumes.values() if volume is not None]
+    if obstacle := _seen(states[0], site):
+        return refuse(obstacle)
+    if sum(volume.holds for volume in states) != 1:
         return refuse(NO_HOLDER)
-    if seen[0].unfinished:
+    if states[0].unfinished:
         return Verdict("change", "a change of the release was interrupted")
-    if seen[0].flat and checksum is not None and site is not None and site.release == checksum:
+    if states[0].flat and checksum is not None and site is not None and site.release == checksum:
         return Verdict("nothing", f"the release {release} runs")
-    late = [name for name, one in volumes.items() if one is not None and (one.told != one.running or one.lacks)]
-    if seen[0].running == release and not late:
+    outdated_nodes = [name for name, volume in volumes.items() if volume is not None and (volume.told != volume.running or volume.lacks)]
+    if states[0].running == release and not outdated_nodes:
         return Verdict("nothing", f"the release {release} runs")
-    if seen[0].running == release:
-        return Verdict("follow", f"{', '.join(late)} runs another release, or does not have this one on its disk")
-    return Verdict("change", f"the release {seen[0].running or 'at the top of the volume'} runs")
+    if states[0].running == release:
+        return Verdict("follow", f"{', '.join(outdated_nodes)} runs another release, or does not have this one on its disk")
+    return Verdict("change", f"the release {states[0].running or 'at the top of the volume'} runs")
 
 
-def to_return(  # noqa: PLR0911 (one return a case)
+def to_return(  # noqa: PLR0911 (one return per case)
     volumes: Mapping[str, Volume | None], site: Site | None, release: str | None, confirmed: bool
 ) -> Verdict:
-    """Decide whether the site goes back to ``release`` (None: the one before). ``confirmed``: the cluster's name was said.
+    """Decide whether to roll back to ``release``, or to the previous release if it is None.
 
-    The action ``restore`` takes the database back too, and gives up what was written since.
+    ``confirmed`` means that the user gave the cluster's name. The action ``restore`` also restores the database, which
+    discards everything written since the update.
     """
     verdict = to_change(volumes, site, release or "", None)
-    seen = next((one for one in volumes.values() if one is not None), None)
-    if verdict.action == "refuse" or seen is None:
+    volume = next((state for state in volumes.values() if state is not None), None)
+    if verdict.action == "refuse" or volume is None:
         return verdict
-    target = release or seen.before
-    if seen.unfinished:
+    target = release or volume.before
+    if volume.unfinished:
         return Verdict("change", "a change of the release was interrupted")
-    if release is None and seen.returned and verdict.action != "follow":
-        return Verdict("nothing", f"the release {seen.running} runs, after going back to it")
-    if target is None or (target not in seen.placed and target != seen.running):
-        there = f"are {', '.join(seen.placed)}" if seen.placed else "is none"
-        return refuse(f"there is no release {target or 'before this one'} on the volume: there {there}")
-    if target == seen.running:
+    if release is None and volume.returned and verdict.action != "follow":
+        return Verdict("nothing", f"the release {volume.running} runs, after going back to it")
+    if target is None or (target not in volume.placed and target != volume.running):
+        available = f"are {', '.join(volume.placed)}" if volume.placed else "is none"
+        return refuse(f"there is no release {target or 'before this one'} on the volume: there {available}")
+    if target == volume.running:
         return verdict if verdict.action == "follow" else Verdict("nothing", f"the release {target} runs")
     if site is not None and site.app is not None and not APPS[site.app].program:
         return Verdict("change", "its database is unknown and stays as it is")
-    if target == seen.before and not seen.schema:
+    if target == volume.before and not volume.schema:
         return Verdict("change", "the database was not changed by the update")
-    if target not in seen.dumped:
+    if target not in volume.dumped:
         return refuse(f"the database of the release {target} was not saved")
     if not confirmed:
         return refuse(
@@ -117,76 +121,88 @@ def to_return(  # noqa: PLR0911 (one return a case)
     return Verdict("restore", f"the database goes back with the release {target}")
 
 
-def to_clear(node: Volume | None, volume: Volume | None, gone: Iterable[str]) -> tuple[str, ...]:
-    """Return what of releases on a node's own disk goes: those that are ``gone``, and those that the volume does not list any more."""
+def to_clear(node: Volume | None, volume: Volume | None, obsolete: Iterable[str]) -> tuple[str, ...]:
+    """Return the releases to delete from a node's local disk.
+
+    These are the ``obsolete`` ones and those that the volume no longer lists.
+    """
     if node is None or volume is None or not volume.mounted or volume.unfinished:
         return ()
-    staying = {*volume.placed, volume.running} - set(gone)
-    return tuple(one for one in node.here if one not in staying)
+    retained = {*volume.placed, volume.running} - set(obsolete)
+    return tuple(release for release in node.here if release not in retained)
 
 
 def problems(volumes: Mapping[str, Volume | None]) -> list[str]:
-    """Say what is wrong with the release that runs, each with the node and what to do. Nothing of a volume that is not mounted: Gluster's layer does."""
-    found = []
-    for name, one in volumes.items():
-        if one is None:
-            found.append(f"{name}: unknown, which release of the site runs")
-        elif one.mounted and one.lacks:
-            found.append(
-                f"{name}: the release {one.running} is not on its disk: journalctl -u webha-docroot says why, or run tasks/site.py"
+    """Return the problems with the active release, each with the affected node and its remedy.
+
+    An unmounted volume is not reported here, because the Gluster layer reports it.
+    """
+    messages = []
+    for name, volume in volumes.items():
+        if volume is None:
+            messages.append(f"{name}: unknown, which release of the site runs")
+        elif volume.mounted and volume.lacks:
+            messages.append(
+                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, or run tasks/site.py"
             )
-        elif one.mounted and one.running is not None and one.told != one.running:
-            found.append(
-                f"{name}: its Apache serves the release {one.told or '-'} instead of {one.running}: run tasks/site.py"
+        elif volume.mounted and volume.running is not None and volume.told != volume.running:
+            messages.append(
+                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: run tasks/site.py"
             )
-    if any(one is not None and one.unfinished for one in volumes.values()):
-        found.append(
+    if any(volume is not None and volume.unfinished for volume in volumes.values()):
+        messages.append(
             "an update of the site was interrupted: run tasks/site.py or tasks/rollback.py, which undo it first"
         )
-    return found
+    return messages
 
 
 def shown(volumes: Iterable[Volume | None]) -> str:
-    """Return which release runs, for a person: of one at the volume's top nothing is known by this layer."""
-    found = {one.running for one in volumes if one is not None and one.running is not None}
-    return ", ".join(sorted(found))
+    """Return the names of the active releases for display.
+
+    Code stored at the top of the volume has no release name and is omitted.
+    """
+    names = {volume.running for volume in volumes if volume is not None and volume.running is not None}
+    return ", ".join(sorted(names))
 
 
-def to_bring(  # noqa: PLR0911 (one return a case)
-    volume: Volume | None, site: Site | None, what: str, checksum: str
+def to_bring(  # noqa: PLR0911 (one return per case)
+    volume: Volume | None, site: Site | None, kind: str, checksum: str
 ) -> Verdict:
-    """Decide whether somebody's ``database`` or ``files`` are taken in: once, a database only into an empty one."""
+    """Decide whether to import a dump (``database``) or an uploads archive (``files``).
+
+    Each file is imported only once, and a dump only into an empty database.
+    """
     if volume is None or site is None or site.code is None:
         return refuse("cannot read the volume")
-    if checksum in volume.imported and (what == "files" or (site.tables and not site.importing)):
+    if checksum in volume.imported and (kind == "files" or (site.tables and not site.importing)):
         return Verdict(
-            "nothing", f"the {what} were already imported" if what == "files" else "the dump was already imported"
+            "nothing", f"the {kind} were already imported" if kind == "files" else "the dump was already imported"
         )
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(
             "the site has no code or no database to import into: run deploy.py with site_source and --data drupal_install=False first"
         )
-    if what == "database" and (not site.primary or site.tables is None):
+    if kind == "database" and (not site.primary or site.tables is None):
         return refuse("cannot tell whether the database is empty: it is not in a reachable primary component")
-    if what == "database" and site.installing:
+    if kind == "database" and site.installing:
         return refuse(
             "the installation of a site has not finished: run tasks/drupal.py, or wait for the run that does it"
         )
-    if what == "database" and site.tables and not site.importing:
+    if kind == "database" and site.tables and not site.importing:
         return refuse(
             f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty one. Nothing was changed; "
             "set drupal_db to another name, or drop the tables yourself"
         )
-    if what == "database" and not site.privileges:
+    if kind == "database" and not site.privileges:
         return refuse(
             "the site's account does not have all rights to its database, which a dump needs: run tasks/drupal.py"
         )
-    return Verdict("bring", f"the {what} of elsewhere")
+    return Verdict("bring", f"the {kind} of elsewhere")
 
 
 def to_remove(volume: Volume | None, keep: int) -> tuple[str, ...]:
-    """Return the releases that go: of those that do not run all but the ``keep`` newest, and never the one before."""
+    """Return the inactive releases to delete: all but the ``keep`` newest and the previous one."""
     if volume is None or volume.unfinished or volume.running is None:
         return ()
-    others = [one for one in volume.placed if one != volume.running]
-    return tuple(one for one in others[keep:] if one != volume.before)
+    inactive = [release for release in volume.placed if release != volume.running]
+    return tuple(release for release in inactive[keep:] if release != volume.before)

@@ -1,4 +1,8 @@
-"""An archive as the nodes take it: tar, with one folder of files, folders and links that stay in it. What people bring is made into that."""
+"""Convert user-supplied archives to the form that the nodes unpack.
+
+That form is a tar archive with one top-level directory. It contains only files, directories and symlinks that stay
+inside that directory.
+"""
 
 import os
 import re
@@ -21,29 +25,29 @@ from webha.site.listing import Listing, watched
 from webha_node.site.apps import APPS
 
 BLOCK = 4096
-_IN_MEMORY = 64 << 20  # bytes of a file that has several names
+_IN_MEMORY = 64 << 20  # buffer for a file that has hard links
 _HOW_FAR = "{count} files, {mb} MB"
 _OF_A_MAC = ("__MACOSX", ".DS_Store")
 
 
 @dataclass(frozen=True)
 class Contents:
-    """What an archive holds, from a folder in it on."""
+    """The contents of an archive, viewed from one of its directories (``top``)."""
 
     path: Path
     members: Listing
-    left: frozenset[int]  # the numbers of members that are left out
-    dotted: bool  # packed as ".": it has no folder of its own around it
-    versions: Mapping[int, str] = field(compare=False)  # what an application's own file says, by the member's number
-    top: str = ""  # the folder, with a slash behind it
+    left: frozenset[int]  # indexes of the members that are excluded
+    dotted: bool  # packed as ".", so there is no enclosing directory
+    versions: Mapping[int, str] = field(compare=False)  # application versions, by member index
+    top: str = ""  # the directory, with a trailing slash
 
     @property
     def paths(self) -> Iterator[str | None]:
-        """Yield each member's path from the folder on; None: it is left out."""
-        for number, member in enumerate(self.members):
+        """Each member's path relative to ``top``, or None for a member that is excluded or outside it."""
+        for index, member in enumerate(self.members):
             name = clean(self.path, member.name)
-            inside = number not in self.left and f"{name}/".startswith(self.top)
-            yield name[len(self.top) :] if inside else None
+            is_included = index not in self.left and f"{name}/".startswith(self.top)
+            yield name[len(self.top) :] if is_included else None
 
     @property
     def listed(self) -> Iterator[tuple[Member, str | None]]:
@@ -51,12 +55,12 @@ class Contents:
 
     @cached_property
     def names(self) -> frozenset[str]:
-        """All at once: for code, which has some ten thousand files."""
+        """The set of all paths. Use it only for code, which has some tens of thousands of files."""
         return frozenset(self.each_name())
 
     @cached_property
     def leaving(self) -> list[tuple[str, str]]:
-        """The links that lead out of the folder, each with where to."""
+        """The symlinks that point outside ``top``, as pairs of path and target."""
         return [
             (path, member.target)
             for member, path in self.listed
@@ -64,10 +68,10 @@ class Contents:
         ]
 
     def each_name(self) -> Iterator[str]:
-        return (one for one in self.paths if one)
+        return (name for name in self.paths if name)
 
     def folders(self) -> Iterator[str]:
-        """Yield the folder at the top, the one in it, and so on, while there is nothing beside it."""
+        """Yield the top-level directory, then its subdirectory and so on, while each is the only entry."""
         top = ""
         while inner := _only(name[len(top) :].partition("/")[0] for name in self.each_name() if name.startswith(top)):
             top += inner + "/"
@@ -76,149 +80,156 @@ class Contents:
             yield top.removesuffix("/")
 
     def below(self, top: str) -> "Contents":
-        """Return the same with the paths from a folder on; nothing of what lies elsewhere."""
+        """Return a view of the contents below the subdirectory ``top``, with paths relative to it."""
         return replace(self, top=f"{self.top}{top}/") if top else self
 
 
 def _only(names: Iterator[str]) -> str | None:
-    """Return the one name that all are; None: there are others, or none."""
+    """Return the name if all ``names`` are equal, or None if they differ or there are none."""
     first = next(names, None)
-    return first if all(one == first for one in names) else None
+    return first if all(name == first for name in names) else None
 
 
 def contents(path: Path) -> Contents:
-    """Return what an archive holds. Raises ReleaseError for what is none, is damaged, or reaches out of itself."""
+    """Return the contents of an archive.
+
+    Raises ReleaseError if the file is not an archive, is damaged or has paths that escape from it.
+    """
     if not path.is_file():
         raise ReleaseError(f"{path}: no such file on the control machine")
-    there = path.stat()
-    return _contents(path, there.st_mtime_ns, there.st_size)
+    file_stat = path.stat()
+    return _contents(path, file_stat.st_mtime_ns, file_stat.st_size)
 
 
 @lru_cache(maxsize=4)
-def _contents(path: Path, _changed: int, _size: int) -> Contents:
-    """Read it once a run: all of it has to be unpacked for that."""
+def _contents(path: Path, _mtime_ns: int, _size: int) -> Contents:
+    """Scan an archive. The result is cached, because scanning decompresses the whole file."""
     versions: dict[int, str] = {}
-    held = Listing(watched(_noting(path, versions), attrgetter("size"), path, _HOW_FAR))
-    left = frozenset(_macs(path, held)) | _replaced(path, held)
-    return Contents(path, held, left, all(f"{one.name}/".startswith("./") for one in held), versions)
+    listing = Listing(watched(_noting(path, versions), attrgetter("size"), path, _HOW_FAR))
+    excluded = frozenset(_macs(path, listing)) | _replaced(path, listing)
+    return Contents(path, listing, excluded, all(f"{member.name}/".startswith("./") for member in listing), versions)
 
 
 def _noting(path: Path, versions: dict[int, str]) -> Iterator[Member]:
-    """Yield the members, and note the ``versions`` that some of them say."""
-    signs = [(f"/{one.sign}", one.version.encode()) for one in APPS.values() if one.version]
-    for number, (member, content) in enumerate(members(path)):
-        for sign, says in signs:
-            if member.kind == "file" and f"/{member.name}".endswith(sign):
+    """Yield the archive's members, and record in ``versions`` the application versions they declare."""
+    version_files = [(f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version]
+    for index, (member, content) in enumerate(members(path)):
+        for suffix, pattern in version_files:
+            if member.kind == "file" and f"/{member.name}".endswith(suffix):
                 with reading(path):
-                    found = re.search(says, content().read(CHUNK))
-                if found:
-                    versions[number] = found[1].decode()
+                    match = re.search(pattern, content().read(CHUNK))
+                if match:
+                    versions[index] = match[1].decode()
         yield member
 
 
-def _macs(path: Path, held: Listing) -> Iterator[int]:
-    """Yield the numbers of what macOS notes of a file: ``._NAME`` beside it, or in a folder of its own in a zip."""
-    beside: dict[str, list[int]] = {}
-    for number, member in enumerate(held):
-        folder, slash, own = clean(path, member.name).rpartition("/")
-        if any(one in _OF_A_MAC for one in (*folder.split("/"), own)):
-            yield number
-        elif own.startswith("._"):
-            beside.setdefault(f"{folder}{slash}{own[2:]}", []).append(number)
-    for member in held if beside else ():
+def _macs(path: Path, listing: Listing) -> Iterator[int]:
+    """Yield the indexes of macOS metadata: ``._NAME`` beside a file, ``__MACOSX`` and ``.DS_Store``."""
+    sidecars: dict[str, list[int]] = {}
+    for index, member in enumerate(listing):
+        folder, slash, basename = clean(path, member.name).rpartition("/")
+        if any(component in _OF_A_MAC for component in (*folder.split("/"), basename)):
+            yield index
+        elif basename.startswith("._"):
+            sidecars.setdefault(f"{folder}{slash}{basename[2:]}", []).append(index)
+    for member in listing if sidecars else ():
         name = clean(path, member.name)
-        for end in (*_slashes(name), len(name)):  # a folder need not be a member
-            yield from beside.pop(name[:end], ())
+        for end in (*_slashes(name), len(name)):  # a directory may have no member of its own
+            yield from sidecars.pop(name[:end], ())
 
 
-def _replaced(path: Path, held: Listing) -> frozenset[int]:
-    """Return the numbers of what comes again later: of a tar that was added to the last one counts."""
-    seen = sorted(array("q", (hash(clean(path, one.name)) for one in held)))
-    twice = {one for one, following in pairwise(seen) if one == following}
-    last: dict[str, int] = {}
-    gone = []
-    for number, one in enumerate(held if twice else ()):
-        if hash(name := clean(path, one.name)) in twice:
-            gone += [last[name]] if name in last else []
-            last[name] = number
-    return frozenset(gone)
+def _replaced(path: Path, listing: Listing) -> frozenset[int]:
+    """Return the indexes of members whose name recurs later. In an appended tar, the last one wins."""
+    hashes = sorted(array("q", (hash(clean(path, member.name)) for member in listing)))
+    duplicate_hashes = {name_hash for name_hash, following in pairwise(hashes) if name_hash == following}
+    last_index: dict[str, int] = {}
+    superseded = []
+    for index, member in enumerate(listing if duplicate_hashes else ()):
+        if hash(name := clean(path, member.name)) in duplicate_hashes:
+            superseded += [last_index[name]] if name in last_index else []
+            last_index[name] = index
+    return frozenset(superseded)
 
 
 def _slashes(name: str) -> list[int]:
-    return [at for at, letter in enumerate(name) if letter == "/"]
+    return [position for position, char in enumerate(name) if char == "/"]
 
 
 def clean(path: Path, name: str) -> str:
-    """Return a member's name as a path from the archive's top."""
-    whole = f"/{name}/"
-    if "//" not in whole and "/./" not in whole and "/../" not in whole:
+    """Return a member's name as a normalized path relative to the top of the archive."""
+    padded = f"/{name}/"
+    if "//" not in padded and "/./" not in padded and "/../" not in padded:
         return name
-    parts = [one for one in name.split("/") if one not in ("", ".")]
+    parts = [part for part in name.split("/") if part not in ("", ".")]
     if ".." in parts:
         raise ReleaseError(f"{path} does not unpack into one folder: {name} reaches out of it")
     return "/".join(parts)
 
 
-def unpacked_size(found: Contents) -> int:
-    """Return how many bytes its files take once unpacked, in whole blocks of 4 KiB."""
-    sizes = dict.fromkeys(_targets(found), 0)
+def unpacked_size(archive_contents: Contents) -> int:
+    """Return the bytes that the files occupy when unpacked, counted in whole 4 KiB blocks."""
+    sizes = dict.fromkeys(_targets(archive_contents), 0)
     total = 0
-    for member, path in found.listed:
-        if (name := clean(found.path, member.name)) in sizes:
+    for member, path in archive_contents.listed:
+        if (name := clean(archive_contents.path, member.name)) in sizes:
             sizes[name] = member.size
         if path is not None:
-            size = sizes[clean(found.path, member.target)] if member.kind == "same" else member.size
+            size = sizes[clean(archive_contents.path, member.target)] if member.kind == "same" else member.size
             total += -(-size // BLOCK) * BLOCK + BLOCK
     return total
 
 
-def _targets(found: Contents) -> set[str]:
-    """Return the names that hard links lead to."""
-    return {clean(found.path, member.target) for member in found.members if member.kind == "same"}
+def _targets(archive_contents: Contents) -> set[str]:
+    """Return the names of the members that hard links refer to."""
+    return {clean(archive_contents.path, member.target) for member in archive_contents.members if member.kind == "same"}
 
 
 def leads_out(path: str, target: str) -> bool:
-    """Whether the link at a path leads out of the folder that it is in."""
-    return os.path.normpath(os.path.join(os.path.dirname(path), target)).startswith(("..", "/"))  # noqa: PTH118, PTH120 (names in an archive)
+    """Return True if the symlink at the relative ``path`` points outside the top-level directory."""
+    return os.path.normpath(os.path.join(os.path.dirname(path), target)).startswith(("..", "/"))  # noqa: PTH118, PTH120 (archive member names)
 
 
-def repacked(found: Contents, cache: Path, name: str, without: Iterable[str] = ()) -> Path:
-    """Return an archive of what is ``found`` that the nodes can unpack: the one that was brought where it is that, else ``name`` in ``cache``.
+def repacked(archive_contents: Contents, cache: Path, name: str, without: Iterable[str] = ()) -> Path:
+    """Return the path of an archive with these contents that the nodes can unpack.
 
-    ``without`` these paths. A hard link becomes a file of its own.
+    This is the original archive if it already has the right form, and otherwise a new file ``name`` in ``cache``. The
+    paths in ``without`` are omitted. Hard links become separate files.
     """
-    left = set(without)
-    if not left and _fits(found):
-        return found.path
+    omitted = set(without)
+    if not omitted and _fits(archive_contents):
+        return archive_contents.path
     try:
-        with cached(cache / name) as part, tarfile.open(part, "w", encoding="utf-8") as archive:
-            for info, content in _written(found, left):
+        with cached(cache / name) as temporary_path, tarfile.open(temporary_path, "w", encoding="utf-8") as archive:
+            for info, content in _written(archive_contents, omitted):
                 archive.addfile(info, content)
-                archive.members.clear()  # type: ignore[attr-defined]  # tarfile's own memory of all that it has written
+                archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has written
     except OSError as error:
-        raise ReleaseError(f"{found.path} could not be repacked in {cache}: {error}") from error
+        raise ReleaseError(f"{archive_contents.path} could not be repacked in {cache}: {error}") from error
     return cache / name
 
 
-def _fits(found: Contents) -> bool:
-    """Whether the nodes read it, and find the same under the same names behind the first folder."""
+def _fits(archive_contents: Contents) -> bool:
+    """Return True if the nodes can unpack the original archive without conversion.
+
+    They must be able to read it, and stripping its first directory must give the same paths.
+    """
     try:
-        tarfile.open(found.path).close()
+        tarfile.open(archive_contents.path).close()
     except tarfile.TarError:
         return False
-    return begins(found.path) not in NOT_ON_NODES and all(
+    return begins(archive_contents.path) not in NOT_ON_NODES and all(
         path is not None
         and member.kind in ("file", "folder", "link")
-        and not member.name.startswith("/")  # tar would take the next name for the first folder
+        and not member.name.startswith("/")  # tar would treat the next component as the first directory
         and member.name.partition("/")[2].strip("/") == path
-        for member, path in found.listed
+        for member, path in archive_contents.listed
     )
 
 
-def _written(found: Contents, left: set[str]) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
-    """Yield what stands in the new archive, with the content of a file."""
-    read = watched(members(found.path), lambda one: one[0].size, found.path, _HOW_FAR)
-    for (member, content), names in zip(read, _names(found, left), strict=True):
+def _written(archive_contents: Contents, omitted: set[str]) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
+    """Yield the entries of the new archive, each with its content if it is a file."""
+    entries = watched(members(archive_contents.path), lambda entry: entry[0].size, archive_contents.path, _HOW_FAR)
+    for (member, content), names in zip(entries, _names(archive_contents, omitted), strict=True):
         if member.kind != "file" or len(names) == 1:
             for name in names:
                 yield _described(member, name), content() if member.kind == "file" else None
@@ -230,35 +241,35 @@ def _written(found: Contents, left: set[str]) -> Iterator[tuple[tarfile.TarInfo,
                     yield _described(member, name), copy
 
 
-def _names(found: Contents, left: set[str]) -> Iterator[list[str]]:
-    """Yield the paths that each member gets: a file has those of its hard links, too."""
+def _names(archive_contents: Contents, omitted: set[str]) -> Iterator[list[str]]:
+    """Yield the output paths of each member. A file also gets the paths of its hard links."""
 
-    def kept(path: str | None) -> list[str]:
-        return [path] if path and path not in left else []
+    def filter_path(path: str | None) -> list[str]:
+        return [path] if path and path not in omitted else []
 
-    linked = _linked(found)
-    for number, (member, path) in enumerate(found.listed):
-        own = kept(path) if member.kind not in ("same", "other") else []
-        yield [*own, *(name for one in linked.get(number, ()) for name in kept(one))]
+    hard_links = _linked(archive_contents)
+    for index, (member, path) in enumerate(archive_contents.listed):
+        own_paths = filter_path(path) if member.kind not in ("same", "other") else []
+        yield [*own_paths, *(name for link_path in hard_links.get(index, ()) for name in filter_path(link_path))]
 
 
-def _linked(found: Contents) -> dict[int, list[str | None]]:
-    """Return the paths of hard links by the number of the file that they are."""
-    numbers: dict[str, int] = {}
-    targets, linked = _targets(found), {}  # type: set[str], dict[int, list[str | None]]
-    for number, (member, path) in enumerate(found.listed if targets else ()):
-        first = number
+def _linked(archive_contents: Contents) -> dict[int, list[str | None]]:
+    """Return the paths of all hard links, keyed by the index of the file that they refer to."""
+    index_by_name: dict[str, int] = {}
+    targets, hard_links = _targets(archive_contents), {}  # type: set[str], dict[int, list[str | None]]
+    for index, (member, path) in enumerate(archive_contents.listed if targets else ()):
+        file_index = index
         if member.kind == "same":
-            target = clean(found.path, member.target)
-            if target not in numbers:
+            target = clean(archive_contents.path, member.target)
+            if target not in index_by_name:
                 raise ReleaseError(
-                    f"{found.path} has {member.name} only as a hard link to {target}, which is not in it: pack with tar --hard-dereference"
+                    f"{archive_contents.path} has {member.name} only as a hard link to {target}, which is not in it: pack with tar --hard-dereference"
                 )
-            first = numbers[target]
-            linked.setdefault(first, []).append(path)
-        if (name := clean(found.path, member.name)) in targets:
-            numbers[name] = first
-    return linked
+            file_index = index_by_name[target]
+            hard_links.setdefault(file_index, []).append(path)
+        if (name := clean(archive_contents.path, member.name)) in targets:
+            index_by_name[name] = file_index
+    return hard_links
 
 
 def _described(member: Member, name: str) -> tarfile.TarInfo:

@@ -1,4 +1,4 @@
-"""What is written for an application: its programs on every node, and the settings of its site on the volume."""
+"""Render the application's scripts for each node and the site's settings files for the volume."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -17,21 +17,22 @@ _SETTINGS = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "wordpress/w
 
 
 def updater(app: App) -> list[File]:
-    """Return the program that brings the database to the code, where the application has one."""
+    """Return the script that updates the database to match the code, if the application has one."""
     return [File(app.program, render.render(f"{app.name}/update.php.j2"))] if app.program else []
 
 
 def site_url(server_name: str, https: str) -> str:
-    """Return the address under which visitors know the site: with https where they trust its certificate."""
+    """Return the site's public URL, which uses https only if visitors can trust the certificate."""
     return f"{'https' if https == 'files' else 'http'}://{server_name}/"
 
 
 def programs(app: App, root: str, vip: str, minutes: int, url: str) -> list[File]:
-    """Return what installs the application and runs its cron, every ``minutes``, as if ``url`` was asked for.
+    """Return the application's install, update and cron scripts, with the systemd units for cron.
 
-    Of a PHP of your own that is its own cron.php.
+    Cron runs every ``minutes`` minutes, as if ``url`` had been requested. A plain PHP application runs its own
+    cron.php.
     """
-    own = f"{root}/cron.php"
+    own_cron_script = f"{root}/cron.php"
     files = []
     if app.program:
         files += [
@@ -46,32 +47,38 @@ def programs(app: App, root: str, vip: str, minutes: int, url: str) -> list[File
         vip=vip,
         title=app.title,
         temporary=f"{root}/{TEMPORARY}",
-        script=cron(app) if app.program else own,
-        needs=f"{root}/index.php" if app.program else own,
+        script=cron(app) if app.program else own_cron_script,
+        needs=f"{root}/index.php" if app.program else own_cron_script,
     )
     timer = render.render("drupal/webha-cron.timer.j2", minutes=minutes, title=app.title)
     return [*files, File(f"{UNITS}/{CRON_SERVICE}", service), File(f"{UNITS}/{CRON_TIMER}", timer)]
 
 
-def settings(app: App, root: str, known: Mapping[str, Any], closed: bool = False) -> File:
-    """Return the site's settings; ``closed``: those that answer every request with 503, while it is being installed."""
+def settings(app: App, root: str, variables: Mapping[str, Any], closed: bool = False) -> File:
+    """Return the site's settings file.
+
+    With ``closed``, return the variant that answers every request with 503 during the installation.
+    """
     template = _SETTINGS.get(app.name, "php/webha.php.j2")
     return _secret(
-        f"{root}/{app.settings}", render.render(template, closed=closed, restoring=RESTORING, gates=GATES, **known)
+        f"{root}/{app.settings}", render.render(template, closed=closed, restoring=RESTORING, gates=GATES, **variables)
     )
 
 
-def values(app: App, root: str, known: Mapping[str, Any]) -> File | None:
-    """Return what settings of somebody's own include; None: the application has no such place."""
+def values(app: App, root: str, variables: Mapping[str, Any]) -> File | None:
+    """Return the file for a foreign settings.php to include, or None if the application is not Drupal."""
     if app is not DRUPAL:
         return None
     folder = app.settings.rpartition("/")[0]
-    text = render.render("drupal/settings.webha.php.j2", restoring=RESTORING, gates=GATES, **known)
+    text = render.render("drupal/settings.webha.php.j2", restoring=RESTORING, gates=GATES, **variables)
     return _secret(f"{root}/{inner(folder, VALUES)}", text)
 
 
 def looked_for(app: App, root: str) -> tuple[File, ...]:
-    """Return the files that every page looks for, and that cost less than their absence (docs/decisions/0005-docroot.md)."""
+    """Return the optional files that Drupal looks up on every request.
+
+    On the volume, a lookup costs less if the file exists (docs/decisions/0005-docroot.md).
+    """
     if app is not DRUPAL:
         return ()
     folder = app.settings.rpartition("/")[0]

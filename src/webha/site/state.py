@@ -1,4 +1,4 @@
-"""What a node sees of the site: its application, its database and its releases."""
+"""State of the site as seen from one node: its application, database and releases."""
 
 from dataclasses import dataclass, field
 
@@ -7,55 +7,63 @@ from webha.ground.forms import AsJson
 from webha_node.site import incoming, layout
 from webha_node.site.apps import APPS
 
-INSTALLING = incoming.INSTALLING  # a table of ours that stands in the database while the installer works
-IMPORTING = incoming.IMPORTING  # the same while a dump of elsewhere is taken in
+INSTALLING = incoming.INSTALLING  # marker table that exists while the installer runs
+IMPORTING = incoming.IMPORTING  # marker table that exists while a dump is imported
 MARKS = (INSTALLING, IMPORTING)
-OTHERWISE = "otherwise"  # in the place of a hash: the account is there and has none
+OTHERWISE = "otherwise"  # replaces the hash if the account exists but has none
 
 
 @dataclass(frozen=True)
 class Site(AsJson):
-    """What there is of the site, seen from one node. None: unknown."""
+    """State of the site's code, settings and database, as seen from one node.
+
+    A value of None means unknown. ``primary`` is true if the node is a Synced Galera member, ``database`` if the site's
+    database exists, and ``privileges`` if the site's account has all privileges on it.
+    """
 
     mounted: bool
-    code: str | None  # none, partial (cut off), complete or foreign (files of somebody's)
-    release: str | None  # the checksum that our marker on the volume names
+    code: str | None  # none, partial (interrupted), complete or foreign (unmanaged files)
+    release: str | None  # checksum recorded in the release marker on the volume
     primary: bool
     database: bool
-    tables: int | None  # in the database; None: no reachable Primary tells
+    tables: int | None  # number of tables; None if no primary component can be queried
     installing: bool
     password_hash: str | None = field(repr=False)
     privileges: bool
-    settings: str = "absent"  # settings.php is absent, ours (it says so) or foreign
-    included: bool = False  # a foreign one includes our values
-    made: bool = False  # the database carries our mark
-    closed: bool = False  # it answers with 503, as ours does while the installer works
-    unmarked: bool = False  # our marker was on the volume and is gone
-    writable: tuple[str, ...] = ()  # code that the web server may write
-    unread: tuple[str, ...] = ()  # .htaccess files with lines that Apache does not follow
-    other_hashes: tuple[str, ...] = field(default=(), repr=False)  # while the account is given another password
-    version: str | None = None  # where the marker says one
-    importing: bool = False  # a dump of elsewhere is being taken in, or was cut off
-    app: str | None = None  # whose settings are there
+    settings: str = "absent"  # settings.php: absent, ours (has the managed header) or foreign
+    included: bool = False  # a foreign settings.php includes settings.webha.php
+    made: bool = False  # the database has the comment that marks it as managed
+    closed: bool = False  # settings.php answers with 503, as it does during installation
+    unmarked: bool = False  # the release marker was on the volume and has disappeared
+    writable: tuple[str, ...] = ()  # paths of code that the web server can write to
+    unread: tuple[str, ...] = ()  # .htaccess files with directives that Apache does not apply
+    other_hashes: tuple[str, ...] = field(default=(), repr=False)  # present during a password change
+    version: str | None = None  # application version, if the release marker records one
+    importing: bool = False  # a dump import is running or was interrupted
+    app: str | None = None  # application that the settings file belongs to
 
     @property
     def installed(self) -> bool:
-        """Whether all of it is there: its tables, where the application has any."""
+        """True if no installation is in progress and the tables exist, or the application needs none."""
         return (bool(self.tables) or not self.asks_for_tables) and not self.installing
 
     @property
     def asks_for_tables(self) -> bool:
-        """Whether the application is not there without a database."""
+        """True if the application cannot run without database tables."""
         return self.app is None or APPS[self.app].tables
 
     @property
     def ours(self) -> bool:
-        """Whether the database is proved to be ours: by its mark, or (a cluster of before the mark) by our settings of our release."""
+        """True if the database is known to be managed by this project.
+
+        The proof is the database's marker comment. For clusters that predate the marker, it is a managed settings.php
+        together with a managed release.
+        """
         return self.made or (self.settings == "ours" and self.release is not None)
 
     @property
     def taken(self) -> bool:
-        """Whether the database has tables of somebody's, to which our settings would be put as if it were ours."""
+        """True if the database has foreign tables, which a new managed settings.php would take over."""
         return (
             self.mounted
             and bool(self.tables)
@@ -67,24 +75,24 @@ class Site(AsJson):
 
     @property
     def emptied(self) -> bool:
-        """Whether the volume holds a site of ours that was opened once, and the database has none of its tables (any more)."""
-        opened = self.settings == "ours" and not self.closed and (self.release is not None or self.unmarked)
-        empty = self.tables == 0 and self.asks_for_tables and not self.installing
-        return self.mounted and self.code == "complete" and opened and empty
+        """True if the volume holds a managed site that was once live, but its database has no tables."""
+        was_live = self.settings == "ours" and not self.closed and (self.release is not None or self.unmarked)
+        is_empty = self.tables == 0 and self.asks_for_tables and not self.installing
+        return self.mounted and self.code == "complete" and was_live and is_empty
 
 
-MARKER = layout.MARKER  # names the release on the volume, written when all of it is there
+MARKER = layout.MARKER  # identifies the release on the volume; written once it is complete
 VALUES = "settings.webha.php"
-OURS = r'"lost\+found|\.webha-.*"'  # what may lie on an empty volume: readiness writes there until the release's marker is gone
-HEADER = f"// {manifest.HEADER}"  # how every settings.php of ours begins
-# Stands in settings.php while the installer works (templates/drupal/settings.php.j2).
+OURS = r'"lost\+found|\.webha-.*"'  # Entries allowed on an empty volume. The readiness check writes there until the release marker is gone.
+HEADER = f"// {manifest.HEADER}"  # first comment of every managed settings.php
+# settings.php contains this while the installer runs (templates/drupal/settings.php.j2).
 CLOSED = "http_response_code(503)"
-STAGING = ".webha-unpack"  # where a release is unpacked before it is moved into place
+STAGING = ".webha-unpack"  # directory in which a release is unpacked before it is moved into place
 
 
 @dataclass(frozen=True)
 class Where:
-    """Where the site is: the docroot, the virtual IP, its database and the account of that."""
+    """Location of the site: its docroot, virtual IP, database name and database user."""
 
     root: str
     vip: str
@@ -94,23 +102,23 @@ class Where:
 
 @dataclass(frozen=True)
 class Volume(AsJson):
-    """The releases on the volume, seen from one node."""
+    """State of the releases on the volume, as seen from one node."""
 
     mounted: bool
-    flat: bool  # its code lies at the volume's top
-    running: str | None  # the release that runs; None: flat, or there is none
-    placed: tuple[str, ...]  # those that are there whole, the newest first
-    dumped: tuple[str, ...]  # those whose database was kept when they were left
-    before: str | None  # the release that the last change left
-    schema: bool  # whether that changed the database
-    unfinished: bool  # it was cut off
-    holds: bool  # the virtual IP is here
-    told: str | None  # the release that this node's Apache was told of last
-    here: tuple[str, ...] = ()  # whole on this node's own disk
-    imported: tuple[str, ...] = ()  # checksums of the dump and the files that were taken in
-    returned: bool = False  # the last change was a return that somebody asked for
+    flat: bool  # the code is stored directly at the top of the volume
+    running: str | None  # the active release; None if the layout is flat or there is no release
+    placed: tuple[str, ...]  # completely unpacked releases, newest first
+    dumped: tuple[str, ...]  # releases whose database was dumped when they were replaced
+    before: str | None  # the release that the last change replaced
+    schema: bool  # the last change modified the database
+    unfinished: bool  # the last change was interrupted
+    holds: bool  # this node has the virtual IP
+    told: str | None  # the release that this node's Apache was last switched to
+    here: tuple[str, ...] = ()  # complete releases on this node's local disk
+    imported: tuple[str, ...] = ()  # checksums of the imported dump and uploads archive
+    returned: bool = False  # the last change was a rollback that the user requested
 
     @property
     def lacks(self) -> bool:
-        """Whether the release that runs belongs on this node's own disk, and is not there."""
+        """True if the active release belongs on this node's local disk but is missing there."""
         return self.running is not None and self.running.endswith(layout.ON_DISK) and self.running not in self.here

@@ -1,7 +1,10 @@
-"""Tables that do not belong into a Galera cluster, each with the statement that mends it. Pure: the status and the import ask the same.
+"""Detect tables that are unsuitable for Galera, and build the SQL that fixes them.
 
-Galera looks for a changed row by the primary key on every other node. Without one it reads the whole table for each row, and one UPDATE of
-many rows holds up every write of the cluster. Rows of MyISAM, Aria and other engines are not replicated at all.
+This module does no I/O, so that the status and the import can share it.
+
+Galera finds a changed row on the other nodes by its primary key. Without one it scans the whole table for each row, so
+one UPDATE of many rows stalls every write in the cluster. Rows of MyISAM, Aria and other engines are not replicated at
+all.
 """
 
 from dataclasses import dataclass
@@ -9,9 +12,9 @@ from dataclasses import dataclass
 from webha.ground.forms import AsJson
 from webha_node.sql import quoted
 
-FEW = 5  # tables that are named with their statement
-_ROW = "webha_row"  # invisible: SELECT * and INSERT without a list of columns stay as they are (MariaDB, "Invisible Columns")
-# A UNIQUE key whose columns are whole and NOT NULL serves as the primary one, and is listed as that.
+FEW = 5  # tables that are reported together with their fix
+_ROW = "webha_row"  # The column is invisible, so SELECT * and INSERT without a column list work as before (MariaDB, "Invisible Columns").
+# A UNIQUE key on entire NOT NULL columns serves as the primary key and is listed as such.
 _QUESTION = (
     "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), MAX(c.column_key='PRI') "
     "FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, table_name) "
@@ -23,9 +26,10 @@ _QUESTION = (
 
 @dataclass(frozen=True)
 class Unfit(AsJson):
-    """A table, what is wrong with it, and the SQL that mends it (on the node that has the right rows, where only one has them).
+    """A table that is unsuitable for Galera, with the reason (``why``) and the SQL fix (``mend``).
 
-    It begins with USE: a restore to a second replays only what was done in the site's database.
+    If only one node has the correct rows, the fix must run on that node. It starts with USE, because a point-in-time
+    restore replays only statements that ran in the site's database.
     """
 
     name: str
@@ -34,43 +38,52 @@ class Unfit(AsJson):
 
 
 def question(database: str) -> str:
-    """Return the statements that list the tables that are unfit, on one line, without double quotes. ``database``: a plain name."""
+    """Return the SQL that lists unsuitable tables, on one line and without double quotes.
+
+    ``database`` must be a plain identifier.
+    """
     return _QUESTION.format(database)
 
 
-def unfit(database: str, answer: str) -> tuple[Unfit, ...]:
-    """Return the tables that the client's answer to :func:`question` names (``mariadb -N -B``: a line each, tabs between)."""
-    found = []
-    for line in filter(None, answer.splitlines()):
-        name, engine, counter, keyed = line.split("\t")
+def unfit(database: str, output: str) -> tuple[Unfit, ...]:
+    """Parse the output of the query from :func:`build_table_check_query`.
+
+    The output is that of ``mariadb -N -B``: one tab-separated line per table.
+    """
+    problems = []
+    for line in filter(None, output.splitlines()):
+        name, engine, auto_increment_column, has_primary_key = line.split("\t")
         if engine != "InnoDB":
-            found.append(Unfit(name, f"is {engine}, which Galera does not replicate", _replicated(database, name)))
-        if keyed != "1":
-            found.append(Unfit(name, "has no primary key", _keyed(database, name, counter)))
-    return tuple(found)
+            problems.append(Unfit(name, f"is {engine}, which Galera does not replicate", _replicated(database, name)))
+        if has_primary_key != "1":
+            problems.append(Unfit(name, "has no primary key", _keyed(database, name, auto_increment_column)))
+    return tuple(problems)
 
 
-def sentences(found: tuple[Unfit, ...]) -> list[str]:
-    """Return a line for each of the first tables, with its statement, and how many more there are. Empty: all are fit."""
-    lines = [f"the table {one.name} {one.why}: {one.mend}" for one in found[:FEW]]
-    if len(found) > FEW:
+def sentences(problems: tuple[Unfit, ...]) -> list[str]:
+    """Return a line with the fix for each of the first few problems, and one that lists the rest."""
+    lines = [f"the table {problem.name} {problem.why}: {problem.mend}" for problem in problems[:FEW]]
+    if len(problems) > FEW:
         lines.append(
-            f"the same is true of {len(found) - FEW} more tables: {', '.join(one.name for one in found[FEW:])}"
+            f"the same is true of {len(problems) - FEW} more tables: {', '.join(problem.name for problem in problems[FEW:])}"
         )
     return lines
 
 
-def _keyed(database: str, name: str, counter: str) -> str:
-    """Return the statement for a primary key: the column that counts already, or a new one that nobody sees."""
-    key = f"PRIMARY KEY ({quoted(counter)})" if counter else ""
-    new = f"COLUMN {_ROW} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY INVISIBLE"
-    return f"USE {quoted(database)}; ALTER TABLE {quoted(name)} ADD {key or new};"
+def _keyed(database: str, name: str, auto_increment_column: str) -> str:
+    """Return the SQL that adds a primary key, on the AUTO_INCREMENT column or a new invisible one."""
+    key = f"PRIMARY KEY ({quoted(auto_increment_column)})" if auto_increment_column else ""
+    new_column = f"COLUMN {_ROW} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY INVISIBLE"
+    return f"USE {quoted(database)}; ALTER TABLE {quoted(name)} ADD {key or new_column};"
 
 
 def _replicated(database: str, name: str) -> str:
-    """Return the statements that carry this node's rows to all. ALTER TABLE … ENGINE alone would keep on each node what it has."""
-    old, new, kept = (quoted(one) for one in (name, f"{name}_new", f"{name}_old"))
+    """Return the SQL that converts a table to InnoDB and replicates this node's rows to all nodes.
+
+    With ALTER TABLE … ENGINE alone, each node would keep its own rows.
+    """
+    old, new, backup = (quoted(table) for table in (name, f"{name}_new", f"{name}_old"))
     return (
         f"USE {quoted(database)}; CREATE TABLE {new} LIKE {old}; ALTER TABLE {new} ENGINE=InnoDB; INSERT INTO {new} SELECT * FROM {old}; "
-        f"RENAME TABLE {old} TO {kept}, {new} TO {old};"
+        f"RENAME TABLE {old} TO {backup}, {new} TO {old};"
     )

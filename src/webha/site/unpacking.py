@@ -1,4 +1,4 @@
-"""A file as it was before somebody packed it, by its first bytes and not by its name; a piece at a time, whatever its size."""
+"""Decompress a file of any size as a stream, detecting the format from its first bytes."""
 
 import bz2
 import codecs
@@ -17,46 +17,47 @@ from typing import IO, Any
 from webha.site.errors import ReleaseError
 from webha_node.site.dump import DumpError
 
-PIECE = 1 << 16  # bytes
-_LAYERS = 4  # a dump that was packed by hand, and again by the browser that fetched it
+PIECE = 1 << 16
+_LAYERS = 4  # a dump may be compressed by hand and again by the browser that downloaded it
 _ZSTD, _ZIP = b"\x28\xb5\x2f\xfd", b"PK\x03\x04"
-# Each returns something that io.BufferedReader reads from.
+# Decoders by file signature. Each returns a stream that io.BufferedReader can read.
 _STREAMS: dict[bytes, Callable[[IO[bytes]], Any]] = {
     b"\x1f\x8b": lambda file: gzip.GzipFile(fileobj=file, mode="rb"),
     b"BZh": bz2.BZ2File,
     b"\xfd7zXZ\x00": lzma.LZMAFile,
-    # Text of Windows: PowerShell's ">" and editors write it so, with its mark or without.
+    # UTF-16 text, with or without a byte-order mark, as PowerShell's ">" and Windows editors write it.
     b"\xff\xfe": lambda file: _Text(file, "utf-16"),
     b"\xfe\xff": lambda file: _Text(file, "utf-16"),
     b"-\x00-\x00": lambda file: _Text(file, "utf-16-le"),
     b"/\x00*\x00": lambda file: _Text(file, "utf-16-le"),
 }
-# What a UTF-8 file becomes where its bytes were taken for letters of such a code page.
+# Code pages in which Windows may have misread the bytes of a UTF-8 file.
 _PAGES = ("cp850", "cp437", "cp1252")
 _FOREIGN = re.compile(r"[^\x00-\x7f]{2,}")
 
 
 @contextmanager
 def unpacked(path: Path) -> Generator[io.BufferedReader]:
-    """Read a file that is packed with gzip, bzip2, xz, zstd or zip, or that is not; text in UTF-16 comes as UTF-8.
+    """Open a file for reading, and decompress gzip, bzip2, xz, zstd or zip transparently.
 
-    Raises ReleaseError where it cannot be unpacked here, and OSError, EOFError or LZMAError, also while it is read, where it is damaged.
+    UTF-16 text is converted to UTF-8. Raises ReleaseError if the file cannot be decompressed on this machine. A damaged
+    file raises OSError, EOFError or LZMAError, possibly only while it is read.
     """
     with ExitStack() as stack:
         file: Any = stack.enter_context(path.open("rb"))
-        first = file.read(4)
+        signature = file.read(4)
         file.seek(0)
-        if first == _ZSTD:
+        if signature == _ZSTD:
             file = stack.enter_context(_zstd(path))
-        elif first == _ZIP:
+        elif signature == _ZIP:
             file = stack.enter_context(_zipped(path))
         reader = io.BufferedReader(file, PIECE)
         for _ in range(_LAYERS):
-            begins = reader.peek(PIECE)
-            found = next((opened for magic, opened in _STREAMS.items() if begins.startswith(magic)), None)
-            if found is None:
+            head = reader.peek(PIECE)
+            decoder = next((candidate for magic, candidate in _STREAMS.items() if head.startswith(magic)), None)
+            if decoder is None:
                 break
-            reader = io.BufferedReader(found(reader), PIECE)
+            reader = io.BufferedReader(decoder(reader), PIECE)
         yield reader
 
 
@@ -66,26 +67,26 @@ def _zstd(path: Path) -> Generator[IO[bytes]]:
         raise ReleaseError(
             f"{path} is compressed with zstd, which this machine does not have: apt-get install zstd, or compress it with gzip"
         )
-    words = ("zstd", "-dcq", "--", str(path))
-    with subprocess.Popen(words, stdout=subprocess.PIPE) as running:  # noqa: S603 (the program of this machine)
-        assert running.stdout is not None  # noqa: S101 (a pipe was asked for)
+    command = ("zstd", "-dcq", "--", str(path))
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:  # noqa: S603 (this machine's own zstd)
+        assert process.stdout is not None  # noqa: S101 (stdout is a pipe)
         try:
-            yield running.stdout
+            yield process.stdout
         except BaseException:
-            running.kill()
+            process.kill()
             raise
-        running.stdout.close()
-        if running.wait() > 0:
+        process.stdout.close()
+        if process.wait() > 0:
             raise OSError("zstd could not unpack it")
 
 
 @contextmanager
 def _zipped(path: Path) -> Generator[IO[bytes]]:
-    """Open the one file in it that is a dump by its name."""
+    """Open the only dump in a zip archive, which is recognized by its file name."""
     try:
         with zipfile.ZipFile(path) as archive:
-            names = [one for one in archive.namelist() if not one.endswith("/") and "__MACOSX" not in one]
-            dumps = [one for one in names if re.search(r"\.sql(\.\w+)?$", one, re.IGNORECASE)] or names
+            names = [name for name in archive.namelist() if not name.endswith("/") and "__MACOSX" not in name]
+            dumps = [name for name in names if re.search(r"\.sql(\.\w+)?$", name, re.IGNORECASE)] or names
             if len(dumps) != 1:
                 raise ReleaseError(
                     f"{path} has {len(dumps)} files ({', '.join(dumps[:3])}…): unzip it, and name the one with the site's database. If each has one table, export the database as one file"
@@ -96,12 +97,12 @@ def _zipped(path: Path) -> Generator[IO[bytes]]:
         zipfile.BadZipFile,
         NotImplementedError,
         RuntimeError,
-    ) as error:  # cut off; a method, or a password, that it lacks
+    ) as error:  # truncated, encrypted or an unsupported compression method
         raise ReleaseError(f"{path} cannot be unpacked here ({error}): unzip it, and name the file in it") from error
 
 
 class _Text(io.RawIOBase):
-    """Text in another encoding as UTF-8."""
+    """A stream that converts text from another encoding to UTF-8."""
 
     def __init__(self, file: IO[bytes], encoding: str) -> None:
         self._file, self._decoder = file, codecs.getincrementaldecoder(encoding)()
@@ -111,13 +112,13 @@ class _Text(io.RawIOBase):
         return True
 
     def readinto(self, buffer: bytearray) -> int:  # type: ignore[override]
-        """Fill the buffer. Raises DumpError where letters were changed by who wrote the file."""
+        """Fill the buffer. Raises DumpError if the program that wrote the file garbled its characters."""
         while not self._left:
-            piece = self._file.read(PIECE)
-            text = self._decoder.decode(piece, final=not piece)
+            chunk = self._file.read(PIECE)
+            text = self._decoder.decode(chunk, final=not chunk)
             _unchanged(text)
             self._left = text.encode()
-            if not piece:
+            if not chunk:
                 break
         size = min(len(buffer), len(self._left))
         buffer[:size], self._left = self._left[:size], self._left[size:]
@@ -125,12 +126,12 @@ class _Text(io.RawIOBase):
 
 
 def _unchanged(text: str) -> None:
-    for found in _FOREIGN.finditer(text):
-        for page in _PAGES:
+    for match in _FOREIGN.finditer(text):
+        for code_page in _PAGES:
             try:
-                meant = found[0].encode(page).decode()
+                original = match[0].encode(code_page).decode()
             except UnicodeError:
                 continue
             raise DumpError(
-                f"it has {found[0]!r} where {meant!r} was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql instead of >"
+                f"it has {match[0]!r} where {original!r} was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql instead of >"
             )

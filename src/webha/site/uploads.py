@@ -1,4 +1,4 @@
-"""An archive of uploads, looked at on the control machine: it is one folder of files, wherever in the archive that lies."""
+"""Validate an archive of uploads on the control machine, and locate the uploads directory in it."""
 
 import re
 import unicodedata
@@ -13,12 +13,13 @@ from webha.site.moving import Given
 from webha.site.repacking import Contents
 from webha_node.site.apps import DRUPAL, WORDPRESS
 
-FOLDERS = ("files", "uploads")  # a Drupal's, a WordPress'
+FOLDERS = ("files", "uploads")  # Drupal's and WordPress's
 _HOW = "pack it with: tar -C sites/default -czf files.tar.gz files"
 _LINKS = "pack it with -h, which packs what links lead to: tar -C sites/default -hczf files.tar.gz files"
 
 _UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/files|wp-content/uploads)")
-# Only a site has these. A bare index.php is not among them: WordPress plugins put one into their upload folders.
+# Only a site has these files. A bare index.php does not count, because WordPress plugins put one into their upload
+# directories.
 _SITE_FILE = re.compile(
     rf"(?:^|/)(?:{re.escape(DRUPAL.sign)}|{re.escape(WORDPRESS.sign)}|wp-config\.php|(?:sites/[^/]+|default)/settings\.php)$"
     r"|^(?:settings\.php|composer\.json|vendor/autoload\.php)$"
@@ -28,7 +29,7 @@ _SITE_FILE = re.compile(
 
 @dataclass(frozen=True)
 class Uploads(Given):
-    """An archive of uploads as it was given, and what ``held`` of it are uploads."""
+    """A user-supplied archive of uploads. ``held`` is the part of it that contains the uploads."""
 
     held: Contents
 
@@ -38,12 +39,12 @@ class Uploads(Given):
 
     @property
     def size(self) -> int:
-        """How many bytes they take on the volume."""
+        """The number of bytes that the uploads occupy on the volume."""
         return repacking.unpacked_size(self.held)
 
     @contextmanager
     def sent(self, cache: Path) -> Iterator[Path]:
-        """Return the archive as the nodes take it; one that had to be made for that goes afterwards."""
+        """Yield the path of an archive that the nodes can unpack, and delete it afterwards if it is a copy."""
         path = repacking.repacked(self.held, cache, f"uploads-{self.checksum[-16:]}.tar")
         try:
             yield path
@@ -53,60 +54,63 @@ class Uploads(Given):
 
 
 def uploads(path: Path) -> Uploads:
-    """Look at an archive of uploads. Raises ReleaseError where it is not one folder of files and folders."""
-    found = _folder(repacking.contents(path))
-    _refuse_site(found)
-    links = [name for member, name in found.listed if member.kind == "link" and name is not None]
+    """Read and validate an archive of uploads.
+
+    Raises ReleaseError unless it holds one directory that contains only files and directories.
+    """
+    contents = _folder(repacking.contents(path))
+    _refuse_site(contents)
+    links = [name for member, name in contents.listed if member.kind == "link" and name is not None]
     if links:
-        what = f"{links[0]} is a link" if links[0] else "the folder of uploads is a link, so it has no uploads"
-        raise ReleaseError(f"{path}: {what}: {_LINKS}")
-    return Uploads(path, digest(path), found)
+        problem = f"{links[0]} is a link" if links[0] else "the folder of uploads is a link, so it has no uploads"
+        raise ReleaseError(f"{path}: {problem}: {_LINKS}")
+    return Uploads(path, digest(path), contents)
 
 
-def _folder(held: Contents) -> Contents:
-    """Return what lies in the folder of uploads."""
-    tops = {name.partition("/")[0] for name in held.each_name()}
-    if held.dotted and not tops & set(FOLDERS):
-        nested = next(filter(_UPLOADS_PATH.fullmatch, held.folders()), None)
-        return held.below(nested or "")
-    if len(tops) != 1:
-        raise ReleaseError(f"{held.path} does not have exactly one folder of uploads: {_HOW}")
-    folder = next((one for one in (*tops, *held.folders()) if one.rpartition("/")[2] in FOLDERS), None)
+def _folder(contents: Contents) -> Contents:
+    """Return the contents of the archive's uploads directory."""
+    top_level_names = {name.partition("/")[0] for name in contents.each_name()}
+    if contents.dotted and not top_level_names & set(FOLDERS):
+        nested = next(filter(_UPLOADS_PATH.fullmatch, contents.folders()), None)
+        return contents.below(nested or "")
+    if len(top_level_names) != 1:
+        raise ReleaseError(f"{contents.path} does not have exactly one folder of uploads: {_HOW}")
+    folder = next((path for path in (*top_level_names, *contents.folders()) if path.rpartition("/")[2] in FOLDERS), None)
     if folder is None:
-        raise ReleaseError(f"{held.path} has the uploads below {min(held.each_name())}: {_HOW}")
-    return held.below(folder)
+        raise ReleaseError(f"{contents.path} has the uploads below {min(contents.each_name())}: {_HOW}")
+    return contents.below(folder)
 
 
-def _refuse_site(found: Contents) -> None:
+def _refuse_site(contents: Contents) -> None:
     """Raise ReleaseError if the files that would become public include a site's code or settings."""
-    site_file = next(filter(_SITE_FILE.search, found.each_name()), None)
-    if site_file is None:  # a plain PHP application: index.php with further code beside it
-        scripts = {name for name in found.each_name() if name.endswith(".php") and "/" not in name}
+    site_file = next(filter(_SITE_FILE.search, contents.each_name()), None)
+    if site_file is None:  # detect a plain PHP application: index.php with more code beside it
+        scripts = {name for name in contents.each_name() if name.endswith(".php") and "/" not in name}
         site_file = min(scripts - {"index.php"}, default=None) if "index.php" in scripts else None
     if site_file is not None:
         raise ReleaseError(
-            f"{found.path} contains a site, not only uploads (it has {found.top}{site_file}), and every upload is public: {_HOW}"
+            f"{contents.path} contains a site, not only uploads (it has {contents.top}{site_file}), and every upload is public: {_HOW}"
         )
 
 
-def notes(found: Contents) -> list[str]:
-    """Say which names the site's pages may not find, since they ask for them in UTF-8 with composed letters."""
-    foreign, of_a_mac = [], []
-    for name in found.each_name():
+def notes(contents: Contents) -> list[str]:
+    """Return warnings about file names that the site may not find because they are not UTF-8 in NFC."""
+    non_utf8, decomposed = [], []
+    for name in contents.each_name():
         if "\udc80" <= max(name) <= "\udcff":
-            foreign.append(name)
+            non_utf8.append(name)
         elif not unicodedata.is_normalized("NFC", name):
-            of_a_mac.append(name)
-    said = []
-    if foreign:
-        shown = min(foreign).encode(errors="surrogateescape").decode("cp1252", "replace")
-        said.append(
-            f"{len(foreign)} uploads have names that are not UTF-8 (one is like {shown}) and were kept as they are: if pages miss them, "
+            decomposed.append(name)
+    warnings = []
+    if non_utf8:
+        example = min(non_utf8).encode(errors="surrogateescape").decode("cp1252", "replace")
+        warnings.append(
+            f"{len(non_utf8)} uploads have names that are not UTF-8 (one is like {example}) and were kept as they are: if pages miss them, "
             "rename them on the old server (convmv -r -f cp1252 -t utf8 --notest files) and import again"
         )
-    if of_a_mac:
-        said.append(
-            f"{len(of_a_mac)} uploads have letters and accents apart in their names, as a Mac writes them ({min(of_a_mac)}), and were kept as they are: "
+    if decomposed:
+        warnings.append(
+            f"{len(decomposed)} uploads have letters and accents apart in their names, as a Mac writes them ({min(decomposed)}), and were kept as they are: "
             "if pages miss them, pack them on the old server instead"
         )
-    return said
+    return warnings
