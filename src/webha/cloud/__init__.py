@@ -1,4 +1,7 @@
-"""OpenStack: the port of the virtual IP, the address pairs, the floating IP (§2.3.3): its typed state and its decisions, which know nothing of pyinfra."""
+"""OpenStack resources for the virtual IP: its port, address pairs and floating IP (how-to §2.3.3).
+
+The typed state and the decisions in this package are independent of pyinfra.
+"""
 
 from webha.deploys import of_task
 

@@ -1,8 +1,8 @@
-"""The OpenStack side of the virtual IP (the document's §2.3.3): what Neutron is asked for.
+"""Planning of the Neutron requests that set up the virtual IP in OpenStack (how-to §2.3.3).
 
-What is decided here is a list of requests to Neutron's API, empty where all is as it should be. A ValueError is a
-refusal: its sentence says what was found and what to do. Nothing is taken from anybody: what we made or added bears
-our tag, and only that is ever changed back or removed.
+A plan is a list of requests to Neutron's API, and is empty if nothing needs to change. If a change is not possible, a
+ValueError says what was found and what to do. Everything that this project creates or adds is tagged, and only those
+managed resources are ever reverted or removed.
 """
 
 from collections.abc import Iterable, Mapping
@@ -16,7 +16,7 @@ from webha.settings.schema import Settings
 
 @dataclass(frozen=True)
 class Wanted:
-    """What the data asks of the cloud. ``nodes``: name and address of each."""
+    """The desired OpenStack configuration. ``nodes`` holds the name and IP address of each node."""
 
     cluster: str
     vip: str
@@ -31,216 +31,233 @@ class Wanted:
 
     @property
     def addresses(self) -> tuple[str, ...]:
-        """The addresses whose ports decide."""
+        """The IP addresses whose ports must be queried: the virtual IP and those of the nodes."""
         return (self.vip, *(address for _, address in self.nodes))
 
     @property
     def tag(self) -> str:
-        """On what we made."""
+        """The tag that marks resources created for this cluster."""
         return f"webha-{self.cluster}"
 
     @property
     def pair_tag(self) -> str:
-        """On a node's port to which we added the address pair of this vip."""
+        """The tag that marks a node's port to which this project added the virtual IP's address pair."""
         return f"{self.tag}-pair-{self.vip}"
 
     @property
     def associated_tag(self) -> str:
-        """On a floating IP that we associated."""
+        """The tag that marks a floating IP that this project associated."""
         return f"{self.tag}-associated"
 
     @property
     def description(self) -> str:
-        """On the vip's port."""
+        """The description of the port and the floating IP that are created for the virtual IP."""
         return f"Virtual IP of the cluster {self.cluster}: keeps the address reserved and carries the floating IP. Made by pyinfra-webha"
 
 
-def wanted(data: Settings, nodes: Iterable[Node]) -> Wanted:
-    """Return what group_data asks of the cloud."""
+def wanted(settings: Settings, nodes: Iterable[Node]) -> Wanted:
+    """Return the desired OpenStack configuration for the given settings and nodes."""
     return Wanted(
-        cluster=data.cluster_name,
-        vip=data.vip,
-        nodes=tuple((one.name, one.address) for one in nodes),
-        floating_ip=data.floating_ip or None,
-        takeover=data.floating_ip_takeover,
-        network=data.openstack_network,
-        external_network=data.openstack_external_network,
-        security_group=data.openstack_security_group,
-        corosync_port=data.corosync_port,
-        https=data.https,
+        cluster=settings.cluster_name,
+        vip=settings.vip,
+        nodes=tuple((node.name, node.address) for node in nodes),
+        floating_ip=settings.floating_ip or None,
+        takeover=settings.floating_ip_takeover,
+        network=settings.openstack_network,
+        external_network=settings.openstack_external_network,
+        security_group=settings.openstack_security_group,
+        corosync_port=settings.corosync_port,
+        https=settings.https,
     )
 
 
 @dataclass(frozen=True)
 class Request:
-    """One request to Neutron."""
+    """One request to Neutron's API."""
 
-    says: str  # what it does, for a person
+    says: str  # human-readable description of the request
     verb: str
     path: str
     body: Mapping[str, Any] | None = None
-    revision: int | None = None  # Neutron refuses where somebody changed the object meanwhile
-    then: tuple["Request", ...] = ()  # with ``{id}`` of what this one made
+    revision: int | None = None  # expected revision; Neutron rejects the request if the object has changed
+    then: tuple["Request", ...] = ()  # follow-up requests; ``{id}`` in them is the ID of the created object
 
     def to_json(self) -> dict[str, Any]:
-        """Return it as webha.cloud.neutron reads it."""
+        """Return the request as the dictionary that :mod:`webha.cloud.neutron` expects."""
         return asdict(self)
 
 
 @dataclass(frozen=True)
 class Place:
-    """Where the cluster is in the cloud: the network, the subnet of the vip, and each node's port."""
+    """The cluster's network in OpenStack: its ID, the virtual IP's subnet and each node's port."""
 
     network: str
     subnet: str
     nodes: Mapping[str, Port]
 
 
-def place(cloud: Cloud, wanted: Wanted) -> Place:
-    """Find the network that holds the nodes' addresses. Refuses none, and more than one."""
+def place(cloud: Cloud, desired: Wanted) -> Place:
+    """Return the network that has a port for every node and a subnet for the virtual IP.
+
+    Raise ValueError unless there is exactly one such network.
+    """
     if cloud.problem:
         raise ValueError(cloud.problem)
-    names = {one.id: one.name for one in cloud.networks}
-    found: list[Place] = []
+    names = {network.id: network.name for network in cloud.networks}
+    candidates: list[Place] = []
     for network, name in names.items():
-        if wanted.network not in (None, network, name):
+        if desired.network not in (None, network, name):
             continue
-        here = [port for port in cloud.ports if port.network == network]
-        nodes = {node: next((port for port in here if port.holds(address)), None) for node, address in wanted.nodes}
-        held = {node: port for node, port in nodes.items() if port is not None}
-        subnet = next((s for s in cloud.subnets if s.network == network and wanted.vip in s), None)
-        if len(held) == len(wanted.nodes) and subnet is not None:
-            found.append(Place(network, subnet.id, held))
-    if len(found) == 1:
-        return found[0]
-    if found:
-        listed = ", ".join(f"{names[one.network]} ({one.network})" for one in found)
+        network_ports = [port for port in cloud.ports if port.network == network]
+        nodes = {node: next((port for port in network_ports if port.holds(address)), None) for node, address in desired.nodes}
+        node_ports = {node: port for node, port in nodes.items() if port is not None}
+        subnet = next((subnet for subnet in cloud.subnets if subnet.network == network and desired.vip in subnet), None)
+        if len(node_ports) == len(desired.nodes) and subnet is not None:
+            candidates.append(Place(network, subnet.id, node_ports))
+    if len(candidates) == 1:
+        return candidates[0]
+    if candidates:
+        listed = ", ".join(f"{names[candidate.network]} ({candidate.network})" for candidate in candidates)
         raise ValueError(
             f"more than one network holds the nodes' addresses: {listed}. Set openstack_network to one of them"
         )
-    raise ValueError(_nowhere(cloud, wanted, names))
+    raise ValueError(_nowhere(cloud, desired, names))
 
 
-def _nowhere(cloud: Cloud, wanted: Wanted, names: Mapping[str, str]) -> str:
-    if wanted.network is not None and wanted.network not in {*names, *names.values()}:
+def _nowhere(cloud: Cloud, desired: Wanted, names: Mapping[str, str]) -> str:
+    if desired.network is not None and desired.network not in {*names, *names.values()}:
         return (
-            f"openstack_network {wanted.network!r}: the project sees no such network "
+            f"openstack_network {desired.network!r}: the project sees no such network "
             f"(it sees {', '.join(sorted(names.values())) or 'none'})"
         )
-    without = [
-        f"{node} ({address})" for node, address in wanted.nodes if not any(port.holds(address) for port in cloud.ports)
+    nodes_without_port = [
+        f"{node} ({address})" for node, address in desired.nodes if not any(port.holds(address) for port in cloud.ports)
     ]
-    if without:
+    if nodes_without_port:
         return (
-            f"no port of the project holds the address of {', '.join(without)}: are the instances in another project or cloud? "
+            f"no port of the project holds the address of {', '.join(nodes_without_port)}: are the instances in another project or cloud? "
             "Set openstack_cloud to theirs"
         )
-    restricted = f" (openstack_network is {wanted.network!r})" if wanted.network is not None else ""
+    restricted = f" (openstack_network is {desired.network!r})" if desired.network is not None else ""
     return (
-        f"no network with a port for each node{restricted} has a subnet that contains the vip {wanted.vip}: "
+        f"no network with a port for each node{restricted} has a subnet that contains the vip {desired.vip}: "
         "the nodes must share one network, and the vip must lie in it"
     )
 
 
-def vip_port(cloud: Cloud, wanted: Wanted) -> Port | None:
-    """Return the port that holds the vip beside the nodes, None where there is none. Refuses one that is in use."""
-    where = place(cloud, wanted)
-    port = next((port for port in cloud.ports if port.network == where.network and port.holds(wanted.vip)), None)
+def vip_port(cloud: Cloud, desired: Wanted) -> Port | None:
+    """Return the port that has the virtual IP in the nodes' network, or None if there is none.
+
+    Raise ValueError if that port is in use or has other addresses too.
+    """
+    location = place(cloud, desired)
+    port = next((port for port in cloud.ports if port.network == location.network and port.holds(desired.vip)), None)
     if port is None:
         return None
     if port.bound:
         raise ValueError(
-            f"the vip {wanted.vip} belongs to {port.owner or 'an instance'} {port.device} (port {port.label}): "
+            f"the vip {desired.vip} belongs to {port.owner or 'an instance'} {port.device} (port {port.label}): "
             "choose another vip, or give that machine another address"
         )
     if len(port.addresses) > 1:
-        others = ", ".join(address for _, address in port.addresses if address != wanted.vip)
+        others = ", ".join(address for _, address in port.addresses if address != desired.vip)
         raise ValueError(
-            f"port {port.label} holds {others} besides the vip {wanted.vip}: give the vip a port of its own"
+            f"port {port.label} holds {others} besides the vip {desired.vip}: give the vip a port of its own"
         )
     return port
 
 
-def is_ours(made: Port | FloatingIp, wanted: Wanted) -> bool:
-    """Whether we made it. Its description is set when it is made, its tag only after: a run may end between."""
-    return wanted.tag in made.tags or made.description == wanted.description
+def is_ours(resource: Port | FloatingIp, desired: Wanted) -> bool:
+    """Return True if this project created the port or floating IP.
+
+    The description counts as well as the tag: it is set on creation, and a run may be interrupted before the tag is
+    added.
+    """
+    return desired.tag in resource.tags or resource.description == desired.description
 
 
-def port_requests(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Ask for an unbound port that holds exactly the vip. One that somebody else made is adopted as it is."""
-    port = vip_port(cloud, wanted)
-    name = f"vip-{wanted.cluster}"
+def port_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that ensure an unbound port with the virtual IP as its only address.
+
+    An existing unmanaged port is used unchanged.
+    """
+    port = vip_port(cloud, desired)
+    name = f"vip-{desired.cluster}"
     if port is None:
-        where = place(cloud, wanted)
+        location = place(cloud, desired)
         body = {
-            "network_id": where.network,
-            "fixed_ips": [{"subnet_id": where.subnet, "ip_address": wanted.vip}],
+            "network_id": location.network,
+            "fixed_ips": [{"subnet_id": location.subnet, "ip_address": desired.vip}],
             "name": name,
-            "description": wanted.description,
+            "description": desired.description,
         }
         return [
             Request(
-                f"make port {name} with {wanted.vip}",
+                f"make port {name} with {desired.vip}",
                 "POST",
                 "/ports",
                 {"port": body},
-                then=(tag("ports", "{id}", wanted.tag, f"tag it {wanted.tag}"),),
+                then=(tag("ports", "{id}", desired.tag, f"tag it {desired.tag}"),),
             )
         ]
     requests = []
-    if is_ours(port, wanted):
-        owned = {"name": name, "description": wanted.description}
-        amiss = {key: value for key, value in owned.items() if value != getattr(port, key)}
-        if amiss:
-            requests.append(change(port, f"set {' and '.join(amiss)} of port {port.label}", amiss))
-        if wanted.tag not in port.tags:
-            requests.append(tag("ports", port.id, wanted.tag, f"tag port {name} {wanted.tag}"))
+    if is_ours(port, desired):
+        desired_fields = {"name": name, "description": desired.description}
+        changes = {key: value for key, value in desired_fields.items() if value != getattr(port, key)}
+        if changes:
+            requests.append(change(port, f"set {' and '.join(changes)} of port {port.label}", changes))
+        if desired.tag not in port.tags:
+            requests.append(tag("ports", port.id, desired.tag, f"tag port {name} {desired.tag}"))
     return requests
 
 
-def change(port: Port, says: str, what: Mapping[str, Any], then: tuple[Request, ...] = ()) -> Request:
-    """Return the request that changes a port, if nobody else has meanwhile."""
-    return Request(says, "PUT", f"/ports/{port.id}", {"port": what}, port.revision, then)
+def change(port: Port, description: str, changes: Mapping[str, Any], then: tuple[Request, ...] = ()) -> Request:
+    """Return a request that updates a port, provided that nobody else has changed it meanwhile."""
+    return Request(description, "PUT", f"/ports/{port.id}", {"port": changes}, port.revision, then)
 
 
-def tag(kind: str, identity: str, word: str, says: str) -> Request:
-    """Return the request that puts the tag ``word`` on an object."""
-    return Request(says, "PUT", f"/{kind}/{identity}/tags/{word}")
+def tag(resource_type: str, resource_id: str, tag_name: str, description: str) -> Request:
+    """Return a request that adds a tag to a Neutron resource."""
+    return Request(description, "PUT", f"/{resource_type}/{resource_id}/tags/{tag_name}")
 
 
-def untag(kind: str, identity: str, word: str, says: str) -> Request:
-    """Return the request that takes the tag ``word`` off an object."""
-    return Request(says, "DELETE", f"/{kind}/{identity}/tags/{word}")
+def untag(resource_type: str, resource_id: str, tag_name: str, description: str) -> Request:
+    """Return a request that removes a tag from a Neutron resource."""
+    return Request(description, "DELETE", f"/{resource_type}/{resource_id}/tags/{tag_name}")
 
 
-def allowed_pair(port: Port, text: str) -> Mapping[str, str] | None:
-    """Return the port's address pair ``text`` under the port's own hardware address, None where it has none.
+def allowed_pair(port: Port, address: str) -> Mapping[str, str] | None:
+    """Return the port's allowed address pair for ``address`` and the port's own MAC address, or None.
 
-    Only the plain address lets it use the vip. ML2/OVN looks for the vip's port by the pair's text (neutron, ovn_client.py,
-    _set_unset_virtual_port_type): with a range, /32 too, that port stays an ordinary one, and no floating IP leads to the nodes.
+    The address is compared as text, because only a plain address works for the virtual IP. ML2/OVN finds the virtual
+    IP's port by the text of the pair (neutron, ovn_client.py, _set_unset_virtual_port_type). With a CIDR range, even
+    /32, that port stays an ordinary one, and no floating IP reaches the nodes.
     """
-    own = (pair for pair in port.pairs if not port.mac or pair.get("mac_address", port.mac) == port.mac)
-    return next((pair for pair in own if pair.get("ip_address") == text), None)
+    own_pairs = (pair for pair in port.pairs if not port.mac or pair.get("mac_address", port.mac) == port.mac)
+    return next((pair for pair in own_pairs if pair.get("ip_address") == address), None)
 
 
 def added_pair(port: Port, address: str) -> Mapping[str, str] | None:
-    """Return the pair of ``address`` that a port with our tag has from us; earlier releases added it as a /32."""
+    """Return the address pair that this project added to a tagged port for ``address``, or None.
+
+    Earlier releases added the address as a /32, so both forms are recognised.
+    """
     return allowed_pair(port, address) or allowed_pair(port, f"{address}/32")
 
 
-def pair_requests(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Ask for the vip among the allowed address pairs of every node's port; what others added stays.
+def pair_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that add the virtual IP to the allowed address pairs of every node's port.
 
-    The document forgets it: with port security Neutron drops the vip's traffic and its ARP. A port without port
-    security needs no pair, and Neutron allows it none.
+    Pairs that others added are kept. The how-to omits this step, but with port security Neutron drops the virtual IP's
+    traffic and ARP packets. A port without port security needs no pair, and Neutron does not allow one.
     """
     requests = []
-    for node, port in sorted(place(cloud, wanted).nodes.items()):
-        if not port.secured or allowed_pair(port, wanted.vip):
+    for node, port in sorted(place(cloud, desired).nodes.items()):
+        if not port.secured or allowed_pair(port, desired.vip):
             continue
-        former = added_pair(port, wanted.vip) if wanted.pair_tag in port.tags else None
-        pairs = [pair for pair in port.pairs if pair != former]
-        allowed = {"allowed_address_pairs": [*pairs, {"ip_address": wanted.vip}]}
-        note = tag("ports", port.id, wanted.pair_tag, f"tag it {wanted.pair_tag}")
-        requests.append(change(port, f"allow {wanted.vip} on the port of {node}", allowed, (note,)))
+        outdated_pair = added_pair(port, desired.vip) if desired.pair_tag in port.tags else None
+        pairs = [pair for pair in port.pairs if pair != outdated_pair]
+        changes = {"allowed_address_pairs": [*pairs, {"ip_address": desired.vip}]}
+        tag_request = tag("ports", port.id, desired.pair_tag, f"tag it {desired.pair_tag}")
+        requests.append(change(port, f"allow {desired.vip} on the port of {node}", changes, (tag_request,)))
     return requests

@@ -1,4 +1,4 @@
-"""The OpenStack project around the cluster; for the control machine (@local) only."""
+"""The fact that queries the cluster's OpenStack project. It runs only on the control machine."""
 
 import sys
 from collections.abc import Iterable
@@ -11,12 +11,23 @@ from webha.ground.fact import Probe
 
 
 class Project(Probe[state.Cloud]):
-    """One :class:`webha.cloud.state.Cloud`: the ports at ``addresses`` and with ``tag``, floating IPs, networks and subnets.
+    """The networks, subnets, ports and floating IPs of the OpenStack project.
 
-    With ``groups`` the security groups too. ``floating_ip``: whose holder is looked up, wherever it is.
+    The value is a :class:`webha.cloud.state.Cloud`. Use this fact only on the control machine (``@local``).
+
+    + cloud: name of the cloud in clouds.yaml, or ``envvars`` to use the OS_* variables
+    + addresses: IP addresses whose ports are listed
+    + tag: ports with this tag are listed too
+    + floating_ip: a floating IP whose associated port is listed too, wherever it is
+    + groups: whether to list the security groups
+
+    Example::
+
+        host.get_fact(OpenStackProject, cloud="production", addresses=["10.0.0.250"], tag="webha-web")
+        # Cloud(problem="", networks=(Network(id="…", name="private", external=False),), ports=(...), ...)
     """
 
-    lasting: ClassVar = False  # OpenStack changes without the nodes; its operations remember it by themselves
+    lasting: ClassVar = False  # OpenStack changes independently of the nodes; the operations have their own cache
 
     def command(
         self,
@@ -26,11 +37,11 @@ class Project(Probe[state.Cloud]):
         floating_ip: str | None = None,
         groups: bool = False,
     ) -> str:
-        words = [sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", cloud]
-        words += ["--addresses", addresses if isinstance(addresses, str) else ",".join(addresses), "--tag", tag]
-        words += ["--floating-ip", floating_ip] if floating_ip else []
-        words += ["--groups"] if groups else []
-        return probe.script({"project": "timeout 120 " + " ".join(map(quote, words))})
+        argv = [sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", cloud]
+        argv += ["--addresses", addresses if isinstance(addresses, str) else ",".join(addresses), "--tag", tag]
+        argv += ["--floating-ip", floating_ip] if floating_ip else []
+        argv += ["--groups"] if groups else []
+        return probe.script({"project": "timeout 120 " + " ".join(map(quote, argv))})
 
     def answer(self, answers: probe.Answers) -> state.Cloud:
         return state.parse(answers["project"].lines[-1])

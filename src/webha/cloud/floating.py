@@ -1,106 +1,115 @@
-"""The floating IP: which one, and whether it may be taken to the vip's port."""
+"""Planning of the Neutron requests that associate a floating IP with the virtual IP's port."""
 
 from webha.cloud.decisions import Request, Wanted, is_ours, tag, vip_port
 from webha.cloud.state import Cloud, FloatingIp, Port
 
 
-def requests(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Ask for the wanted floating IP on the vip's port; nothing where it is there already.
+def requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that associate the desired floating IP with the virtual IP's port.
 
-    Refuses one that is associated with something else, unless ``takeover``, and a second one for the vip.
+    The list is empty if it is already associated. Unless ``takeover`` is set, raise ValueError if the floating IP is
+    associated with something else, or if an unmanaged port of the virtual IP already has an unmanaged floating IP.
     """
-    port = vip_port(cloud, wanted)
+    port = vip_port(cloud, desired)
     if port is None:
-        raise ValueError(f"no port holds the vip {wanted.vip} yet: the floating IP is associated once it is there")
-    present = [one for one in cloud.floating if one.port == port.id]
-    floating = _chosen(cloud, wanted, present)
+        raise ValueError(f"no port holds the vip {desired.vip} yet: the floating IP is associated once it is there")
+    associated = [floating_ip for floating_ip in cloud.floating if floating_ip.port == port.id]
+    floating = _chosen(cloud, desired, associated)
     if floating is not None and floating.port == port.id:
         return []
-    makes_room = _room(present, port, wanted)
+    disassociations = _room(associated, port, desired)
     if floating is None:
-        return [*makes_room, _allocation(cloud, wanted, port)]
+        return [*disassociations, _allocation(cloud, desired, port)]
     if floating.port:
-        _check_takeover(cloud, wanted, floating)
-    return [*makes_room, _association(floating, port, wanted)]
+        _check_takeover(cloud, desired, floating)
+    return [*disassociations, _association(floating, port, desired)]
 
 
-def _chosen(cloud: Cloud, wanted: Wanted, present: list[FloatingIp]) -> FloatingIp | None:
-    """The floating IP to use of those that the project has: the named one; or the one in place, or one left of ours."""
-    if wanted.floating_ip is not None:
-        return next((one for one in cloud.floating if one.address == wanted.floating_ip), None)
-    former = {"", *(port.id for port in cloud.ports if is_ours(port, wanted) and not port.bound)}
-    left = [one for one in cloud.floating if is_ours(one, wanted) and one.port in former]
-    return next(iter([*present, *left]), None)
+def _chosen(cloud: Cloud, desired: Wanted, associated: list[FloatingIp]) -> FloatingIp | None:
+    """Return the project's floating IP to use, or None if one must be allocated.
+
+    This is the configured address if there is one. Otherwise it is the floating IP that the port already has, or a
+    leftover managed one.
+    """
+    if desired.floating_ip is not None:
+        return next((floating_ip for floating_ip in cloud.floating if floating_ip.address == desired.floating_ip), None)
+    unused_port_ids = {"", *(port.id for port in cloud.ports if is_ours(port, desired) and not port.bound)}
+    leftover_ips = [floating_ip for floating_ip in cloud.floating if is_ours(floating_ip, desired) and floating_ip.port in unused_port_ids]
+    return next(iter([*associated, *leftover_ips]), None)
 
 
-def _check_takeover(cloud: Cloud, wanted: Wanted, floating: FloatingIp) -> None:
-    holder = next((port for port in cloud.ports if port.id == floating.port), None)
-    if wanted.takeover or (holder is not None and is_ours(holder, wanted) and not holder.bound):
+def _check_takeover(cloud: Cloud, desired: Wanted, floating: FloatingIp) -> None:
+    current_port = next((port for port in cloud.ports if port.id == floating.port), None)
+    if desired.takeover or (current_port is not None and is_ours(current_port, desired) and not current_port.bound):
         return
-    whom = f"port {holder.label}" if holder else f"port {floating.port}"
+    port_label = f"port {current_port.label}" if current_port else f"port {floating.port}"
     raise ValueError(
-        f"the floating IP {floating.address} is associated with {floating.fixed} ({whom}): choose another floating_ip, "
+        f"the floating IP {floating.address} is associated with {floating.fixed} ({port_label}): choose another floating_ip, "
         "or set floating_ip_takeover = True to take it from there"
     )
 
 
-def _room(present: list[FloatingIp], port: Port, wanted: Wanted) -> list[Request]:
-    """Neutron lets an address have one floating IP: a former one of ours goes first."""
-    put_by_us = all(is_ours(one, wanted) or wanted.associated_tag in one.tags for one in present)
-    if not (put_by_us or is_ours(port, wanted) or wanted.takeover):
-        listed = ", ".join(one.address for one in present)
+def _room(associated: list[FloatingIp], port: Port, desired: Wanted) -> list[Request]:
+    """Return the requests that disassociate the port's current floating IPs.
+
+    Neutron allows only one floating IP per address, so the previous one must go first. Raise ValueError if both the
+    port and the floating IP are unmanaged and ``takeover`` is not set.
+    """
+    all_managed = all(is_ours(floating_ip, desired) or desired.associated_tag in floating_ip.tags for floating_ip in associated)
+    if not (all_managed or is_ours(port, desired) or desired.takeover):
+        listed = ", ".join(floating_ip.address for floating_ip in associated)
         raise ValueError(
             f"port {port.label} of the vip, which somebody else made, has the floating IP {listed}: set floating_ip "
             "to it, or floating_ip_takeover = True to replace it"
         )
-    return [release(one) for one in present]
+    return [release(floating_ip) for floating_ip in associated]
 
 
-def release(one: FloatingIp) -> Request:
-    """Return the request that takes a floating IP off its port."""
-    says = f"release the floating IP {one.address} from the vip"
-    return Request(says, "PUT", f"/floatingips/{one.id}", {"floatingip": {"port_id": None}})
+def release(floating_ip: FloatingIp) -> Request:
+    """Return a request that disassociates a floating IP from its port."""
+    description = f"release the floating IP {floating_ip.address} from the vip"
+    return Request(description, "PUT", f"/floatingips/{floating_ip.id}", {"floatingip": {"port_id": None}})
 
 
-def _association(floating: FloatingIp, port: Port, wanted: Wanted) -> Request:
+def _association(floating: FloatingIp, port: Port, desired: Wanted) -> Request:
     return Request(
-        f"associate the floating IP {floating.address} with {wanted.vip}",
+        f"associate the floating IP {floating.address} with {desired.vip}",
         "PUT",
         f"/floatingips/{floating.id}",
-        {"floatingip": {"port_id": port.id, "fixed_ip_address": wanted.vip}},
-        then=(tag("floatingips", floating.id, wanted.associated_tag, f"tag it {wanted.associated_tag}"),),
+        {"floatingip": {"port_id": port.id, "fixed_ip_address": desired.vip}},
+        then=(tag("floatingips", floating.id, desired.associated_tag, f"tag it {desired.associated_tag}"),),
     )
 
 
-def _allocation(cloud: Cloud, wanted: Wanted, port: Port) -> Request:
+def _allocation(cloud: Cloud, desired: Wanted, port: Port) -> Request:
     body = {
-        "floating_network_id": _external(cloud, wanted),
+        "floating_network_id": _external(cloud, desired),
         "port_id": port.id,
-        "fixed_ip_address": wanted.vip,
-        "description": wanted.description,
+        "fixed_ip_address": desired.vip,
+        "description": desired.description,
     }
-    if wanted.floating_ip is not None:
-        body["floating_ip_address"] = wanted.floating_ip
+    if desired.floating_ip is not None:
+        body["floating_ip_address"] = desired.floating_ip
     return Request(
-        f"allocate {f'the floating IP {wanted.floating_ip}' if wanted.floating_ip else 'a floating IP'} and associate it with {wanted.vip}",
+        f"allocate {f'the floating IP {desired.floating_ip}' if desired.floating_ip else 'a floating IP'} and associate it with {desired.vip}",
         "POST",
         "/floatingips",
         {"floatingip": body},
-        then=(tag("floatingips", "{id}", wanted.tag, f"tag it {wanted.tag}"),),
+        then=(tag("floatingips", "{id}", desired.tag, f"tag it {desired.tag}"),),
     )
 
 
-def _external(cloud: Cloud, wanted: Wanted) -> str:
-    external = {one.id: one.name for one in cloud.networks if one.external}
-    found = [key for key, name in external.items() if wanted.external_network in (None, key, name)]
-    if len(found) == 1:
-        return found[0]
+def _external(cloud: Cloud, desired: Wanted) -> str:
+    external = {network.id: network.name for network in cloud.networks if network.external}
+    matching_ids = [network_id for network_id, name in external.items() if desired.external_network in (None, network_id, name)]
+    if len(matching_ids) == 1:
+        return matching_ids[0]
     listed = ", ".join(sorted(external.values())) or "none"
-    if not found:
-        what = (
+    if not matching_ids:
+        reason = (
             "there is no external network"
-            if wanted.external_network is None
-            else f"openstack_external_network {wanted.external_network!r} is not there"
+            if desired.external_network is None
+            else f"openstack_external_network {desired.external_network!r} is not there"
         )
-        raise ValueError(f"no floating IP can be allocated: {what} (the project sees: {listed})")
+        raise ValueError(f"no floating IP can be allocated: {reason} (the project sees: {listed})")
     raise ValueError(f"more than one external network: {listed}. Set openstack_external_network to one of them")

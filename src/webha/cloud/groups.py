@@ -1,4 +1,7 @@
-"""The optional security group of the cluster in OpenStack: what the web needs from outside, the nodes among each other."""
+"""Planning of the Neutron requests for the cluster's optional security group.
+
+The group admits web traffic from anywhere and cluster traffic between the nodes.
+"""
 
 from typing import Any
 
@@ -7,66 +10,75 @@ from webha.cloud.state import Cloud, Group, Rule
 from webha.ground import ports
 
 
-def group_rules(wanted: Wanted, group: str) -> frozenset[Rule]:
-    """Return the rules of our security group: the web from anywhere, the cluster's own ports from its members."""
+def group_rules(desired: Wanted, group_id: str) -> frozenset[Rule]:
+    """Return the security group's rules: web ports from anywhere, cluster ports from group members."""
     return frozenset(
-        Rule(port.protocol, port.first, port.last, None if port.source == "anywhere" else group)
-        for port in ports.table(wanted.corosync_port, wanted.https)
+        Rule(port.protocol, port.first, port.last, None if port.source == "anywhere" else group_id)
+        for port in ports.table(desired.corosync_port, desired.https)
         if port.source in ("anywhere", "nodes")
     )
 
 
-def is_ours(group: Group, wanted: Wanted) -> bool:
-    """Whether we made it; as for a port, its description is there before its tag."""
-    return wanted.tag in group.tags or group.description == wanted.tag
+def is_ours(group: Group, desired: Wanted) -> bool:
+    """Return True if this project created the security group.
+
+    As with a port, the description counts too, because it is set before the tag is added.
+    """
+    return desired.tag in group.tags or group.description == desired.tag
 
 
-def our_group(cloud: Cloud, wanted: Wanted) -> Group | None:
-    """Return our security group. Refuses one of that name which is not ours, and two."""
-    same = [group for group in cloud.groups if group.name == wanted.security_group]
-    if len(same) > 1:
+def our_group(cloud: Cloud, desired: Wanted) -> Group | None:
+    """Return the managed security group, or None if it does not exist yet.
+
+    Raise ValueError if the group with the configured name is unmanaged, or if several groups have that name.
+    """
+    matches = [group for group in cloud.groups if group.name == desired.security_group]
+    if len(matches) > 1:
         raise ValueError(
-            f"{len(same)} security groups are named {wanted.security_group!r}: choose another openstack_security_group"
+            f"{len(matches)} security groups are named {desired.security_group!r}: choose another openstack_security_group"
         )
-    if same and not is_ours(same[0], wanted):
+    if matches and not is_ours(matches[0], desired):
         raise ValueError(
-            f"the security group {wanted.security_group!r} is there and not ours (no tag {wanted.tag}): its rules are not touched. "
+            f"the security group {desired.security_group!r} is there and not ours (no tag {desired.tag}): its rules are not touched. "
             "Choose another openstack_security_group"
         )
-    return same[0] if same else None
+    return matches[0] if matches else None
 
 
-def group_requests(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Ask for our security group with its rules; nothing where ``security_group`` is None."""
-    place(cloud, wanted)
-    if wanted.security_group is None:
+def group_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that create the security group and add its missing rules.
+
+    The list is empty if ``security_group`` is None.
+    """
+    place(cloud, desired)
+    if desired.security_group is None:
         return []
-    group = our_group(cloud, wanted)
+    group = our_group(cloud, desired)
     if group is None:
-        made = Request(
-            f"make security group {wanted.security_group}",
+        create_request = Request(
+            f"make security group {desired.security_group}",
             "POST",
             "/security-groups",
-            {"security_group": {"name": wanted.security_group, "description": wanted.tag}},
+            {"security_group": {"name": desired.security_group, "description": desired.tag}},
             then=(
-                tag("security-groups", "{id}", wanted.tag, f"tag it {wanted.tag}"),
-                *(_rule("{id}", rule) for rule in _sorted(group_rules(wanted, "{id}"))),
+                tag("security-groups", "{id}", desired.tag, f"tag it {desired.tag}"),
+                *(_rule("{id}", rule) for rule in _sorted(group_rules(desired, "{id}"))),
             ),
         )
-        return [made]
+        return [create_request]
     requests = []
-    if wanted.tag not in group.tags:
-        requests.append(tag("security-groups", group.id, wanted.tag, f"tag security group {group.name} {wanted.tag}"))
-    return [*requests, *(_rule(group.id, rule) for rule in _sorted(group_rules(wanted, group.id) - group.rules))]
+    if desired.tag not in group.tags:
+        requests.append(tag("security-groups", group.id, desired.tag, f"tag security group {group.name} {desired.tag}"))
+    return [*requests, *(_rule(group.id, rule) for rule in _sorted(group_rules(desired, group.id) - group.rules))]
 
 
 def _sorted(rules: frozenset[Rule]) -> list[Rule]:
     return sorted(rules, key=lambda rule: (rule.protocol, rule.first))
 
 
-def _rule(group: str, rule: Rule) -> Request:
+def _rule(group_id: str, rule: Rule) -> Request:
     body: dict[str, Any] = {
-        "security_group_id": group,
+        "security_group_id": group_id,
         "direction": "ingress",
         "ethertype": "IPv4",
         "protocol": rule.protocol,
@@ -76,22 +88,22 @@ def _rule(group: str, rule: Rule) -> Request:
     if rule.group is not None:
         body["remote_group_id"] = rule.group
     source = "from anywhere" if rule.group is None else "among the nodes"
-    span = str(rule.first) if rule.first == rule.last else f"{rule.first}-{rule.last}"
+    port_range = str(rule.first) if rule.first == rule.last else f"{rule.first}-{rule.last}"
     return Request(
-        f"allow {rule.protocol} {span} {source}", "POST", "/security-group-rules", {"security_group_rule": body}
+        f"allow {rule.protocol} {port_range} {source}", "POST", "/security-group-rules", {"security_group_rule": body}
     )
 
 
-def attach_requests(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Ask for our security group on every node's port, beside the groups that are there."""
-    where = place(cloud, wanted)
-    if wanted.security_group is None:
+def attach_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that add the security group to every node's port, keeping other groups."""
+    location = place(cloud, desired)
+    if desired.security_group is None:
         return []
-    group = our_group(cloud, wanted)
+    group = our_group(cloud, desired)
     if group is None:
-        raise ValueError(f"the security group {wanted.security_group!r} is not there yet: run this again")
+        raise ValueError(f"the security group {desired.security_group!r} is not there yet: run this again")
     return [
         change(port, f"attach {group.name} to the port of {node}", {"security_groups": [*port.groups, group.id]})
-        for node, port in sorted(where.nodes.items())
+        for node, port in sorted(location.nodes.items())
         if port.secured and group.id not in port.groups
     ]

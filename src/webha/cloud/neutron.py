@@ -1,8 +1,11 @@
-"""The control machine's talk with OpenStack: ``python -m webha.cloud.neutron observe|apply`` (facts and operations run it).
+"""The Neutron client that the cloud facts and operations run on the control machine.
 
-Credentials are openstacksdk's: a name in clouds.yaml, or OS_* variables under the name ``envvars``. They never pass
-through here. Every error becomes one sentence: what OpenStack said, and what to do. So does an openstacksdk that is not
-installed: it is an extra, since most clusters have no OpenStack around them.
+Usage: ``python -m webha.cloud.neutron observe|apply``.
+
+openstacksdk handles the credentials: a named entry in clouds.yaml, or the OS_* variables under the name ``envvars``.
+They are never passed to this program as arguments. Every error becomes one message with OpenStack's response and a
+remedy. That includes a missing openstacksdk, which is an optional dependency because most clusters do not run on
+OpenStack.
 """
 
 from __future__ import annotations
@@ -39,9 +42,9 @@ INCOMPLETE = (
     'cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, as password: "…" '
     "(for envvars: set OS_PASSWORD)"
 )
-PATIENCE = 20  # seconds for one answer
+PATIENCE = 20  # for each API request
 
-_REMEDIES = {  # by Neutron's own name of the error
+_REMEDIES = {  # keyed by Neutron's error type
     "OverQuota": "free one, or ask the cloud's administrator for more",
     "ExternalGatewayForFloatingIPNotFound": "give the router of the nodes' subnet a gateway in the external network, then run this again",
     "IpAddressInUse": "another project's machine may hold the address: choose another vip",
@@ -55,104 +58,115 @@ _REMEDIES = {  # by Neutron's own name of the error
 
 
 def explain(error: Exception, cloud: str) -> str:
-    """Return the sentence for what went wrong with ``cloud``: what was said, what to do."""
-    said = " ".join(str(error).split())
+    """Return a message that explains an OpenStack error and suggests a remedy."""
+    message = " ".join(str(error).split())
     match error:
         case sdk.ServiceDisabledException() | auth.EndpointNotFound():
-            what = (
-                f"offers no network service in this region ({said}): is region_name in clouds.yaml one of its regions?"
+            explanation = (
+                f"offers no network service in this region ({message}): is region_name in clouds.yaml one of its regions?"
             )
-        case sdk.ConfigException() if "not a valid region" in said:
-            what = f"has no such region: {said} Mend region_name in clouds.yaml"
-        case sdk.ConfigException() if "was not found" in said:
-            what = "is not in clouds.yaml (of those in ., ~/.config/openstack and /etc/openstack only the first is read): add it, or set openstack_cloud"
+        case sdk.ConfigException() if "not a valid region" in message:
+            explanation = f"has no such region: {message} Mend region_name in clouds.yaml"
+        case sdk.ConfigException() if "was not found" in message:
+            explanation = "is not in clouds.yaml (of those in ., ~/.config/openstack and /etc/openstack only the first is read): add it, or set openstack_cloud"
         case auth.Unauthorized():
-            what = "refuses the user or the password: correct them in clouds.yaml"
+            explanation = "refuses the user or the password: correct them in clouds.yaml"
         case auth.MissingRequiredOptions() | sdk.ConfigException():
-            what = f"has an incomplete entry in clouds.yaml: {said}"
+            explanation = f"has an incomplete entry in clouds.yaml: {message}"
         case auth.ConnectTimeout() | auth.RequestTimeout():
-            what = f"gave no answer within {PATIENCE} s ({said}): is the way there open? Then run this again"
+            explanation = f"gave no answer within {PATIENCE} s ({message}): is the way there open? Then run this again"
         case auth.ConnectFailure():
-            what = f"is not reached ({said}): is the service up? Then run this again"
+            explanation = f"is not reached ({message}): is the service up? Then run this again"
         case auth.HttpError() if error.http_status >= 500:  # noqa: PLR2004 (HTTP's server errors)
-            what = f"is in trouble itself ({said}): run this again when it is well"
+            explanation = f"is in trouble itself ({message}): run this again when it is well"
         case sdk.HttpException():
-            what = _explain_refusal(error, said)
+            explanation = _explain_refusal(error, message)
         case _:
-            what = f"fails: {said or type(error).__name__}"
-    return f"cloud {cloud!r} {what}"
+            explanation = f"fails: {message or type(error).__name__}"
+    return f"cloud {cloud!r} {explanation}"
 
 
-def _explain_refusal(error: sdk.HttpException, said: str) -> str:
-    kind = ""
+def _explain_refusal(error: sdk.HttpException, message: str) -> str:
+    error_type = ""
     try:
         details = error.response.json()["NeutronError"] if error.response is not None else {}
-        kind, said = details["type"], " ".join(details["message"].split())
+        error_type, message = details["type"], " ".join(details["message"].split())
     except (ValueError, KeyError, TypeError, AttributeError):
         pass
     if (error.status_code or 0) >= 500:  # noqa: PLR2004 (HTTP's server errors)
-        return f"is in trouble itself ({said}): run this again when it is well"
-    return f"said: {said} What to do: {_REMEDIES.get(kind, 'mend that, then run this again')}"
+        return f"is in trouble itself ({message}): run this again when it is well"
+    return f"said: {message} What to do: {_REMEDIES.get(error_type, 'mend that, then run this again')}"
 
 
-def _listing(connection: Connection, kind: str, **query: Any) -> list[dict[str, Any]]:
-    """Return all objects of a kind, page by page."""
-    found: list[dict[str, Any]] = []
-    path: str | None = f"/{kind}"
+def _listing(connection: Connection, resource_type: str, **query: Any) -> list[dict[str, Any]]:
+    """Return all Neutron resources of one type, following the pagination links."""
+    resources: list[dict[str, Any]] = []
+    path: str | None = f"/{resource_type}"
     while path:
-        answer = connection.network.get(path, params=query)
-        sdk.raise_from_response(answer)
-        key = kind.replace("-", "_")
-        page = answer.json()
-        found += page[key]
+        response = connection.network.get(path, params=query)
+        sdk.raise_from_response(response)
+        key = resource_type.replace("-", "_")
+        page = response.json()
+        resources += page[key]
         path = next((link["href"] for link in page.get(f"{key}_links", ()) if link["rel"] == "next"), None)
         query = {}
-    return found
+    return resources
 
 
 def observe(
     connection: Connection, addresses: Iterable[str], tag: str, floating_ip: str | None, groups: bool
 ) -> dict[str, Any]:
-    """Return Neutron's own lists for :func:`webha.cloud.state.parse`: the ports at ``addresses`` and with ``tag``, and what belongs to them."""
-    at = {"fixed_ips": [f"ip_address={address}" for address in addresses]}
-    connection.network.get_endpoint()  # one login, before all ask at once
+    """Return Neutron's raw resource lists, as input for :func:`webha.cloud.state.parse`.
+
+    Ports are limited to those that have one of ``addresses`` or ``tag``, and the one associated with ``floating_ip``.
+    Security groups are listed only if ``groups`` is true.
+    """
+    address_filter = {"fixed_ips": [f"ip_address={address}" for address in addresses]}
+    connection.network.get_endpoint()  # authenticate once, before the parallel requests
     with ThreadPoolExecutor() as pool:
-        ours = pool.submit(_listing, connection, "ports", tags=tag)
-        here = pool.submit(_listing, connection, "ports", **at)
+        tagged_ports = pool.submit(_listing, connection, "ports", tags=tag)
+        address_ports = pool.submit(_listing, connection, "ports", **address_filter)
         networks = pool.submit(_listing, connection, "networks", fields=["id", "name", "router:external"])
         subnets = pool.submit(_listing, connection, "subnets", fields=["id", "network_id", "cidr"])
         floating = pool.submit(_listing, connection, "floatingips")
-        security = pool.submit(_listing, connection, "security-groups") if groups else None
-        ports = {one["id"]: one for one in [*here.result(), *ours.result()]}
-        for one in floating.result():
-            if one["floating_ip_address"] == floating_ip and one["port_id"] and one["port_id"] not in ports:
-                ports |= {port["id"]: port for port in _listing(connection, "ports", id=one["port_id"])}
+        security_groups = pool.submit(_listing, connection, "security-groups") if groups else None
+        ports = {port["id"]: port for port in [*address_ports.result(), *tagged_ports.result()]}
+        for floating_entry in floating.result():
+            if floating_entry["floating_ip_address"] == floating_ip and floating_entry["port_id"] and floating_entry["port_id"] not in ports:
+                ports |= {port["id"]: port for port in _listing(connection, "ports", id=floating_entry["port_id"])}
     return {
         "networks": networks.result(),
         "subnets": subnets.result(),
         "ports": [*ports.values()],
         "floatingips": floating.result(),
-        "security_groups": security.result() if security else [],
+        "security_groups": security_groups.result() if security_groups else [],
     }
 
 
-def apply(connection: Connection, requests: Iterable[dict[str, Any]], made: str = "") -> None:
-    """Send ``requests`` in order, each said aloud when it is done; the first that fails ends it."""
-    for one in requests:
-        headers = {} if one["revision"] is None else {"If-Match": f"revision_number={one['revision']}"}
-        body = json.loads(json.dumps(one["body"]).replace("{id}", made))
-        answer = connection.network.request(one["path"].replace("{id}", made), one["verb"], json=body, headers=headers)
-        already_gone = one["verb"] == "DELETE" and answer.status_code == 404  # noqa: PLR2004 (HTTP's "not found")
+def apply(connection: Connection, requests: Iterable[dict[str, Any]], created_id: str = "") -> None:
+    """Send the requests in order and print the description of each one that succeeds.
+
+    The first failure raises an exception. ``created_id`` replaces ``{id}`` in follow-up requests.
+    """
+    for request in requests:
+        headers = {} if request["revision"] is None else {"If-Match": f"revision_number={request['revision']}"}
+        body = json.loads(json.dumps(request["body"]).replace("{id}", created_id))
+        response = connection.network.request(request["path"].replace("{id}", created_id), request["verb"], json=body, headers=headers)
+        already_gone = request["verb"] == "DELETE" and response.status_code == 404  # noqa: PLR2004 (HTTP's "not found")
         if not already_gone:
-            sdk.raise_from_response(answer)
-        print(one["says"], flush=True)
-        if one["then"]:
-            identity = next(iter(answer.json().values()))["id"] if one["verb"] == "POST" else made
-            apply(connection, one["then"], identity)
+            sdk.raise_from_response(response)
+        print(request["says"], flush=True)
+        if request["then"]:
+            resource_id = next(iter(response.json().values()))["id"] if request["verb"] == "POST" else created_id
+            apply(connection, request["then"], resource_id)
 
 
 def main() -> int:
-    """Run one of the two; exit code 1 and a sentence on standard error when ``apply`` fails."""
+    """Run the ``observe`` or ``apply`` command and return the exit code.
+
+    If ``apply`` fails, the message goes to standard error and the exit code is 1. If ``observe`` fails, the message is
+    printed as JSON and the exit code is 0.
+    """
     logging.disable()
     warnings.simplefilter("ignore")
     parser = argparse.ArgumentParser(prog="webha.cloud.neutron", description=__doc__)
@@ -162,37 +176,37 @@ def main() -> int:
     parser.add_argument("--tag", default="")
     parser.add_argument("--floating-ip")
     parser.add_argument("--groups", action="store_true")
-    given = parser.parse_args()
+    args = parser.parse_args()
     if not INSTALLED:
-        return _fail(given.verb, NOT_INSTALLED)
-    own = os.environ.get("OS_CLIENT_CONFIG_FILE")
-    paths = [own, *CONFIG_FILES] if own else CONFIG_FILES
-    if broken := files.unusable(given.cloud, paths):
+        return _fail(args.verb, NOT_INSTALLED)
+    config_override = os.environ.get("OS_CLIENT_CONFIG_FILE")
+    paths = [config_override, *CONFIG_FILES] if config_override else CONFIG_FILES
+    if file_problems := files.unusable(args.cloud, paths):
         return _fail(
-            given.verb, f"cloud {given.cloud!r} is not known: {'; '.join(broken)}. Mend that, then run this again"
+            args.verb, f"cloud {args.cloud!r} is not known: {'; '.join(file_problems)}. Mend that, then run this again"
         )
-    if other := files.misread(given.cloud, paths):
-        return _fail(given.verb, f"cloud {given.cloud!r} cannot be logged in to: {'; '.join(other)}")
+    if quoting_problems := files.misread(args.cloud, paths):
+        return _fail(args.verb, f"cloud {args.cloud!r} cannot be logged in to: {'; '.join(quoting_problems)}")
     try:
-        connection = connect(cloud=given.cloud, app_name="pyinfra-webha", api_timeout=PATIENCE)
+        connection = connect(cloud=args.cloud, app_name="pyinfra-webha", api_timeout=PATIENCE)
         entry = connection.config.config
         if files.without_password(str(entry.get("auth_type")), entry.get("auth") or {}):
-            return _fail(given.verb, INCOMPLETE.format(given.cloud))
-        if given.verb == "apply":
+            return _fail(args.verb, INCOMPLETE.format(args.cloud))
+        if args.verb == "apply":
             apply(connection, json.load(sys.stdin))
         else:
-            addresses = given.addresses.split(",")
-            print(json.dumps(observe(connection, addresses, given.tag, given.floating_ip, given.groups)))
+            addresses = args.addresses.split(",")
+            print(json.dumps(observe(connection, addresses, args.tag, args.floating_ip, args.groups)))
     except (sdk.SDKException, auth.ClientException, OSError) as error:
-        return _fail(given.verb, explain(error, given.cloud))
+        return _fail(args.verb, explain(error, args.cloud))
     return 0
 
 
-def _fail(verb: str, sentence: str) -> int:
+def _fail(verb: str, message: str) -> int:
     if verb == "apply":
-        print(sentence, file=sys.stderr)
+        print(message, file=sys.stderr)
         return 1
-    print(json.dumps({"problem": sentence}))
+    print(json.dumps({"problem": message}))
     return 0
 
 

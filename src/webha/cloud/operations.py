@@ -1,7 +1,7 @@
-"""The virtual IP's place in OpenStack (the document's §2.3.3).
+"""Operations that set up the virtual IP in OpenStack (how-to §2.3.3).
 
-Every host has these operations, and only the control machine does them: pyinfra orders operations by what hosts share,
-so those of one host alone would run before there is a cluster.
+These operations are added to every host, but only the control machine executes them. pyinfra orders operations by what
+the hosts have in common, so operations of a single host would run before the cluster exists.
 """
 
 import json
@@ -26,50 +26,54 @@ from webha.run.looks import operation
 
 Decision = Callable[[Cloud, Wanted], list[Request]]
 
-# A look at OpenStack costs over a second: it is good for all operations of a stage, until one of them changes something.
+# Querying OpenStack takes over a second, so all operations of a pyinfra stage share the result until one of them makes
+# a change.
 _seen: dict[tuple[StateStage, str, Wanted, bool], Cloud | None] = {}
 
 
-def _look(name: str, wanted: Wanted, groups: bool) -> Cloud | None:
-    key = (state.current_stage, name, wanted, groups)
+def _look(cloud_name: str, desired: Wanted, groups: bool) -> Cloud | None:
+    key = (state.current_stage, cloud_name, desired, groups)
     if key not in _seen:
         _seen[key] = host.get_fact(
             Project,
-            cloud=name,
-            addresses=wanted.addresses,
-            tag=wanted.tag,
-            floating_ip=wanted.floating_ip,
+            cloud=cloud_name,
+            addresses=desired.addresses,
+            tag=desired.tag,
+            floating_ip=desired.floating_ip,
             groups=groups,
         )
     return _seen[key]
 
 
-def _say_when_dry(sentence: str) -> None:
-    """pyinfra's --dry names only the operations that would change something."""
+def _say_when_dry(message: str) -> None:
+    """Add a message to the final summary of a dry run.
+
+    pyinfra's ``--dry`` lists only the names of the operations that would make a change.
+    """
     if "--dry" in sys.argv:
-        say_at_end(sentence)
+        say_at_end(message)
 
 
-def _converge(decide: Decision, name: str, wanted: Wanted, nothing: str, groups: bool | None = None) -> Commands:
+def _converge(planner: Decision, cloud_name: str, desired: Wanted, noop_message: str, groups: bool | None = None) -> Commands:
     if not on_control():
         host.noop("the control machine does it")
         return
-    project = _look(name, wanted, wanted.security_group is not None if groups is None else groups)
+    project = _look(cloud_name, desired, desired.security_group is not None if groups is None else groups)
     if project is None:
         raise shell.RefusedError("what OpenStack says is not understood: run it with -vv")
     try:
-        requests = decide(project, wanted)
+        requests = planner(project, desired)
     except ValueError as error:
-        _say_when_dry(f"cloud {name}: {error}")
+        _say_when_dry(f"cloud {cloud_name}: {error}")
         raise shell.RefusedError(str(error)) from error
     if not requests:
-        host.noop(nothing)
+        host.noop(noop_message)
         return
     for request in requests:
-        _say_when_dry(f"cloud {name}, to do: {request.says}")
+        _say_when_dry(f"cloud {cloud_name}, to do: {request.says}")
     yield shell.script(
         'exec "$@"',
-        *(sys.executable, "-m", "webha.cloud.neutron", "apply", "--cloud", name),
+        *(sys.executable, "-m", "webha.cloud.neutron", "apply", "--cloud", cloud_name),
         stdin=json.dumps([request.to_json() for request in requests]),
     )
     _seen.clear()
@@ -77,51 +81,109 @@ def _converge(decide: Decision, name: str, wanted: Wanted, nothing: str, groups:
 
 @operation()
 def port(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own an unbound port that holds exactly the vip, so that Neutron gives the address to nobody else.
+    """Reserve the virtual IP with an unbound Neutron port, so that nothing else is given the address.
 
-    Adopts an unbound one that is there; refuses one that an instance owns, nodes in no network or in several.
+    An existing unbound port is reused. The operation fails if an instance owns the port, or if the nodes are not in
+    exactly one common network.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration
+
+    Example::
+
+        vip_port(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     yield from _converge(decisions.port_requests, cloud_name, wanted, f"a port holds {wanted.vip}")
 
 
 @operation()
 def address_pairs(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own the vip among the allowed address pairs of every node's port; removes none of others."""
+    """Add the virtual IP to the allowed address pairs of every node's port.
+
+    Pairs that others added are kept.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration
+
+    Example::
+
+        address_pairs(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
+    """
     yield from _converge(decisions.pair_requests, cloud_name, wanted, f"every node's port allows {wanted.vip}")
 
 
 @operation()
 def security_group(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own a security group with the ports of :mod:`webha.ground.ports`; refuses one of that name that is not ours.
+    """Create a security group with rules for the ports in :mod:`webha.ground.ports`.
 
-    Rules that somebody added to it stay.
+    Rules that others added to the group are kept. The operation fails if an unmanaged group has the same name.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration; nothing is done if its ``security_group`` is None
+
+    Example::
+
+        security_group(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     yield from _converge(cloud_groups.group_requests, cloud_name, wanted, "the security group has its rules")
 
 
 @operation()
 def security_group_attached(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own that every node's port has our security group, beside those it has."""
+    """Add the managed security group to every node's port, keeping the port's other groups.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration; nothing is done if its ``security_group`` is None
+
+    Example::
+
+        attach_security_group(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
+    """
     yield from _converge(cloud_groups.attach_requests, cloud_name, wanted, "every node's port has it")
 
 
 @operation()
 def floating_ip(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own that the floating IP is associated with the vip's port; allocates one where the data asks for any.
+    """Associate a floating IP with the virtual IP's port, allocating one if necessary.
 
-    Refuses one that is associated with something else, unless ``takeover``.
+    The operation fails if the floating IP is associated with something else, unless ``wanted.takeover`` is set.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration; if its ``floating_ip`` is None, any address will do
+
+    Example::
+
+        floating_ip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    nothing = f"{wanted.floating_ip or 'a floating IP'} is associated with {wanted.vip}"
-    yield from _converge(cloud_floating.requests, cloud_name, wanted, nothing)
+    noop_message = f"{wanted.floating_ip or 'a floating IP'} is associated with {wanted.vip}"
+    yield from _converge(cloud_floating.requests, cloud_name, wanted, noop_message)
 
 
 @operation()
 def former_vip_removed(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own that nothing of ours is left of another virtual IP than the wanted one."""
+    """Remove the managed ports and address pairs that belong to a previous virtual IP.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration, with the current virtual IP
+
+    Example::
+
+        remove_previous_vip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
+    """
     yield from _converge(cloud_removal.leftovers, cloud_name, wanted, "nothing is left of a former virtual IP")
 
 
 @operation()
 def removed(cloud_name: str, wanted: Wanted) -> Commands:
-    """Own that nothing of ours, by tag, is in the project; leaves everything else."""
+    """Remove all managed resources from the OpenStack project.
+
+    Managed resources are recognised by their tags. Everything else is left alone.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the cluster's OpenStack configuration, which determines the tags
+
+    Example::
+
+        remove_cloud_resources(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
+    """
     yield from _converge(cloud_removal.everything, cloud_name, wanted, "nothing of ours is there", groups=True)

@@ -1,4 +1,4 @@
-"""What of the cloud is ours to take away: all of it (reset), or what a former virtual IP left."""
+"""Planning of the Neutron requests that remove managed resources, on reset or a change of virtual IP."""
 
 from webha.cloud import groups as cloud_groups
 from webha.cloud.decisions import Request, Wanted, added_pair, change, is_ours, untag
@@ -6,74 +6,86 @@ from webha.cloud.floating import release
 from webha.cloud.state import Cloud, FloatingIp, Port
 
 
-def leftovers(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Return what takes away our ports and address pairs of another vip than the wanted one."""
+def leftovers(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that remove the managed ports and address pairs of previous virtual IPs."""
     if cloud.problem:
         raise ValueError(cloud.problem)
-    ports = [port for port in _ports(cloud, wanted) if not port.holds(wanted.vip)]
-    return [*_pairs(cloud, wanted, keep=wanted.vip), *map(_port, ports)]
+    ports = [port for port in _ports(cloud, desired) if not port.holds(desired.vip)]
+    return [*_pairs(cloud, desired, keep=desired.vip), *map(_port, ports)]
 
 
-def everything(cloud: Cloud, wanted: Wanted) -> list[Request]:
-    """Return what takes away all that we made or added, and nothing else: by our tags."""
+def everything(cloud: Cloud, desired: Wanted) -> list[Request]:
+    """Return the requests that remove everything that this project created or added.
+
+    Managed resources are recognised by their tags. Nothing else is touched.
+    """
     if cloud.problem:
         raise ValueError(cloud.problem)
-    ports = _ports(cloud, wanted)
-    groups = [group for group in cloud.groups if cloud_groups.is_ours(group, wanted)]
-    ours = {group.id for group in groups}
+    ports = _ports(cloud, desired)
+    groups = [group for group in cloud.groups if cloud_groups.is_ours(group, desired)]
+    managed_group_ids = {group.id for group in groups}
     return [
-        *(request for one in cloud.floating for request in _floating(cloud, one, wanted)),
-        *_pairs(cloud, wanted, keep=None),
+        *(request for floating_ip in cloud.floating for request in _floating(cloud, floating_ip, desired)),
+        *_pairs(cloud, desired, keep=None),
         *map(_port, ports),
         *(
             Request(
                 f"detach {', '.join(group.name for group in groups)} from port {port.label}",
                 "PUT",
                 f"/ports/{port.id}",
-                {"port": {"security_groups": [group for group in port.groups if group not in ours]}},
+                {"port": {"security_groups": [group for group in port.groups if group not in managed_group_ids]}},
             )
             for port in cloud.ports
-            if ours & set(port.groups) and port not in ports
+            if managed_group_ids & set(port.groups) and port not in ports
         ),
         *(Request(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}") for group in groups),
     ]
 
 
-def _ports(cloud: Cloud, wanted: Wanted) -> list[Port]:
-    """Our ports, but for one that a machine uses by now: Neutron would let it be deleted from under the machine."""
-    return [port for port in cloud.ports if is_ours(port, wanted) and not port.bound]
+def _ports(cloud: Cloud, desired: Wanted) -> list[Port]:
+    """Return the managed ports that no machine is using.
+
+    Ports in use are left out because Neutron would allow deleting them from under the machine.
+    """
+    return [port for port in cloud.ports if is_ours(port, desired) and not port.bound]
 
 
 def _port(port: Port) -> Request:
     return Request(f"remove port {port.label}", "DELETE", f"/ports/{port.id}")
 
 
-def _floating(cloud: Cloud, one: FloatingIp, wanted: Wanted) -> list[Request]:
-    """One that somebody has moved to another machine since is theirs: it only loses our tag."""
-    path = f"/floatingips/{one.id}"
-    on_vip = one.port in {port.id for port in cloud.ports if port.holds(wanted.vip) or is_ours(port, wanted)}
-    if is_ours(one, wanted) and (on_vip or not one.port):
-        return [Request(f"give the floating IP {one.address} back", "DELETE", path)]
-    words = [word for word in (wanted.tag, wanted.associated_tag) if word in one.tags]
-    gone = [untag("floatingips", one.id, word, f"untag {one.address}") for word in words]
-    if words and on_vip:
-        return [release(one), *gone]
-    return gone
+def _floating(cloud: Cloud, floating_ip: FloatingIp, desired: Wanted) -> list[Request]:
+    """Return the requests that delete, disassociate or untag one floating IP.
+
+    A floating IP that somebody has since moved to another machine only loses this project's tags.
+    """
+    path = f"/floatingips/{floating_ip.id}"
+    on_vip = floating_ip.port in {port.id for port in cloud.ports if port.holds(desired.vip) or is_ours(port, desired)}
+    if is_ours(floating_ip, desired) and (on_vip or not floating_ip.port):
+        return [Request(f"give the floating IP {floating_ip.address} back", "DELETE", path)]
+    managed_tags = [tag_name for tag_name in (desired.tag, desired.associated_tag) if tag_name in floating_ip.tags]
+    untag_requests = [untag("floatingips", floating_ip.id, tag_name, f"untag {floating_ip.address}") for tag_name in managed_tags]
+    if managed_tags and on_vip:
+        return [release(floating_ip), *untag_requests]
+    return untag_requests
 
 
-def _pairs(cloud: Cloud, wanted: Wanted, keep: str | None) -> list[Request]:
-    """Take the address pairs that we added off the nodes' ports; our tag on the port names the address."""
-    prefix = f"{wanted.tag}-pair-"
-    found: list[Request] = []
+def _pairs(cloud: Cloud, desired: Wanted, keep: str | None) -> list[Request]:
+    """Return the requests that remove the managed address pairs, except the one for ``keep``.
+
+    The tags on each port name the addresses that this project added.
+    """
+    prefix = f"{desired.tag}-pair-"
+    requests: list[Request] = []
     for port in cloud.ports:
-        words = {word.removeprefix(prefix): word for word in sorted(port.tags) if word.startswith(prefix)}
-        words.pop(keep or "", None)
-        taken = [added_pair(port, address) for address in words]
-        pairs = [pair for pair in port.pairs if pair not in taken]
-        untags = tuple(untag("ports", port.id, word, f"untag port {port.label}") for word in words.values())
+        tag_by_address = {tag_name.removeprefix(prefix): tag_name for tag_name in sorted(port.tags) if tag_name.startswith(prefix)}
+        tag_by_address.pop(keep or "", None)
+        managed_pairs = [added_pair(port, address) for address in tag_by_address]
+        pairs = [pair for pair in port.pairs if pair not in managed_pairs]
+        untags = tuple(untag("ports", port.id, tag_name, f"untag port {port.label}") for tag_name in tag_by_address.values())
         if len(pairs) < len(port.pairs):
-            says = f"take {', '.join(words)} off the allowed address pairs of port {port.label}"
-            found.append(change(port, says, {"allowed_address_pairs": pairs}, untags))
+            description = f"take {', '.join(tag_by_address)} off the allowed address pairs of port {port.label}"
+            requests.append(change(port, description, {"allowed_address_pairs": pairs}, untags))
         else:
-            found += untags
-    return found
+            requests += untags
+    return requests

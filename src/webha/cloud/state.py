@@ -1,4 +1,4 @@
-"""What an OpenStack project has of networks, ports, floating IPs and security groups, as far as the cluster is concerned."""
+"""Data types and a parser for an OpenStack project's networks, ports, floating IPs and groups."""
 
 import json
 from collections.abc import Mapping
@@ -12,14 +12,18 @@ from webha.ground.probe import ProbeError
 
 @dataclass(frozen=True)
 class Port:
-    """A Neutron port."""
+    """A Neutron port.
+
+    ``pairs`` are its allowed address pairs, ``groups`` the IDs of its security groups, and ``secured`` is Neutron's
+    port_security_enabled.
+    """
 
     id: str
     name: str
     network: str
-    addresses: tuple[tuple[str, str], ...]  # subnet and address of each fixed IP
-    owner: str = ""  # who uses it; empty: nobody
-    device: str = ""  # the same
+    addresses: tuple[tuple[str, str], ...]  # subnet ID and address of each fixed IP
+    owner: str = ""  # Neutron's device_owner; empty if the port is unused
+    device: str = ""  # Neutron's device_id; empty if the port is unused
     description: str = ""
     tags: frozenset[str] = frozenset()
     pairs: tuple[Mapping[str, str], ...] = ()
@@ -29,22 +33,26 @@ class Port:
     mac: str = ""
 
     def holds(self, address: str) -> bool:
-        return any(own == address for _, own in self.addresses)
+        return any(fixed_address == address for _, fixed_address in self.addresses)
 
     @property
     def label(self) -> str:
-        """What to call it in a sentence."""
+        """The port's name for use in messages, or its ID if it has no name."""
         return self.name or self.id
 
     @property
     def bound(self) -> bool:
-        """Whether an instance, a router or the like uses it."""
+        """True if an instance, a router or another device uses the port."""
         return bool(self.owner or self.device)
 
 
 @dataclass(frozen=True)
 class FloatingIp:
-    """A floating IP of the project. ``port`` and ``fixed`` are empty while it is associated with nothing."""
+    """A floating IP of the project.
+
+    ``port`` and ``fixed`` are the port ID and fixed IP address it is associated with, and are empty if there is no
+    association.
+    """
 
     id: str
     address: str
@@ -56,7 +64,7 @@ class FloatingIp:
 
 @dataclass(frozen=True)
 class Subnet:
-    """A subnet that the project sees."""
+    """A subnet that is visible to the project."""
 
     id: str
     network: str
@@ -68,7 +76,7 @@ class Subnet:
 
 @dataclass(frozen=True)
 class Network:
-    """A network that the project sees."""
+    """A network that is visible to the project."""
 
     id: str
     name: str
@@ -77,7 +85,10 @@ class Network:
 
 @dataclass(frozen=True)
 class Rule:
-    """An ingress rule for IPv4. ``group``: from its members only; None: from anywhere."""
+    """An IPv4 ingress rule of a security group, for the ports ``first`` to ``last``.
+
+    ``group`` is the ID of the security group whose members are admitted. None admits any source.
+    """
 
     protocol: str
     first: int
@@ -98,72 +109,75 @@ class Group:
 
 @dataclass(frozen=True)
 class Cloud(AsJson):
-    """What OpenStack says of the project."""
+    """The state of the OpenStack project, as Neutron reports it."""
 
-    problem: str = ""  # why it says nothing, a sentence; all else is empty then
+    problem: str = ""  # error message if the query failed; all other fields are then empty
     networks: tuple[Network, ...] = ()
     subnets: tuple[Subnet, ...] = ()
-    ports: tuple[Port, ...] = ()  # those at the addresses that were asked for, and those with our tag
+    ports: tuple[Port, ...] = ()  # ports that have one of the queried addresses or the cluster's tag
     floating: tuple[FloatingIp, ...] = ()
     groups: tuple[Group, ...] = ()
 
 
 def parse(text: str) -> Cloud:
-    """Read what ``python -m webha.cloud.neutron observe`` printed. Raises ProbeError for anything else."""
+    """Parse the output of ``python -m webha.cloud.neutron observe``.
+
+    Raise ProbeError if the output is malformed.
+    """
     try:
-        said = json.loads(text)
-        if "problem" in said:
-            return Cloud(problem=said["problem"])
+        listing = json.loads(text)
+        if "problem" in listing:
+            return Cloud(problem=listing["problem"])
         return Cloud(
             networks=tuple(
-                Network(one["id"], one["name"], bool(one.get("router:external"))) for one in said["networks"]
+                Network(network["id"], network["name"], bool(network.get("router:external"))) for network in listing["networks"]
             ),
-            subnets=tuple(Subnet(one["id"], one["network_id"], one["cidr"]) for one in said["subnets"]),
-            ports=tuple(map(_port, said["ports"])),
-            floating=tuple(map(_floating, said["floatingips"])),
-            groups=tuple(map(_group, said["security_groups"])),
+            subnets=tuple(Subnet(subnet["id"], subnet["network_id"], subnet["cidr"]) for subnet in listing["subnets"]),
+            ports=tuple(map(_port, listing["ports"])),
+            floating=tuple(map(_floating, listing["floatingips"])),
+            groups=tuple(map(_group, listing["security_groups"])),
         )
     except (TypeError, AttributeError, KeyError, ValueError) as error:
         raise ProbeError(f"OpenStack's state is not in the expected form ({error}): {text[:200]}") from error
 
 
-def _port(one: Mapping[str, Any]) -> Port:
+def _port(entry: Mapping[str, Any]) -> Port:
     return Port(
-        id=one["id"],
-        name=one["name"],
-        network=one["network_id"],
-        addresses=tuple((fixed["subnet_id"], fixed["ip_address"]) for fixed in one["fixed_ips"]),
-        owner=one["device_owner"],
-        device=one["device_id"],
-        description=one.get("description") or "",
-        tags=frozenset(one.get("tags", ())),
-        pairs=tuple(one.get("allowed_address_pairs") or ()),
-        groups=tuple(one.get("security_groups", ())),
-        secured=one.get("port_security_enabled", True),
-        revision=one.get("revision_number"),
-        mac=one.get("mac_address") or "",
+        id=entry["id"],
+        name=entry["name"],
+        network=entry["network_id"],
+        addresses=tuple((fixed["subnet_id"], fixed["ip_address"]) for fixed in entry["fixed_ips"]),
+        owner=entry["device_owner"],
+        device=entry["device_id"],
+        description=entry.get("description") or "",
+        tags=frozenset(entry.get("tags", ())),
+        pairs=tuple(entry.get("allowed_address_pairs") or ()),
+        groups=tuple(entry.get("security_groups", ())),
+        secured=entry.get("port_security_enabled", True),
+        revision=entry.get("revision_number"),
+        mac=entry.get("mac_address") or "",
     )
 
 
-def _floating(one: Mapping[str, Any]) -> FloatingIp:
+def _floating(entry: Mapping[str, Any]) -> FloatingIp:
     return FloatingIp(
-        id=one["id"],
-        address=one["floating_ip_address"],
-        port=one["port_id"] or "",
-        fixed=one["fixed_ip_address"] or "",
-        tags=frozenset(one.get("tags", ())),
-        description=one.get("description") or "",
+        id=entry["id"],
+        address=entry["floating_ip_address"],
+        port=entry["port_id"] or "",
+        fixed=entry["fixed_ip_address"] or "",
+        tags=frozenset(entry.get("tags", ())),
+        description=entry.get("description") or "",
     )
 
 
-def _group(one: Mapping[str, Any]) -> Group:
-    """Take of its rules those for IPv4 that let anybody in, or a group."""
+def _group(entry: Mapping[str, Any]) -> Group:
+    """Parse a security group, keeping only its IPv4 ingress rules for any source or for a group."""
     rules = frozenset(
         Rule(rule["protocol"], rule["port_range_min"], rule["port_range_max"], rule["remote_group_id"])
-        for rule in one["security_group_rules"]
+        for rule in entry["security_group_rules"]
         if rule["direction"] == "ingress"
         and rule["ethertype"] == "IPv4"
         and rule["remote_ip_prefix"] in (None, "", "0.0.0.0/0")
         and not rule.get("remote_address_group_id")
     )
-    return Group(one["id"], one["name"], one.get("description") or "", frozenset(one.get("tags", ())), rules)
+    return Group(entry["id"], entry["name"], entry.get("description") or "", frozenset(entry.get("tags", ())), rules)

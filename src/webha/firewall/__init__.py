@@ -1,4 +1,7 @@
-"""Who may reach a node over the network: its typed state and its decisions, which know nothing of pyinfra."""
+"""The nftables firewall that controls network access to each node.
+
+The typed state and the decisions in this package are independent of pyinfra.
+"""
 
 from webha.deploys import of_task
 

@@ -1,4 +1,4 @@
-"""What filters on the node, and what listens there."""
+"""Facts about a node's firewall rules, listening sockets and TCP connections."""
 
 import re
 from ipaddress import ip_address
@@ -11,13 +11,14 @@ from webha.ground.ports import PROTOCOLS
 from webha_node.ssh_ports import CONFIGURED
 from webha_node.ssh_ports import ports as ssh_ports
 
-EXISTS = 3  # the status by which the probe says that there is a file
-_LIST = f"nft -s -t list table {TABLE}"  # without what is in its sets, which changes
+EXISTS = 3  # the probe's exit status if the rules file exists
+_LIST = f"nft -s -t list table {TABLE}"  # omits the contents of sets, which change
 _THERE = f"command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; printf '%s\\n' \"$tables\" | grep -qx 'table {TABLE}'"
-# What our text means, in the kernel's own words: loaded where nothing passes through.
+# Lists the rules file as the kernel represents it, by loading it into an empty network namespace.
 _MEANT = f"unshare -n sh -c 'nft -f {RULES} && {_LIST}'"
-# With the kernel module raw_diag, ss names a raw socket after its protocol: "icmp6", "udp", or "???" (iproute2, misc/ss.c,
-# proto_name). Asked for one socket type it omits that column, so raw sockets are listed separately and labelled here.
+# With the raw_diag kernel module, ss names a raw socket after its protocol: "icmp6", "udp" or "???" (iproute2,
+# misc/ss.c, proto_name). ss omits that column when it lists a single socket type, so raw sockets are listed separately
+# and labelled here.
 _SOCKETS = "ss -Hltunp && ss -Hlwnp | sed 's/^/raw /'"
 _SOCKET = re.compile(r"(tcp|udp|raw)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+|\*)\s+\S+(?:\s+users:\(\(\"([^\"]*)\")?")
 _PEER = re.compile(r"\d+\s+\d+\s+\S+:(\d+)\s+(\S+):(\d+)(?:\s.*)?")
@@ -25,7 +26,15 @@ _LOOPBACK = re.compile(r"127\.|\[::1\]|\[::ffff:127\.|\S+%lo$")
 
 
 class FirewallState(Probe[Firewall]):
-    """One :class:`webha.firewall.state.Firewall`."""
+    """The node's managed firewall rules, SSH ports, listening sockets and other active firewalls.
+
+    The value is a :class:`webha.firewall.state.Firewall`.
+
+    Example::
+
+        host.get_fact(FirewallState)
+        # Firewall(rules="…", loaded=True, in_force=True, unit="enabled", ssh=(22,), others=(), listeners=(...))
+    """
 
     statuses: ClassVar = {
         "installed": ABSENT,
@@ -39,7 +48,7 @@ class FirewallState(Probe[Firewall]):
     }
 
     def command(self) -> str:
-        """Ask the kernel, the files, sshd, the sockets, and the firewalls that Debian has."""
+        """Return the script that queries nftables, the rules file, sshd, the sockets, ufw and firewalld."""
         return probe.script(
             {
                 "installed": "command -v nft",
@@ -55,65 +64,76 @@ class FirewallState(Probe[Firewall]):
         )
 
     def answer(self, answers: probe.Answers) -> Firewall:
-        there = answers["text"].status == EXISTS
+        has_rules_file = answers["text"].status == EXISTS
         loaded = answers["installed"].ok and answers["loaded"].ok
         sockets = answers["sockets"].lines
-        compared = {0: True, 1: False}.get(answers["in force"].status) if loaded and there else None
+        in_force = {0: True, 1: False}.get(answers["in force"].status) if loaded and has_rules_file else None
         unit = dict(line.split("=", 1) for line in answers["unit"].lines if "=" in line)
         ufw = "Status: active" in answers["ufw"].text
         return Firewall(
-            rules=answers["text"].text + "\n" if there else None,
+            rules=answers["text"].text + "\n" if has_rules_file else None,
             loaded=loaded,
-            in_force=compared,
+            in_force=in_force,
             unit=unit.get("UnitFileState", ""),
             ssh=ssh_ports(answers["ssh"].lines, sockets),
             others=tuple(
                 name
-                for name, works in (("ufw", ufw), ("firewalld", answers["firewalld"].text.strip() == "active"))
-                if works
+                for name, is_active in (("ufw", ufw), ("firewalld", answers["firewalld"].text.strip() == "active"))
+                if is_active
             ),
             listeners=_listeners(sockets),
         )
 
 
 def _listeners(sockets: list[str]) -> tuple[Listener, ...]:
-    """Parse the listening sockets that other machines can reach; raw ones only for protocols that the firewall knows."""
-    found = set()
-    names = {number: name for name, number in PROTOCOLS.items()}
+    """Parse the listening sockets that other machines can reach.
+
+    Raw sockets are included only for protocols that the firewall knows.
+    """
+    listeners = set()
+    protocol_names = {number: name for name, number in PROTOCOLS.items()}
     for line in sockets:
-        if line.split()[0] not in ("tcp", "udp", "raw"):  # a warning, or a socket type that no rule can name
+        if line.split()[0] not in ("tcp", "udp", "raw"):  # a warning, or a socket type that no rule can match
             continue
-        if (read := _SOCKET.match(line)) is None:
+        if (match := _SOCKET.match(line)) is None:
             raise probe.ProbeError(f"unexpected line {line!r}")
-        protocol, address, port, process = read.groups()
+        protocol, address, port, process = match.groups()
         if port == "*":
             continue
         if protocol == "raw":
-            protocol, port = names.get(int(port), ""), "0"
+            protocol, port = protocol_names.get(int(port), ""), "0"
         if protocol and not _LOOPBACK.match(address):
-            found.add(Listener(protocol, int(port), process or ""))
-    return tuple(sorted(found, key=lambda one: (one.protocol, one.port, one.process)))
+            listeners.add(Listener(protocol, int(port), process or ""))
+    return tuple(sorted(listeners, key=lambda listener: (listener.protocol, listener.port, listener.process)))
 
 
 class Connections(Probe[tuple[Connection, ...]]):
-    """The node's connections over TCP with others, but those of the web server, which may be thousands."""
+    """The node's established TCP connections with other machines.
 
-    lasting: ClassVar = False  # they come and go
+    The web server's connections (ports 80 and 443) are left out, because there may be thousands.
+
+    Example::
+
+        host.get_fact(Connections)
+        # (Connection(port=22, peer="10.0.0.5", peer_port=51234),)
+    """
+
+    lasting: ClassVar = False  # connections change all the time
 
     def command(self) -> str:
         return probe.script({"connections": "ss -Htn state established '( sport != :80 and sport != :443 )'"})
 
     def answer(self, answers: probe.Answers) -> tuple[Connection, ...]:
-        """Read each line, and leave out what the machine says to itself."""
-        found = []
+        """Parse the output of ``ss``, leaving out loopback connections."""
+        connections = []
         for line in answers["connections"].lines:
             if not line.lstrip()[0].isdigit():  # a message, not a socket
                 continue
-            if (read := _PEER.fullmatch(line.strip())) is None:
+            if (match := _PEER.fullmatch(line.strip())) is None:
                 raise probe.ProbeError(f"unexpected line {line!r}")
-            port, peer, peer_port = read.groups()
+            port, peer, peer_port = match.groups()
             address = ip_address(peer.partition("%")[0].strip("[]"))
             mapped = getattr(address, "ipv4_mapped", None)
             if not (mapped or address).is_loopback:
-                found.append(Connection(int(port), str(mapped or address), int(peer_port)))
-        return tuple(found)
+                connections.append(Connection(int(port), str(mapped or address), int(peer_port)))
+        return tuple(connections)

@@ -1,4 +1,7 @@
-"""What the firewall's step puts on every node, besides its table in the kernel (:func:`webha.firewall.operations.opened`)."""
+"""The files and units that the firewall task installs on every node.
+
+The nftables table in the kernel is removed separately, by :func:`webha.firewall.operations.opened`.
+"""
 
 from webha.firewall.state import DROP_IN, RULES, SSH_UNIT, UNIT
 from webha.ground.manifest import Part

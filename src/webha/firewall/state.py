@@ -1,4 +1,4 @@
-"""Who may reach a node: openings, what filters there now, and what listens there."""
+"""Data types for a node's firewall: allow rules, listening sockets, connections and current state."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -11,62 +11,71 @@ from webha.ground.ports import PROTOCOLS
 Network = IPv4Network | IPv6Network
 RULES = "/etc/webha/firewall.nft"
 TABLE = "inet webha"
-UNIT, SSH_UNIT = "webha-firewall.service", "webha-ssh.service"  # the second one follows sshd's port
+UNIT, SSH_UNIT = "webha-firewall.service", "webha-ssh.service"  # the second keeps sshd's current port open
 DROP_IN = drop_in("nftables.service")
 
 
 @dataclass(frozen=True)
 class Opening:
-    """Who is let in at ``first`` to ``last`` of ``protocol``. One of PROTOCOLS has no ports: both are 0."""
+    """A firewall rule that allows traffic to the ports ``first`` to ``last`` of ``protocol``.
+
+    ``why`` names the rule's purpose. For a protocol without ports (see ``PROTOCOLS``), both port numbers are 0.
+    """
 
     why: str
     protocol: str
     first: int
     last: int
-    sources: tuple[Network, ...] | None = None  # None: anybody; none of them: nobody
-    at: str | None = None  # None: any of the node's addresses
+    sources: tuple[Network, ...] | None = None  # allowed source networks; None allows all, empty allows none
+    at: str | None = None  # destination address; None means any of the node's addresses
 
     @property
     def ports(self) -> str:
-        """As nft and people write them; empty for a protocol without ports."""
+        """The port or port range in nft syntax; empty for a protocol without ports."""
         if self.protocol in PROTOCOLS:
             return ""
         return str(self.first) if self.first == self.last else f"{self.first}-{self.last}"
 
     @property
     def rules(self) -> list[str]:
-        """nft's rules of it, one for each family of its sources."""
-        ported = f"{self.protocol} dport {self.ports}"
-        end = f"{ported if self.ports else f'meta l4proto {PROTOCOLS[self.protocol]}'} accept"
-        to = f"ip daddr {self.at} " if self.at else ""
+        """The nft statements for this rule, one for each address family among its sources."""
+        port_match = f"{self.protocol} dport {self.ports}"
+        accept_clause = f"{port_match if self.ports else f'meta l4proto {PROTOCOLS[self.protocol]}'} accept"
+        destination_match = f"ip daddr {self.at} " if self.at else ""
         if self.sources is None:
-            return [f"{to}{end}"]
-        found = []
-        for family, word in ((IPv4Network, "ip"), (IPv6Network, "ip6")):
-            if listed := [str(one) for one in self.sources if isinstance(one, family)]:
-                found.append(f"{word} saddr {{ {', '.join(listed)} }} {to}{end}")
-        return found
+            return [f"{destination_match}{accept_clause}"]
+        statements = []
+        for family, nft_family in ((IPv4Network, "ip"), (IPv6Network, "ip6")):
+            if listed := [str(network) for network in self.sources if isinstance(network, family)]:
+                statements.append(f"{nft_family} saddr {{ {', '.join(listed)} }} {destination_match}{accept_clause}")
+        return statements
 
     def takes(self, source: str) -> bool:
         address = ip_address(source)
-        return self.sources is None or any(address in one for one in self.sources)
+        return self.sources is None or any(address in network for network in self.sources)
 
     def is_about(self, protocol: str, port: int) -> bool:
-        """Whether it says who is let in at this port, be it nobody."""
+        """Return True if this rule applies to the given protocol and port, even if it allows no source."""
         return self.protocol == protocol and self.first <= port <= self.last
 
 
-def networks(words: Iterable[str]) -> tuple[Network, ...]:
-    """Read addresses and networks, of both families, as nft takes them in one set: sorted, none inside another."""
-    read = [ip_network(word, strict=False) for word in words]
-    four = collapse_addresses(one for one in read if isinstance(one, IPv4Network))
-    six = collapse_addresses(one for one in read if isinstance(one, IPv6Network))
-    return (*four, *six)
+def networks(addresses: Iterable[str]) -> tuple[Network, ...]:
+    """Parse IPv4 and IPv6 addresses and networks into a sorted tuple without overlaps.
+
+    nft requires that the elements of a set do not overlap.
+    """
+    parsed = [ip_network(address, strict=False) for address in addresses]
+    ipv4 = collapse_addresses(network for network in parsed if isinstance(network, IPv4Network))
+    ipv6 = collapse_addresses(network for network in parsed if isinstance(network, IPv6Network))
+    return (*ipv4, *ipv6)
 
 
 @dataclass(frozen=True)
 class Listener(AsJson):
-    """What a process of the machine's answers from elsewhere, however many addresses it has; ``port`` 0: a protocol without ports, ``vrrp`` say."""
+    """A process that listens on a port that other machines can reach, on one or more addresses.
+
+    ``port`` is 0 for a protocol without ports, such as ``vrrp``.
+    """
 
     protocol: str
     port: int
@@ -75,7 +84,7 @@ class Listener(AsJson):
 
 @dataclass(frozen=True)
 class Connection(AsJson):
-    """One of TCP, at ``port`` of the node, by ``peer`` from its ``peer_port``."""
+    """A TCP connection between the node's ``port`` and ``peer_port`` at the address ``peer``."""
 
     port: int
     peer: str
@@ -84,12 +93,12 @@ class Connection(AsJson):
 
 @dataclass(frozen=True)
 class Firewall(AsJson):
-    """What filters on one node."""
+    """The state of the firewall on one node."""
 
-    rules: str | None  # the text at RULES; None: there is none
-    loaded: bool  # our table is in the kernel
-    in_force: bool | None  # it is what ``rules`` says; None: cannot be compared
-    unit: str  # UnitFileState of UNIT
-    ssh: tuple[int, ...]  # ports that sshd has
-    others: tuple[str, ...]  # firewalls of somebody's that are at work
-    listeners: tuple[Listener, ...]  # all that answers the network, with our own
+    rules: str | None  # content of the rules file; None if it does not exist
+    loaded: bool  # whether the managed table is loaded in the kernel
+    in_force: bool | None  # whether the loaded table matches ``rules``; None if they cannot be compared
+    unit: str  # UnitFileState of webha-firewall.service
+    ssh: tuple[int, ...]  # sshd's ports
+    others: tuple[str, ...]  # other active firewalls (ufw, firewalld)
+    listeners: tuple[Listener, ...]  # all listeners that the network can reach, including the stack's own

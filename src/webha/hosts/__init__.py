@@ -1,4 +1,7 @@
-"""Every node's name on every node (§2.1.2): its typed state and its decisions, which know nothing of pyinfra."""
+"""Name resolution of all nodes through each node's /etc/hosts (how-to §2.1.2).
+
+The typed state and the decisions in this package are independent of pyinfra.
+"""
 
 from webha.deploys import of_task
 

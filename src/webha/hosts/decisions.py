@@ -1,4 +1,4 @@
-"""The cluster's names in /etc/hosts (the document's §2.1.2), and what must no longer win over them."""
+"""Editing of the cluster's block in /etc/hosts, and detection of conflicting lines (how-to §2.1.2)."""
 
 from collections.abc import Iterable
 
@@ -11,63 +11,71 @@ CLOUD_INIT_NAMES = ("{{fqdn}}", "{{hostname}}")
 
 
 def with_nodes(text: str, nodes: Iterable[Node], own_names: Iterable[str] = ()) -> str:
-    """Return the hosts file ``text`` with a block naming every node, all other lines as they were.
+    """Return the hosts file ``text`` with a block that lists every node.
 
-    Debian maps a host's own name to 127.0.1.1; Galera, corosync and Gluster on that host would then announce an
-    address nobody else reaches. Such a loopback line loses the nodes' names (and ``own_names``, the placeholders of
-    a cloud-init template); a line left without a name is kept as a comment, so that :func:`without_nodes` restores it.
+    Debian maps a host's own name to 127.0.1.1, which would make Galera, Corosync and Gluster announce an address that
+    no other node can reach. Such a loopback line is commented out if it has a node's name or one of ``own_names`` (the
+    placeholders of a cloud-init template), so that :func:`remove_node_entries` can restore it. All other lines are
+    unchanged.
     """
-    listed = list(nodes)
-    taken = {name for node in listed for name in (node.name, node.fqdn)} | set(own_names)
-    block = [BEGIN, *(f"{node.address} {node.fqdn} {node.name}" for node in listed), END]
-    kept = [_hide(line, taken) for line in _lines(without_nodes(text))]
-    return "\n".join([*kept, *block]) + "\n"
+    node_list = list(nodes)
+    node_names = {name for node in node_list for name in (node.name, node.fqdn)} | set(own_names)
+    block = [BEGIN, *(f"{node.address} {node.fqdn} {node.name}" for node in node_list), END]
+    other_lines = [_hide(line, node_names) for line in _lines(without_nodes(text))]
+    return "\n".join([*other_lines, *block]) + "\n"
 
 
 def without_nodes(text: str) -> str:
-    """Return ``text`` as it was before :func:`with_nodes`. Of a block whose end is missing the lines stay: whose they are is unknown."""
-    kept: list[str] = []
+    """Return the hosts file ``text`` as it was before :func:`add_node_entries`.
+
+    If the block's end marker is missing, its lines are kept, because they may be the administrator's.
+    """
+    other_lines: list[str] = []
     block: list[str] | None = None
     for line in _lines(text):
         if line == BEGIN:
-            kept += block or []
+            other_lines += block or []
             block = []
         elif line == END and block is not None:
             block = None
         elif block is not None:
             block.append(line)
         else:
-            kept.append(line)
-    return "".join(f"{line.removeprefix(HIDDEN)}\n" for line in [*kept, *(block or [])])
+            other_lines.append(line)
+    return "".join(f"{line.removeprefix(HIDDEN)}\n" for line in [*other_lines, *(block or [])])
 
 
 def _lines(text: str) -> list[str]:
-    """Take the file apart at its newlines alone; Python knows more ends of a line, which are the administrator's."""
+    """Split ``text`` at newline characters only.
+
+    ``str.splitlines`` also splits at other characters, which must be preserved in the administrator's lines.
+    """
     lines = text.split("\n")
     return lines if lines[-1] else lines[:-1]
 
 
-def elsewhere(text: str, nodes: Iterable[Node], own: str) -> list[str]:
-    """Say which lines of the hosts file ``text`` give a node's name another IPv4 address, on the node ``own``.
+def elsewhere(text: str, nodes: Iterable[Node], local_node: str) -> list[str]:
+    """Return a message for each line of a hosts file that maps a node's name to a wrong IPv4 address.
 
-    Such a line wins over the block, or is answered beside it; nobody here asks for the full name. The node's own name on a loopback address is let be: only Gluster looks
-    names up here, and takes that for itself.
+    Such a line overrides the managed block, or is returned alongside it. Fully qualified names are not checked, because
+    nothing in the stack looks them up. A loopback address is allowed for ``local_node``, the node that the file belongs
+    to: only Gluster resolves names, and it takes that address to mean itself.
     """
-    found = []
+    problems = []
     for line in _lines(text):
         address, *names = line.split("#", 1)[0].split() or [""]
-        called = {one.lower() for one in names}
+        line_names = {name.lower() for name in names}
         for node in nodes:
-            loopback = address.startswith("127.") and node.name == own
-            if node.name.lower() in called and "." in address and address != node.address and not loopback:
-                found.append(
-                    f"{own}'s /etc/hosts says that {node.name} is {address} ({line.strip()}), but it must be {node.address}: remove that line"
+            is_own_loopback = address.startswith("127.") and node.name == local_node
+            if node.name.lower() in line_names and "." in address and address != node.address and not is_own_loopback:
+                problems.append(
+                    f"{local_node}'s /etc/hosts says that {node.name} is {address} ({line.strip()}), but it must be {node.address}: remove that line"
                 )
-    return found
+    return problems
 
 
-def _hide(line: str, taken: set[str]) -> str:
-    words = line.split("#", 1)[0].split()
-    if words and words[0].startswith("127.") and words[0] != "127.0.0.1" and taken & set(words[1:]):
+def _hide(line: str, node_names: set[str]) -> str:
+    fields = line.split("#", 1)[0].split()
+    if fields and fields[0].startswith("127.") and fields[0] != "127.0.0.1" and node_names & set(fields[1:]):
         return HIDDEN + line
     return line

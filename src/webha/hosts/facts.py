@@ -1,4 +1,4 @@
-"""The node's hosts file and cloud-init's template for it."""
+"""The fact that reads a node's /etc/hosts and cloud-init's template for it."""
 
 from dataclasses import dataclass
 from typing import ClassVar
@@ -8,33 +8,39 @@ from webha.ground.fact import Probe
 from webha.ground.forms import AsJson
 
 HOSTS = "/etc/hosts"
-EXISTS = 3  # the status by which the probe says that there is a template
+EXISTS = 3  # the probe's exit status if the template exists
 TEMPLATE = "/etc/cloud/templates/hosts.debian.tmpl"
 
 
 @dataclass(frozen=True)
 class HostsState(AsJson):
-    """The text of /etc/hosts, and of cloud-init's template (None: this machine has none)."""
+    """The content of /etc/hosts and of cloud-init's template, which is None if the node has none."""
 
     hosts: str
     template: str | None
 
 
 class Hosts(Probe[HostsState]):
-    """The node's own view of names."""
+    r"""The content of the node's /etc/hosts and of cloud-init's template for it.
+
+    Example::
+
+        host.get_fact(HostsFiles)
+        # HostsState(hosts="127.0.0.1 localhost\n…", template=None)
+    """
 
     statuses: ClassVar = {"template": (EXISTS,)}
 
     def command(self) -> str:
         return probe.script(
             {
-                # It is written back as it is read, so it must be text.
+                # The file is written back as it was read, so it must be valid UTF-8.
                 "hosts": f"iconv -f UTF-8 -t UTF-8 {HOSTS} >/dev/null && cat {HOSTS}",
                 "template": f"[ ! -e {TEMPLATE} ] || {{ iconv -f UTF-8 -t UTF-8 {TEMPLATE} >/dev/null && cat {TEMPLATE} && exit {EXISTS}; }}",
             }
         )
 
     def answer(self, answers: probe.Answers) -> HostsState:
-        """Status 3 of the template's question says that there is one."""
+        """Return the content of both files. Exit status 3 of the template query means that it exists."""
         template = answers["template"]
         return HostsState(answers["hosts"].text + "\n", template.text + "\n" if template.status == EXISTS else None)

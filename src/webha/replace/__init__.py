@@ -1,1 +1,1 @@
-"""Machines come into a cluster that runs, and leave it: whether they may, and what will happen."""
+"""Safety checks and a plan for adding, replacing and removing nodes in a running cluster."""

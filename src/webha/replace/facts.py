@@ -1,4 +1,4 @@
-"""What a node says of its part in the cluster, before machines come into it or leave it."""
+"""Facts about a node's cluster membership and readiness, used when nodes join or leave."""
 
 import json
 import re
@@ -19,14 +19,31 @@ from webha_node.site.distribute import PROGRESS
 from webha_node.site.fetch import FETCH_UNIT
 
 LOOK = probe.CURL + " -s -m 10 http://127.0.0.1:{}/"
-SECONDS = 45  # for all parts together; gluster's CLI is given 20 for each of two
+SECONDS = 45  # for all queries together; each of the two gluster CLI calls may take 20 s
 
 
 class Places(Together[Place]):
-    """One :class:`webha.replace.decisions.Place`; a part that did not answer is None in it. Needs root."""
+    """The node's view of Galera, Pacemaker and Gluster, for checking that nodes may join or leave.
+
+    The value is a :class:`webha.replace.decisions.Place`, in which a part that did not answer is None. This fact needs
+    root.
+
+    + volume: name of the Gluster volume
+    + brick: path of the node's Gluster brick
+    + root: the document root, where the volume is mounted
+    + vip: the virtual IP address
+    + addresses: IP addresses of the new machines, which are checked for duplicates by ARP
+
+    Example::
+
+        host.get_fact(
+            ClusterMembership, volume="fs_ha", brick="/gluster", root="/var/www/html/drupal", vip="10.0.0.250"
+        )
+        # Membership(galera=..., cluster=..., gluster=..., debts={}, serves=True, answering=(), holds_vip=False)
+    """
 
     def command(self, volume: str, brick: str, root: str, vip: str, addresses: Sequence[str] = ()) -> str:
-        """Ask all layers at once. ``addresses``: of the new machines."""
+        """Return the script that queries all layers in parallel and probes ``addresses`` by ARP."""
         return probe.together(
             {
                 "galera": Galera().command(),
@@ -34,7 +51,8 @@ class Places(Together[Place]):
                 "gluster": Gluster().command(brick, root),
                 "debts": Debts().command(volume, brick),
                 "serves": f"pgrep -f '^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)} '",
-                # arping(8), -b: every request goes to all, so that a second machine of that address hears it too.
+                # With -b, every request is broadcast, so that a second machine with the address receives it too
+                # (arping(8)).
                 "answering": f"for one in {' '.join(map(quote, addresses))}; do "
                 "dev=$(ip -4 route get $one | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); "
                 'arping -b -c 3 -w 3 -I "$dev" $one | sed -n "s/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/$one \\1/p"; done | sort -u',
@@ -56,9 +74,19 @@ class Places(Together[Place]):
 
 
 class Health(Probe[str]):
-    """What this node's health page says: ``ready``, or what is wrong; empty where it does not answer."""
+    """The text of the node's health page: ``ready``, or a description of what is wrong.
 
-    lasting: ClassVar = False  # it is what is true now
+    The value is empty if the page does not respond.
+
+    + health_port: port of the health page on the loopback interface
+
+    Example::
+
+        host.get_fact(HealthPage, health_port=8081)
+        # "ready"
+    """
+
+    lasting: ClassVar = False  # the value must always be current
 
     def command(self, health_port: int) -> str:
         return probe.script({"page": f"{LOOK.format(health_port)} || :"})
@@ -69,22 +97,30 @@ class Health(Probe[str]):
 
 @dataclass(frozen=True)
 class ReadinessState:
-    """Why a node cannot serve the site yet."""
+    """A node's progress towards serving the site, and the problems that still prevent it."""
 
-    page: str  # the health page's text; empty if it does not answer
-    problems: tuple[str, ...]  # as webha-ready has found them
-    fetch: str  # the invocation ID of the unit that is unpacking the release; empty if none is
-    percent: str  # how much of the release it has read; empty if unknown
+    page: str  # text of the health page; empty if it does not respond
+    problems: tuple[str, ...]  # problems that webha-ready has found
+    fetch: str  # invocation ID of the unit that is unpacking the release; empty if it is not running
+    percent: str  # percentage of the release read so far; empty if unknown
 
     def describe(self) -> str:
-        """Return the progress or the problems, for a person."""
+        """Return a short description of the unpacking progress or of the remaining problems."""
         if self.fetch:
             return f"unpacking the release, {self.percent} %" if self.percent else "unpacking the release"
         return "; ".join(dict.fromkeys((*self.problems, *self.page.splitlines()))) or "the health page does not answer"
 
 
 class Readiness(Probe[ReadinessState]):
-    """The health page, the findings of webha-ready, and the progress of the release's transfer."""
+    """The node's health page, the problems that webha-ready found, and the release transfer's progress.
+
+    + health_port: port of the health page on the loopback interface
+
+    Example::
+
+        host.get_fact(Readiness, health_port=8081)
+        # ReadinessState(page="ready", problems=(), fetch="", percent="")
+    """
 
     lasting: ClassVar = False
 
@@ -99,6 +135,6 @@ class Readiness(Probe[ReadinessState]):
         )
 
     def answer(self, answers: probe.Answers) -> ReadinessState:
-        wrong = json.loads(answers["findings"].text or "{}").get("wrong", {})
+        problems = json.loads(answers["findings"].text or "{}").get("wrong", {})
         page, fetch, percent = (answers[name].text.strip() for name in ("page", "fetch", "percent"))
-        return ReadinessState(page, tuple(f"{part}: {problem}" for part, problem in wrong.items()), fetch, percent)
+        return ReadinessState(page, tuple(f"{part}: {problem}" for part, problem in problems.items()), fetch, percent)

@@ -1,4 +1,4 @@
-"""The look at all nodes before machines come into the cluster or leave it, and what a person is told of it."""
+"""The check that runs before nodes join or leave the cluster, and prints the planned changes."""
 
 import sys
 from collections.abc import Callable, Collection, Sequence
@@ -7,7 +7,7 @@ from webha.replace.decisions import Addresses, Places, plan, refusals
 
 
 def asked(name: str | None, names: Sequence[str]) -> str:
-    """Return the node that is named; raise ValueError where none is, or none of the inventory's."""
+    """Return the given node name, or raise ValueError if it is missing or not in the inventory."""
     if not name:
         raise ValueError("say which node's machine is new with --data node=NAME")
     if name not in names:
@@ -15,13 +15,17 @@ def asked(name: str | None, names: Sequence[str]) -> str:
     return name
 
 
-def judging(new: Collection[str], nodes: Addresses, volume: str) -> Callable[[Places], list[str]]:
-    """Return what judges the nodes' answers: it returns what is in the way, or prints what will happen. As :func:`webha.replace.decisions.refusals`."""
+def judging(new_nodes: Collection[str], nodes: Addresses, volume: str) -> Callable[[Places], list[str]]:
+    """Return a function that checks whether nodes may join or leave, given every node's state.
 
-    def judge(places: Places) -> list[str]:
-        found = refusals(new, nodes, places, volume)
-        if not found and (lines := plan(new, nodes, places, volume)):
+    That function returns the problems that :func:`webha.replace.decisions.refusals` finds. If there are none, it prints
+    the planned changes.
+    """
+
+    def check_node_change(memberships: Places) -> list[str]:
+        problems = refusals(new_nodes, nodes, memberships, volume)
+        if not problems and (lines := plan(new_nodes, nodes, memberships, volume)):
             print("\n".join(["", *lines, ""]), file=sys.stderr)
-        return found
+        return problems
 
-    return judge
+    return check_node_change

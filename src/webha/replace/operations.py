@@ -1,4 +1,4 @@
-"""The end of a replacement: the new machine could serve the site."""
+"""The last step of a node replacement: waiting until the new machine can serve the site."""
 
 import time
 
@@ -19,10 +19,14 @@ _QUERY_TIMEOUT = 120.0
 
 @operation()
 def ready(health_port: int, seconds: int = 300) -> Commands:
-    """Wait until this node's health page says ``ready``.
+    """Wait until this node's health page reports ``ready``.
 
-    + health_port: the port of the health page on the loopback interface
-    + seconds: how long to wait, unless the node makes progress in unpacking the site's release
+    + health_port: port of the health page on the loopback interface
+    + seconds: how long to wait; extended while the node makes progress in unpacking the site's release
+
+    Example::
+
+        wait_for_readiness(health_port=8081, seconds=600)
     """
     if host.get_fact(Health, health_port=health_port) == "ready":
         host.noop("this node is ready to serve the site")
@@ -39,7 +43,8 @@ def _wait_until_ready(nodes: Nodes, name: str, health_port: int, seconds: int) -
         if state is not None and state.page == "ready":
             return
         Progress.how_far = state.describe() if state is not None else "no answer"
-        # Only progress of the first attempt counts: a fetch that hangs, or keeps starting again, must not wait for ever.
+        # Only progress of the first attempt extends the deadline, so that a fetch that hangs or keeps restarting times
+        # out.
         if state is not None and state.fetch and fetch in (None, state.fetch) and state.percent != percent:
             fetch, percent = state.fetch, state.percent
             deadline = time.monotonic() + max(seconds, FETCH_STALL_SECONDS)

@@ -1,1 +1,4 @@
-"""Passwords, the cluster's authority, keys and certificates: made once, kept on the control machine, rotated in stages."""
+"""Passwords, keys, certificates and the cluster's CA.
+
+They are generated once, stored on the control machine and rotated in stages.
+"""

@@ -1,6 +1,6 @@
-"""Certificates: what each says of itself, and those that the cluster's own authority makes.
+"""Parsing of X.509 certificates, and creation of the cluster's CA and the certificates it issues.
 
-A pair is one text in PEM: a private key, then its certificate, then the certificates between that and the authority's.
+A "pair" is one PEM text that holds a private key, then its certificate, then any intermediate certificates.
 """
 
 import re
@@ -25,40 +25,44 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID, NameOID
 
 from webha.ground.forms import AsJson
 
-YEARS = 10  # of the authority's own certificate
-DAYS = 825  # of what it signs: the longest that Apple's systems take of an authority that a person trusts
-RENEWED = 90  # days before its end a run makes another one
-_BEFORE = timedelta(days=1)  # clocks differ
+YEARS = 10  # lifetime of the CA's own certificate
+DAYS = 825  # the longest lifetime that Apple's systems accept from a user-trusted CA
+RENEWED = 90  # a run renews a certificate that expires within this many days
+_BEFORE = timedelta(days=1)  # allows for clock skew
 _CURVE = ec.SECP256R1
 _LOGS = ExtensionOID.PRECERT_SIGNED_CERTIFICATE_TIMESTAMPS
 
 
 @dataclass(frozen=True)
 class Certificate(AsJson):
-    """One certificate."""
+    """The fields of an X.509 certificate that this project uses."""
 
-    names: frozenset[str]  # host names, lower case, and addresses that it is for
-    begins: float  # seconds since 1970
-    ends: float  # the same
-    serial: int  # tells it from another one of the same issuer
+    names: frozenset[str]  # host names (in lower case) and IP addresses that it is valid for
+    begins: float  # start of validity, in seconds since the epoch
+    ends: float  # end of validity, in seconds since the epoch
+    serial: int  # distinguishes it from other certificates of the same issuer
     subject: str
     issuer: str
-    key: str  # the public key it is about, as DER in hex
-    # Of an authority that browsers know, whose roots sign no site directly: it names the public logs that it is in (RFC 6962, 3.3).
+    key: str  # the public key, as hex-encoded DER
+    # True if a public CA issued it, as shown by its Certificate Transparency timestamps (RFC 6962, 3.3). The root of a
+    # public CA never signs a site's certificate directly.
     public: bool = False
 
     @property
     def patterns(self) -> tuple[str, ...]:
-        """Regular expressions for the host names that it is for, without addresses."""
-        asked = (
-            one for one in sorted(self.names) if re.fullmatch(r"(\*\.)?[a-z0-9._-]+", one) and not _is_address(one)
+        """Regular expressions that match the certificate's host names; IP addresses are left out."""
+        host_names = (
+            name for name in sorted(self.names) if re.fullmatch(r"(\*\.)?[a-z0-9._-]+", name) and not _is_address(name)
         )
-        return tuple(re.escape(one).replace(r"\*", "[a-z0-9_-]+") for one in asked)
+        return tuple(re.escape(name).replace(r"\*", "[a-z0-9_-]+") for name in host_names)
 
     def covers(self, name: str) -> bool:
-        """Whether it is for the host ``name``; a ``*`` in it stands for one label (RFC 6125, 6.4.3)."""
-        wanted = name.lower()
-        return wanted in self.names or (not _is_address(wanted) and f"*.{wanted.partition('.')[2]}" in self.names)
+        """Return True if the certificate is valid for the host ``name``.
+
+        A ``*`` in the certificate matches exactly one label (RFC 6125, 6.4.3).
+        """
+        host_name = name.lower()
+        return host_name in self.names or (not _is_address(host_name) and f"*.{host_name.partition('.')[2]}" in self.names)
 
 
 def _is_address(text: str) -> bool:
@@ -70,32 +74,38 @@ def _is_address(text: str) -> bool:
 
 
 def read(pem: str) -> list[Certificate]:
-    """Return the certificates in ``pem``, in its order. Raise ValueError where there is none, or one that cannot be read."""
+    """Return the certificates in a PEM text, in the order in which they appear.
+
+    Raise ValueError if there is none, or if one cannot be parsed.
+    """
     try:
-        return [_from_x509(one) for one in x509.load_pem_x509_certificates(pem.encode())]
+        return [_from_x509(certificate) for certificate in x509.load_pem_x509_certificates(pem.encode())]
     except (UnsupportedAlgorithm, x509.DuplicateExtension) as error:
         raise ValueError(str(error)) from error
 
 
-def _from_x509(one: x509.Certificate) -> Certificate:
-    """Return what ``one`` says. Without alternative names the common one counts for nothing, as in a browser."""
+def _from_x509(certificate: x509.Certificate) -> Certificate:
+    """Convert a ``cryptography`` certificate to a :class:`Certificate`.
+
+    As in a browser, the common name does not count as a host name, even if there are no alternative names.
+    """
     try:
-        listed = one.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        alternative_names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         names = {
-            *(name.lower() for name in listed.get_values_for_type(x509.DNSName)),
-            *map(str, listed.get_values_for_type(x509.IPAddress)),
+            *(name.lower() for name in alternative_names.get_values_for_type(x509.DNSName)),
+            *map(str, alternative_names.get_values_for_type(x509.IPAddress)),
         }
     except x509.ExtensionNotFound:
         names = set()
     return Certificate(
         names=frozenset(names),
-        begins=one.not_valid_before_utc.timestamp(),
-        ends=one.not_valid_after_utc.timestamp(),
-        serial=one.serial_number,
-        subject=_called(one.subject),
-        issuer=_called(one.issuer),
-        public=any(extension.oid == _LOGS for extension in one.extensions),
-        key=identity(one.public_key()),
+        begins=certificate.not_valid_before_utc.timestamp(),
+        ends=certificate.not_valid_after_utc.timestamp(),
+        serial=certificate.serial_number,
+        subject=_called(certificate.subject),
+        issuer=_called(certificate.issuer),
+        public=any(extension.oid == _LOGS for extension in certificate.extensions),
+        key=identity(certificate.public_key()),
     )
 
 
@@ -105,7 +115,7 @@ def _called(name: x509.Name) -> str:
 
 
 def authority(cluster: str, now: datetime) -> str:
-    """Return a new authority's pair, named after the ``cluster``."""
+    """Generate a CA named after the cluster, and return its key and certificate as one PEM text."""
     key = ec.generate_private_key(_CURVE())
     name = _name(f"{cluster}: pyinfra-webha's authority")
     signed = (
@@ -117,60 +127,70 @@ def authority(cluster: str, now: datetime) -> str:
     return _pair(key, signed)
 
 
-def issue(of: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
-    """Return a new pair signed by the authority ``of`` for the host ``names`` and addresses; the first is its common name.
+def issue(ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
+    """Generate a key and a certificate signed by the CA, and return both as one PEM text.
 
-    ``client``: who has it may also call others, as the nodes do; with the site's nobody gets into the database or the volume.
-    Raises ValueError where that cannot sign: no key of ours, another certificate's, or near its end.
+    ``names`` are the host names and IP addresses; the first one becomes the common name. ``client`` also allows client
+    authentication, which the nodes need. The site's certificate lacks it, so that its key gives no access to the
+    database or the volume.
+
+    Raise ValueError if the CA cannot sign: its key is not an elliptic curve key or does not match its certificate, or
+    the CA is about to expire.
     """
-    listed = list(names)
-    signing, certificate = _apart(of)
-    left = certificate.not_valid_after_utc - now
-    if left < timedelta(days=RENEWED):
-        raise ValueError(f"it ends on {certificate.not_valid_after_utc:%Y-%m-%d}, too soon to sign anything")
+    name_list = list(names)
+    ca_key, ca_certificate = _apart(ca_pair)
+    ca_time_left = ca_certificate.not_valid_after_utc - now
+    if ca_time_left < timedelta(days=RENEWED):
+        raise ValueError(f"it ends on {ca_certificate.not_valid_after_utc:%Y-%m-%d}, too soon to sign anything")
     key = ec.generate_private_key(_CURVE())
     signed = (
-        _builder(_name(listed[0]), certificate.subject, key, now, min(left, timedelta(days=DAYS)))
+        _builder(_name(name_list[0]), ca_certificate.subject, key, now, min(ca_time_left, timedelta(days=DAYS)))
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_usage(signs=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage(_purposes(client=client)), critical=False)
-        .add_extension(x509.SubjectAlternativeName([_alternative(one) for one in listed]), critical=False)
-        .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signing.public_key()), critical=False)
-        .sign(signing, hashes.SHA256())
+        .add_extension(x509.SubjectAlternativeName([_alternative(name) for name in name_list]), critical=False)
+        .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(ca_key.public_key()), critical=False)
+        .sign(ca_key, hashes.SHA256())
     )
     return _pair(key, signed)
 
 
-def due(pair: str, of: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
-    """Say why ``pair`` is to be made anew: of another authority than ``of``, for other ``names`` or purposes, near its end; empty where it is not."""
+def due(pair: str, ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
+    """Return the reason why a certificate must be reissued, or an empty string if there is none.
+
+    The reasons are: another CA issued it, it is for other names or purposes, or it is about to expire.
+    """
     try:
         _, certificate = _apart(pair)
-        _, signer = _apart(of)
-        certificate.verify_directly_issued_by(signer)
+        _, ca_certificate = _apart(ca_pair)
+        certificate.verify_directly_issued_by(ca_certificate)
     except (ValueError, TypeError, InvalidSignature):
         return "it is not of this authority"
-    seen = read(pair)[0]
-    if seen.names != {one.lower() for one in names}:
+    parsed = read(pair)[0]
+    if parsed.names != {name.lower() for name in names}:
         return "it is for other names"
     if set(certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value) != set(
         _purposes(client=client)
     ):
         return "it is for another purpose"
-    return "it ends soon" if seen.ends - now.timestamp() < RENEWED * 86400 else ""
+    return "it ends soon" if parsed.ends - now.timestamp() < RENEWED * 86400 else ""
 
 
-def public(of: str) -> str:
-    """Return the certificate of the authority ``of`` alone. Raise ValueError where it has no key of ours, or another one's."""
-    return _apart(of)[1].public_bytes(Encoding.PEM).decode()
+def public(ca_pair: str) -> str:
+    """Return the CA's certificate as PEM, without its private key.
+
+    Raise ValueError if the key is not an elliptic curve key or does not match the certificate.
+    """
+    return _apart(ca_pair)[1].public_bytes(Encoding.PEM).decode()
 
 
 def common_name(host: str) -> str:
-    """Return the name that a certificate for ``host`` is issued to: X.520 has room for 64 characters."""
+    """Return the common name for a host's certificate, cut to the 64 characters that X.520 allows."""
     return host[:64]
 
 
 def key_and_certificate(pair: str) -> tuple[str, str]:
-    """Return the key and the certificate of ``pair`` as two texts in PEM."""
+    """Split ``pair`` into two PEM texts: the private key and the certificate."""
     key, certificate = _apart(pair)
     return _pair(key, certificate).removesuffix(text := certificate.public_bytes(Encoding.PEM).decode()), text
 
@@ -183,14 +203,14 @@ def _apart(pair: str) -> tuple[ec.EllipticCurvePrivateKey, x509.Certificate]:
     key = load_pem_private_key(pair.encode(), None)
     certificate = x509.load_pem_x509_certificate(pair.encode())
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise ValueError("its key is of another kind than ours")  # noqa: TRY004 (a text of a person's)
+        raise ValueError("its key is of another kind than ours")  # # noqa: TRY004 (bad user input)
     if key.public_key() != certificate.public_key():
         raise ValueError("its key is not that of its certificate")
     return key, certificate
 
 
 def _builder(
-    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, now: datetime, life: timedelta
+    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, now: datetime, lifetime: timedelta
 ) -> x509.CertificateBuilder:
     return (
         x509.CertificateBuilder()
@@ -199,7 +219,7 @@ def _builder(
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
         .not_valid_before(now.astimezone(UTC) - _BEFORE)
-        .not_valid_after(now.astimezone(UTC) + life)
+        .not_valid_after(now.astimezone(UTC) + lifetime)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
     )
 
@@ -227,19 +247,19 @@ def _pair(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> str
 
 
 def in_pem(key: PrivateKeyTypes) -> str:
-    """Return a private key as all programs here read it."""
+    """Return a private key as unencrypted PKCS#8 PEM, which all programs in the stack can read."""
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
 
 
-def is_signed(one: x509.Certificate, by: x509.Certificate) -> bool:
-    """Whether the certificate ``one`` was signed by the key of ``by``."""
+def is_signed(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
+    """Return True if ``certificate`` was signed directly by ``issuer``."""
     try:
-        one.verify_directly_issued_by(by)
+        certificate.verify_directly_issued_by(issuer)
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         return False
     return True
 
 
 def identity(key: PublicKeyTypes) -> str:
-    """Return by what a public key is known: DER in hexadecimal digits."""
+    """Return a public key as hex-encoded DER, the form in which keys are compared."""
     return key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo).hex()

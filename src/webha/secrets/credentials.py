@@ -1,7 +1,7 @@
-"""Secrets of the cluster: taken from the environment, else made once on the control machine and kept there.
+"""The cluster's secrets, read from the environment or generated once on the control machine.
 
-``secrets/`` beside the inventory (ignored by git, mode 0700) holds one file a secret, mode 0600. A secret never stands
-in group_data, on a command line or in a log.
+The ``secrets/`` directory next to the inventory (ignored by git, mode 0700) holds one file per secret, with mode 0600.
+A secret never appears in group_data, on a command line or in a log.
 """
 
 import os
@@ -10,14 +10,14 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from pathlib import Path
 
-LENGTH = 32  # bytes of randomness
+LENGTH = 32  # random bytes in a generated secret
 SECRETS = Path("secrets")
-# The folder that is read in the place of SECRETS while new ones come (webha.secrets.rotation).
+# The directory that is read instead of secrets/ during a rotation (webha.secrets.rotation).
 STAGE: ContextVar[Path | None] = ContextVar("stage", default=None)
 
 
 def where(name: str) -> str:
-    """Say where a person finds the secret ``name``."""
+    """Return a phrase that tells the user which variable or file holds the password ``name``."""
     if of_environment(name):
         return f"with the password of {_variable(name)}"
     return f"with the password in {SECRETS / name}"
@@ -28,51 +28,60 @@ def _variable(name: str) -> str:
 
 
 def of_environment(name: str) -> str | None:
-    """Return the secret ``name`` of the environment, None where it has none."""
+    """Return the secret ``name`` from its environment variable, or None if that is unset or empty."""
     return os.environ.get(_variable(name)) or None
 
 
 def secret(name: str, directory: Path | None = None) -> str:
-    """Return the secret ``name``: ``WEBHA_<NAME>`` of the environment, else the kept one, else a new one, kept."""
+    """Return the secret ``name``, generating and storing it if it does not exist yet.
+
+    The environment variable ``WEBHA_<NAME>`` takes precedence over the stored file.
+    """
     folder = directory or STAGE.get() or SECRETS
     return of_environment(name) or kept(name, lambda: secrets.token_urlsafe(LENGTH) + "\n", folder)
 
 
-def kept(name: str, make: Callable[[], str], directory: Path = SECRETS) -> str:
-    """Return the text that is kept under ``name``, made by ``make`` where there is none. Raise ValueError for an empty one, and one that is no text."""
+def kept(name: str, generate: Callable[[], str], directory: Path = SECRETS) -> str:
+    """Return the text of the secret file ``name``, first creating it with ``generate`` if it is missing.
+
+    Raise ValueError if the file is empty or is not UTF-8 text.
+    """
     path = directory / name
     if not path.exists():
-        new = _written(path, make())
+        temp_path = _written(path, generate())
         try:
-            os.link(new, path)  # fails where another process was first, whose secret is then everybody's
+            os.link(temp_path, path)  # fails if another process was first; its secret is then used
         except FileExistsError:
             pass
         finally:
-            new.unlink()
+            temp_path.unlink()
     try:
-        # With a byte-order mark, if there is one: a repository may have it in its password.
-        found = path.read_text().strip()
+        # A byte-order mark is kept, because it may be part of an existing repository's password.
+        text = path.read_text().strip()
     except UnicodeDecodeError as error:
         raise ValueError(
             f"{path} is not written in UTF-8, but as PowerShell or an old editor does it: save it as UTF-8"
         ) from error
-    if not found:
+    if not text:
         raise ValueError(
             f"{path} is empty: remove it to have a new secret made, or write the one that is in use into it"
         )
-    return found
+    return text
 
 
 def replace(name: str, text: str, directory: Path = SECRETS) -> None:
-    """Keep ``text`` under ``name`` in the place of what is there."""
+    """Write ``text`` to the secret file ``name``, atomically replacing any previous content."""
     _written(directory / name, text).replace(directory / name)
 
 
 def _written(path: Path, text: str) -> Path:
-    """Return a file beside ``path`` that nobody else reads, from its first byte on."""
+    """Write ``text`` to a temporary file next to ``path`` and return that file's path.
+
+    The file is readable only by its owner from the moment it is created.
+    """
     path.parent.mkdir(mode=0o700, exist_ok=True)
-    new = path.with_name(f".{path.name}.{os.getpid()}")
-    descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    temp_path = path.with_name(f".{path.name}.{os.getpid()}")
+    descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "w") as file:
         file.write(text)
-    return new
+    return temp_path

@@ -1,4 +1,4 @@
-"""How a node says which certificates a file of it holds."""
+"""Helpers with which facts read the certificates in a file on a node."""
 
 from shlex import quote
 
@@ -7,12 +7,18 @@ from webha.secrets.certificates import Certificate, read
 
 
 def certificates_of(path: str) -> str:
-    """Return the shell that prints the certificates in the file ``path``, and no key; nothing where there is none."""
+    """Return a shell command that prints the certificates in a file, but never a private key.
+
+    The command prints nothing if the file does not exist.
+    """
     return f"[ ! -e {quote(path)} ] || sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' {quote(path)}"
 
 
 def parse_certificates(answer: probe.Answer) -> tuple[Certificate, ...] | None:
-    """Read that answer: none at all where there is no file, None where it does not say, or what is there cannot be read."""
+    """Parse the output of the command from :func:`build_read_certificates_command`.
+
+    Return an empty tuple if there are no certificates, and None if the command failed or its output cannot be parsed.
+    """
     if not answer.ok:
         return None
     try:

@@ -1,4 +1,7 @@
-"""Certificates and keys in whichever form people have them, as PEM; or what a file is instead, and the openssl command that makes PEM of it."""
+"""Conversion of user-supplied certificate and key files to PEM.
+
+If a file cannot be used, the error says what it holds instead and, where one helps, which openssl command converts it.
+"""
 
 import re
 from collections.abc import Callable, Iterable
@@ -23,62 +26,73 @@ _UNREADABLE = (ValueError, TypeError, UnsupportedAlgorithm)
 
 
 def certificates(path: str) -> str:
-    """Return the certificates in a file as PEM. Raises ValueError for a file that has none, with what it is and what helps."""
+    """Return the certificates in a PEM, DER or PKCS#7 file as PEM.
+
+    Raise ValueError, with a remedy, if the file holds a certificate request, only a key, or PKCS#12 data. Unrecognised
+    content is returned as text.
+    """
     raw = _raw(path)
     blocks = _blocks(raw)
-    kinds = {kind for kind, _ in blocks}
-    if own := [text for kind, text in blocks if kind in _CERTIFICATES]:
-        return "".join(own)
-    if "PKCS7" in kinds:
+    labels = {label for label, _ in blocks}
+    if certificate_blocks := [text for label, text in blocks if label in _CERTIFICATES]:
+        return "".join(certificate_blocks)
+    if "PKCS7" in labels:
         return _pem(
-            pkcs7.load_pem_pkcs7_certificates("".join(text for kind, text in blocks if kind == "PKCS7").encode())
+            pkcs7.load_pem_pkcs7_certificates("".join(text for label, text in blocks if label == "PKCS7").encode())
         )
-    if any(kind.endswith("CERTIFICATE REQUEST") for kind in kinds) or _reads(x509.load_der_x509_csr, raw):
+    if any(label.endswith("CERTIFICATE REQUEST") for label in labels) or _reads(x509.load_der_x509_csr, raw):
         raise ValueError(
             f"{path} is a certificate request, not a certificate: name the file that the authority sent back for it"
         )
-    if any(kind.endswith("PRIVATE KEY") for kind in kinds):
+    if any(label.endswith("PRIVATE KEY") for label in labels):
         raise ValueError(
             f"{path} is a private key, not a certificate: https_certificate and https_key may be exchanged"
         )
     for load in (lambda data: [x509.load_der_x509_certificate(data)], pkcs7.load_der_pkcs7_certificates):
-        if not blocks and (found := _reads(load, raw)):
-            return _pem(found)
+        if not blocks and (loaded := _reads(load, raw)):
+            return _pem(loaded)
     _refuse_pkcs12(path, raw)
     return _text(raw)
 
 
 def key(path: str) -> str:
-    """Return the private keys in a file as PEM. Raises ValueError for a file that has none, with what it is and what helps."""
+    """Return the private keys in a PEM or DER file as PEM.
+
+    Raise ValueError, with a remedy, if the file holds an encrypted PEM key, only other PEM blocks, or PKCS#12 data.
+    Unrecognised content is returned as text.
+    """
     raw = _raw(path)
     blocks = _blocks(raw)
-    if own := [text for kind, text in blocks if kind.endswith("PRIVATE KEY")]:
-        locked = next((text for text in own if "ENCRYPTED" in text), None)
-        if locked is not None:
+    if key_blocks := [text for label, text in blocks if label.endswith("PRIVATE KEY")]:
+        encrypted = next((text for text in key_blocks if "ENCRYPTED" in text), None)
+        if encrypted is not None:
             raise ValueError(
                 f"{path} has a password, which nobody can type when Apache starts: openssl pkey -in {path} -out privkey.pem makes one without"
             )
-        return "".join(own)
+        return "".join(key_blocks)
     if blocks:
         raise ValueError(f"{path} has no private key, but a {blocks[0][0].lower()}: name the key's own file")
-    if found := _reads(lambda data: load_der_private_key(data, None), raw):
-        return in_pem(found)
+    if private_key := _reads(lambda data: load_der_private_key(data, None), raw):
+        return in_pem(private_key)
     _refuse_pkcs12(path, raw)
     return _text(raw)
 
 
-def in_order(chain: str, private: str) -> str:
-    """Return the certificates from the key's own on, each signed by the next; as they are where that cannot be told."""
+def in_order(chain: str, key_pem: str) -> str:
+    """Sort a chain so that it starts with the key's certificate and each is signed by the next.
+
+    Return the chain unchanged if the order cannot be determined.
+    """
     try:
-        public = load_pem_private_key(private.encode(), None).public_key()
-        left = list(dict.fromkeys(x509.load_pem_x509_certificates(chain.encode())))
+        public_key = load_pem_private_key(key_pem.encode(), None).public_key()
+        unsorted = list(dict.fromkeys(x509.load_pem_x509_certificates(chain.encode())))
     except _UNREADABLE:
         return chain
-    found = [one for one in left if one.public_key() == public][:1]
-    while found and (signer := next((one for one in left if one not in found and is_signed(found[-1], one)), None)):
-        found.append(signer)
-    alone = len(found) == 1 and len(left) > 1  # the others are not what signed it, which is said elsewhere
-    return chain if not found or alone else _pem(found)
+    ordered = [certificate for certificate in unsorted if certificate.public_key() == public_key][:1]
+    while ordered and (signer := next((certificate for certificate in unsorted if certificate not in ordered and is_signed(ordered[-1], certificate)), None)):
+        ordered.append(signer)
+    is_issuer_missing = len(ordered) == 1 and len(unsorted) > 1  # none of the others signed it; validation reports that
+    return chain if not ordered or is_issuer_missing else _pem(ordered)
 
 
 def _raw(path: str) -> bytes:
@@ -89,15 +103,18 @@ def _raw(path: str) -> bytes:
 
 
 def _text(raw: bytes) -> str:
-    """Return it as text, also as Windows has it."""
+    """Decode a file's content as UTF-8, or as UTF-16 if it has that byte-order mark, as on Windows."""
     encoding = "utf-16" if raw.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8-sig"
     return raw.decode(encoding, "replace")
 
 
 def _blocks(raw: bytes) -> list[tuple[str, str]]:
-    """Return the blocks of PEM with their kinds, without what mail or an editor put before and behind their lines."""
+    """Return the label and text of each PEM block.
+
+    Whitespace that a mail program or an editor added around the lines is removed.
+    """
     text = "\n".join(line.strip() for line in _text(raw).splitlines())
-    return [(found[1], f"{found[0]}\n") for found in _BLOCK.finditer(text)]
+    return [(match[1], f"{match[0]}\n") for match in _BLOCK.finditer(text)]
 
 
 def _reads(load: Callable[[bytes], Any], raw: bytes) -> Any:
@@ -107,8 +124,8 @@ def _reads(load: Callable[[bytes], Any], raw: bytes) -> Any:
         return None
 
 
-def _pem(found: Iterable[x509.Certificate]) -> str:
-    return "".join(one.public_bytes(Encoding.PEM).decode() for one in found)
+def _pem(chain: Iterable[x509.Certificate]) -> str:
+    return "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in chain)
 
 
 def _refuse_pkcs12(path: str, raw: bytes) -> None:

@@ -1,8 +1,10 @@
-"""New keys, certificates and secrets in stages: each is on all nodes before the next begins, and a run that is cut off is gone on with.
+"""Staged rotation of keys, certificates and passwords.
 
-A stage is a folder of secrets/ that looks as secrets/ will. Its files are made while the run is prepared; the steps place what is in it, and
-when all nodes have it, it takes the place of what is there. A deploy after a run that was cut off takes the nodes back to the last
-one that all had, which they still trust.
+Each stage reaches all nodes before the next one begins, and an interrupted rotation can be resumed.
+
+A stage is a subdirectory of secrets/ with the files that secrets/ will hold afterwards. They are generated while the
+run is prepared, and the stage's tasks deploy them. Once all nodes have them, they replace the files in secrets/. A
+deploy after an interrupted rotation returns the nodes to the last stage that all of them had, which they still trust.
 """
 
 import shutil
@@ -22,19 +24,22 @@ from webha.settings.schema import Settings
 
 PARTS = ("certificates", "ca", "corosync", "database")
 _STAGES = "rotation"
-_made: dict[str, list["Stage"]] = {}  # once a run: the deploy file is loaded for every node
+_made: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
 
 
 @dataclass(frozen=True)
 class Stage:
-    """A folder as secrets/ will be, and the ``steps`` that bring it to the nodes."""
+    """One stage of a rotation: a directory with the new secrets, and the tasks that deploy them."""
 
     folder: Path
     steps: tuple[str, ...]
 
 
 def asked(part: str | None) -> str:
-    """Return the kind of keys that the run is asked for. Raise ValueError where it is asked for none, or for what cannot be made here."""
+    """Validate and return ``part``, the kind of secret to rotate.
+
+    Raise ValueError if it is missing or unknown, or if that secret comes from an environment variable.
+    """
     if part not in PARTS:
         raise ValueError(f"say what to rotate with --data part=, one of {', '.join(PARTS)}")
     if part == "database" and credentials.of_environment("drupal_db_password"):
@@ -45,31 +50,34 @@ def asked(part: str | None) -> str:
     return part
 
 
-def signed(nodes: Iterable[Node], data: Settings) -> None:
-    """Have all keys and certificates made that the ``data`` ask for, where the stage has none."""
-    if data.galera_tls or data.gluster_tls:
-        for one in nodes:
-            keys.node(one, data.cluster_name)
-    if data.https == "self-signed":
+def signed(nodes: Iterable[Node], settings: Settings) -> None:
+    """Generate the keys, certificates and database password that are needed but do not exist yet."""
+    if settings.galera_tls or settings.gluster_tls:
+        for node in nodes:
+            keys.node(node, settings.cluster_name)
+    if settings.https == "self-signed":
         keys.site(
-            data.https, data.cluster_name, certified_for(data.server_name, data.vip, data.floating_ip), None, None
+            settings.https, settings.cluster_name, certified_for(settings.server_name, settings.vip, settings.floating_ip), None, None
         )
     credentials.secret("drupal_db_password")
 
 
-def _steps(part: str, data: Settings, *, pairs: bool) -> tuple[str, ...]:
-    """Return the steps that use what changes; ``pairs``: not only whom the nodes trust."""
+def _steps(part: str, settings: Settings, *, pairs: bool) -> tuple[str, ...]:
+    """Return the names of the tasks that deploy the rotated secrets.
+
+    ``certificates_change`` is False if only the list of trusted CAs changes, which does not affect Apache.
+    """
     if part == "database":
         return ("drupal",)
-    used = {"galera": data.galera_tls, "apache": data.https == "self-signed", "gluster": data.gluster_tls}
+    used = {"galera": settings.galera_tls, "apache": settings.https == "self-signed", "gluster": settings.gluster_tls}
     if not any(used.values()):
         raise ValueError("galera_tls and gluster_tls are False and https is not self-signed: no certificate is in use")
-    return tuple(name for name, uses in used.items() if uses and (pairs or name != "apache"))
+    return tuple(name for name, is_used in used.items() if is_used and (pairs or name != "apache"))
 
 
 @contextmanager
 def staged(stage: Path) -> Iterator[None]:
-    """Let the steps included here take keys and secrets from ``stage``."""
+    """Read keys and secrets from the ``stage`` directory for the duration of the ``with`` block."""
     token = credentials.STAGE.set(stage)
     try:
         yield
@@ -77,35 +85,36 @@ def staged(stage: Path) -> Iterator[None]:
         credentials.STAGE.reset(token)
 
 
-def stages(part: str, nodes: Iterable[Node], data: Settings) -> list[Stage]:
-    """Return the stages from secrets/ to new keys of the kind ``part``, the same ones for every node of a run.
+def stages(part: str, nodes: Iterable[Node], settings: Settings) -> list[Stage]:
+    """Create and return the stages of a rotation. All nodes of a run get the same stages.
 
-    ``certificates``: new ones, of the same authority. ``ca``: the next authority is trusted, then it signs, then the former one is
-    trusted no more; one that was begun is gone on with. ``database``: the site's password of the database.
+    With ``part="certificates"``, the current CA issues new certificates. With ``"ca"``, the next CA is first trusted,
+    then signs, and finally the former CA is no longer trusted; an unfinished CA rotation is resumed. With
+    ``"database"``, the site's database password is replaced.
     """
     if part in _made:
         return _made[part]
-    listed, base = list(nodes), keys.SECRETS
+    node_list, base = list(nodes), keys.SECRETS
     root = base / _STAGES
     if root.exists():
         shutil.rmtree(root)
-    signed(listed, data)
-    found: list[Stage] = []
-    before = base
-    for number, change in enumerate(_plan(part, base, data.cluster_name), 1):
-        steps = _steps(part, data, pairs=change in (_without_pairs, _next_signs))
+    signed(node_list, settings)
+    prepared: list[Stage] = []
+    previous_directory = base
+    for number, change in enumerate(_plan(part, base, settings.cluster_name), 1):
+        steps = _steps(part, settings, pairs=change in (_without_pairs, _next_signs))
         stage = root / str(number)
         stage.mkdir(parents=True, mode=0o700)
-        for one in before.iterdir():
-            if one.is_file() and not one.name.startswith("."):
-                shutil.copy2(one, stage / one.name)
+        for path in previous_directory.iterdir():
+            if path.is_file() and not path.name.startswith("."):
+                shutil.copy2(path, stage / path.name)
         change(stage)
         with staged(stage):
-            signed(listed, data)
-        found.append(Stage(stage, steps))
-        before = stage
-    _made[part] = found
-    return found
+            signed(node_list, settings)
+        prepared.append(Stage(stage, steps))
+        previous_directory = stage
+    _made[part] = prepared
+    return prepared
 
 
 def _plan(part: str, base: Path, cluster: str) -> tuple[Callable[[Path], None], ...]:
@@ -122,33 +131,45 @@ def _plan(part: str, base: Path, cluster: str) -> tuple[Callable[[Path], None], 
 
 @operation()
 def adopted(stage: Path) -> Generator[PyinfraCommand, None, None]:
-    """Own that secrets/ is as ``stage`` was, which all nodes have by now; once a run. A verb: it always does."""
+    """Replace the files in secrets/ with those of a rotation stage that all nodes have received.
+
+    This operation is not idempotent: it always acts. Run it for one node only.
+
+    + stage: the stage's directory on the control machine
+
+    Example::
+
+        commit_stage(stage=Path("secrets/rotation/1"))
+    """
     yield from run_or_refuse(
         lambda: adopt(stage, keys.SECRETS), f"cannot move {stage} into {keys.SECRETS}: {{}}; run this again".format
     )
 
 
 def adopt(stage: Path, base: Path) -> None:
-    """Put the files of ``stage`` in the place of those in ``base``; what it does not have goes last."""
-    kept = {one.name for one in stage.iterdir()}
-    for name in sorted(kept):
+    """Move the files of ``stage`` into ``base`` and delete the stage's directory.
+
+    The next and former CA files are removed from ``base`` last, if the stage no longer has them.
+    """
+    stage_files = {path.name for path in stage.iterdir()}
+    for name in sorted(stage_files):
         credentials.replace(name, (stage / name).read_text(), base)
-    for one in base.iterdir():
-        if one.is_file() and one.name not in kept and one.name in (keys.NEXT, keys.FORMER):
-            one.unlink()
+    for path in base.iterdir():
+        if path.is_file() and path.name not in stage_files and path.name in (keys.NEXT, keys.FORMER):
+            path.unlink()
     shutil.rmtree(stage)
     if not any(stage.parent.iterdir()):
         stage.parent.rmdir()
 
 
 def _adopted_in_part(base: Path) -> bool:
-    """Whether a run was cut off after it had noted the former authority, and before the next one took its place."""
+    """Return True if a run stopped after saving the former CA but before installing the next one."""
     return (base / keys.FORMER).read_text() == certificates.public((base / keys.AUTHORITY).read_text())
 
 
 def _without_pairs(stage: Path) -> None:
-    for one in [*stage.glob("node-*.pem"), stage / keys.SITE]:
-        one.unlink(missing_ok=True)
+    for path in [*stage.glob("node-*.pem"), stage / keys.SITE]:
+        path.unlink(missing_ok=True)
 
 
 def _new_password(stage: Path) -> None:
@@ -169,4 +190,4 @@ def _next_signs(stage: Path) -> None:
 
 def _former_gone(stage: Path) -> None:
     (stage / keys.FORMER).unlink()
-    (stage / keys.NEXT).unlink(missing_ok=True)  # of a stage that was taken over in part
+    (stage / keys.NEXT).unlink(missing_ok=True)  # left over from a partly committed stage

@@ -1,4 +1,4 @@
-"""The state of the whole stack on one screen: its typed state and its decisions, which know nothing of pyinfra."""
+"""The status report of the whole stack: typed state and health checks, independent of pyinfra."""
 
 from webha.status.decisions import LAYERS, Nodes, report
 from webha.status.hosts import FULL

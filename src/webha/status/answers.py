@@ -1,4 +1,7 @@
-"""What programs of a node say to the status, as values. Each raises one of MALFORMED for what it does not know."""
+"""Parsers for the command output that the status fact collects from a node.
+
+A parser of plain text raises one of ``MALFORMED`` if the output has an unexpected form.
+"""
 
 import re
 from collections.abc import Callable
@@ -13,30 +16,36 @@ T = TypeVar("T")
 
 
 def read(parse: Callable[[str], T], answer: probe.Answer) -> T | None:
-    """Return what ``parse`` makes of a program's words; None where it did not come to its end, or said something else."""
+    """Return the parsed output of a command, or None if it failed or its output is malformed."""
     try:
         return parse(f"{answer.text}\n") if answer.ok else None
     except MALFORMED:
         return None
 
 
-def hardware(text: str, of: str) -> tuple[str, ...]:
-    """Return the addresses behind the word ``of``."""
+def hardware(text: str, prefix: str) -> tuple[str, ...]:
+    """Return the MAC addresses, in lower case, from the lines that have exactly the given prefix."""
     lines = [line.rpartition(" ") for line in text.split("\n") if line]
-    return tuple(one.lower() for word, space, one in lines if word + space == of)
+    return tuple(mac.lower() for label, space, mac in lines if label + space == prefix)
 
 
 def bricks(text: str) -> dict[str, bool]:
-    """Read ``gluster volume status``: the nodes' bricks, without the self-heal daemons."""
+    """Parse ``gluster volume status --xml`` into a mapping from each brick to whether it is online.
+
+    The self-heal daemons, which the output also lists, are left out.
+    """
     return {
         f"{node.findtext('hostname')}:{node.findtext('path')}": node.findtext("status") == "1"
-        for node in ET.fromstring(text.strip()).iter("node")  # noqa: S314 (from our own node's root-only command)
+        for node in ET.fromstring(text.strip()).iter("node")  # # noqa: S314 (output of a root-only command on a cluster node)
         if (node.findtext("path") or "").startswith("/")
     }
 
 
 def heal(text: str) -> int:
-    """Read the heal count: the largest number that a brick owes. Unknown where one of them did not say."""
+    """Return the largest number of pending heals on any brick.
+
+    Raise ValueError if a brick did not report its count.
+    """
     counts = re.findall(r"^Number of entries: (\S+)$", text, re.MULTILINE)
     if len(counts) != len(re.findall(r"^Brick ", text, re.MULTILINE)):
         raise ValueError("a brick did not say")
@@ -44,21 +53,24 @@ def heal(text: str) -> int:
 
 
 def page(text: str) -> Page:
-    """Read curl's three digits, and the site's name."""
+    """Parse curl's three-digit HTTP status code and the site name that follows it."""
     if not text[:3].isdigit():
         raise ValueError(text)
     return parse_page(text)
 
 
 def disks(text: str) -> dict[str, int]:
-    """Read per cent by file system, of those that have any."""
+    """Return the used space of each file system in percent, skipping those that report none."""
     lines = (line.rsplit(" ", 1) for line in text.strip().split("\n"))
     return {path: int(used.rstrip("%")) for path, used in lines if used[:-1].isdigit()}
 
 
 def refused(answer: probe.Answer) -> str | None:
-    """Read ``apache2ctl -t``: what it refuses, empty where it takes all; None where it did not come to a judgement."""
+    """Return the configuration error that ``apache2ctl -t`` reported.
+
+    The result is empty if the configuration is valid, and None if the command gave no result.
+    """
     if answer.ok:
         return ""
-    words = [line for line in answer.lines if "Syntax error" in line or not (line.startswith("AH") or ":warn]" in line)]
-    return " ".join(words[:2]) if answer.status == 1 and words else None
+    error_lines = [line for line in answer.lines if "Syntax error" in line or not (line.startswith("AH") or ":warn]" in line)]
+    return " ".join(error_lines[:2]) if answer.status == 1 and error_lines else None

@@ -1,6 +1,6 @@
-"""The state of the whole stack on one screen: what every node said, and what is wrong with it, layer by layer.
+"""Health checks that turn the status of all nodes into a report with one entry per layer.
 
-Unknown is a problem of its own and said as such: a layer is healthy only where every node answered for it.
+An unknown state is reported as a problem: a layer is healthy only if every node answered for it.
 """
 
 from collections.abc import Mapping
@@ -26,9 +26,12 @@ Nodes = Mapping[str, Seen | None]
 
 
 def report(nodes: Nodes, expected: Expected) -> Report:
-    """Judge what ``nodes`` said; None: the node was not reached."""
-    known = {name: seen for name, seen in nodes.items() if seen is not None}
-    judges = {
+    """Check every layer and return the status report.
+
+    ``nodes`` maps each node name to its status, or to None if the node was unreachable.
+    """
+    statuses = {name: status for name, status in nodes.items() if status is not None}
+    checks = {
         "hosts": hosts.judged,
         "firewall": _firewall,
         "galera": _galera,
@@ -41,217 +44,220 @@ def report(nodes: Nodes, expected: Expected) -> Report:
     }
     layers = {}
     for name in LAYERS:
-        layer = judges[name](known, expected)
-        unknown = [f"{node}: unknown, the node was not reached" for node in expected.names if node not in known]
+        layer = checks[name](statuses, expected)
+        unknown = [f"{node}: unknown, the node was not reached" for node in expected.names if node not in statuses]
         layers[name] = Layer(layer.state, (*unknown, *layer.problems))
-    notes = {name: seen.recorded.runs if (seen := nodes.get(name)) is not None else None for name in expected.names}
-    return Report(layers, holding(notes), newest(notes, LINES))
+    lock_records = {name: status.recorded.runs if (status := nodes.get(name)) is not None else None for name in expected.names}
+    return Report(layers, holding(lock_records), newest(lock_records, LINES))
 
 
-def _firewall(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    found = [
+def _firewall(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    problems = [
         f"{name}: {line}"
-        for name, seen in known.items()
-        for line in not_as_wished(seen.firewall, wanted=expected.data.firewall)
+        for name, status in statuses.items()
+        for line in not_as_wished(status.firewall, wanted=expected.data.firewall)
     ]
-    states = [seen.firewall for seen in known.values() if seen.firewall is not None]
-    others = sorted({other for one in states for other in one.others})
+    states = [status.firewall for status in statuses.values() if status.firewall is not None]
+    others = sorted({other for firewall in states for other in firewall.others})
     beside = f", beside {', '.join(others)}" if others else ""
     if not expected.data.firewall:
-        return Layer(f"off (firewall = False): open to the nodes' network{beside}", tuple(found))
+        return Layer(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
     return Layer(
-        f"closed on {sum(bool(one.loaded and one.in_force) for one in states)} of {len(expected.names)} nodes{beside}",
-        tuple(found),
+        f"closed on {sum(bool(firewall.loaded and firewall.in_force) for firewall in states)} of {len(expected.names)} nodes{beside}",
+        tuple(problems),
     )
 
 
-def _galera(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    members = {name: seen.galera for name, seen in known.items()}
-    all_said = len(members) == len(expected.names) and None not in members.values()
+def _galera(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    members = {name: status.galera for name, status in statuses.items()}
+    all_answered = len(members) == len(expected.names) and None not in members.values()
     primary = [member for member in members.values() if member is not None and member.primary]
-    # A member may well see a node that was not reached from here.
-    more = bool(primary) and len(members) != len(expected.names)
-    more = more and all(len(members) <= member.size <= len(expected.names) for member in primary)
-    found = [*cluster_problems(members, sizes=not more), *endangered(members), *held_up(members)]
-    found += [
+    # A Galera member may still be connected to a node that the control machine cannot reach.
+    has_unreachable_members = bool(primary) and len(members) != len(expected.names)
+    has_unreachable_members = has_unreachable_members and all(len(members) <= member.size <= len(expected.names) for member in primary)
+    problems = [*cluster_problems(members, sizes=not has_unreachable_members), *endangered(members), *held_up(members)]
+    problems += [
         f"{name}: MariaDB was started with another configuration than the one on disk: run tasks/galera.py"
         for name, member in members.items()
         if member is not None and member.stale
     ]
-    found += keys.of_galera(known, expected)
-    if not primary and any(members.values()) and not any(shut_out(*one) for one in members.items()):
+    problems += keys.of_galera(statuses, expected)
+    if not primary and any(members.values()) and not any(shut_out(*item) for item in members.items()):
         verdict = bootstrap({name: members.get(name) for name in expected.names})
-        what = (
+        summary = (
             "no primary component, so the database accepts no writes"
-            if all_said
+            if all_answered
             else "no node that answered is in a primary component"
         )
-        found.append(f"{what}: {verdict.reason}")
-    return Layer(f"primary component of {max((member.size for member in primary), default=0)}", tuple(found))
+        problems.append(f"{summary}: {verdict.reason}")
+    return Layer(f"primary component of {max((member.size for member in primary), default=0)}", tuple(problems))
 
 
-def _apache(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    ready = [name for name, seen in known.items() if seen.apache.health == "ready"]
-    found = [f"{name}: {_health(seen.apache.health)}" for name, seen in known.items() if name not in ready]
-    found += [
+def _apache(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    ready = [name for name, status in statuses.items() if status.apache.health == "ready"]
+    problems = [f"{name}: {_health(status.apache.health)}" for name, status in statuses.items() if name not in ready]
+    problems += [
         f"{name}: unknown, whether Apache accepts the configuration on disk"
-        if seen.apache.refused is None
-        else f"{name}: Apache refuses the configuration on disk and would not start again here ({seen.apache.refused}): correct it, then 'apache2ctl -t'"
-        for name, seen in known.items()
-        if seen.apache.refused != ""
+        if status.apache.refused is None
+        else f"{name}: Apache refuses the configuration on disk and would not start again here ({status.apache.refused}): correct it, then 'apache2ctl -t'"
+        for name, status in statuses.items()
+        if status.apache.refused != ""
     ]
-    found += [
+    problems += [
         f"{name}: unknown, whether {UNIT} is managed by Pacemaker"
-        if seen.apache.handed is None
+        if status.apache.handed is None
         else f"{name}: {UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do not rotate: "
         "run tasks/apache.py"
-        for name, seen in known.items()
-        if not seen.apache.handed
+        for name, status in statuses.items()
+        if not status.apache.handed
     ]
-    found += [
+    problems += [
         f"{name}: overloaded, visitors got 503 within the last minute because all PHP workers were busy: see docs/web-server.md, Overload"
-        for name, seen in known.items()
-        if seen.apache.is_overloaded
+        for name, status in statuses.items()
+        if status.apache.is_overloaded
     ]
-    found += keys.of_site(known, expected)
-    note = keys.noted_of_site(known, expected)
-    return Layer(f"ready on {', '.join(ready)}{note and '; '}{note}" if ready else "", tuple(found))
+    problems += keys.of_site(statuses, expected)
+    note = keys.noted_of_site(statuses, expected)
+    return Layer(f"ready on {', '.join(ready)}{note and '; '}{note}" if ready else "", tuple(problems))
 
 
-def _health(said: str | None) -> str:
-    """Say what a health page that is not ready means."""
-    if said is not None and "<?php" in said:
+def _health(response: str | None) -> str:
+    """Explain the response of a health page that does not report ``ready``."""
+    if response is not None and "<?php" in response:
         return "Apache hands out PHP's source, its PHP module is off: run tasks/apache.py"
-    if said is not None and "503 Service Unavailable" in said:
+    if response is not None and "503 Service Unavailable" in response:
         return "Apache cannot reach PHP-FPM: systemctl status 'php*-fpm', or run tasks/apache.py"
-    return said or "the health page does not answer"
+    return response or "the health page does not answer"
 
 
-def _cluster(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    found = []
+def _cluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    problems = []
     views = set()
-    for name, seen in known.items():
-        if seen.cluster is None:
-            found.append(f"{name}: unknown, Corosync and Pacemaker did not answer in time")
+    for name, status in statuses.items():
+        if status.cluster is None:
+            problems.append(f"{name}: unknown, Corosync and Pacemaker did not answer in time")
             continue
-        if seen.system.daemons is None:
-            found.append(f"{name}: unknown, systemd did not report the state of its services in time")
-        for unit, one in (seen.system.daemons or {}).items():
-            if one.active is False and not masked(one.boot):
-                what = f"does not run: systemctl start {unit}" if one.boot else "is not there: run deploy.py"
-                found.append(f"{name}: {unit} {what}")
-            if words := kept_down(unit, one.boot):
-                found.append(f"{name}: {words}")
-        found += [f"{name}: {line}" for line in offline(seen.cluster.status, expected.names)]
-        verdict = in_force(seen.cluster)
+        if status.system.daemons is None:
+            problems.append(f"{name}: unknown, systemd did not report the state of its services in time")
+        for unit, unit_state in (status.system.daemons or {}).items():
+            if unit_state.active is False and not masked(unit_state.boot):
+                problem = f"does not run: systemctl start {unit}" if unit_state.boot else "is not there: run deploy.py"
+                problems.append(f"{name}: {unit} {problem}")
+            if boot_problem := kept_down(unit, unit_state.boot):
+                problems.append(f"{name}: {boot_problem}")
+        problems += [f"{name}: {line}" for line in offline(status.cluster.status, expected.names)]
+        verdict = in_force(status.cluster)
         if verdict.action not in ("nothing", "start"):
-            found.append(f"{name}: {verdict.reason}")
-        if seen.cluster.status is not None:
-            views.add((seen.cluster.status.dc, seen.cluster.status.quorate))
-            found += [
-                f"{name} says: {one.id} {'is blocked' if one.blocked else 'has failed'}: crm_mon -1rf, then crm resource cleanup"
-                for one in seen.cluster.status.resources
-                if one.failed or one.blocked
+            problems.append(f"{name}: {verdict.reason}")
+        if status.cluster.status is not None:
+            views.add((status.cluster.status.dc, status.cluster.status.quorate))
+            problems += [
+                f"{name} says: {resource.id} {'is blocked' if resource.blocked else 'has failed'}: crm_mon -1rf, then crm resource cleanup"
+                for resource in status.cluster.status.resources
+                if resource.failed or resource.blocked
             ]
-    peers = [seen.cluster for seen in known.values() if seen.cluster is not None]
-    found += list(dict.fromkeys(line for peer in peers for line in administration(peer, vip.OBJECTS)))
-    wanted = properties(expected.data.stonith_enabled, expected.data.cluster_properties)
-    found += list(dict.fromkeys(line for peer in peers for line in unsafe(peer.status, wanted)))
-    found += _keys(known)
+    peers = [status.cluster for status in statuses.values() if status.cluster is not None]
+    problems += list(dict.fromkeys(line for peer in peers for line in administration(peer, vip.OBJECTS)))
+    desired_properties = properties(expected.data.stonith_enabled, expected.data.cluster_properties)
+    problems += list(dict.fromkeys(line for peer in peers for line in unsafe(peer.status, desired_properties)))
+    problems += _keys(statuses)
     if len(views) > 1:
-        each = sorted(f"coordinator {dc or 'none'}, {'quorum' if quorate else 'no quorum'}" for dc, quorate in views)
-        found.append(f"the nodes see different clusters: {'; '.join(each)}")
+        descriptions = sorted(f"coordinator {dc or 'none'}, {'quorum' if quorate else 'no quorum'}" for dc, quorate in views)
+        problems.append(f"the nodes see different clusters: {'; '.join(descriptions)}")
     coordinators = sorted({dc for dc, _ in views if dc})
-    return Layer(f"coordinator {', '.join(coordinators)}" if coordinators else "", tuple(found))
+    return Layer(f"coordinator {', '.join(coordinators)}" if coordinators else "", tuple(problems))
 
 
-def _keys(known: Mapping[str, Seen]) -> list[str]:
-    """Name the nodes whose corosync key is not that of most: they hear nobody and nobody hears them."""
-    keys = {name: seen.cluster.key for name, seen in known.items() if seen.cluster is not None and seen.cluster.key}
-    usual = max(keys.values(), key=list(keys.values()).count, default=None)
+def _keys(statuses: Mapping[str, Seen]) -> list[str]:
+    """Return a message for each node whose Corosync key differs from the most common one.
+
+    Such a node cannot exchange messages with the others.
+    """
+    key_by_node = {name: status.cluster.key for name, status in statuses.items() if status.cluster is not None and status.cluster.key}
+    most_common = max(key_by_node.values(), key=list(key_by_node.values()).count, default=None)
     return [
         f"{name}: its Corosync key differs from the others': copy /etc/corosync/authkey from another node, then 'systemctl restart corosync pacemaker'"
-        for name, key in keys.items()
-        if key != usual
+        for name, key in key_by_node.items()
+        if key != most_common
     ]
 
 
-def _gluster(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    found, wanted = [], expected.data.gluster_volume
+def _gluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    problems, volume_name = [], expected.data.gluster_volume
     bricks: dict[str, bool] = {}
-    for name, seen in known.items():
-        store = seen.gluster
-        if store is None or store.pool is None or store.volumes is None:
-            found.append(f"{name}: unknown, glusterd did not answer in time")
+    for name, status in statuses.items():
+        gluster_state = status.gluster
+        if gluster_state is None or gluster_state.pool is None or gluster_state.volumes is None:
+            problems.append(f"{name}: unknown, glusterd did not answer in time")
         else:
-            found += [f"{name}: {peer.hostnames[0]} is not connected" for peer in store.pool if not peer.settled]
-            volume = store.volume(wanted)
+            problems += [f"{name}: {peer.hostnames[0]} is not connected" for peer in gluster_state.pool if not peer.settled]
+            volume = gluster_state.volume(volume_name)
             if volume is None or volume.status != "Started":
-                found.append(f"{name}: volume {wanted} is {volume.status if volume else 'not there'}")
-        if store is not None and store.mounted != "fuse.glusterfs":
-            instead = f": {store.mounted} is in its place" if store.mounted else ""
-            found.append(f"{name}: the volume is not mounted at the docroot{instead}")
-        elif store is not None and not store.reachable:
-            found.append(f"{name}: the docroot is mounted and does not answer")
-        bricks |= {brick: bricks.get(brick, True) and serves for brick, serves in (seen.copies.bricks or {}).items()}
-    found += [*_bricks_lost(known, expected), *keys.of_gluster(known, expected)]
-    volumes = [volume for seen in known.values() if seen.gluster and (volume := seen.gluster.volume(wanted))]
+                problems.append(f"{name}: volume {volume_name} is {volume.status if volume else 'not there'}")
+        if gluster_state is not None and gluster_state.mounted != "fuse.glusterfs":
+            instead = f": {gluster_state.mounted} is in its place" if gluster_state.mounted else ""
+            problems.append(f"{name}: the volume is not mounted at the docroot{instead}")
+        elif gluster_state is not None and not gluster_state.reachable:
+            problems.append(f"{name}: the docroot is mounted and does not answer")
+        bricks |= {brick: bricks.get(brick, True) and is_online for brick, is_online in (status.copies.bricks or {}).items()}
+    problems += [*_bricks_lost(statuses, expected), *keys.of_gluster(statuses, expected)]
+    volumes = [volume for status in statuses.values() if status.gluster and (volume := status.gluster.volume(volume_name))]
     options = expected.data.gluster_options
-    found += list(dict.fromkeys(line for volume in volumes for line in gluster.unsafe(volume, options)))
-    number = len(volumes[0].bricks) if volumes else len(expected.names)
-    heals = [seen.copies.heal for seen in known.values() if seen.copies.heal is not None]
-    found += [
-        f"{brick}: the brick is down: gluster volume start {wanted} force"
-        for brick, serves in sorted(bricks.items())
-        if not serves
+    problems += list(dict.fromkeys(line for volume in volumes for line in gluster.unsafe(volume, options)))
+    brick_count = len(volumes[0].bricks) if volumes else len(expected.names)
+    heal_counts = [status.copies.heal for status in statuses.values() if status.copies.heal is not None]
+    problems += [
+        f"{brick}: the brick is down: gluster volume start {volume_name} force"
+        for brick, is_online in sorted(bricks.items())
+        if not is_online
     ]
-    if known and not bricks:
-        found.append("unknown, no node reported its bricks in time")
-    elif len(known) == len(expected.names) and len(bricks) < number:
-        found.append(f"only {len(bricks)} of the volume's {number} bricks are known")
-    if known and not heals:
-        found.append("unknown, no node reported in time whether files need healing")
-    elif any(heals):
-        found.append(f"{max(heals)} files need healing: gluster volume heal {wanted} info")
-    state = f"{sum(bricks.values())} of {number} bricks serve" if bricks else ""
-    return Layer(state, tuple(found))
+    if statuses and not bricks:
+        problems.append("unknown, no node reported its bricks in time")
+    elif len(statuses) == len(expected.names) and len(bricks) < brick_count:
+        problems.append(f"only {len(bricks)} of the volume's {brick_count} bricks are known")
+    if statuses and not heal_counts:
+        problems.append("unknown, no node reported in time whether files need healing")
+    elif any(heal_counts):
+        problems.append(f"{max(heal_counts)} files need healing: gluster volume heal {volume_name} info")
+    state = f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else ""
+    return Layer(state, tuple(problems))
 
 
-def _bricks_lost(known: Mapping[str, Seen], expected: Expected) -> list[str]:
-    found, wanted, brick = [], expected.data.gluster_volume, expected.data.gluster_brick
-    for name, seen in known.items():
-        store = seen.gluster
-        volume = store.volume(wanted) if store is not None else None
-        if store is not None and store.brick != "used" and volume is not None and name in volume.holders:
-            found.append(
+def _bricks_lost(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+    problems, volume_name, brick = [], expected.data.gluster_volume, expected.data.gluster_brick
+    for name, status in statuses.items():
+        gluster_state = status.gluster
+        volume = gluster_state.volume(volume_name) if gluster_state is not None else None
+        if gluster_state is not None and gluster_state.brick != "used" and volume is not None and name in volume.holders:
+            problems.append(
                 f"{name}: {brick} is not the brick it was. Is its disk mounted (findmnt, /etc/fstab)? If it was emptied, or is another disk: "
                 f"'pyinfra inventory.py tasks/replace.py --data node={name}' has the others fill it"
             )
-    return found
+    return problems
 
 
-def _vip(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    found, address = [], expected.data.vip
-    holders = [name for name, seen in known.items() if seen.vip.held]
-    found += [f"{name}: unknown, whether it has {address}" for name, seen in known.items() if seen.vip.held is None]
-    everyone_said = len(known) == len(expected.names) and not found
-    if len(holders) > 1:
-        found.append(
-            f"{' and '.join(holders)} both have {address}: remove it from one of them (ip address del), and look at crm_mon there"
+def _vip(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    problems, address = [], expected.data.vip
+    active_nodes = [name for name, status in statuses.items() if status.vip.held]
+    problems += [f"{name}: unknown, whether it has {address}" for name, status in statuses.items() if status.vip.held is None]
+    all_answered = len(statuses) == len(expected.names) and not problems
+    if len(active_nodes) > 1:
+        problems.append(
+            f"{' and '.join(active_nodes)} both have {address}: remove it from one of them (ip address del), and look at crm_mon there"
         )
-    elif not holders and everyone_said:
-        found.append(f"no node has {address}: crm_mon -1rf")
-    elif not holders:
-        found.append(f"unknown, none of the nodes that answered has {address}")
-    machines = [seen.machine for seen in known.values() if seen.machine is not None]
+    elif not active_nodes and all_answered:
+        problems.append(f"no node has {address}: crm_mon -1rf")
+    elif not active_nodes:
+        problems.append(f"unknown, none of the nodes that answered has {address}")
+    machines = [status.machine for status in statuses.values() if status.machine is not None]
     if len(machines) == len(expected.names):
-        ours = {address for machine in machines for address in machine.hardware}
-        answering = {machine.vip_holder for machine in machines if machine.vip_holder}
-        answering |= {address for seen in known.values() for address in seen.vip.claimants or ()}
-        found += [f"{one}, not in the inventory, answers for {address}" for one in sorted(answering - ours)]
-    found += dropped_by_networkd({name: seen.machine for name, seen in known.items()}, address)
-    found += pages.find_page_problems(known, expected)
-    status = next((seen.cluster.status for seen in known.values() if seen.cluster and seen.cluster.status), None)
-    if status is not None:
-        found += misplaced(status, vip.WEB, vip.ADDRESS, expected.names)
-    return Layer(f"{address} on {', '.join(holders) or 'no node'}", tuple(found))
+        node_macs = {mac for machine in machines for mac in machine.hardware}
+        responding_macs = {machine.vip_holder for machine in machines if machine.vip_holder}
+        responding_macs |= {mac for status in statuses.values() for mac in status.vip.claimants or ()}
+        problems += [f"{mac}, not in the inventory, answers for {address}" for mac in sorted(responding_macs - node_macs)]
+    problems += dropped_by_networkd({name: status.machine for name, status in statuses.items()}, address)
+    problems += pages.find_page_problems(statuses, expected)
+    cluster_status = next((status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status), None)
+    if cluster_status is not None:
+        problems += misplaced(cluster_status, vip.WEB, vip.ADDRESS, expected.names)
+    return Layer(f"{address} on {', '.join(active_nodes) or 'no node'}", tuple(problems))

@@ -1,4 +1,4 @@
-"""Everything that the status wants to know of a node, asked at once and within a time limit."""
+"""The fact that collects a node's whole status, with parallel queries and a time limit."""
 
 import time
 from collections.abc import Mapping
@@ -33,22 +33,23 @@ from webha.vip import manifest as vip
 from webha_node.watch import failovers
 from webha_node.watch.looks import FOLDERS, OVERLOAD_MARKER, OVERLOAD_SECONDS, failed_in
 
-SECONDS = 7  # for all questions together: gluster's CLI waits two minutes for a peer that is gone
-LONGER, LONGEST = 15, 60  # for those that are asked again, the first and the last time
-CUT_OFF = {28, 124, 137}  # what curl and timeout end with where there was no time left
-RECONNECTED = 4  # glusterd connects to a lost brick every three seconds (rpc-clnt.c), and calls it down till then
+SECONDS = 7  # for all queries together; the gluster CLI waits two minutes for a lost peer
+LONGER, LONGEST = 15, 60  # time limits of the first and last retry
+CUT_OFF = {28, 124, 137}  # exit codes of curl and timeout when time runs out
+RECONNECTED = 4  # glusterd reconnects to a lost brick every three seconds (rpc-clnt.c) and reports it as down until then
 LANES = 3
-_NEXT = "next "  # before the hardware that answers for the next node's address
-# Which hardware answers for an address that is elsewhere. arping(8), -b: every request goes to all, so that a second machine hears it too.
+_NEXT = "next "  # marks the MAC addresses that answer for the next node's IP address
+# Lists the MAC addresses that answer for an IP address that this node does not have. With -b, every request is
+# broadcast, so that a second machine with that address receives it too (arping(8)).
 ANSWERING = (
     "ip -4 -o address show | grep -qF ' {address}/' && exit 0; dev=$(ip -4 route get {address} | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); "
     "arping -b -c 2 -w 2 -I \"$dev\" {address} | sed -n 's/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/\\1/p' | sort -u"
 )
-NO_PAGE = "000 "  # curl's words where nothing answered in time
+NO_PAGE = "000 "  # curl's output if no response arrived in time
 PACE = "pace"
 _OVERLOAD = f"find {OVERLOAD_MARKER} -newermt '-{OVERLOAD_SECONDS} seconds' -printf 'overloaded\\n' 2>/dev/null"
 _VOLUME_QUESTIONS = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
-# What keeps the cluster alive besides the stack's own daemons, and calls somebody.
+# The project's own units, which keep the cluster running and send alerts.
 DAEMONS = (
     *vip.WATCH.units,
     *galera.RECOVERY.units,
@@ -57,26 +58,59 @@ DAEMONS = (
     *site.SCRIPTS.units,
     *WATCH.units,
 )
-# Whether these run their layers say; a boot starts them, and the volume's mount.
+# Units that must start at boot, as must the volume's mount. Their own layers check whether they are running.
 AT_BOOT = ("mariadb.service", "corosync.service", "pacemaker.service", "glusterd.service")
-# Not /boot, nor what else is mounted: a full backup disk stops nobody, and an image that is only read (an ISO, a snap) is always full.
+# Disk usage is not checked for /boot or other mounts: a full backup disk does not stop the site, and a read-only image
+# (an ISO, a snap) is always full.
 _IMAGES = "squashfs iso9660 erofs udf cramfs"
 FULLNESS = f"""\
 for d in {" ".join(FOLDERS)} {{brick}}; do
   [ ! -d $d ] || df -P {" ".join(f"-x {kind}" for kind in _IMAGES.split())} $d 2>/dev/null | awk 'NR > 1 {{{{ print $6, $5 }}}}'
 done | sort -u"""
-# A mount says "ro" only where a person asked for it: since Linux 6.15 an ext4 that an error made read-only still says rw (and
-# emergency_ro), and access(2) allows what a write is refused. So a file is made where anybody may make one.
-SCRATCH = "/var/tmp"  # noqa: S108 (mktemp makes the file)
+# The mount options show "ro" only if an administrator asked for it. Since Linux 6.15, an ext4 file system that an error
+# made read-only still shows rw (and emergency_ro), and access(2) succeeds although writes fail. The check therefore
+# creates a file in a world-writable directory.
+SCRATCH = "/var/tmp"  # # noqa: S108 (mktemp creates the file)
 READ_ONLY = """\
 for d in / /var {brick}; do [ ! -d $d ] || [ -w $d ] || echo $d; done
 f=$(LC_ALL=C mktemp -p {scratch} webha.XXXXXX 2>&1) && rm -f "$f" || case $f in *Read-only*|*Input/output*) echo {scratch};; esac"""
 
 
 class Status(Together[Seen]):
-    """One :class:`webha.status.state.Seen`; a question without an answer in time is None in it, and harms no other."""
+    """The status of all layers on one node, as a :class:`webha.status.state.Seen`.
 
-    lasting: ClassVar = False  # it is what is true now
+    A query that does not finish in time yields None and does not affect the others.
+
+    + vip: the virtual IP address
+    + brick: path of the node's Gluster brick
+    + root: the document root, where the volume is mounted
+    + volume: name of the Gluster volume
+    + health_port: port of the health page on the loopback interface
+    + database: name of the site's database
+    + user: the site's database user
+    + https: the site's host name if HTTPS is enabled, otherwise a false value
+    + backup: the ``backup_target`` setting; None skips the query for restore points
+    + neighbour: IP address of the next node in the inventory, which is checked for address conflicts
+    + turn: the node's index in the inventory, which staggers the queries that take glusterd's pool-wide lock
+    + only: names of the queries to run, a few at a time; empty runs all of them in parallel
+    + seconds: time limit for all queries together
+
+    Example::
+
+        host.get_fact(
+            Status,
+            vip="10.0.0.250",
+            brick="/gluster",
+            root="/var/www/html/drupal",
+            volume="fs_ha",
+            health_port=8081,
+            database="drupal",
+            user="drupal",
+        )
+        # NodeStatus(machine=..., galera=..., copies=BrickStatus(bricks={...}, heal=0), ...)
+    """
+
+    lasting: ClassVar = False  # a status must always be current
 
     def command(
         self,
@@ -95,15 +129,16 @@ class Status(Together[Seen]):
         only: tuple[str, ...] = (),
         seconds: int = SECONDS,
     ) -> str:
-        """Ask all at once. ``neighbour``: the address of the next node in the row; ``turn``: the node's number in the row; what takes glusterd's lock, one for the whole pool, is asked node after node.
+        """Return the script that runs all status queries in parallel, or just those in ``only``.
 
-        ``only``: these questions alone, a few at a time and for ``seconds`` in all: :meth:`again`.
+        glusterd has one lock for the whole pool, so each node delays the queries that take it by ``turn`` seconds.
+        :meth:`again` sets ``only`` and ``seconds`` for a retry.
         """
-        volume_ = f"gluster --mode=script volume {{}} {quote(volume)}"
-        # The clock comes when all the others have: the younger its answer, the better it can be compared.
+        volume_command = f"gluster --mode=script volume {{}} {quote(volume)}"
+        # The clock is read after all other queries: the more recent the reading, the more accurate the comparison.
         clock = probe.script({"clock": "date +%s.%N"})
-        patience = seconds // 2 if only else seconds
-        questions = {
+        query_timeout = seconds // 2 if only else seconds
+        queries = {
             "firewall": FirewallState().command(),
             "galera": Galera().command(),
             "cluster": Cluster().command(),
@@ -114,14 +149,14 @@ class Status(Together[Seen]):
             "astray": places.question(root),
             **({"points": RestorePoints().command(root, backup)} if backup else {}),
             "machine": Machine().command(vip),
-            "bricks": _patiently(f"{volume_.format('status')} --xml", turn + (RECONNECTED if only else 0)),
-            "heal": _patiently(f"{volume_.format('heal')} statistics heal-count", turn + 0.5),
-            "health": f"{probe.CURL} -s -m {patience - 2} http://127.0.0.1:{health_port}/",
-            "page": f"{LOOK_AT_PAGE.format(seconds=patience - 2, url=f'http://{vip}/')} || true",
-            "secure": f"{LOOK_AT_PAGE.format(seconds=patience - 2, url=f'https://{vip}/')} || true"
+            "bricks": _patiently(f"{volume_command.format('status')} --xml", turn + (RECONNECTED if only else 0)),
+            "heal": _patiently(f"{volume_command.format('heal')} statistics heal-count", turn + 0.5),
+            "health": f"{probe.CURL} -s -m {query_timeout - 2} http://127.0.0.1:{health_port}/",
+            "page": f"{LOOK_AT_PAGE.format(seconds=query_timeout - 2, url=f'http://{vip}/')} || true",
+            "secure": f"{LOOK_AT_PAGE.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
             if https
             else "true",
-            "served": f"{probe.CURL} -sk -o /dev/null -m {patience - 2} --resolve {https}:443:127.0.0.1 -w '%{{certs}}' https://{https}/"
+            "served": f"{probe.CURL} -sk -o /dev/null -m {query_timeout - 2} --resolve {https}:443:127.0.0.1 -w '%{{certs}}' https://{https}/"
             if https
             else "true",
             "certificate": certificates_of(CERTIFICATE),
@@ -140,38 +175,44 @@ class Status(Together[Seen]):
             "upgrade": f"[ ! -e {UPGRADE} ] || echo under way",
         }
         if only:
-            return f"{probe.together({one: questions[one] for one in only}, seconds, LANES)}\n{clock}"
-        questions[PACE] = 'read now _ < /proc/uptime; echo "$begun $now"'
-        return f"{probe.together(questions, seconds)}\n{clock}"
+            return f"{probe.together({name: queries[name] for name in only}, seconds, LANES)}\n{clock}"
+        queries[PACE] = 'read now _ < /proc/uptime; echo "$begun $now"'
+        return f"{probe.together(queries, seconds)}\n{clock}"
 
-    def again(self, output: list[str], asked: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """Slow is not broken: what had no time left among all the others is asked again, a few at a time, and each time for twice as long.
+    def again(self, output: list[str], previous_arguments: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """Return the arguments for retrying the queries that timed out, or None if no retry is due.
 
-        Where even the time of day took its time, so is what failed: it may have waited for something in vain. And a brick that is down: glusterd
-        says so, too, while it connects to a brick again. A node that has said nothing new hangs, and one that is not slow is asked again only once.
+        A slow node is not a broken one, so the queries are repeated a few at a time, with twice the time limit on each
+        retry. On a slow node, failed queries are repeated too, because they may have timed out internally. A brick that
+        is reported as down is also queried again, because glusterd reports that while it reconnects.
+
+        A node whose retry brought no new answer is considered hung. A node that is not slow gets only one retry.
         """
         answers = probe.apart(output)
-        slow = (_pace(answers) or 0) >= SLOW
+        is_slow = (_pace(answers) or 0) >= SLOW
         missing = tuple(
             name
-            for name, one in answers.items()
+            for name, answer in answers.items()
             if name != PACE
             and (
-                one.status in CUT_OFF
-                or one.text.startswith(NO_PAGE)
-                or (slow and not one.ok)
-                or (name == "bricks" and not all((read(bricks, one) or {}).values()))
+                answer.status in CUT_OFF
+                or answer.text.startswith(NO_PAGE)
+                or (is_slow and not answer.ok)
+                or (name == "bricks" and not all((read(bricks, answer) or {}).values()))
             )
         )
-        seconds = 2 * asked["seconds"] if asked else LONGER
-        # On a very slow node not even one question may fit into the second try.
-        hangs = missing == asked.get("only") and (_pace(answers) or 0) < SECONDS
-        if not missing or seconds > LONGEST or hangs or (asked and not slow):
+        seconds = 2 * previous_arguments["seconds"] if previous_arguments else LONGER
+        # On a very slow node, the first retry may be too short for even one query.
+        is_hung = missing == previous_arguments.get("only") and (_pace(answers) or 0) < SECONDS
+        if not missing or seconds > LONGEST or is_hung or (previous_arguments and not is_slow):
             return None
         return {"only": missing, "seconds": seconds}
 
     def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:
-        """Repeat the reads of the volume that timed out on fast nodes while a slow node was busy with its own status."""
+        """Return the arguments, by node, for a last retry of the volume queries that failed on fast nodes.
+
+        These queries can time out while a slow node is busy with its own status.
+        """
         answers = {node: probe.apart(output) for node, output in outputs.items()}
         fast = [node for node in answers if (_pace(answers[node]) or 0) < SLOW]
         if len(fast) == len(answers):
@@ -183,7 +224,7 @@ class Status(Together[Seen]):
         }
 
     def answer(self, answers: probe.Answers) -> Seen:
-        """Read each answer by itself."""
+        """Parse each query's output separately and combine the results into the node's status."""
         offset = float(answers["clock"].text) - time.time()
         machine = read_part(Machine(), answers["machine"])
         return Seen(
@@ -230,48 +271,55 @@ class Status(Together[Seen]):
         )
 
 
-def _has_failed(question: str, answers: probe.Answers) -> bool:
-    """Whether a question failed, including a timeout inside the fact that it runs."""
-    if question not in answers:
+def _has_failed(query: str, answers: probe.Answers) -> bool:
+    """Return True if a query failed, including by a timeout inside the fact that it runs."""
+    if query not in answers:
         return False
-    if question == "drupal":
-        site = read_part(Drupal(), answers[question])
+    if query == "drupal":
+        site = read_part(Drupal(), answers[query])
         return site is None or site.code is None
-    if question == "releases":
-        return read_part(Releases(), answers[question]) is None
-    return not answers[question].ok
+    if query == "releases":
+        return read_part(Releases(), answers[query]) is None
+    return not answers[query].ok
 
 
 def _pace(answers: probe.Answers) -> float | None:
-    """Return the seconds that the node needed to say what time it is, beside all other questions; None where it was not asked."""
-    said = answers.get(PACE)
-    if said is None:
-        return None
-    words = said.text.split()
-    return float(words[1]) - float(words[0]) if said.ok and len(words) == 2 else float(SECONDS)  # noqa: PLR2004 (from, to)
+    """Return the seconds that the node took to read its uptime while all other queries were running.
 
-
-def _patiently(command: str, after: float) -> str:
-    """Begin after so many seconds, and try again, as often as there is time, what glusterd refuses because another node asks it.
-
-    With ``--xml`` Gluster's command ends with 0 then, too: only its words tell.
+    Return None if that query was not run.
     """
-    taken = "case $said in *'Another transaction'*|*'Locking failed'*) false;; esac"
+    answer = answers.get(PACE)
+    if answer is None:
+        return None
+    words = answer.text.split()
+    return float(words[1]) - float(words[0]) if answer.ok and len(words) == 2 else float(SECONDS)  # noqa: PLR2004 (from, to)
+
+
+def _patiently(command: str, delay_seconds: float) -> str:
+    """Wrap a gluster command so that it starts after a delay and retries while glusterd is locked.
+
+    glusterd rejects a command while another node holds its lock. With ``--xml`` the command still exits with 0 in that
+    case, so the output is checked as well.
+    """
+    lock_check = "case $said in *'Another transaction'*|*'Locking failed'*) false;; esac"
     return (
-        f"sleep {after}; "
-        f'for i in 1 2 3 4 5 6 7 8 9 10 11 12; do said=$({command} 2>&1) && {taken} && break; [ $i -lt 12 ] || {{ echo "$said"; exit 1; }}; '
+        f"sleep {delay_seconds}; "
+        f'for i in 1 2 3 4 5 6 7 8 9 10 11 12; do said=$({command} 2>&1) && {lock_check} && break; [ $i -lt 12 ] || {{ echo "$said"; exit 1; }}; '
         "sleep 0.$(( $$ % 5 + 2 )); done; printf '%s\\n' \"$said\""
     )
 
 
 def _daemons(text: str) -> dict[str, Watched]:
-    """Read systemd's blocks, those of ``DAEMONS`` first."""
+    """Parse the output of ``systemctl show`` into the state of each unit.
+
+    Only the units in ``OWN_UNITS`` get an active state. Raise ValueError if a unit is missing.
+    """
     blocks = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in text.split("\n\n")]
-    found = {
-        one["Id"]: Watched(one["ActiveState"] == "active" if one["Id"] in DAEMONS else None, one["UnitFileState"])
-        for one in blocks
-        if one.keys() >= {"Id", "ActiveState", "UnitFileState"}
+    units = {
+        block["Id"]: Watched(block["ActiveState"] == "active" if block["Id"] in DAEMONS else None, block["UnitFileState"])
+        for block in blocks
+        if block.keys() >= {"Id", "ActiveState", "UnitFileState"}
     }
-    if len(found) != len(DAEMONS) + len(AT_BOOT) + 1:
+    if len(units) != len(DAEMONS) + len(AT_BOOT) + 1:
         raise ValueError("systemd did not say all")
-    return found
+    return units

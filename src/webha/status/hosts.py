@@ -1,4 +1,4 @@
-"""The machines: whether they answer, have room, keep time, and are those of the inventory."""
+"""Status checks for the hosts: reachability, disk space, failed units, clocks and address conflicts."""
 
 from collections.abc import Mapping
 from itertools import combinations
@@ -6,44 +6,47 @@ from itertools import combinations
 from webha.machine.decisions import find_reboot_collisions, under_way
 from webha.status.state import Expected, Layer, Seen
 
-FULL = 95  # per cent of a file system: Galera and Gluster need room to go on
+FULL = 95  # usage at which a file system is reported; Galera and Gluster need free space
 
 
-def judged(known: Mapping[str, Seen], expected: Expected) -> Layer:
-    found = []
-    for name, seen in known.items():
-        if None in (seen.machine, seen.system.disks, seen.system.read_only, seen.system.failed):
-            found.append(f"{name}: unknown, the machine did not report its state in time")
-        for path, used in (seen.system.disks or {}).items():
+def judged(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+    problems = []
+    for name, status in statuses.items():
+        if None in (status.machine, status.system.disks, status.system.read_only, status.system.failed):
+            problems.append(f"{name}: unknown, the machine did not report its state in time")
+        for path, used in (status.system.disks or {}).items():
             if used >= FULL:
-                found.append(f"{name}: {path} is {used} % full: free some, before the database and the volume stop")
-        found += [f"{name}: {path} is read-only: look at dmesg" for path in seen.system.read_only or ()]
-        found += [f"{name}: {unit} has failed: journalctl -u {unit}" for unit in seen.system.failed or ()]
-    releases = {name: seen.machine.release for name, seen in known.items() if seen.machine is not None}
-    found += under_way(releases, recorded=any(seen.recorded.upgrade for seen in known.values()))
-    clocks = {name: seen.machine.clock_offset for name, seen in known.items() if seen.machine is not None}
-    for (one, first), (other, second) in combinations(sorted(clocks.items()), 2):
-        if abs(first - second) > expected.data.maximum_clock_skew:
-            found.append(
-                f"{one} and {other}: their clocks are {abs(first - second):.1f} s apart: check timedatectl on both"
+                problems.append(f"{name}: {path} is {used} % full: free some, before the database and the volume stop")
+        problems += [f"{name}: {path} is read-only: look at dmesg" for path in status.system.read_only or ()]
+        problems += [f"{name}: {unit} has failed: journalctl -u {unit}" for unit in status.system.failed or ()]
+    releases = {name: status.machine.release for name, status in statuses.items() if status.machine is not None}
+    problems += under_way(releases, recorded=any(status.recorded.upgrade for status in statuses.values()))
+    clocks = {name: status.machine.clock_offset for name, status in statuses.items() if status.machine is not None}
+    for (node, offset), (other_node, other_offset) in combinations(sorted(clocks.items()), 2):
+        if abs(offset - other_offset) > expected.data.maximum_clock_skew:
+            problems.append(
+                f"{node} and {other_node}: their clocks are {abs(offset - other_offset):.1f} s apart: check timedatectl on both"
             )
-    found += find_reboot_collisions({name: seen.machine for name, seen in known.items()})
-    found += _twice(known, expected)
-    lost = [name for name in expected.names if name not in known] if known else []
-    found += [f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in lost]
-    slow = [f"{name} slowly ({seen.system.pace:.1f} s for 'date')" for name, seen in known.items() if seen.system.slow]
-    return Layer(", ".join((f"{len(known)} of {len(expected.names)} nodes answer", *slow)), tuple(found))
+    problems += find_reboot_collisions({name: status.machine for name, status in statuses.items()})
+    problems += _twice(statuses, expected)
+    unreachable = [name for name in expected.names if name not in statuses] if statuses else []
+    problems += [f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in unreachable]
+    slow = [f"{name} slowly ({status.system.pace:.1f} s for 'date')" for name, status in statuses.items() if status.system.slow]
+    return Layer(", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow)), tuple(problems))
 
 
-def _twice(known: Mapping[str, Seen], expected: Expected) -> list[str]:
-    """Say for which node's address another machine answers, too: one that was replaced, perhaps."""
-    machines = [seen.machine for seen in known.values() if seen.machine is not None]
+def _twice(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+    """Return a message for each foreign machine that also answers for a node's IP address.
+
+    Such a machine may be one that was replaced and is still running.
+    """
+    machines = [status.machine for status in statuses.values() if status.machine is not None]
     if len(machines) < len(expected.names):
         return []
-    ours = {address for machine in machines for address in machine.hardware}
+    node_macs = {address for machine in machines for address in machine.hardware}
     return [
-        f"{one}, not in the inventory, answers for the address of {name}, too: switch that machine off (was {name} replaced?)"
-        for before, name in zip(expected.names, (*expected.names[1:], expected.names[0]), strict=True)
-        if len(answering := {*known[before].vip.neighbour}) > 1
-        for one in sorted(answering - ours)
+        f"{mac}, not in the inventory, answers for the address of {name}, too: switch that machine off (was {name} replaced?)"
+        for previous_node, name in zip(expected.names, (*expected.names[1:], expected.names[0]), strict=True)
+        if len(responding_macs := {*statuses[previous_node].vip.neighbour}) > 1
+        for mac in sorted(responding_macs - node_macs)
     ]

@@ -1,4 +1,4 @@
-"""What the status makes of the site's certificate, and of the keys by which the nodes know each other: whether they are used, read, and how long they last."""
+"""Status checks for the TLS certificates of the site and of the nodes: use, reload and expiry."""
 
 import time
 from collections.abc import Mapping
@@ -10,63 +10,78 @@ from webha.secrets.decisions import of_the_nodes, on_the_nodes, without_signer
 from webha.status.state import Expected, Seen
 
 
-def of_galera(known: Mapping[str, Seen], expected: Expected) -> list[str]:
-    """Say which MariaDB does not speak as is wished, has not read the keys on disk, or has some that end."""
-    members = {name: seen.galera for name, seen in known.items() if seen.galera is not None}
-    found = unencrypted(members, encrypted=expected.data.galera_tls)
+def of_galera(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+    """Return a message for each TLS problem of MariaDB.
+
+    The problems are: TLS differs from ``galera_tls``, the keys on disk have not been loaded, or a certificate is
+    missing or about to expire.
+    """
+    members = {name: status.galera for name, status in statuses.items() if status.galera is not None}
+    problems = unencrypted(members, encrypted=expected.data.galera_tls)
     if expected.data.galera_tls:
-        held = {name: one.certificates for name, one in members.items()}
-        found += of_the_nodes(held, "tasks/galera.py", time.time())
-        found += [
+        chains = {name: member.certificates for name, member in members.items()}
+        problems += of_the_nodes(chains, "tasks/galera.py", time.time())
+        problems += [
             f"{name}: MariaDB still uses older TLS keys than those on disk: run tasks/galera.py"
-            for name, one in members.items()
-            if one.encryption not in (None, "off") and one.keys is not None and one.keys != one.keys_taken
+            for name, member in members.items()
+            if member.encryption not in (None, "off") and member.keys is not None and member.keys != member.keys_taken
         ]
-    return found
+    return problems
 
 
-def of_site(known: Mapping[str, Seen], expected: Expected) -> list[str]:
-    """Say where the site's certificate is missing, another one, or ends, and whether visitors get all of them that they need."""
+def of_site(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+    """Return a message for each problem with the site's certificate.
+
+    The problems are: the certificate is missing, differs between nodes or from the one Apache serves, is about to
+    expire, or comes from a public CA and lacks its intermediate certificate.
+    """
     if expected.data.https == "off":
         return []
-    found = on_the_nodes({name: seen.apache.certificate for name, seen in known.items()}, time.time())
-    found += [
+    problems = on_the_nodes({name: status.apache.certificate for name, status in statuses.items()}, time.time())
+    problems += [
         f"{name}: Apache serves another certificate than the one on disk: run tasks/apache.py"
-        for name, seen in known.items()
-        if seen.apache.certificate and seen.apache.served and seen.apache.served[0] != seen.apache.certificate[0]
+        for name, status in statuses.items()
+        if status.apache.certificate and status.apache.served and status.apache.served[0] != status.apache.certificate[0]
     ]
-    lone = _without_signer(known, expected)
-    return found + [without_signer(one) for one in lone if one[0].public]
+    incomplete_chains = _without_signer(statuses, expected)
+    return problems + [without_signer(chain) for chain in incomplete_chains if chain[0].public]
 
 
-def noted_of_site(known: Mapping[str, Seen], expected: Expected) -> str:
-    """Say what is a mistake only where the one who signed the site's certificate is not its owner's own root."""
-    lone = _without_signer(known, expected)
-    return "; ".join(without_signer(one) for one in lone if not one[0].public)
+def noted_of_site(statuses: Mapping[str, Seen], expected: Expected) -> str:
+    """Return a note if a site certificate from a private CA is served without its issuer.
+
+    This is not reported as a problem, because a private root CA may sign the certificate directly.
+    """
+    incomplete_chains = _without_signer(statuses, expected)
+    return "; ".join(without_signer(chain) for chain in incomplete_chains if not chain[0].public)
 
 
-def _without_signer(known: Mapping[str, Seen], expected: Expected) -> list[tuple[certificates.Certificate, ...]]:
-    """Return the site's certificates that the nodes serve without the one who signed them, each once."""
+def _without_signer(statuses: Mapping[str, Seen], expected: Expected) -> list[tuple[certificates.Certificate, ...]]:
+    """Return the distinct site certificate chains that lack the issuer's certificate."""
     if expected.data.https != "files":
         return []
     return [
-        one for one in dict.fromkeys(seen.apache.certificate or () for seen in known.values()) if without_signer(one)
+        chain for chain in dict.fromkeys(status.apache.certificate or () for status in statuses.values()) if without_signer(chain)
     ]
 
 
-def of_gluster(known: Mapping[str, Seen], expected: Expected) -> list[str]:
-    """Say what of the volume does not speak as is wished, runs with older keys than those on disk, or has some that end."""
-    stores = {name: seen.gluster for name, seen in known.items() if seen.gluster is not None}
-    found = [
-        f"{words}: run tasks/gluster.py"
-        for words in not_yet(stores, expected.data.gluster_volume, tls=expected.data.gluster_tls)
+def of_gluster(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+    """Return a message for each TLS problem of Gluster.
+
+    The problems are: TLS differs from ``gluster_tls``, a process uses older keys than those on disk, or a certificate
+    is missing or about to expire.
+    """
+    gluster_states = {name: status.gluster for name, status in statuses.items() if status.gluster is not None}
+    problems = [
+        f"{problem}: run tasks/gluster.py"
+        for problem in not_yet(gluster_states, expected.data.gluster_volume, tls=expected.data.gluster_tls)
     ]
     if expected.data.gluster_tls:
-        held = {name: one.certificates for name, one in stores.items()}
-        found += of_the_nodes(held, "tasks/gluster.py", time.time())
-        found += [
-            f"{name}: Gluster's {', '.join(one.stale)} runs with older keys than those on disk: run tasks/gluster.py"
-            for name, one in stores.items()
-            if one.stale
+        chains = {name: state.certificates for name, state in gluster_states.items()}
+        problems += of_the_nodes(chains, "tasks/gluster.py", time.time())
+        problems += [
+            f"{name}: Gluster's {', '.join(state.stale)} runs with older keys than those on disk: run tasks/gluster.py"
+            for name, state in gluster_states.items()
+            if state.stale
         ]
-    return found
+    return problems

@@ -1,4 +1,4 @@
-"""The status of the site's front page, as each node gets it through the virtual IP."""
+"""Status checks for the site's front page, as each node fetches it through the virtual IP."""
 
 from collections.abc import Mapping
 
@@ -8,12 +8,15 @@ from webha.status.state import Expected, Seen
 _MAINTENANCE = "the site is in maintenance mode: visitors get its maintenance page until you turn that off"
 
 
-def find_page_problems(known: Mapping[str, Seen], expected: Expected) -> list[str]:
-    """Describe each request for the front page that failed. Maintenance mode is reported once."""
+def find_page_problems(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+    """Return a message for each failed request for the front page.
+
+    Maintenance mode is reported only once.
+    """
     site, address = expected.data.cluster_name, expected.data.vip
-    pages = [(name, "http", seen.vip.page) for name, seen in known.items()]
+    pages = [(name, "http", status.vip.page) for name, status in statuses.items()]
     if expected.data.https != "off":
-        pages += [(name, "https", seen.vip.secure) for name, seen in known.items()]
+        pages += [(name, "https", status.vip.secure) for name, status in statuses.items()]
     problems = [
         _MAINTENANCE
         if page is not None and page.is_in_maintenance(site)

@@ -1,4 +1,4 @@
-"""The status on the screen, and the run's exit code."""
+"""Terminal and JSON output of the status report, and the exit code of the run."""
 
 import json
 import os
@@ -13,22 +13,26 @@ from webha.status.state import Report
 
 
 def refuse_unwritable(*files: str | None) -> None:
-    """Refuse, before anything is asked, a file that this run could not write at its end."""
+    """Raise PyinfraError if one of the output files cannot be written.
+
+    This is called before any node is queried, so that the run does not fail at its very end.
+    """
     for file in filter(None, files):
         path = Path(file)
-        place = path if path.exists() else path.parent
-        if path.is_dir() or not os.access(place, os.W_OK):
-            why = "is a folder" if path.is_dir() else f"cannot be written: {place} is not there, or not yours to write"
-            raise PyinfraError(f"{file} {why}. Name another file")
+        checked_path = path if path.exists() else path.parent
+        if path.is_dir() or not os.access(checked_path, os.W_OK):
+            reason = "is a folder" if path.is_dir() else f"cannot be written: {checked_path} is not there, or not yours to write"
+            raise PyinfraError(f"{file} {reason}. Name another file")
 
 
 def show(report: Report, file: str | None) -> None:
-    """Print ``report``, write it to ``file`` as JSON, and end the run: exit code 0 only where all is healthy.
+    """Print the report, write it to ``file`` as JSON, and exit with 0 only if all layers are healthy.
 
-    Ends it here because pyinfra would ask, without ``-y``, whether to execute the nothing that there is to do. It loads all deploy files
-    before it executes any (pyinfra_cli/cli.py, _prepare_deploy_operations), so beside others this one is refused.
+    The run ends here because pyinfra would otherwise ask for confirmation (without ``-y``), although there is nothing
+    to execute. pyinfra loads all deploy files before it executes any (pyinfra_cli/cli.py, _prepare_deploy_operations),
+    so running the status together with other deploy files is an error.
     """
-    if others := [one for one in deploy_files() if one != STATUS]:
+    if others := [deploy_file for deploy_file in deploy_files() if deploy_file != STATUS]:
         raise PyinfraError(
             f"nothing was changed: the status ended the run before {', '.join(others)}. Run tasks/{STATUS} by itself, afterwards"
         )
@@ -36,6 +40,6 @@ def show(report: Report, file: str | None) -> None:
     if file is not None:
         Path(file).write_text(json.dumps(report.to_json(), indent=2) + "\n")
     if not report.healthy:
-        unwell = ", ".join(name for name, one in report.layers.items() if not one.healthy)
-        raise PyinfraError(f"not healthy: {unwell}. What to do: docs/troubleshooting.md")
+        unhealthy = ", ".join(name for name, layer in report.layers.items() if not layer.healthy)
+        raise PyinfraError(f"not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
     sys.exit(0)

@@ -1,4 +1,4 @@
-"""What the status is made of: what one node said, what should be, and the layers' verdicts as one report."""
+"""Data types of the status: one node's status, the expected configuration, and the report."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -20,12 +20,15 @@ from webha.site.state import Site, Volume
 from webha.site.tables import Unfit
 from webha_node.watch.state import Failover
 
-LINES = 3  # of the journal, on the screen
-SLOW = 1.0  # seconds to say what time it is; an ordinary node needs a tenth, with all other questions beside it
+LINES = 3  # journal entries shown in the report
+SLOW = 1.0  # latency at which a node counts as slow; 0.1 s is normal while all other queries run
 
 
 class Watched(NamedTuple):
-    """A unit: whether it is active (None: its layer tells), and what systemd says of its start at boot (UnitFileState)."""
+    """The state of one systemd unit.
+
+    ``active`` is None if the unit's own layer checks whether it runs. ``boot`` is systemd's UnitFileState.
+    """
 
     active: bool | None
     boot: str
@@ -33,73 +36,73 @@ class Watched(NamedTuple):
 
 @dataclass(frozen=True)
 class System:
-    """What the machine itself says: its disks and systemd."""
+    """The state of a node's file systems and systemd units."""
 
-    disks: Mapping[str, int] | None = None  # file system that system, data or logs lie on to per cent in use
-    read_only: tuple[str, ...] | None = None  # those that cannot be written
-    failed: tuple[str, ...] | None = None  # systemd units
-    daemons: Mapping[str, Watched] | None = None  # units, our own and those of the stack
-    pace: float | None = None  # seconds until it said what time it is, beside all other questions
+    disks: Mapping[str, int] | None = None  # percent used, by mount point holding system, data or logs
+    read_only: tuple[str, ...] | None = None  # directories that cannot be written to
+    failed: tuple[str, ...] | None = None  # failed systemd units
+    daemons: Mapping[str, Watched] | None = None  # the project's own units and the stack's services, by name
+    pace: float | None = None  # latency: seconds taken to read the uptime while all other queries ran
 
     @property
     def slow(self) -> bool:
-        """Whether the node has too little of a processor to answer as others do."""
+        """True if the node has too little CPU to respond as quickly as a normal one."""
         return self.pace is not None and self.pace >= SLOW
 
 
 @dataclass(frozen=True)
 class Copies:
-    """The volume's bricks."""
+    """The state of the volume's bricks, as seen from one node."""
 
-    bricks: Mapping[str, bool] | None = None  # brick (``node:/path``) to whether it serves
-    heal: int | None = None  # files that a brick still owes the others
+    bricks: Mapping[str, bool] | None = None  # whether each brick (``node:/path``) is online
+    heal: int | None = None  # largest number of pending heals on any brick
 
 
 @dataclass(frozen=True)
 class Apache:
-    """The node's own web server."""
+    """The state of Apache on one node."""
 
-    health: str | None = None  # the health page's words (``ready``)
-    refused: str | None = None  # what Apache refuses of the configuration on disk, empty: nothing
-    handed: bool | None = None  # systemd's unit of Apache is the cluster's
-    certificate: tuple[Certificate, ...] | None = None  # the site's and those that sign it, as on disk
-    served: tuple[Certificate, ...] | None = None  # as the node's own Apache shows them
-    is_overloaded: bool = False  # it turned visitors away within the last minute
+    health: str | None = None  # text of the health page; ``ready`` if healthy
+    refused: str | None = None  # error in the configuration on disk; empty if it is valid
+    handed: bool | None = None  # whether Apache's systemd unit is managed by Pacemaker
+    certificate: tuple[Certificate, ...] | None = None  # the site's certificate chain on disk
+    served: tuple[Certificate, ...] | None = None  # the certificate chain that the local Apache serves
+    is_overloaded: bool = False  # whether requests were rejected within the last minute
 
 
 @dataclass(frozen=True)
 class Contents:
-    """The site: its code, its database, and its files."""
+    """The state of the site's code, database and files."""
 
     drupal: Site | None = None
     releases: Volume | None = None
-    unfit: tuple[Unfit, ...] | None = None  # tables that hold up the cluster or are missing from it
-    astray: tuple[Astray, ...] | None = None  # folders of the site that are not on the volume
+    unfit: tuple[Unfit, ...] | None = None  # tables that slow the cluster down or are not replicated
+    astray: tuple[Astray, ...] | None = None  # site directories that are not on the volume
 
 
 @dataclass(frozen=True)
 class Address:
-    """The virtual IP, seen from the node; and the address of the next node in the inventory."""
+    """One node's view of the virtual IP and of the IP address of the next node in the inventory."""
 
-    held: bool | None = None  # this node has it
-    page: Page | None = None  # what answers there
-    secure: Page | None = None  # the same over TLS
-    claimants: tuple[str, ...] | None = None  # hardware addresses that answer for it, seen by a node without it
-    neighbour: tuple[str, ...] = ()  # those that answer for the next node's address
+    held: bool | None = None  # whether this node has the virtual IP
+    page: Page | None = None  # the HTTP response from the virtual IP
+    secure: Page | None = None  # the HTTPS response from the virtual IP
+    claimants: tuple[str, ...] | None = None  # MAC addresses that answer for the virtual IP, if it is elsewhere
+    neighbour: tuple[str, ...] = ()  # MAC addresses that answer for the next node's IP address
 
 
 @dataclass(frozen=True)
 class Recorded:
-    """What the node has written down."""
+    """The records stored on a node: deploy lock, journal, failovers and upgrade marker."""
 
-    runs: Notes | None = None  # the cluster's lock there, and the journal's last lines
-    failovers: tuple[Failover, ...] | None = None  # the last that it knows of
-    upgrade: bool | None = None  # an upgrade of the cluster to another Debian is under way
+    runs: Notes | None = None  # the node's copy of the cluster lock, and the latest journal entries
+    failovers: tuple[Failover, ...] | None = None  # the most recent failovers that the node knows of
+    upgrade: bool | None = None  # whether an upgrade to another Debian release is in progress
 
 
 @dataclass(frozen=True)
 class Seen(AsJson):
-    """What one node said; None for what it did not say within its time."""
+    """The status of all layers on one node. A part that was not reported in time is None."""
 
     machine: Machine | None = None
     system: System = System()
@@ -117,7 +120,7 @@ class Seen(AsJson):
 
 @dataclass(frozen=True)
 class Expected:
-    """What the stack should be: the names of its nodes, and the settings."""
+    """The expected configuration of the stack: its node names and settings."""
 
     names: tuple[str, ...]
     data: Settings
@@ -125,23 +128,28 @@ class Expected:
 
 @dataclass(frozen=True)
 class Layer(AsJson):
-    """One layer: its ``problems``, sentences that begin with the node they are about; and ``state`` in a few words."""
+    """The result of checking one layer.
+
+    ``state`` is a short summary. Each message in ``problems`` begins with the name of the node it concerns, if any.
+    """
 
     state: str
     problems: tuple[str, ...] = ()
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
-        """Healthy is: no problem."""
+        """Mark the layer as healthy if it has no problems."""
         object.__setattr__(self, "healthy", not self.problems)
 
 
 @dataclass(frozen=True)
 class Report(AsJson):
-    """All layers; who holds the cluster's lock, and the last of the journal, neither of which is a problem.
+    """The status report: the result for each layer, the cluster lock and the latest journal entries.
 
-    As JSON: ``{"healthy": …, "layers": {"galera": {"healthy": …, "problems": […], "state": …}, …}, "lock": {"held": […],
-    "unknown": […]}, "journal": […]}``.
+    The lock and the journal are informational and do not affect health.
+
+    As JSON: ``{"healthy": …, "layers": {"galera": {"healthy": …, "problems": […], "state": …}, …}, "lock": {"held":
+    […], "unknown": […]}, "journal": […]}``.
     """
 
     layers: Mapping[str, Layer]
@@ -150,11 +158,11 @@ class Report(AsJson):
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
-        """Healthy is: every layer."""
+        """Mark the report as healthy if every layer is healthy."""
         object.__setattr__(self, "healthy", all(layer.healthy for layer in self.layers.values()))
 
     def screen(self, now: float) -> str:
-        """Return it for a person's screen."""
+        """Format the report as text for the terminal."""
         lines = []
         for name, layer in self.layers.items():
             lines.append(f"{name:8} {'healthy' if layer.healthy else 'PROBLEM'}  {layer.state}".rstrip())

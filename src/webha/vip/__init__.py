@@ -1,4 +1,4 @@
-"""The virtual IP (§2.3.3-2.3.4): where it may be, who lets go of it, how it is handed over."""
+"""The virtual IP: its placement, release and handover (how-to §2.3.3-2.3.4)."""
 
 from webha.deploys import of_task
 

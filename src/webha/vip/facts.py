@@ -1,4 +1,4 @@
-"""Where the virtual IP is on a node, or would be."""
+"""Facts about the network interface that has the virtual IP on a node, or would have it."""
 
 from shlex import quote
 
@@ -8,24 +8,43 @@ from webha.machine import networkd
 
 
 class Devices(Probe[tuple[str, ...]]):
-    """The node's devices that hold the address ``vip``, each as ``eth0 10.0.0.250/24``."""
+    """The network devices that have the virtual IP, each with the address and its prefix length.
+
+    + vip: the virtual IP address
+
+    Example::
+
+        host.get_fact(VipDevices, vip="10.0.0.250")
+        # ("eth0 10.0.0.250/32",)
+    """
 
     def command(self, vip: str) -> str:
         return probe.script({"devices": f"ip -4 -o address show to {quote(vip)}/32"})
 
     def answer(self, answers: probe.Answers) -> tuple[str, ...]:
-        """Read ``2: eth0    inet 10.0.0.250/24 brd …``."""
-        found = []
+        """Parse lines of the form ``2: eth0    inet 10.0.0.250/24 brd …``."""
+        devices = []
         for line in answers["devices"].lines:
             _, device, family, address, *_ = line.split()
             if family != "inet":
                 raise probe.ProbeError(line)
-            found.append(f"{device} {address}")
-        return tuple(found)
+            devices.append(f"{device} {address}")
+        return tuple(devices)
 
 
 class Networkd(Probe[networkd.Link | None]):
-    """The link of the virtual IP, whether systemd-networkd manages it, and whether it leaves the address there."""
+    """The network link for the virtual IP, and its systemd-networkd configuration.
+
+    The value shows whether networkd manages the link, and whether the drop-in that makes it keep the address is
+    installed. It is None if no link leads to the address.
+
+    + vip: the virtual IP address
+
+    Example::
+
+        host.get_fact(VipLink, vip="10.0.0.250")
+        # Link(device="eth0", file="/run/systemd/network/10-netplan-eth0.network", kept=True)
+    """
 
     def command(self, vip: str) -> str:
         return probe.script(networkd.questions(vip))

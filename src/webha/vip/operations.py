@@ -1,4 +1,4 @@
-"""The virtual IP on a node, without the cluster."""
+"""Operations for the virtual IP that act on a single node and do not involve Pacemaker."""
 
 from collections.abc import Iterable
 
@@ -13,28 +13,43 @@ from webha.vip.facts import Devices, Networkd
 
 @operation()
 def watched(vip: str, files: Iterable[File], networkd: str) -> Commands:
-    """Own the ``files`` that look after the virtual IP, and ``networkd``, by which systemd-networkd leaves it on a link that it manages.
+    """Install the virtual IP's support files, and a drop-in that makes networkd keep the address.
 
-    Does nothing where all is there; refuses as :func:`webha.machine.operations.placed` does, and where networkd does not say.
+    The drop-in is installed only if systemd-networkd manages the link. The operation fails if that cannot be
+    determined, and in the same cases as :func:`webha.machine.operations.placed`.
+
+    + vip: the virtual IP address
+    + files: the units and configuration files of the readiness, guard and handover services
+    + networkd: content of the drop-in for the link's .network file
+
+    Example::
+
+        support_files(vip="10.0.0.250", files=unit_files, networkd=render("vip/networkd.conf.j2"))
     """
     link = host.get_fact(Networkd, vip=vip)
     if link is None:
         raise shell.RefusedError(f"cannot tell whether systemd-networkd manages the link of {vip}: networkctl status")
-    kept = [File(drop_in(link.file), networkd)] if link.file else []
-    yield from placed._inner(files=[*files, *kept])
+    drop_ins = [File(drop_in(link.file), networkd)] if link.file else []
+    yield from placed._inner(files=[*files, *drop_ins])
 
 
 @operation()
 def address_removed(vip: str) -> Commands:
-    """Own that no device of this node holds ``vip``, which is no resource of the cluster's any more.
+    """Remove the virtual IP from this node's devices after its Pacemaker resource has been deleted.
 
-    Pacemaker stops a resource that was taken out of its configuration with what it remembers of it. Seen in the lab after corosync
-    was killed and came back: the agent's stop said "Unable to find nic or netmask", was counted as done, and left the address
-    where it was. Does nothing where no device holds it.
+    Pacemaker stops a deleted resource with the parameters it remembers, which is not always enough. After Corosync has
+    been killed and restarted, the agent's stop action can report "Unable to find nic or netmask", count as successful,
+    and leave the address in place (observed in the lab).
+
+    + vip: the virtual IP address
+
+    Example::
+
+        remove_address(vip="10.0.0.250")
     """
     devices = read_or_refuse(Devices, f"cannot tell whether this node has {vip}: ip address", vip=vip)
     if not devices:
         host.noop(f"no device has {vip}")
-    for one in devices:
-        device, address = one.split()
+    for entry in devices:
+        device, address = entry.split()
         yield shell.run("ip", "address", "del", address, "dev", device)
