@@ -1,10 +1,11 @@
-"""The programs that live on the nodes: Python's standard library only, 3.11 to 3.13, shipped as one zipapp.
+"""Programs that run on the nodes, shipped as one zipapp.
 
-A program is a module with a ``Values`` dataclass, its section of /etc/webha/node.json, and a ``main`` that takes them. It imports
-what it needs when it starts and nothing later: the archive may be replaced under it.
+They use only the standard library of Python 3.11 to 3.13. Each program is a module with a ``Values`` dataclass, which
+holds its section of /etc/webha/node.json, and a ``main`` function that takes those values. A program imports everything
+it needs at startup and nothing later, because a deploy may replace the archive while it runs.
 """
 
-# The name on the command line, and of the section in node.json: its module.
+# Maps each program's name, as used on the command line and for its section in node.json, to its module.
 PROGRAMS = {
     "alert": "webha_node.alerts.trial",
     "aside": "webha_node.self_isolation",

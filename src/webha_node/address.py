@@ -1,4 +1,4 @@
-"""Who holds the virtual IP, and how it is made to leave."""
+"""Helpers to check whether this node holds the virtual IP and to move it to another node."""
 
 import contextlib
 import re
@@ -9,15 +9,16 @@ from webha_node import attributes
 from webha_node.commands import run, wait_until
 
 LEAVE = attributes.telling(0)
-NOTE = Path("/run/webha/leaving")  # until when readiness says the same, in seconds of the clock that only goes forward
-AWAY = 10.0  # seconds
+NOTE = Path("/run/webha/leaving")  # Holds the monotonic time until which webha-ready also publishes a score of 0.
+AWAY = 10.0
 TRIE = Path("/proc/net/fib_trie")
 
 
 def held(vip: str) -> bool:
-    """Whether the virtual IP is this node's, by the kernel's own table; what cannot be read counts as held.
+    """Return True if the kernel's routing table lists the virtual IP as local, or cannot be read.
 
-    Not by binding a socket to it, which any address allows where net.ipv4.ip_nonlocal_bind is set (every HAProxy guide does).
+    Binding a socket to the address would not be a valid test. With net.ipv4.ip_nonlocal_bind, which every HAProxy guide
+    sets, any address can be bound.
     """
     try:
         table = TRIE.read_text()
@@ -27,7 +28,10 @@ def held(vip: str) -> bool:
 
 
 def ask_to_leave() -> tuple[str, ...]:
-    """Return the command that makes the address leave, after a note by which readiness does not call it back at once."""
+    """Write the handover marker, and return the command that moves the virtual IP away.
+
+    The marker stops webha-ready from attracting the virtual IP back immediately.
+    """
     with contextlib.suppress(OSError):
         NOTE.parent.mkdir(parents=True, exist_ok=True)
         NOTE.write_text(f"{time.monotonic() + AWAY}\n")
@@ -35,7 +39,10 @@ def ask_to_leave() -> tuple[str, ...]:
 
 
 def leaving() -> bool:
-    """Whether somebody here wants the address away for now; a note that cannot be read is none."""
+    """Return True if a local program has recently asked for the virtual IP to move away.
+
+    A marker that cannot be read counts as no request.
+    """
     try:
         return 0 < float(NOTE.read_text()) - time.monotonic() <= AWAY
     except (OSError, ValueError):
@@ -43,7 +50,7 @@ def leaving() -> bool:
 
 
 def left(vip: str, seconds: float) -> bool:
-    """Make the virtual IP leave, if it is here; whether it is elsewhere within ``seconds``."""
+    """Move the virtual IP away if this node holds it, and return True if it is gone within ``seconds``."""
     if held(vip):
         run(*ask_to_leave(), seconds=5)
     return wait_until(lambda: not held(vip), seconds, 0.1)

@@ -1,4 +1,4 @@
-"""The nodes' attributes that Pacemaker carries for us: what is told of this node, and what the others told."""
+"""Access to the Pacemaker node attributes through which the nodes share their state."""
 
 import re
 import threading
@@ -8,34 +8,38 @@ from pathlib import Path
 from webha_node.commands import said
 from webha_node.corosync_log import Log
 
-READY = "webha-ready"  # how well this node could serve; the virtual IP prefers the highest
-BEST = 1000  # where all works
-GALERA = "webha-galera"  # what its keeper says of its mariadbd; private: never in the CIB, gone with the node
-NOTE = "webha-maintenance"  # since when a node is out of service for planned work, and why; lasting, there until the node is whole again
+READY = "webha-ready"  # The node's readiness score. The virtual IP prefers the highest score.
+BEST = 1000  # The score of a node on which everything works.
+GALERA = "webha-galera"  # The Galera keeper's report on mariadbd. Private: it is never written to the CIB and disappears with its node.
+NOTE = "webha-maintenance"  # Since when and why a node is out of service for planned work. Permanent: it stays until the node is healthy again.
 
 LOG = Path("/var/log/pacemaker/pacemaker.log")
 CACHE_SECONDS = 30.0
 
 
-def telling(value: int) -> tuple[str, ...]:
-    """Return the command that tells how ready this node is, at once."""
-    return ("attrd_updater", "-n", READY, "-U", str(value), "-d", "0")
+def telling(score: int) -> tuple[str, ...]:
+    """Return the command that publishes this node's readiness score without delay."""
+    return ("attrd_updater", "-n", READY, "-U", str(score), "-d", "0")
 
 
 def tell(name: str, value: str) -> bool:
-    """Give this node's value of a private attribute, one that is never in the CIB and gone with the node; whether Pacemaker took it."""
+    """Set this node's value of a private attribute, and return True if Pacemaker accepted it.
+
+    A private attribute is never written to the CIB and disappears with its node.
+    """
     return said("attrd_updater", "-n", name, "-p", "-U", value) is not None
 
 
 def hear(name: str, seconds: float = 5.0) -> dict[str, str]:
-    """Return what each node said last; nothing where Pacemaker does not answer."""
+    """Return each node's value of an attribute, or an empty dict if Pacemaker does not answer."""
     return of_all(said("attrd_updater", "-n", name, "-A", "-Q", seconds=seconds) or "", name)
 
 
 class CachedReader:
-    """Reads an attribute of all nodes again only when it may have changed: each attrd_updater costs 20 ms of CPU time.
+    """A reader that queries an attribute of all nodes only when it may have changed.
 
-    Pacemaker logs every change of an attribute. Once the log has shown one, it is trusted for 30 s at a time.
+    Each call of attrd_updater costs 20 ms of CPU time. Pacemaker logs every change of an attribute, so once the log has
+    shown one change, the reader relies on the log for 30 s at a time.
     """
 
     def __init__(self, name: str) -> None:
@@ -51,7 +55,7 @@ class CachedReader:
                 lines, self._is_logged = "", False
             changed = f"Setting {self._name}[" in lines
             self._is_logged |= changed
-            # pacemakerd logs when its daemons start or end; attrd when it drops the values of a lost node.
+            # pacemakerd logs when its daemons start or exit, and attrd logs when it drops the values of a lost node.
             if changed or " pacemakerd " in lines or "Removing all " in lines or time.monotonic() > self._expires:
                 self._values = hear(self._name)
                 self._expires = time.monotonic() + CACHE_SECONDS if self._values and self._is_logged else 0.0
@@ -59,6 +63,9 @@ class CachedReader:
 
 
 def of_all(text: str, name: str) -> dict[str, str]:
-    """Read attrd_updater's answer, host to value: name="…" host="…" value="…", also in its XML."""
+    """Parse attrd_updater's output into a mapping from host to the value of attribute ``name``.
+
+    Both the plain and the XML output have lines with name="…" host="…" value="…".
+    """
     rows = (dict(re.findall(r'(\w+)="([^"]*)"', line)) for line in text.splitlines())
     return {row["host"]: row["value"] for row in rows if row.get("name") == name and "host" in row and "value" in row}

@@ -1,16 +1,19 @@
-"""Whether the cluster's daemons were taken away under the services, by a person: Pacemaker's detach, as its upgrade needs it.
+"""Detection of a detach, in which an administrator stops the cluster daemons but not the services.
 
-With maintenance mode on, Pacemaker leaves what it has started alone, its own end included. So the address may stay where it is
-although no quorate corosync is heard, as long as all of this is true:
+A Pacemaker upgrade needs such a detach. In maintenance mode Pacemaker leaves its resources running, even when it exits.
+The virtual IP may therefore stay on this node without a quorate Corosync, as long as all of the following hold:
 
-- maintenance mode is on, by Pacemaker's configuration on this disk: with it, nobody else starts the address;
-- corosync here was stopped in order, or was started again since; or it runs, and whoever is missing has left in order. One that was
-  killed, has failed, hangs or lost its peers to a cut network is no detach: the guard lets go as ever;
-- this node reaches a majority of the nodes over the network: who may end maintenance mode meanwhile can be heard;
-- nobody else answers for the address. Somebody who ends maintenance mode while this node is away makes another one start it, and
-  that one says so on the network.
+- Maintenance mode is on according to Pacemaker's configuration on the local disk, so no other node starts the virtual
+  IP.
+- The local Corosync was stopped cleanly, and may have been restarted since; or it is running and all missing nodes left
+  cleanly. If Corosync was killed, has failed, hangs or has lost its peers through a network failure, this is not a
+  detach, and the guard releases the virtual IP as usual.
+- This node reaches a majority of the nodes over the network, so it can hear any nodes that might end maintenance mode
+  in the meantime.
+- No other machine answers for the virtual IP. If someone ends maintenance mode while this node is detached, another
+  node starts the virtual IP and answers for it on the network.
 
-The last two are asked anew each time. A node that stood still is never excused.
+The last two conditions are checked again every time. A node that was frozen never keeps the virtual IP.
 """
 
 import time
@@ -21,13 +24,14 @@ from webha_node import maintenance
 from webha_node.commands import run
 from webha_node.reach import out_of_reach
 
-SURE = 1.0  # seconds
-# How systemd saw the last corosync end, written by our drop-in of its unit: "success" is in order. Gone once there is a majority again.
+SURE = 1.0
+# systemd's result for the last Corosync process, written by the managed drop-in of its unit. "success" means a clean
+# stop. The file is removed as soon as there is quorum again.
 NOTE = Path("/run/webha/corosync.ended")
 
 
 def ended_in_order() -> bool:
-    """Whether the corosync before the one that runs was stopped in order, and no majority was heard since."""
+    """Return True if the previous Corosync process stopped cleanly and there has been no quorum since."""
     try:
         return NOTE.read_text().strip() == "success"
     except OSError:
@@ -35,64 +39,74 @@ def ended_in_order() -> bool:
 
 
 def corosync() -> str:
-    """Return what became of corosync: ``stopped`` in order, ``runs``, or ``failed``, which is also what cannot be asked."""
-    shown = run("systemctl", "show", "-p", "ActiveState", "-p", "Result", "corosync.service")
-    values = dict(line.split("=", 1) for line in shown.stdout.splitlines() if "=" in line)
-    if shown.returncode != 0 or values.get("Result") != "success":
+    """Return the state of corosync.service: ``stopped`` (cleanly), ``runs`` or ``failed``.
+
+    A state that cannot be queried counts as ``failed``.
+    """
+    result = run("systemctl", "show", "-p", "ActiveState", "-p", "Result", "corosync.service")
+    unit_properties = dict(line.split("=", 1) for line in result.stdout.splitlines() if "=" in line)
+    if result.returncode != 0 or unit_properties.get("Result") != "success":
         return "failed"
     return {"inactive": "stopped", "deactivating": "stopped", "active": "runs", "activating": "runs"}.get(
-        values.get("ActiveState", ""), "failed"
+        unit_properties.get("ActiveState", ""), "failed"
     )
 
 
 def alone_with(vip: str) -> bool:
-    """Whether nobody else on the network answers for the address; where that cannot be asked, somebody may."""
-    shown = run("ip", "-4", "-o", "address", "show")
-    devices = [line.split()[1] for line in shown.stdout.splitlines() if f" {vip}/" in line]
-    # arping(8): with -D, 0 where no reply was received
+    """Return True if no other machine answers ARP for the virtual IP; False if one does or might."""
+    result = run("ip", "-4", "-o", "address", "show")
+    devices = [line.split()[1] for line in result.stdout.splitlines() if f" {vip}/" in line]
+    # With -D, arping(8) exits with 0 if it received no reply.
     return bool(devices) and all(
         run("arping", "-D", "-q", "-c", "1", "-w", "1", "-I", device, vip).returncode == 0 for device in devices
     )
 
 
 class Detach:
-    """What is known of the detach under way; ``nodes``: name to address."""
+    """A tracker of the detach in progress, if any; ``nodes`` maps node names to addresses."""
 
     def __init__(self, name: str, nodes: Mapping[str, str], vip: str) -> None:
         self.name, self.nodes, self.vip = name, nodes, vip
         self.begun = False
-        self.refused: float | None = None  # since when there was no excuse
+        self.refused: float | None = None  # Since when the conditions for a detach have not been met.
 
     def keeps(self, missing: Collection[str], departed: Collection[str]) -> bool:
-        """Whether the address may stay: with an excuse, and for a second without, as the log may tell late who left in order.
+        """Return True if the virtual IP may stay: during a safe detach, and otherwise for one second.
 
-        In maintenance mode nobody else takes the address in that second.
+        The grace period exists because the log may be late in showing which nodes left cleanly. In maintenance mode no
+        other node takes the virtual IP during that second.
         """
-        excused, now = self.excuses(missing, departed), time.monotonic()
-        self.refused = None if excused else now if self.refused is None else self.refused
+        is_safe, now = self.excuses(missing, departed), time.monotonic()
+        self.refused = None if is_safe else now if self.refused is None else self.refused
         return self.refused is None or now - self.refused < SURE
 
     def calm(self, heard: bool) -> None:
-        """There is no reason to let go; with ``heard`` because there is a majority."""
+        """Reset the grace period when there is no reason to release the virtual IP.
+
+        If ``has_quorum`` is True, the detach ends as well.
+        """
         self.refused = None
         if heard:
             self.over()
 
     def excuses(self, missing: Collection[str], departed: Collection[str]) -> bool:
-        """Whether silence, or a lost majority, is a person's doing: ``missing`` nodes are no members, ``departed`` left in order."""
+        """Return True if a deliberate detach explains the missing quorum and the virtual IP is safe here.
+
+        ``missing`` are the nodes that are not members, and ``departed`` are those that left cleanly.
+        """
         state = corosync() if maintenance.on() else "failed"
-        left = bool(missing) and set(missing) <= set(departed)
-        if not (state == "stopped" or (state == "runs" and (left or ended_in_order()))):
+        all_left_cleanly = bool(missing) and set(missing) <= set(departed)
+        if not (state == "stopped" or (state == "runs" and (all_left_cleanly or ended_in_order()))):
             self.over()
             return False
         if not self.begun:
             self.begun = True
             print("the cluster's daemons are detached in maintenance mode: the address stays", flush=True)
-        away = out_of_reach({name: where for name, where in self.nodes.items() if name != self.name})
-        return 2 * len(away) < len(self.nodes) and alone_with(self.vip)
+        unreachable = out_of_reach({name: node_address for name, node_address in self.nodes.items() if name != self.name})
+        return 2 * len(unreachable) < len(self.nodes) and alone_with(self.vip)
 
     def over(self) -> None:
-        """The detach has ended, or there was none."""
+        """Mark the detach as ended, and log that if one was in progress."""
         if self.begun:
             self.begun = False
             print("no longer detached", flush=True)

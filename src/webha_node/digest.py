@@ -1,6 +1,7 @@
-"""What a program is made of: its own code, its own values and its unit, as one digest.
+"""A digest of a program's code, settings and systemd unit, used to decide on restarts.
 
-A daemon notes it when it starts; the deploy compares the note with what is on disk and restarts a daemon only where they differ.
+A daemon records its digest when it starts. A deploy compares the record with the digest of what is on disk, and
+restarts the daemon only if they differ.
 """
 
 import json
@@ -16,21 +17,22 @@ NOTES = Path("/run/webha")
 
 
 def of(program: str, unit: str) -> str:
-    """Return the digest of ``program`` as it is on disk now. Raises ValuesError, OSError, and what its import raises.
+    """Return the digest of ``program`` as it is on disk now.
 
-    Its code is every module of ours that has been imported with it. Only in a process that has no other program's in it.
+    The digest covers every webha_node module that has been imported, so call this only in a process that has not
+    imported another program. Raises ValuesError, OSError, and any exception from importing the program.
     """
     import_module(PROGRAMS[program])
-    told = sha256()
-    for name in sorted(one for one in sys.modules if one.partition(".")[0] == "webha_node"):
-        told.update(f"{name}\n{_source(name)}\n".encode())
-    told.update(f"{json.dumps(values.section(program))}\n".encode())
-    told.update((UNITS / unit).read_bytes())
-    return told.hexdigest()
+    hasher = sha256()
+    for name in sorted(module_name for module_name in sys.modules if module_name.partition(".")[0] == "webha_node"):
+        hasher.update(f"{name}\n{_source(name)}\n".encode())
+    hasher.update(f"{json.dumps(values.section(program))}\n".encode())
+    hasher.update((UNITS / unit).read_bytes())
+    return hasher.hexdigest()
 
 
 def note(program: str, unit: str) -> None:
-    """Leave the digest where the deploy looks for it."""
+    """Write the program's digest to the file in which a deploy looks for it."""
     NOTES.mkdir(parents=True, exist_ok=True)
     (NOTES / f"{unit}.sha256").write_text(f"{of(program, unit)}\n")
 

@@ -1,15 +1,23 @@
-"""Puts right on this node what Gluster leaves as it is; run by webha-docroot.timer.
+"""Repair of the local Gluster mount and brick in cases where Gluster does not recover by itself.
 
-- The docroot is mounted where it is missing, or where its client has died ("Transport endpoint is not connected", which a
-  client without a majority of bricks says too, and is left alone). One that is slow may be waiting for a peer.
-- This node's brick is started again where its process has died: glusterd does that only when it starts itself.
-- So is a brick that runs and that no client finds: after a power cut of all nodes glusterd was seen to start one twice at once, and to know
-  no port of it then ("Online Y", "TCP Port N/A"), for good: clients that had found it stay, and no other one finds it. `gluster volume start force` does not help: the process has to end first.
-- A brick whose directory lost its identity (emptied under it, or another disk) is stopped: it would go on in ruins.
-- A client (the mount's, or the self-heal daemon) that does not connect to a brick that serves is started anew. After a peer
-  that stood still or was cut off, Gluster's clients were seen to stop trying for good: every write then leaves a debt at that
-  brick, and nobody pays it. The node that holds the virtual IP hands it over first: visitors must not see an empty docroot.
-- The current release is fetched if this node's disk lacks it, and Apache is reloaded if an interrupted switch did not do that.
+webha-docroot.timer runs this program, which does the following:
+
+- It mounts the docroot if the mount is missing or its client has died ("Transport endpoint is not connected"). A client
+  without a majority of bricks reports the same error and is left alone. So is a slow client, which may be waiting for a
+  peer.
+- It restarts this node's brick if the process has died. glusterd does that only when glusterd itself starts.
+- It restarts a brick that runs but that clients cannot find. After a power cut on all nodes, glusterd was observed to
+  start a brick twice at once and then never to know its port ("Online Y", "TCP Port N/A"). Clients that had already
+  found the brick stay connected, but no other client finds it. `gluster volume start force` does not help until the
+  process has exited.
+- It stops a brick whose directory has lost the volume ID, because the directory was emptied or the disk replaced.
+  Otherwise the brick would keep running on a broken directory.
+- It restarts a client (the mount or the self-heal daemon) that does not connect to a running brick. After a peer was
+  frozen or cut off, Gluster clients were observed to stop reconnecting permanently. Every write then leaves a pending
+  heal for that brick, and nothing heals it. The active node hands over the virtual IP before it remounts, because
+  visitors must not see an empty docroot.
+- It fetches the current release if this node's disk lacks it, and reloads Apache if an interrupted release switch did
+  not.
 """
 
 import os
@@ -27,25 +35,31 @@ from webha_node.site import distribute, fetch, layout, serving
 from webha_node.values import PATH
 
 TIMER = "webha-docroot.timer"
-# A start of Python costs more than a look: so many looks by one process, and the seconds between two, which are the timer's, too.
+# Starting Python costs more than a check, so one process runs several checks. The interval is the same as the timer's.
 LOOKS, EVERY = 30, 10.0
-# Looks in a row, ten seconds apart, that a client may be without a connection: it tries every three seconds.
+# The number of consecutive failed checks, ten seconds apart, that triggers a repair. A working client tries to
+# reconnect every three seconds.
 PATIENCE = 2
-# The same where starting it anew did not help: doubled each time, or the address would go round for ever.
+# The limit doubles, up to this value, each time a client restart does not help. Otherwise the virtual IP would move
+# from node to node forever.
 LONGEST = 32
-HANDOVER = 5.0  # seconds that the virtual IP may take to leave
-# With --xml Gluster's command ends with 0 also when it is refused: only its words tell.
+HANDOVER = 5.0  # Time allowed for the virtual IP to move.
+# With --xml, the gluster command exits with 0 even when it is refused. Only its output shows the refusal.
 LOCKED = re.compile("Another transaction|Locking failed")
 TRIES = 6
 NOTES = Path("/run/webha/gluster-clients")
-# Exists until Gluster has recorded that this node's new brick lacks everything. Started before that, it would be trusted.
+# This file exists until Gluster has recorded that this node's new brick needs a full heal. If the brick started before
+# that, Gluster would trust its contents.
 REPLACING = Path("/var/lib/webha/gluster-replacing")
 VOLUMES = Path("/var/lib/glusterd/vols")
 
 
 @dataclass(frozen=True)
 class Values:
-    """``unit``: the mount's; ``nodes``: name to address."""
+    """Settings of the docroot keeper.
+
+    ``unit`` is the systemd unit of the mount, and ``nodes`` maps node names to addresses.
+    """
 
     volume: str
     brick: str
@@ -56,48 +70,52 @@ class Values:
 
 
 class Keeper:
-    """One look at one node, and what it does there."""
+    """The checks and repairs for the Gluster mount, brick and self-heal daemon of one node."""
 
     def __init__(self, values: Values) -> None:
         self.values = values
-        self._healthy: dict[str, frozenset[str] | None] = {}  # the clients at the last healthy look, with their sockets
-        self._brick = ""  # and the brick's process
-        # Anchored: whoever reads glustershd.log is no self-heal daemon.
+        self._healthy: dict[str, frozenset[str] | None] = {}  # Client PID to sockets, at the last healthy check.
+        self._brick = ""  # The brick's process at the last healthy check.
+        # The patterns are anchored, so that a process that reads glustershd.log is not mistaken for the self-heal
+        # daemon.
         self.clients = {
             "self-heal": "^/usr/sbin/glusterfs .*glustershd",
             "mount": f"^/usr/sbin/glusterfs .* {re.escape(values.root)}$",
         }
 
-    def run(self, *words: str, seconds: float = 30) -> subprocess.CompletedProcess[str]:
-        return commands.run(*words, seconds=seconds)
+    def run(self, *argv: str, seconds: float = 30) -> subprocess.CompletedProcess[str]:
+        return commands.run(*argv, seconds=seconds)
 
-    def gluster(self, *words: str) -> subprocess.CompletedProcess[str]:
-        """Ask glusterd, and again while another node has its lock: nodes that started together look at the same moment."""
+    def gluster(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """Run a gluster command, retrying while another node holds glusterd's lock.
+
+        Nodes that booted together run their checks at the same moment.
+        """
         for _ in range(TRIES):
-            done = self.run("gluster", "--mode=script", *words, seconds=25)
-            if not LOCKED.search(done.stdout + done.stderr):
+            result = self.run("gluster", "--mode=script", *arguments, seconds=25)
+            if not LOCKED.search(result.stdout + result.stderr):
                 break
-            time.sleep(random.uniform(0.2, 1.0))  # noqa: S311 -- only so that the nodes fall out of step
-        return done
+            time.sleep(random.uniform(0.2, 1.0))  # noqa: S311 (only jitter, to spread out the nodes' retries)
+        return result
 
     def pids(self, pattern: str, *options: str) -> list[str]:
-        """Return the processes whose command line is like that."""
+        """Return the IDs of the processes whose command line matches ``pattern``."""
         return self.run("pgrep", *options, "-f", pattern).stdout.split()
 
     def mounted(self) -> bool:
-        """Whether there is a mount at the docroot, alive or dead."""
-        wanted = [self.values.root, "fuse.glusterfs"]
-        return any(line.split()[1:3] == wanted for line in Path("/proc/mounts").read_text().splitlines())
+        """Return True if GlusterFS is mounted at the docroot, even if its client has died."""
+        expected_columns = [self.values.root, "fuse.glusterfs"]
+        return any(line.split()[1:3] == expected_columns for line in Path("/proc/mounts").read_text().splitlines())
 
     def stat_root(self) -> subprocess.CompletedProcess[str]:
         return stat_mount(self.values.root)
 
     def dead(self) -> bool:
-        """Whether the mount has no client any more, or one that serves nothing."""
+        """Return True if the mount's client has died or cannot serve any files."""
         return "Transport endpoint is not connected" in self.stat_root().stderr
 
     def identified(self) -> bool | None:
-        """Whether the brick's directory carries the volume's identity; None where there is no such directory."""
+        """Return True if the brick directory has a volume ID, or None if the directory does not exist."""
         try:
             os.getxattr(self.values.brick, "trusted.glusterfs.volume-id")
         except FileNotFoundError:
@@ -115,81 +133,90 @@ class Keeper:
         sys.stderr.write(self.run("systemctl", "start", self.values.unit, seconds=80).stderr)
 
     def newest(self, kind: str) -> str | None:
-        """The client of this kind; an older one lives on for as long as somebody's shell stands in what was unmounted."""
+        """Return the PID of the newest client of this kind ("mount" or "self-heal"), or None.
+
+        An older client keeps running for as long as a shell has its working directory in the unmounted file system.
+        """
         return next(iter(self.pids(self.clients[kind], "-n")), None)
 
     def connections(self) -> str:
         return self.run("ss", "-Htnp", "state", "established").stdout
 
     def holders(self) -> list[str]:
-        """Return the nodes that have a brick, as glusterd notes it; all where it has no note yet."""
-        notes = [one.name for one in (VOLUMES / self.values.volume / "bricks").glob("*")]
-        found = [one for one in self.values.nodes if any(note.startswith(f"{one}:") for note in notes)]
-        return found or list(self.values.nodes)
+        """Return the nodes that have a brick according to glusterd's files, or all nodes if none is listed."""
+        brick_files = [path.name for path in (VOLUMES / self.values.volume / "bricks").glob("*")]
+        brick_nodes = [node for node in self.values.nodes if any(file_name.startswith(f"{node}:") for file_name in brick_files)]
+        return brick_nodes or list(self.values.nodes)
 
-    def missing(self, sockets: str, pid: str) -> list[str]:
-        """Return the nodes whose brick the process is not connected to."""
-        there = connected(sockets, pid)
-        return [name for name in self.holders() if self.values.nodes[name] not in there]
+    def missing(self, ss_output: str, pid: str) -> list[str]:
+        """Return the nodes to whose brick the client process ``pid`` is not connected."""
+        connected_addresses = connected(ss_output, pid)
+        return [name for name in self.holders() if self.values.nodes[name] not in connected_addresses]
 
     def without_majority(self) -> bool:
-        """Whether the docroot's client lives and merely has too few bricks to serve."""
+        """Return True if the mount's client is running but is connected to too few bricks to serve files."""
         client = self.newest("mount")
         return client is not None and 2 * len(self.missing(self.connections(), client)) >= len(self.holders())
 
     def brick_status(self, name: str) -> str:
-        """Return what glusterd says of the brick of that node, as XML."""
+        """Return glusterd's status of the brick on node ``name``, as XML."""
         return self.gluster("volume", "status", self.values.volume, f"{name}:{self.values.brick}", "--xml").stdout
 
     def serves(self, name: str) -> bool:
-        """Whether glusterd says that the brick of that node runs."""
+        """Return True if glusterd reports that the brick on node ``name`` is running."""
         brick = re.escape(self.values.brick)
         return bool(re.search(rf"<path>{brick}</path>.*?<status>1</status>", self.brick_status(name), re.DOTALL))
 
-    def without_port(self, brick: str) -> bool:
-        """Whether no client finds this node's brick, the process ``brick``. glusterd is asked until it has once said a port of it."""
-        note = NOTES / "with-port"
-        if note.exists() and note.read_text() == brick:
+    def without_port(self, brick_pid: str) -> bool:
+        """Return True if glusterd knows no port for the local brick, so that clients cannot find it.
+
+        Once glusterd has reported a port for the process ``brick_pid``, it is not queried again.
+        """
+        marker = NOTES / "with-port"
+        if marker.exists() and marker.read_text() == brick_pid:
             return False
-        own = next((name for name in self.values.nodes if self.pids(f"glusterfsd -s {re.escape(name)} ")), None)
-        if own is None:
+        local_node = next((name for name in self.values.nodes if self.pids(f"glusterfsd -s {re.escape(name)} ")), None)
+        if local_node is None:
             return False
-        if re.search(r"<port>\d+</port>", said := self.brick_status(own)):
-            note.parent.mkdir(parents=True, exist_ok=True)
-            note.write_text(brick)
-        return "<port>N/A</port>" in said
+        if re.search(r"<port>\d+</port>", status_xml := self.brick_status(local_node)):
+            marker.parent.mkdir(parents=True, exist_ok=True)
+            marker.write_text(brick_pid)
+        return "<port>N/A</port>" in status_xml
 
     def start_what_is_missing(self, reason: str) -> None:
-        """Make glusterd start whatever of the volume's does not run here."""
+        """Make glusterd start those processes of the volume that are not running on this node."""
         if REPLACING.exists():
             print(f"{reason}, but this node's replacement is unfinished: run tasks/nodes.py")
             return
-        done = self.gluster("volume", "start", self.values.volume, "force")
-        words = " ".join((done.stdout + done.stderr).split())
-        print(f"{reason}: {words or 'gluster did not answer in time'}")
+        result = self.gluster("volume", "start", self.values.volume, "force")
+        output = " ".join((result.stdout + result.stderr).split())
+        print(f"{reason}: {output or 'gluster did not answer in time'}")
 
     def look_after_clients(self) -> dict[str, frozenset[str] | None]:
-        """Restart clients that have stopped trying to reach a brick. Returns the fully connected ones, with their sockets."""
+        """Restart Gluster clients that have stopped trying to reach a brick.
+
+        Returns the PIDs of the fully connected clients, each with its sockets.
+        """
         clients = {kind: self.newest(kind) for kind in self.clients}
-        # Before the connections are listed, so that a change in between shows at the next look.
+        # Read the sockets before listing the connections, so that a change in between shows at the next check.
         connected_clients = {client: read_sockets(client) for client in clients.values() if client is not None}
-        sockets = self.connections()
+        ss_output = self.connections()
         for kind, client in clients.items():
             if client is None:
                 continue
-            without = self.missing(sockets, client)
-            if without:
+            disconnected = self.missing(ss_output, client)
+            if disconnected:
                 del connected_clients[client]
-            allowed = patience(kind, not without)
+            failure_limit = patience(kind, not disconnected)
             stuck = [
                 name
                 for name in self.values.nodes
-                if count(f"{kind}.{name}", name in without and self.serves(name)) >= allowed
+                if count(f"{kind}.{name}", name in disconnected and self.serves(name)) >= failure_limit
             ]
             if not stuck or (kind == "mount" and not address.left(self.values.vip, HANDOVER)):
                 continue
-            for note in NOTES.glob(f"{kind}.*"):
-                note.unlink()
+            for counter_file in NOTES.glob(f"{kind}.*"):
+                counter_file.unlink()
             count(f"{kind}-starts")
             reason = f"its client has no connection to the brick of {', '.join(stuck)}"
             if kind == "mount":
@@ -200,8 +227,11 @@ class Keeper:
         return connected_clients
 
     def is_still_healthy(self) -> bool:
-        """Whether nothing has changed since a look that found nothing wrong. Unlike a look, this starts no process."""
-        # A Gluster client closes the socket of a connection that it has lost, so the same sockets are the same connections.
+        """Return True if nothing has changed since a check that found no problem.
+
+        Unlike a full check, this starts no process.
+        """
+        # A Gluster client closes the socket of a lost connection, so the same sockets mean the same connections.
         return (
             bool(self._healthy)
             and Path("/proc", self._brick).exists()
@@ -212,7 +242,7 @@ class Keeper:
         )
 
     def look(self) -> None:
-        """Look once, and put right what is wrong."""
+        """Check the mount, the brick and the clients once, and repair any that are broken."""
         brick, self._healthy = self.values.brick, {}
         if self.mounted() and self.dead() and not self.without_majority():
             self.mount_again("its client has died")
@@ -220,25 +250,26 @@ class Keeper:
             return
         if not self.mounted():
             self.mount_again("it was not")
-        # Anchored: a shell that asks for the brick has its command line in its own.
-        runs = self.pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)}( |$)")
-        whole = self.identified()
-        if runs and not whole:
-            self.run("kill", *runs)
+        # The pattern is anchored, because a shell that searches for the brick has the same text in its own command
+        # line.
+        brick_pids = self.pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)}( |$)")
+        has_id = self.identified()
+        if brick_pids and not has_id:
+            self.run("kill", *brick_pids)
             print(f"{brick} has lost the volume's id, so its brick is stopped: tasks/status.py says how to heal it")
-        lacks_port = bool(runs and whole) and self.without_port(runs[-1])
+        lacks_port = bool(brick_pids and has_id) and self.without_port(brick_pids[-1])
         if count("port", lacks_port) >= PATIENCE:
-            self.run("kill", *runs)
+            self.run("kill", *brick_pids)
             print("glusterd knows no port of this node's brick: it is started again")
-        known = (VOLUMES / self.values.volume).is_dir()
-        if count("brick", not runs and bool(whole) and known) >= PATIENCE:
+        volume_exists = (VOLUMES / self.values.volume).is_dir()
+        if count("brick", not brick_pids and bool(has_id) and volume_exists) >= PATIENCE:
             self.start_what_is_missing("this node's brick does not run")
         clients = self.look_after_clients()
-        if runs and whole and not lacks_port and len(clients) == len(self.clients):
-            self._healthy, self._brick = clients, runs[-1]
+        if brick_pids and has_id and not lacks_port and len(clients) == len(self.clients):
+            self._healthy, self._brick = clients, brick_pids[-1]
 
     def follow(self) -> None:
-        """Have this node run the release that the volume says."""
+        """Make this node serve the release that is marked as current on the volume."""
         root = Path(self.values.root)
         if not self.mounted() or self.stat_root().returncode != 0:
             return
@@ -252,48 +283,52 @@ class Keeper:
 
 
 def noted(key: str) -> int:
-    note = NOTES / key
-    return int(note.read_text()) if note.exists() else 0
+    counter_file = NOTES / key
+    return int(counter_file.read_text()) if counter_file.exists() else 0
 
 
-def count(key: str, bad: bool = True) -> int:
-    """Count and return how many times in a row it was bad."""
+def count(key: str, failed: bool = True) -> int:
+    """Increment the counter ``key`` if ``failed``, otherwise reset it, and return its new value."""
     NOTES.mkdir(parents=True, exist_ok=True)
-    if not bad:
+    if not failed:
         (NOTES / key).unlink(missing_ok=True)
         return 0
-    seen = noted(key) + 1
-    (NOTES / key).write_text(str(seen))
-    return seen
+    failures = noted(key) + 1
+    (NOTES / key).write_text(str(failures))
+    return failures
 
 
-def patience(kind: str, whole: bool) -> int:
-    """How many bad looks in a row are too many: more after each fresh start of the client, until it is connected to all."""
-    if whole:
+def patience(kind: str, fully_connected: bool) -> int:
+    """Return the number of consecutive failed checks after which a client is restarted.
+
+    The limit doubles with each restart, and is reset once the client is connected to all bricks.
+    """
+    if fully_connected:
         (NOTES / f"{kind}-starts").unlink(missing_ok=True)
     return min(LONGEST, PATIENCE << noted(f"{kind}-starts"))
 
 
 def _deployed() -> list[int]:
-    """Return what differs once a deploy has brought other code or values."""
-    return [one.stat().st_mtime_ns for one in (Path(sys.argv[0]), PATH) if one.exists()]
+    """Return the modification times of the program archive and node.json, which a deploy changes."""
+    return [path.stat().st_mtime_ns for path in (Path(sys.argv[0]), PATH) if path.exists()]
 
 
 def main(values: Values) -> None:
-    """Look every ten seconds, while the timer is on and nothing new was deployed; the timer starts the next process.
+    """Run a check every ten seconds, while the timer is active and nothing new has been deployed.
 
-    In maintenance mode a person may have unmounted or stopped what is missing, and nothing is done.
+    The timer starts the next process. Nothing is done in maintenance mode, because an administrator may have unmounted
+    or stopped something on purpose.
     """
-    keeper, deployed = Keeper(values), _deployed()
-    for number in range(LOOKS):
-        if number:
+    keeper, initial_mtimes = Keeper(values), _deployed()
+    for iteration in range(LOOKS):
+        if iteration:
             time.sleep(EVERY)
-        if _deployed() != deployed:
+        if _deployed() != initial_mtimes:
             return
         if maintenance.on():
             continue
         if not keeper.is_still_healthy():
-            if number and keeper.run("systemctl", "is-active", "-q", TIMER).returncode != 0:
+            if iteration and keeper.run("systemctl", "is-active", "-q", TIMER).returncode != 0:
                 return
             keeper.look()
         keeper.follow()

@@ -1,6 +1,8 @@
-"""The archive's command line: ``node.pyz PROGRAM [UNIT]`` runs a program, ``node.pyz digest PROGRAM UNIT`` says what it is made of.
+"""The command line of the node.pyz archive.
 
-With a UNIT the program notes at its start what it is made of. Ends with 78 (configuration) where the values are not as they should be.
+``node.pyz PROGRAM [UNIT]`` runs a program. If UNIT is given, the program records its digest when it starts. ``node.pyz
+digest PROGRAM UNIT`` prints the digest. The exit code is 78 (configuration error) if the program's settings are
+invalid.
 """
 
 import sys
@@ -14,21 +16,21 @@ CONFIGURATION = 78  # sysexits.h: EX_CONFIG
 USAGE = 64
 
 
-def main(words: Sequence[str] | None = None) -> int:
-    """Do what the command line says; return the exit code."""
-    given = list(sys.argv[1:] if words is None else words)
-    asked = given[:1] == ["digest"]
-    program, *unit = (given[1:] if asked else given) or [""]
-    if program not in PROGRAMS or len(unit) > 1 or (asked and not unit):
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command given on the command line, and return the exit code."""
+    arguments = list(sys.argv[1:] if argv is None else argv)
+    wants_digest = arguments[:1] == ["digest"]
+    program, *units = (arguments[1:] if wants_digest else arguments) or [""]
+    if program not in PROGRAMS or len(units) > 1 or (wants_digest and not units):
         print(f"usage: node.pyz [digest] PROGRAM [UNIT], PROGRAM one of {', '.join(PROGRAMS)}", file=sys.stderr)
         return USAGE
     try:
-        if asked:
-            return _print_digest(program, unit[0])
+        if wants_digest:
+            return _print_digest(program, units[0])
         module = import_module(PROGRAMS[program])
         values = read(module.Values, program)
-        for one in unit:
-            _note(program, one)
+        for unit_name in units:
+            _note(program, unit_name)
         module.main(values)
     except ValuesError as error:
         print(error, file=sys.stderr)
@@ -46,7 +48,10 @@ def _print_digest(program: str, unit: str) -> int:
 
 
 def _note(program: str, unit: str) -> None:
-    """A program that cannot leave its note (/run is full, say) runs all the same: the next deploy restarts it."""
+    """Record the program's digest, and only print a warning if that fails.
+
+    The program still runs if, for example, /run is full. The next deploy then restarts it.
+    """
     try:
         digest.note(program, unit)
     except OSError as error:

@@ -1,4 +1,7 @@
-"""One way to write a file that others read, seen whole or not at all, also after a power cut; and by what a file is known."""
+"""File helpers: atomic writes, checksums and ownership.
+
+A reader sees either the old or the new content of an atomically written file, even after a power cut.
+"""
 
 import ctypes
 import hashlib
@@ -12,28 +15,35 @@ _LIBC = ctypes.CDLL(None)
 
 
 def replace(path: Path, text: str, mode: int = 0o644, owner: tuple[int, int] = (-1, -1)) -> None:
-    """Have ``text`` there, with this mode whatever the umask is; ``owner``: user and group, by default who runs this. Raises OSError."""
-    new = path.with_name(f".{path.name}.new")
-    number = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(number, "w", encoding="utf-8", errors="surrogateescape") as file:
-        os.fchown(number, *owner)
-        os.fchmod(number, mode)
+    """Write ``text`` to ``path`` atomically, with the given mode regardless of the umask.
+
+    ``owner`` is a user ID and a group ID, by default those of this process. Raises OSError.
+    """
+    temp_path = path.with_name(f".{path.name}.new")
+    descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with os.fdopen(descriptor, "w", encoding="utf-8", errors="surrogateescape") as file:
+        os.fchown(descriptor, *owner)
+        os.fchmod(descriptor, mode)
         file.write(text)
         file.flush()
-        os.fsync(number)
-    new.replace(path)
+        os.fsync(descriptor)
+    temp_path.replace(path)
 
 
 def edit(path: Path, text: str) -> None:
-    """Have ``text`` in the place of the file that is there; its owner and mode stay. Raises OSError."""
-    there = path.stat()
-    replace(path, text, there.st_mode & 0o7777, (there.st_uid, there.st_gid))
+    """Replace the content of an existing file atomically, keeping its owner and mode. Raises OSError."""
+    file_stat = path.stat()
+    replace(path, text, file_stat.st_mode & 0o7777, (file_stat.st_uid, file_stat.st_gid))
 
 
-def readable_folder(folder: Path) -> None:
-    """Have a folder whose files PHP can open. Whoever came first after the boot made it: with MariaDB's umask, or a daemon's, it is closed to others."""
-    folder.mkdir(exist_ok=True)
-    folder.chmod(0o755)
+def readable_folder(directory: Path) -> None:
+    """Create a directory if necessary, and make it world-readable so that PHP can open its files.
+
+    The first process that needs the directory after boot creates it. With the umask of MariaDB or another daemon, other
+    users would have no access to it.
+    """
+    directory.mkdir(exist_ok=True)
+    directory.chmod(0o755)
 
 
 def sha256(path: Path) -> str:
@@ -43,7 +53,10 @@ def sha256(path: Path) -> str:
 
 @contextmanager
 def created_by(owner: str | None) -> Iterator[None]:
-    """Have what this thread creates be ``owner``'s from the start (setfsuid(2)): on the volume a chown costs half as much as the file."""
+    """Make ``owner`` the owner of the files that this thread creates inside the block (setfsuid(2)).
+
+    This avoids a chown, which on the Gluster volume costs half as much as creating the file.
+    """
     account = pwd.getpwnam(owner) if owner else None
     if account:
         _LIBC.setfsgid(account.pw_gid)

@@ -1,4 +1,4 @@
-"""Reads the state of a Gluster client: its mount and its connections."""
+"""Checks of a Gluster client's mount and connections."""
 
 import subprocess
 import threading
@@ -11,35 +11,41 @@ STAT_TIMEOUT = 5.0
 
 
 def stat_mount(root: str) -> subprocess.CompletedProcess[str]:
-    """Stat the mount's root, in a thread that is left behind if the mount hangs. Returns what stat(1) would."""
+    """Stat the root of a mount with a timeout, and return a result like that of stat(1).
+
+    The call runs in a thread, which is abandoned if the mount hangs.
+    """
     result = subprocess.CompletedProcess((), commands.TIMED_OUT, "", "")
 
-    def stat() -> None:
+    def stat_root() -> None:
         try:
             Path(root).stat()
             result.returncode = 0
         except OSError as error:
             result.returncode, result.stderr = 1, str(error)
 
-    thread = threading.Thread(target=stat, daemon=True)
+    thread = threading.Thread(target=stat_root, daemon=True)
     thread.start()
     thread.join(STAT_TIMEOUT)
     return result
 
 
-def connected(sockets: str, pid: str) -> set[str]:
-    """Return the addresses whose bricks the process is connected to, from ``ss -Htnp``."""
-    found = set()
-    for line in sockets.splitlines():
+def connected(ss_output: str, pid: str) -> set[str]:
+    """Return the addresses of the bricks to which process ``pid`` is connected, from ``ss -Htnp``."""
+    addresses = set()
+    for line in ss_output.splitlines():
         if f"pid={pid}," in line:
-            where, _, port = line.split()[3].rpartition(":")
+            peer_address, _, port = line.split()[3].rpartition(":")
             if port != MANAGEMENT:
-                found.add(where)
-    return found
+                addresses.add(peer_address)
+    return addresses
 
 
 def read_sockets(pid: str) -> frozenset[str] | None:
-    """Return the process's sockets, by inode. None if it has ended, or closed a file at this very moment."""
+    """Return the inodes of a process's open sockets.
+
+    Returns None if the process has no sockets, has exited, or closed a file while the list was being read.
+    """
     try:
         targets = [str(link.readlink()) for link in Path("/proc", pid, "fd").iterdir()]
     except OSError:

@@ -1,4 +1,4 @@
-"""How far a data directory of Galera's came: grastate.dat, and the position that is read from InnoDB."""
+"""Parsers for a Galera node's replication position, from grastate.dat or from InnoDB recovery."""
 
 import re
 from typing import NamedTuple
@@ -7,7 +7,10 @@ NO_HISTORY = "00000000-0000-0000-0000-000000000000"
 
 
 class Grastate(NamedTuple):
-    """/var/lib/mysql/grastate.dat: the cluster this data directory belongs to and how far it came (-1: not written down)."""
+    """The contents of /var/lib/mysql/grastate.dat: a data directory's cluster and position.
+
+    A ``seqno`` of -1 means that the position was not saved.
+    """
 
     uuid: str
     seqno: int
@@ -15,12 +18,12 @@ class Grastate(NamedTuple):
 
     @property
     def has_history(self) -> bool:
-        """Whether the directory has ever been part of a cluster."""
+        """True if the data directory has ever been part of a cluster."""
         return self.uuid != NO_HISTORY
 
 
 def parse(text: str) -> Grastate:
-    """Read grastate.dat. Raises ValueError for a file that says less than a cluster's history."""
+    """Parse grastate.dat, and raise ValueError if it lacks the UUID or a valid seqno."""
     values = dict(re.findall(r"^(\w+):[ \t]*(\S+)", text, re.MULTILINE))
     try:
         return Grastate(values["uuid"].lower(), int(values["seqno"]), values.get("safe_to_bootstrap") == "1")
@@ -29,6 +32,9 @@ def parse(text: str) -> Grastate:
 
 
 def position(text: str) -> tuple[str, int] | None:
-    """Read ``wsrep_start_position=UUID:SEQNO``, as galera_recovery prints it and Debian's unit hands it on; None: not there."""
-    found = re.search(r"wsrep_start_position=([0-9a-fA-F-]{36}):(\d+)", text)
-    return (found[1].lower(), int(found[2])) if found else None
+    """Return the UUID and seqno from ``wsrep_start_position=UUID:SEQNO``, or None if it is absent.
+
+    galera_recovery prints this option, and Debian's unit passes it on to mariadbd.
+    """
+    match = re.search(r"wsrep_start_position=([0-9a-fA-F-]{36}):(\d+)", text)
+    return (match[1].lower(), int(match[2])) if match else None

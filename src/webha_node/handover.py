@@ -1,7 +1,8 @@
-"""Run when webha-handover.service stops, so at shutdown before MariaDB, Gluster and the network do.
+"""Shutdown hook that waits for the virtual IP to move away and then stops the Gluster bricks.
 
-Waits until Pacemaker, which is being stopped beside, has handed the virtual IP over, a minute at most; then ends the bricks: one
-that ends while the network is still up says so, and one that is cut off with it would make every client wait.
+It runs when webha-handover.service stops, which at shutdown is before MariaDB, Gluster and the network stop. Pacemaker
+is being stopped at the same time, and gets at most a minute to hand over the virtual IP. A brick that exits while the
+network is still up notifies its clients, whereas one that is cut off with the network would make every client wait.
 """
 
 import time
@@ -11,26 +12,26 @@ from webha_node import maintenance
 from webha_node.address import held
 from webha_node.commands import run, wait_until
 
-LONGEST = 60.0  # seconds for the address
-PATIENCE = 20.0  # seconds for a command, while a whole machine stops
+LONGEST = 60.0  # Time allowed for the virtual IP to move.
+PATIENCE = 20.0  # Commands are slow while the whole machine is shutting down.
 NONE = 1  # pgrep(1): no process matched
 BRICK = "glusterfsd"
-LOOKS, PAUSE = 10, 0.3  # at a brick that was told to end, before it is killed
+LOOKS, PAUSE = 10, 0.3  # How long a brick gets to exit before it is killed.
 
 
 @dataclass(frozen=True)
 class Values:
-    """The virtual IP."""
+    """Settings of the shutdown hook: the virtual IP."""
 
     vip: str
 
 
 def main(values: Values) -> None:
-    """Wait for the address to leave; end the bricks where the whole machine goes down."""
-    patience = 0 if maintenance.on() else LONGEST  # in which nothing is moved
-    wait_until(lambda: not held(values.vip), patience, 0.1)
+    """Wait for the virtual IP to move away, then stop the bricks if the machine is shutting down."""
+    timeout = 0 if maintenance.on() else LONGEST  # Nothing moves in maintenance mode.
+    wait_until(lambda: not held(values.vip), timeout, 0.1)
     if run("systemctl", "is-system-running", seconds=PATIENCE).stdout.strip() != "stopping":
-        return  # only this unit was stopped
+        return  # Only this unit was stopped.
     if run("pkill", "-TERM", "-x", BRICK, seconds=PATIENCE).returncode == NONE:
         return
     for _ in range(LOOKS):

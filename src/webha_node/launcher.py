@@ -1,7 +1,8 @@
-"""What Python runs first of the archive, as its ``__main__.py``: each module is compiled once a boot, not twice at every start.
+"""The zipapp's ``__main__.py``, which caches bytecode so that each module is compiled once per boot.
 
-zipimport keeps no bytecode, and compiles a module once to learn its file's name and once to run it. The archive cannot bring bytecode along:
-that belongs to one version of Python. What is kept here may be missing, old or unwritable; then the source is compiled.
+zipimport caches no bytecode, and compiles a module twice at every start: once to find its file name and once to run it.
+The archive cannot include bytecode, because bytecode is specific to one Python version. If the cache is missing,
+outdated or not writable, the source is compiled.
 """
 
 import marshal
@@ -14,40 +15,40 @@ from pathlib import Path
 from types import CodeType
 from zipimport import zipimporter
 
-# In memory: a power cut tears no file there, and a full disk does not matter.
+# The cache is in memory, where a power cut cannot corrupt a file and a full disk does not matter.
 COMPILED = Path("/run/webha/compiled")
 
 
 class Importer(zipimporter):
-    """Imports from the archive, by way of what was compiled before."""
+    """A zip importer that reuses cached bytecode."""
 
     def get_filename(self, fullname: str) -> str:
-        ending = "/__init__.py" if self.is_package(fullname) else ".py"
-        return f"{self.archive}/{fullname.replace('.', '/')}{ending}"
+        suffix = "/__init__.py" if self.is_package(fullname) else ".py"
+        return f"{self.archive}/{fullname.replace('.', '/')}{suffix}"
 
     def get_code(self, fullname: str) -> CodeType:
-        name, kept = self.get_filename(fullname), COMPILED / fullname
-        source = self.get_data(name)
-        mark = source_hash(os.fsencode(name) + source)  # another one with each version of the bytecode (PEP 552)
+        filename, cache_path = self.get_filename(fullname), COMPILED / fullname
+        source = self.get_data(filename)
+        source_digest = source_hash(os.fsencode(filename) + source)  # Differs between bytecode versions (PEP 552).
         with suppress(OSError, EOFError, ValueError):
-            if (content := kept.read_bytes()).startswith(mark):
-                code: CodeType = marshal.loads(content[len(mark) :])  # noqa: S302 (only root writes there)
+            if (content := cache_path.read_bytes()).startswith(source_digest):
+                code: CodeType = marshal.loads(content[len(source_digest) :])  # noqa: S302 (only root writes there)
                 return code
-        code = compile(source, name, "exec", dont_inherit=True)
+        code = compile(source, filename, "exec", dont_inherit=True)
         with suppress(OSError):
-            _keep(kept, mark + marshal.dumps(code))
+            _keep(cache_path, source_digest + marshal.dumps(code))
         return code
 
 
 def _keep(path: Path, content: bytes) -> None:
-    # Not the folder above: others read in it, and a daemon's umask would shut them out.
+    # Do not create the parent directory: other users read from it, and a daemon's umask would lock them out.
     COMPILED.mkdir(mode=0o700, exist_ok=True)
-    new = path.with_name(f".{os.getpid()}")
+    temp_path = path.with_name(f".{os.getpid()}")
     try:
-        new.write_bytes(content)
-        new.replace(path)
+        temp_path.write_bytes(content)
+        temp_path.replace(path)
     finally:
-        new.unlink(missing_ok=True)
+        temp_path.unlink(missing_ok=True)
 
 
 if __name__ == "__main__":

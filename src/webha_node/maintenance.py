@@ -1,7 +1,8 @@
-"""Whether a person has put the cluster into maintenance mode, by which nothing of Pacemaker's is started, stopped or moved.
+"""Detection of Pacemaker's maintenance mode and of nodes that are out of service.
 
-Asked of Pacemaker's own configuration on this node's disk: it is there while Pacemaker runs, and is what it said last while it does
-not. Node maintenance is not it: when such a node leaves, the others start its resources.
+In maintenance mode Pacemaker does not start, stop or move any resource. The setting is read from Pacemaker's
+configuration on this node's disk, which is current while Pacemaker runs and keeps the last state while it does not.
+Maintenance of a single node is not maintenance mode: when such a node leaves, the others start its resources.
 """
 
 from functools import lru_cache
@@ -11,7 +12,7 @@ from xml.etree import ElementTree
 from webha_node.attributes import NOTE
 
 CIB = Path("/var/lib/pacemaker/cib/cib.xml")
-_TRUE = {"true", "on", "yes", "y", "1"}  # Pacemaker's
+_TRUE = {"true", "on", "yes", "y", "1"}  # The spellings that Pacemaker accepts.
 
 
 @lru_cache(maxsize=1)
@@ -27,22 +28,28 @@ def _configured(path: str) -> list[ElementTree.Element]:
 
 
 def on() -> bool:
-    """Whether maintenance-mode is on; what cannot be read, or depends on a rule, does not say so."""
-    sets = _configured("crm_config/cluster_property_set")
-    said = [
-        value.get("value", "").lower() in _TRUE and one.find("rule") is None
-        for one in sets
-        for value in one.findall("nvpair")
-        if value.get("name") == "maintenance-mode"
+    """Return True if the cluster property maintenance-mode is on.
+
+    A setting that cannot be read, or that depends on a rule, counts as off.
+    """
+    property_sets = _configured("crm_config/cluster_property_set")
+    enabled_flags = [
+        nvpair.get("value", "").lower() in _TRUE and property_set.find("rule") is None
+        for property_set in property_sets
+        for nvpair in property_set.findall("nvpair")
+        if nvpair.get("name") == "maintenance-mode"
     ]
-    return bool(said) and all(said)
+    return bool(enabled_flags) and all(enabled_flags)
 
 
 def planned() -> dict[str, str]:
-    """Return the nodes that a person has put into standby or maintenance: to since when and why, if that is told."""
-    found = {}
+    """Return the nodes that an administrator has put into standby or maintenance.
+
+    Each node maps to a note that says since when and why, or to an empty string if there is no note.
+    """
+    notes = {}
     for node in _configured("nodes/node"):
-        said = {one.get("name"): one.get("value", "") for one in node.iterfind("instance_attributes/nvpair")}
-        if {said.get("standby", "").lower(), said.get("maintenance", "").lower()} & _TRUE:
-            found[node.get("uname", "")] = said.get(NOTE, "")
-    return found
+        node_attributes = {nvpair.get("name"): nvpair.get("value", "") for nvpair in node.iterfind("instance_attributes/nvpair")}
+        if {node_attributes.get("standby", "").lower(), node_attributes.get("maintenance", "").lower()} & _TRUE:
+            notes[node.get("uname", "")] = node_attributes.get(NOTE, "")
+    return notes

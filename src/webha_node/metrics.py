@@ -1,6 +1,7 @@
-"""What a node knows of itself, as Prometheus' text format: for Debian's node exporter, which reads a folder of such files.
+"""Export of the node's state in the Prometheus text format, for Debian's node exporter.
 
-The metrics' step puts a link into that folder; where there is none, nothing is written. What is unknown is left out, never 0.
+The exporter reads a directory of such files. The deploy step for metrics puts a symlink into that directory; without
+the symlink, nothing is written. Unknown values are omitted, never reported as 0.
 """
 
 from collections.abc import Iterator, Mapping
@@ -13,7 +14,7 @@ LINK = Path("/var/lib/prometheus/node-exporter/webha.prom")
 FILE = Path("/run/webha-watch/metrics.prom")
 _HEAD = "# Written by pyinfra-webha: what this node knows of itself and of the cluster.\n"
 
-# Name in the state's values: name of the metric, and what it says.
+# Maps a key in the state's values to the metric's name and help text.
 _PLAIN = {
     "ready": ("webha_ready", "Whether this node could serve the site."),
     "overloaded": ("webha_overloaded", "Whether visitors got 503 in the last minute for lack of a PHP worker."),
@@ -35,7 +36,7 @@ _PLAIN = {
         "When the site's certificate ends.",
     ),
 }
-# Ages: as the time itself, which goes on to age where the state does not.
+# Ages are exported as timestamps, so that they keep growing even if the state is no longer updated.
 _AGES = {
     "restore_point_age": ("webha_restore_point_timestamp_seconds", "When the newest restore point was made."),
     "drill_age": ("webha_drill_timestamp_seconds", "When a restore point was last tried with success."),
@@ -43,55 +44,58 @@ _AGES = {
 
 
 def text(state: Mapping[str, Any]) -> str:
-    """Return the metrics of a state, as webha-watch writes it."""
+    """Return the metrics file for a state in the format that webha-watch writes."""
     return _HEAD + "".join(f"{line}\n" for line in _lines(state))
 
 
 def _lines(state: Mapping[str, Any]) -> Iterator[str]:
-    at, values = float(state["at"]), state["values"]
-    yield from _metric("webha_state_timestamp_seconds", "When this node last looked at itself.", {"": at})
-    for key, (name, words) in _PLAIN.items():
-        yield from _metric(name, words, {"": values.get(key)})
-    for key, (name, words) in _AGES.items():
+    timestamp, values = float(state["at"]), state["values"]
+    yield from _metric("webha_state_timestamp_seconds", "When this node last looked at itself.", {"": timestamp})
+    for key, (name, help_text) in _PLAIN.items():
+        yield from _metric(name, help_text, {"": values.get(key)})
+    for key, (name, help_text) in _AGES.items():
         age = values.get(key)
-        yield from _metric(name, words, {"": None if age is None else round(at - age)})
-    galera = values.get("galera_state")
+        yield from _metric(name, help_text, {"": None if age is None else round(timestamp - age)})
+    galera_state = values.get("galera_state")
     yield from _metric(
-        "webha_galera_state", "The state of this node's database.", {_labels(state=galera): 1} if galera else {}
+        "webha_galera_state", "The state of this node's database.", {_labels(state=galera_state): 1} if galera_state else {}
     )
-    free = values.get("disk_free") or {}
+    disk_free = values.get("disk_free") or {}
     yield from _metric(
         "webha_disk_free_ratio",
         "Free part of the file system that a folder lies on.",
-        {_labels(path=path): part for path, part in free.items()},
+        {_labels(path=path): ratio for path, ratio in disk_free.items()},
     )
     problems = state.get("problems", ())
     yield from _metric("webha_problems", "How many problems this node sees.", {"": len(problems)})
     yield from _metric(
         "webha_problem",
         "A problem that this node sees.",
-        {_labels(**{key: one.get(key, "") for key in ("code", "layer", "about")}): 1 for one in problems},
+        {_labels(**{key: problem.get(key, "") for key in ("code", "layer", "about")}): 1 for problem in problems},
     )
 
 
-def _metric(name: str, words: str, samples: Mapping[str, float | None]) -> Iterator[str]:
-    """Yield a gauge, ``samples``: labels to value; nothing where no value is known."""
+def _metric(name: str, help_text: str, samples: Mapping[str, float | None]) -> Iterator[str]:
+    """Yield the lines of one gauge, or nothing if none of its values is known.
+
+    ``samples`` maps formatted labels to values.
+    """
     known = {labels: value for labels, value in samples.items() if value is not None}
     if known:
-        yield f"# HELP {name} {words}"
+        yield f"# HELP {name} {help_text}"
         yield f"# TYPE {name} gauge"
         yield from (f"{name}{labels} {float(value):.15g}" for labels, value in known.items())
 
 
-def _labels(**given: object) -> str:
-    """Return labels as the format takes them: backslash, quote and line break escaped."""
+def _labels(**labels: object) -> str:
+    """Format Prometheus labels, escaping backslashes, quotes and line breaks."""
     escaped = {
-        key: str(value).replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n") for key, value in given.items()
+        key: str(value).replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n") for key, value in labels.items()
     }
     return "{" + ",".join(f'{key}="{value}"' for key, value in escaped.items()) + "}"
 
 
 def publish(state: Mapping[str, Any]) -> None:
-    """Write the metrics where somebody reads them. Raises OSError."""
+    """Write the metrics file if the node exporter's symlink exists. Raises OSError."""
     if LINK.is_symlink():
         files.replace(FILE, text(state))

@@ -1,17 +1,20 @@
-"""By which numbers Corosync knows the nodes: its log and votequorum name no node otherwise."""
+"""Lookup of Corosync node IDs, which are the only way its log and votequorum identify nodes."""
 
 import re
 from collections.abc import Collection
 from pathlib import Path
 
-RUNNING = Path("/run/webha/corosync.conf")  # what Corosync was started with, or took over since
+RUNNING = Path("/run/webha/corosync.conf")  # The configuration that Corosync last loaded.
 _NODE = re.compile(r"^\s*name: (\S+)\n\s*nodeid: (\d+)$", re.MULTILINE)
 
 
 def numbers(names: Collection[str]) -> dict[int, str]:
-    """Return ``names`` by their numbers; counted from 1 on where Corosync has not run since the boot."""
+    """Return a mapping from Corosync node ID to name for the nodes in ``names``.
+
+    If Corosync has not run since boot, the nodes are numbered from 1.
+    """
     try:
         text = RUNNING.read_text(encoding="utf-8")
     except OSError:
         text = ""
-    return {int(number): name for name, number in _NODE.findall(text) if name in names} or dict(enumerate(names, 1))
+    return {int(node_id): name for name, node_id in _NODE.findall(text) if name in names} or dict(enumerate(names, 1))

@@ -1,14 +1,14 @@
-"""Which nodes this one reaches over the network, whatever the cluster's daemons say."""
+"""Network reachability checks between nodes, independent of what the cluster daemons report."""
 
 import socket
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 
-MANAGEMENT = 24007  # glusterd's port: a refusal is an answer too
+MANAGEMENT = 24007  # A refused connection also proves that the node is reachable.
 
 
 def connects(address: str, port: int, seconds: float) -> bool | None:
-    """Whether somebody listens at that port; False: a connection is refused, None: there is no answer."""
+    """Return True if the port accepts a connection, False if it refuses, None if there is no answer."""
     try:
         socket.create_connection((address, port), timeout=seconds).close()
     except ConnectionRefusedError:
@@ -19,12 +19,12 @@ def connects(address: str, port: int, seconds: float) -> bool | None:
 
 
 def reached(address: str) -> bool:
-    """Whether there is an answer from there."""
-    # Longer than it takes the kernel to try a second time: one lost packet is no broken link.
+    """Return True if the host at ``address`` accepts or refuses a connection to glusterd's port."""
+    # The timeout is long enough for the kernel to retry once: one lost packet is not a broken link.
     return connects(address, MANAGEMENT, 1.3) is not None
 
 
 def out_of_reach(nodes: Mapping[str, str]) -> list[str]:
-    """The nodes, name to address, that this one does not reach."""
+    """Return the names of the nodes that this node cannot reach; ``nodes`` maps names to addresses."""
     with ThreadPoolExecutor(len(nodes)) as pool:
-        return [name for name, answers in zip(nodes, pool.map(reached, nodes.values()), strict=True) if not answers]
+        return [name for name, reachable in zip(nodes, pool.map(reached, nodes.values()), strict=True) if not reachable]

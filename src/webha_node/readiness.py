@@ -1,4 +1,4 @@
-"""What webha-ready found last, for other programs of this node: nothing is asked twice."""
+"""The latest result of webha-ready, shared so that other local programs need not repeat its checks."""
 
 import json
 import time
@@ -10,32 +10,32 @@ from pathlib import Path
 from webha_node import files
 
 NOTE = Path("/run/webha/ready.json")
-EVERY = 5.0  # seconds between two notes
-STALE = 30.0  # seconds after which webha-ready does not run any more, or hangs
+EVERY = 5.0
+STALE = 30.0  # An older report means that webha-ready has stopped or hangs.
 
 
 @dataclass(frozen=True)
 class Findings:
-    """How well this node could serve."""
+    """The result of the checks of whether this node can serve the site."""
 
-    score: int  # the attribute's value, 1000 where all is well
-    wrong: Mapping[str, str]  # volume, database, web server or disk to what is wrong with it
-    galera: Mapping[str, str]  # its status variables; none: the database does not answer
+    score: int  # The value of the readiness attribute; 1000 if everything works.
+    wrong: Mapping[str, str]  # Maps each failing part (volume, database, web server, disk) to its problem.
+    galera: Mapping[str, str]  # Galera's status variables; empty if the database does not answer.
 
 
-def note(findings: Findings) -> None:
-    """Write it down; a node whose /run is full goes on without."""
+def note(report: Findings) -> None:
+    """Write the readiness report, ignoring errors so that a node with a full /run keeps working."""
     with suppress(OSError):
         NOTE.parent.mkdir(parents=True, exist_ok=True)
-        files.replace(NOTE, json.dumps({"at": time.monotonic(), **asdict(findings)}))
+        files.replace(NOTE, json.dumps({"at": time.monotonic(), **asdict(report)}))
 
 
 def noted() -> Findings | None:
-    """Return what was written last; None where that is too long ago."""
+    """Return the latest readiness report, or None if it is missing, invalid or too old."""
     try:
-        found = json.loads(NOTE.read_text(encoding="utf-8"))
-        if time.monotonic() - float(found["at"]) > STALE:
+        data = json.loads(NOTE.read_text(encoding="utf-8"))
+        if time.monotonic() - float(data["at"]) > STALE:
             return None
-        return Findings(int(found["score"]), dict(found["wrong"]), dict(found["galera"]))
+        return Findings(int(data["score"]), dict(data["wrong"]), dict(data["galera"]))
     except (OSError, ValueError, KeyError, TypeError):
         return None

@@ -1,8 +1,9 @@
-"""Whether this node could serve the site now, as a node attribute of Pacemaker.
+"""Daemon that publishes this node's readiness to serve the site as a Pacemaker node attribute.
 
-The volume (a stat, a read and a write), MariaDB, its disk and Apache are each asked again and again in a thread of its own,
-because a process that waits for a dead file system cannot be ended. The virtual IP prefers the node whose attribute is highest, so
-it moves away from a node that is not ready, and stays where it is when none is: the least bad keeps serving.
+It repeatedly checks the volume (a stat, a read and a write), MariaDB, MariaDB's disk and Apache. Each check has its own
+thread, because a process that waits for a dead file system cannot be killed. The virtual IP prefers the node with the
+highest score. It therefore moves away from a node that is not ready, and if no node is ready, the least broken one
+keeps serving.
 """
 
 import http.client
@@ -21,13 +22,13 @@ from webha_node.commands import run
 from webha_node.site import layout, webroot
 
 DATA = "/var/lib/mysql"
-LITTLE = 200  # MB that the database's disk must have left: before it is full the address goes where there is more
+LITTLE = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.
 READY = attributes.BEST
-PART = 250  # what each thing that serves is worth on a node that is not ready
-CONFIRM = 2  # looks in a row that must be bad, or good, before one is believed
+PART = 250  # On a node that is not ready, each working service adds this much to the score.
+CONFIRM = 2  # Consecutive failed or successful checks needed to change a status.
 WRITE_EVERY = 5.0
 PUBLISH_EVERY = 10.0
-MUCH = 4096  # bytes of a page
+MUCH = 4096
 SQL = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size','wsrep_flow_control_paused_ns')"
@@ -36,26 +37,29 @@ SQL = (
 
 @dataclass(frozen=True)
 class Values:
-    """What readiness knows of its node."""
+    """Settings of the readiness daemon."""
 
     name: str
-    nodes: int  # how many there are
+    nodes: int  # The number of nodes in the cluster.
     root: str
     health_port: int
-    interval: float  # seconds between two looks at one thing
-    patience: float  # seconds that an answer may take, longer than the whole cluster waits when it loses a node
+    interval: float  # Seconds between two runs of the same check.
+    patience: float  # Timeout of a check in seconds; longer than the cluster stalls when it loses a node.
 
 
 class BrokenError(Exception):
-    """What was asked answers, and is not well."""
+    """A readiness check completed and found a problem."""
 
 
 class Opinion:
-    """What is believed of one thing, from looks that began and ended at given seconds. None until the first two agree."""
+    """The debounced status of one readiness check.
+
+    The status is unknown (None) until ``confirm`` consecutive results agree, or until a check times out.
+    """
 
     def __init__(self, patience: float, confirm: int = CONFIRM) -> None:
         self.patience, self.confirm = patience, confirm
-        self.since: float | None = None  # when the look under way began
+        self.since: float | None = None  # When the check that is now running began.
         self.problem: str | None = None
         self._good = self._bad = 0
         self._good_now: bool | None = None
@@ -64,10 +68,10 @@ class Opinion:
         self.since = now
 
     def ends(self, now: float, problem: str | None) -> None:
-        """The look ended, with this problem or none."""
-        late = self.since is not None and now - self.since > self.patience
+        """Record that a check has finished; ``problem`` is None if it succeeded."""
+        timed_out = self.since is not None and now - self.since > self.patience
         self.since = None
-        if problem is None and not late:
+        if problem is None and not timed_out:
             self._good, self._bad = self._good + 1, 0
             if self._good >= self.confirm:
                 self._good_now, self.problem = True, None
@@ -77,40 +81,43 @@ class Opinion:
                 self._good_now, self.problem = False, problem
 
     def good(self, now: float) -> bool | None:
-        """Whether it is well, None while that is not known."""
+        """Return True if the check passes, False if it fails or hangs, and None if that is not known yet."""
         if self.since is not None and now - self.since > self.patience:
             self._good, self._good_now = 0, False
             self.problem = f"no answer since {now - self.since:.0f} s"
         return self._good_now
 
 
-def score(serving: list[bool | None], well: bool | None) -> int | None:
-    """The attribute's value; None while something is not known yet. ``well``: what serves has room, and is no minority's."""
-    if None in (*serving, well):
+def score(service_results: list[bool | None], can_accept_writes: bool | None) -> int | None:
+    """Return the readiness score, or None while any result is still unknown.
+
+    ``can_accept_writes`` is True if the database has enough disk space and is not in a minority component.
+    """
+    if None in (*service_results, can_accept_writes):
         return None
-    return READY if well and all(serving) else PART * sum(map(bool, serving))
+    return READY if can_accept_writes and all(service_results) else PART * sum(map(bool, service_results))
 
 
 class Looks:
-    """One look at each thing; raises where it is not well."""
+    """The individual readiness checks, each of which raises an exception if it finds a problem."""
 
     def __init__(self, values: Values) -> None:
         self.values, self.written = values, float("-inf")
         self.connection = sql.Connection(lifetime=20)
-        self.few: tuple[float, int] | None = None  # since when the database's component has how few nodes
-        self.galera: dict[str, str] = {}  # its status variables, of the last look that was answered
+        self.few: tuple[float, int] | None = None  # Start time and size, while Galera is in a minority.
+        self.galera: dict[str, str] = {}  # Status variables from the last query; empty if it failed.
 
     def volume(self) -> None:
-        """The docroot is mounted, and can be read and written."""
+        """Check that the docroot is mounted, readable and writable."""
         root = self.values.root
-        above = os.stat(os.path.dirname(root))  # noqa: PTH116, PTH120 (as few calls as can be: each may hang)
-        if os.stat(root).st_dev == above.st_dev:  # noqa: PTH116
+        parent_stat = os.stat(os.path.dirname(root))  # noqa: PTH116, PTH120 (few system calls: each may hang)
+        if os.stat(root).st_dev == parent_stat.st_dev:  # noqa: PTH116
             raise BrokenError(f"the volume is not mounted at {root}")
         try:
             with open(f"{root}/.webha-release", "rb") as file:  # noqa: PTH123
                 file.read(64)
         except FileNotFoundError:
-            return  # no site yet: nothing of ours is put where it would be taken for somebody's
+            return  # There is no site yet. Write nothing, because the file would be mistaken for foreign content.
         _code(f"{root}/.webha-current")
         if time.monotonic() - self.written >= WRITE_EVERY:
             with open(f"{root}/.webha-ready.{self.values.name}", "w") as file:  # noqa: PTH123
@@ -118,75 +125,87 @@ class Looks:
                 file.flush()
                 os.fsync(file.fileno())
             self.written = time.monotonic()
-            if not os.path.exists(f"{root}/.webha-release"):  # noqa: PTH110 (a reset erased the site meanwhile)
-                os.unlink(f"{root}/.webha-ready.{self.values.name}")  # noqa: PTH108 (as few calls as can be)
+            if not os.path.exists(f"{root}/.webha-release"):  # noqa: PTH110 (a reset has just erased the site)
+                os.unlink(f"{root}/.webha-ready.{self.values.name}")  # noqa: PTH108 (few system calls)
 
     def database(self) -> None:
-        """MariaDB is a synced member of the primary component. One that lets nobody of ours in answers, and nothing else is known of it."""
-        done = self.connection.query(SQL, seconds=self.values.patience + 5)
-        if done.returncode != 0:
+        """Check that MariaDB is a synced member of the primary component.
+
+        A server that rejects the login passes: it does answer, and nothing more can be learned about it.
+        """
+        result = self.connection.query(SQL, seconds=self.values.patience + 5)
+        if result.returncode != 0:
             self.few, self.galera = None, {}
-            if sql.shut_out(done.stderr):
+            if sql.shut_out(result.stderr):
                 return
-            raise BrokenError((done.stderr.strip().splitlines() or ["mariadbd does not answer"])[-1])
-        state = dict(line.split("\t", 1) for line in done.stdout.splitlines())
+            raise BrokenError((result.stderr.strip().splitlines() or ["mariadbd does not answer"])[-1])
+        state = dict(line.split("\t", 1) for line in result.stdout.splitlines())
         self.galera = dict(state)
         state.pop("wsrep_flow_control_paused_ns", None)
         size = state.pop("wsrep_cluster_size", "")
-        wanted = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Synced", "wsrep_ready": "ON"}
-        few = state == wanted and size.isdigit() and 2 * int(size) <= self.values.nodes
-        self.few = ((self.few or (time.monotonic(),))[0], int(size)) if few else None
-        if state != wanted:
+        expected = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Synced", "wsrep_ready": "ON"}
+        is_minority = state == expected and size.isdigit() and 2 * int(size) <= self.values.nodes
+        self.few = ((self.few or (time.monotonic(),))[0], int(size)) if is_minority else None
+        if state != expected:
             raise BrokenError("galera: " + ", ".join(state.values()))
 
     def minority(self, now: float) -> str | None:
-        """Say that the database's component has not most of the nodes: another one may, and take writes as well.
+        """Return a message if Galera's component has lacked a majority of the nodes for some time.
 
-        Only where that lasts. Of members that stop one after the other the last is the one that serves, and those that left
-        must have been found out by their own readiness first; one that comes back is seen here before it is Synced there.
+        Another component may then have the majority and accept writes as well. The condition must persist, for two
+        reasons. When members stop one after another, the last one keeps serving, and the readiness checks of the
+        stopped nodes must detect their failure first. Also, a returning node shows up in the component here before it
+        is Synced.
         """
-        few, values = self.few, self.values
-        if few is None or now - few[0] <= values.patience + CONFIRM * values.interval:
+        component, values = self.few, self.values
+        if component is None or now - component[0] <= values.patience + CONFIRM * values.interval:
             return None
-        return f"{few[1]} of {values.nodes} nodes in its component"
+        return f"{component[1]} of {values.nodes} nodes in its component"
 
     def room(self) -> None:
-        """The database can grow."""
+        """Check that the database's disk has enough free space."""
         disk = os.statvfs(DATA)
-        left = disk.f_bavail * disk.f_frsize // 1_000_000
-        if left < LITTLE:
-            raise BrokenError(f"{left} MB free in {DATA}, but {LITTLE} are needed")
+        free_mb = disk.f_bavail * disk.f_frsize // 1_000_000
+        if free_mb < LITTLE:
+            raise BrokenError(f"{free_mb} MB free in {DATA}, but {LITTLE} are needed")
 
     def web(self) -> None:
-        """Apache answers, and what answers is PHP's: without its module Apache hands out the pages' source, with 200."""
+        """Check that Apache answers and that it executes PHP.
+
+        Without its PHP module, Apache returns the source code of a page with status 200.
+        """
         connection = http.client.HTTPConnection("127.0.0.1", self.values.health_port, timeout=self.values.patience + 5)
         try:
             connection.request("GET", "/?alive")
-            answer = connection.getresponse()
-            said = answer.read(MUCH)
+            response = connection.getresponse()
+            body = response.read(MUCH)
         finally:
             connection.close()
-        if answer.status == http.client.SERVICE_UNAVAILABLE:
+        if response.status == http.client.SERVICE_UNAVAILABLE:
             raise BrokenError("Apache answers 503: it cannot reach PHP-FPM")
-        if answer.status != http.client.OK:
-            raise BrokenError(f"Apache answers {answer.status}")
-        if said.strip() != b"alive":
+        if response.status != http.client.OK:
+            raise BrokenError(f"Apache answers {response.status}")
+        if body.strip() != b"alive":
             raise BrokenError(
-                "Apache answers without PHP" if b"<?php" in said else "the health page is not from pyinfra-webha"
+                "Apache answers without PHP" if b"<?php" in body else "the health page is not from pyinfra-webha"
             )
 
 
 def _code(link: str) -> None:
-    """The release that runs is there, and the web server, which is nobody's, begins at it and gets to it: one on this node's own disk may be missing."""
+    """Check that the current release exists, that Apache serves it, and that Apache can read it.
+
+    A release that is stored on this node's own disk may be missing. Apache neither owns the files nor is in their
+    group, so it relies on the permissions for other users.
+    """
     try:
-        target = os.readlink(link)  # noqa: PTH115 (as few calls as can be: each may hang)
+        target = os.readlink(link)  # noqa: PTH115 (few system calls: each may hang)
     except FileNotFoundError:
-        target = ""  # at the volume's top
-    own = str(layout.LOCAL)
-    release = target.removeprefix(f"{own}/").partition("/")[0] if target.startswith("/") else ""
-    begins = os.readlink(webroot.link())  # noqa: PTH115
-    if begins.startswith(f"{own}/{webroot.FOLDERS}/") and begins != f"{own}/{webroot.FOLDERS}/{release}":
-        raise BrokenError(f"Apache still serves the release {begins.rpartition('/')[2]}")
+        target = ""  # The code is at the top level of the volume.
+    local_dir = str(layout.LOCAL)
+    release = target.removeprefix(f"{local_dir}/").partition("/")[0] if target.startswith("/") else ""
+    webroot_target = os.readlink(webroot.link())  # noqa: PTH115
+    if webroot_target.startswith(f"{local_dir}/{webroot.FOLDERS}/") and webroot_target != f"{local_dir}/{webroot.FOLDERS}/{release}":
+        raise BrokenError(f"Apache still serves the release {webroot_target.rpartition('/')[2]}")
     if not release:
         return
     for path in (target, *map(str, PurePosixPath(target).parents)):
@@ -198,47 +217,47 @@ def _code(link: str) -> None:
             raise BrokenError(f"Apache cannot read the current release: {path} has mode {mode & 0o7777:o}")
 
 
-def watch(look: Callable[[], None], opinion: Opinion, interval: float) -> None:
+def watch(check: Callable[[], None], status: Opinion, interval: float) -> None:
     while True:
-        opinion.begins(time.monotonic())
+        status.begins(time.monotonic())
         try:
-            look()
+            check()
             problem = None
         except (BrokenError, OSError, http.client.HTTPException, ValueError) as error:
             problem = str(error) or type(error).__name__
-        opinion.ends(time.monotonic(), problem)
+        status.ends(time.monotonic(), problem)
         time.sleep(interval)
 
 
-def publish(value: int) -> bool:
-    """Tell Pacemaker; False where it does not run (it will be told again)."""
-    return run(*attributes.telling(value)).returncode == 0
+def publish(score_value: int) -> bool:
+    """Publish the readiness score, and return False if Pacemaker is not running; the caller retries."""
+    return run(*attributes.telling(score_value)).returncode == 0
 
 
 def main(values: Values) -> None:
-    """Look, form an opinion of each thing, and tell Pacemaker what changes, for ever."""
-    looks = Looks(values)
-    things = {"volume": looks.volume, "database": looks.database, "web server": looks.web, "disk": looks.room}
-    opinions = {name: Opinion(values.patience) for name in things}
-    for name, look in things.items():
-        threading.Thread(target=watch, args=(look, opinions[name], values.interval), daemon=True).start()
-    told, told_at, said, noted = None, 0.0, "", 0.0
+    """Run the readiness checks forever, and publish the score to Pacemaker whenever it changes."""
+    checks = Looks(values)
+    checks_by_name = {"volume": checks.volume, "database": checks.database, "web server": checks.web, "disk": checks.room}
+    statuses = {name: Opinion(values.patience) for name in checks_by_name}
+    for name, check in checks_by_name.items():
+        threading.Thread(target=watch, args=(check, statuses[name], values.interval), daemon=True).start()
+    published_score, published_at, last_summary, report_written_at = None, 0.0, "", 0.0
     while True:
         now = time.monotonic()
-        *serving, enough = [opinion.good(now) for opinion in opinions.values()]
-        apart = looks.minority(now)
-        value = 0 if leaving() else score(serving, None if enough is None else enough and not apart)
-        if value is not None:
-            wrong = {name: one.problem for name, one in opinions.items() if one.problem}
-            wrong |= {"database": apart} if apart else {}
-            words = f"not ready ({value}): " + "; ".join(map(": ".join, wrong.items())) if wrong else "ready"
-            news = re.sub(r"since \d+ s|\d+ MB free", "", words)
-            if news != said:
-                said, noted = news, 0.0
-                print(words, flush=True)
-            if now - noted > readiness.EVERY:
-                readiness.note(readiness.Findings(value, wrong, looks.galera))
-                noted = now
-            if (value != told or now - told_at > PUBLISH_EVERY) and publish(value):
-                told, told_at = value, now
+        *service_results, has_free_space = [status.good(now) for status in statuses.values()]
+        minority_problem = checks.minority(now)
+        current_score = 0 if leaving() else score(service_results, None if has_free_space is None else has_free_space and not minority_problem)
+        if current_score is not None:
+            problems = {name: status.problem for name, status in statuses.items() if status.problem}
+            problems |= {"database": minority_problem} if minority_problem else {}
+            message = f"not ready ({current_score}): " + "; ".join(map(": ".join, problems.items())) if problems else "ready"
+            summary = re.sub(r"since \d+ s|\d+ MB free", "", message)
+            if summary != last_summary:
+                last_summary, report_written_at = summary, 0.0
+                print(message, flush=True)
+            if now - report_written_at > readiness.EVERY:
+                readiness.note(readiness.Findings(current_score, problems, checks.galera))
+                report_written_at = now
+            if (current_score != published_score or now - published_at > PUBLISH_EVERY) and publish(current_score):
+                published_score, published_at = current_score, now
         time.sleep(values.interval / 4)

@@ -1,7 +1,8 @@
-"""Destroys this node's TCP connections to a node that was lost.
+"""Cleanup of this node's TCP connections to a node that has been lost.
 
-Gluster and Galera go on at once, instead of waiting for their own time-outs. Only the cluster's own nodes, and none that is a member
-again by now. Without the majority it is this node that is lost, and the others may hear each other well: nothing is done.
+Destroying the connections lets Gluster and Galera continue immediately instead of waiting for their own timeouts. This
+applies only to the cluster's own nodes, and not to one that has rejoined in the meantime. Without quorum nothing is
+done: in that case this node is the lost one, and the others may still reach each other.
 """
 
 from collections.abc import Collection, Mapping
@@ -10,28 +11,32 @@ from dataclasses import dataclass, field
 from webha_node.commands import run
 from webha_node.votequorum import DEAD, LEAVING, MEMBER
 
-LATEST = 10.0  # seconds after which a loss is no news, where the majority was away meanwhile
+LATEST = 10.0  # An older loss is ignored; this happens if there was no quorum in the meantime.
 
 
 @dataclass
 class Losses:
-    """Which of the nodes were lost: a node that was never seen as a member is not, nor one that leaves.
+    """A tracker of nodes that have dropped out of the Corosync membership.
 
-    Votequorum calls a node dead when the membership changes, and the majority gone when the nodes of the new one have told each other
-    of their votes: alone that is at once, in a minority of two or more it may take a lost token's retransmission.
+    A node that was never seen as a member, or that leaves cleanly, does not count as lost.
+
+    Votequorum reports a node as dead as soon as the membership changes, but reports the loss of quorum only after the
+    nodes of the new membership have exchanged their votes. On a single node that is immediate. In a minority of two or
+    more nodes it may take as long as the retransmission of a lost token.
     """
 
     nodes: Collection[str]
-    confirm: float  # seconds that it must last
-    members: set[str] = field(default_factory=set)  # those of the last look
+    confirm: float  # Seconds for which a node must stay lost before it is reported.
+    members: set[str] = field(default_factory=set)  # The members at the last check.
     _gone: dict[str, float] = field(default_factory=dict)
 
     def saw(
         self, states: Mapping[str, int], quorate: bool, now: float, departed: Collection[str] = frozenset()
     ) -> list[str]:
-        """Return the nodes whose connections are to be destroyed, each once, from what votequorum says of them all.
+        """Record votequorum's node states, and return the nodes whose connections should be destroyed.
 
-        Those that have ``departed`` in order are none: their machine goes on, and so do Galera and Gluster there.
+        Each loss is returned once. Nodes in ``departed`` left cleanly and are never returned: their machines are still
+        running, and so are Galera and Gluster on them.
         """
         for name in self.nodes:
             state = states.get(name)
@@ -43,19 +48,19 @@ class Losses:
             elif state == DEAD and name in self.members:
                 self.members.remove(name)
                 self._gone[name] = now
-        due = [
+        lost_nodes = [
             name
             for name, since in self._gone.items()
             if quorate and name not in departed and self.confirm <= now - since <= LATEST
         ]
-        self._gone = {name: since for name, since in self._gone.items() if name not in due and now - since <= LATEST}
-        return due
+        self._gone = {name: since for name, since in self._gone.items() if name not in lost_nodes and now - since <= LATEST}
+        return lost_nodes
 
 
 def reap(name: str, address: str) -> None:
-    done = run("ss", "-H", "-t", "-K", "dst", address, seconds=10)
-    if done.returncode == 0:
-        told = f"{len(done.stdout.splitlines())} connections to it destroyed"
+    result = run("ss", "-H", "-t", "-K", "dst", address, seconds=10)
+    if result.returncode == 0:
+        outcome = f"{len(result.stdout.splitlines())} connections to it destroyed"
     else:
-        told = f"the connections to it stay: ss says {done.stderr.strip() or done.returncode}"
-    print(f"{name} ({address}) is lost: {told}", flush=True)
+        outcome = f"the connections to it stay: ss says {result.stderr.strip() or result.returncode}"
+    print(f"{name} ({address}) is lost: {outcome}", flush=True)

@@ -1,15 +1,21 @@
-"""A node that the others cannot all hear steps aside instead of disturbing them.
+"""Daemon that takes this node out of the cluster when it can reach only some of the other nodes.
 
-Where only the link between two of the nodes is broken, corosync does not settle: each time two of them have formed a membership
-the third one's messages reach one of the two and break it up again, every three seconds. The third knows itself by one of two
-signs: it has just lost the majority although it reaches one of those who were in it and not all; or it forms one membership
-after another without a majority. It stops its cluster daemons, and starts them when it reaches every node again; in case one
-of these is dead, after a growing while.
+If only the link between two nodes is broken, Corosync never settles. Each time two nodes have formed a membership, the
+third node's messages reach one of them and break it up again, every three seconds. The third node recognizes the
+situation by one of two signs:
 
-Of the two ends of a broken link the later one in the inventory goes first. A node that reaches nobody, or was not with
-the majority before (a boot), forms one membership, of itself, and disturbs nobody: nothing happens. Who was lost before does
-not count, nor does a majority that was lost long ago: the last node of three must be there when the first one boots.
-In maintenance mode they come and go by a person's hand, and nothing happens.
+- It has just lost the majority, although it can reach some, but not all, of the nodes that were in it.
+- It forms one membership after another without a majority.
+
+It then stops its cluster daemons, and starts them when it can reach every node again. Because an unreachable node may
+be dead, it also starts them after a timeout, which grows with each attempt.
+
+Of the two nodes at the ends of a broken link, the later one in the inventory isolates itself first. A node that reaches
+no other node, or that was not in the majority before (after a boot), forms a single membership of its own and disturbs
+nobody, so it does nothing. Nodes that were lost earlier do not count, and neither does a majority that was lost long
+ago: the last remaining node of three must be available when the first of the others boots.
+
+Nothing is done in maintenance mode, when an administrator stops and starts nodes by hand.
 """
 
 import re
@@ -23,70 +29,73 @@ from webha_node.corosync_log import Log
 from webha_node.reach import out_of_reach
 
 STEP = 0.5
-HOLD = 1.0  # seconds without the majority before it is more than a passing membership
-FIRST = 1.5  # seconds that the later end of a broken link goes ahead
-AGAIN = (30.0, 60.0, 120.0, 300.0)  # seconds aside where a node stays out of reach; the last one for ever
-NOTE = Path("/run/webha/stepped-aside")  # what this program stopped, the one that follows it starts
+HOLD = 1.0  # A shorter time without the majority is only a transient membership.
+FIRST = 1.5  # Head start for the node that comes later in the inventory.
+AGAIN = (30.0, 60.0, 120.0, 300.0)  # Successive isolation times while a node stays unreachable. The last one repeats.
+NOTE = Path("/run/webha/stepped-aside")  # Tells the next process to start the daemons that this one stopped.
 
 
 @dataclass(frozen=True)
 class Values:
-    """What this program knows of its node and the cluster."""
+    """Settings of the self-isolation daemon."""
 
     name: str
-    nodes: dict[str, str]  # name to address
-    window: float  # seconds in which a second membership without a majority is one too many
+    nodes: dict[str, str]  # Node name to address.
+    window: float  # Two memberships without a majority within this many seconds trigger the isolation.
 
 
 class Memberships:
-    """The memberships that corosync's log told of lately: when, and of which nodes."""
+    """The recent memberships in Corosync's log, each with its time and its nodes."""
 
     def __init__(self, values: Values) -> None:
-        """Begin with what the log told last."""
+        """Initialize the history from the last lines of Corosync's log."""
         self.values, self.names, self.log = values, list(values.nodes), Log()
         self.seen: list[tuple[float, set[str]]] = []
-        self.lonely_since: float | None = None  # when this node was left without a majority
-        told = self._new_memberships()
-        # The one that this node is or was last in.
-        self.majority = told[-1] if told and not self.small(told[-1]) else set()
+        self.lonely_since: float | None = None  # When this node lost the majority.
+        logged_memberships = self._new_memberships()
+        # The majority that this node is in, or was last in.
+        self.majority = logged_memberships[-1] if logged_memberships and not self.small(logged_memberships[-1]) else set()
 
     def _new_memberships(self) -> list[set[str]]:
-        """The memberships that were written of since the last look."""
-        told = re.findall(r"\[QUORUM\] Sync members\[\d+\]: ([\d ]+)", self.log.new_lines())
-        names = numbering.numbers(self.values.nodes) if told else {}
-        return [{names[int(one)] for one in line.split() if int(one) in names} for line in told]
+        """Return the memberships that Corosync has logged since the previous read."""
+        id_lists = re.findall(r"\[QUORUM\] Sync members\[\d+\]: ([\d ]+)", self.log.new_lines())
+        names_by_id = numbering.numbers(self.values.nodes) if id_lists else {}
+        return [{names_by_id[int(node_id)] for node_id in id_list.split() if int(node_id) in names_by_id} for id_list in id_lists]
 
     def read(self, now: float) -> None:
-        """Take in what was written since."""
+        """Add newly logged memberships to the history, and drop those older than the window."""
         for members in self._new_memberships():
             self.seen.append((now, members))
             if not self.small(members):
                 self.majority, self.lonely_since = members, None
             elif self.majority and self.lonely_since is None:
                 self.lonely_since = now
-        self.seen = [one for one in self.seen if now - one[0] <= self.values.window]
+        self.seen = [entry for entry in self.seen if now - entry[0] <= self.values.window]
 
     def unsettled(self) -> bool:
-        """Whether this node formed more than one membership without a majority, and none with one since."""
+        """Return True if the last two memberships within the window both lacked a majority."""
         return [self.small(members) for _, members in self.seen][-2:] == [True, True]
 
     def left(self, now: float) -> bool:
-        """Whether this node lost the majority that it was with, not just in passing, and not long ago."""
+        """Return True if this node lost the majority within the window, and not just for a moment."""
         return self.lonely_since is not None and HOLD <= now - self.lonely_since <= self.values.window
 
     def small(self, members: set[str]) -> bool:
-        """Whether they are no majority."""
+        """Return True if ``members`` are at most half of all nodes."""
         return 2 * len(members) <= len(self.names)
 
 
 def link_broken(memberships: Memberships) -> bool:
-    """Whether a link to the last majority is broken, not all of them, and it is this node's turn to step aside."""
-    names, own = memberships.names, memberships.values.name
-    lost = memberships.majority - {own}
-    gone = lost & set(out_of_reach(memberships.values.nodes))
-    if not 0 < len(gone) < len(lost):
+    """Return True if this node must isolate itself because it reaches only part of the last majority.
+
+    The earlier node in the inventory first waits, to give the node at the other end of the link time to isolate itself.
+    """
+    names, local_node = memberships.names, memberships.values.name
+    former_peers = memberships.majority - {local_node}
+    unreachable = former_peers & set(out_of_reach(memberships.values.nodes))
+    if not 0 < len(unreachable) < len(former_peers):
         return False
-    if names.index(own) < max(map(names.index, gone)):
+    if names.index(local_node) < max(map(names.index, unreachable)):
         time.sleep(FIRST)
     now = time.monotonic()
     memberships.read(now)
@@ -94,9 +103,10 @@ def link_broken(memberships: Memberships) -> bool:
 
 
 def step_aside() -> None:
-    """Stop the cluster's daemons; Pacemaker by force where it does not end at once, for it waits for a corosync that does not settle.
+    """Stop Pacemaker and Corosync, and kill them if they do not exit promptly.
 
-    The guard has let go of the address by now; an Apache that is left running is found again at the start.
+    Pacemaker would otherwise wait for a Corosync that never settles. The guard has already released the virtual IP. If
+    Apache is left running, Pacemaker finds it again when it starts.
     """
     units = ("pacemaker.service", "corosync.service")
     run("systemctl", "--no-block", "stop", *units, seconds=2)
@@ -105,35 +115,36 @@ def step_aside() -> None:
         states = run("systemctl", "is-active", *units, seconds=2).stdout.split()
         if len(states) == len(units) and set(states) <= {"inactive", "failed"}:
             return
-        # "main" alone: without it all of the unit, and so Apache (systemctl(1)). Pacemaker's other daemons end with corosync, or are found
-        # again at the start (pacemakerd, "Tracking existing … process").
+        # Kill only the main process. Without --kill-whom=main, the whole unit is killed, including Apache
+        # (systemctl(1)). Pacemaker's other daemons exit with Corosync, or are found again at the next start (pacemakerd
+        # logs "Tracking existing … process").
         run("systemctl", "kill", "--kill-whom=main", "-s", "KILL", unit, seconds=2)
     run("systemctl", "stop", *units, seconds=60)
 
 
-def stay_aside(values: Values, times: int) -> None:
-    """Wait until every node is reached, or long enough; then start the cluster's daemons."""
-    begin, limit = time.monotonic(), AGAIN[min(times, len(AGAIN) - 1)]
-    wait_until(lambda: not out_of_reach(values.nodes), limit, STEP)
-    print(f"back after {time.monotonic() - begin:.0f} s", flush=True)
+def stay_aside(values: Values, isolation_count: int) -> None:
+    """Wait until every node is reachable or the timeout expires, then start the cluster daemons."""
+    started_at, timeout = time.monotonic(), AGAIN[min(isolation_count, len(AGAIN) - 1)]
+    wait_until(lambda: not out_of_reach(values.nodes), timeout, STEP)
+    print(f"back after {time.monotonic() - started_at:.0f} s", flush=True)
     run("systemctl", "start", "corosync.service", "pacemaker.service", seconds=120)
     NOTE.unlink(missing_ok=True)
 
 
 def main(values: Values) -> None:
-    memberships, times, calm = Memberships(values), 0, time.monotonic()
+    memberships, isolation_count, stable_since = Memberships(values), 0, time.monotonic()
     if NOTE.exists():
         stay_aside(values, 0)
     while True:
         time.sleep(STEP)
         now = time.monotonic()
         memberships.read(now)
-        if now - calm > AGAIN[-1]:
-            times = 0
+        if now - stable_since > AGAIN[-1]:
+            isolation_count = 0
         if (memberships.unsettled() or (memberships.left(now) and link_broken(memberships))) and not maintenance.on():
             print("without a majority, but still disturbing the others: this node isolates itself", flush=True)
             NOTE.parent.mkdir(parents=True, exist_ok=True)
             NOTE.touch()
             step_aside()
-            stay_aside(values, times)
-            memberships, times, calm = Memberships(values), times + 1, time.monotonic()
+            stay_aside(values, isolation_count)
+            memberships, isolation_count, stable_since = Memberships(values), isolation_count + 1, time.monotonic()

@@ -1,4 +1,7 @@
-"""One way to ask the node's mariadbd: through its socket, whatever an option file of somebody's says of user, host or port."""
+"""Queries to the local mariadbd through its Unix socket.
+
+Option files are ignored, so a user, host or port that is set in one has no effect.
+"""
 
 import os
 import re
@@ -13,16 +16,18 @@ from typing import IO, cast
 from webha_node.commands import TIMED_OUT, run
 
 SOCKET = "/run/mysqld/mysqld.sock"
-_PATIENCE = 3  # seconds for the connection
+_PATIENCE = 3
 _END = b"webha-end\n"
-# Access denied, by the password or without one; the account is locked; its password has expired, or must be changed first.
+# The errors are: access denied (with or without a password), account locked, password expired, and password must be
+# changed first.
 SHUT_OUT = "^ERROR (1045|1698|4151|1862|1820) "
 
 
 def client(user: str = "root", patience: int = _PATIENCE) -> tuple[str, ...]:
-    """Return the client's command: bare rows, columns between tabs. The socket vouches for ``user``, who runs it: no password exists.
+    """Return the mariadb client command that prints tab-separated rows without headers.
 
-    Without TLS, which protects nothing there and takes twenty times the processor's time of all else.
+    The socket authenticates ``user``, who must run the command; there is no password. TLS is off, because it protects
+    nothing on a socket and uses twenty times as much CPU time as everything else.
     """
     return (
         *("mariadb", "--no-defaults", "--protocol=socket", f"--socket={SOCKET}", f"--user={user}"),
@@ -31,39 +36,46 @@ def client(user: str = "root", patience: int = _PATIENCE) -> tuple[str, ...]:
 
 
 def native_password(password: str) -> str:
-    """Return the hash that MariaDB keeps for ``IDENTIFIED BY`` (mysql_native_password)."""
+    """Return the hash that MariaDB stores for ``IDENTIFIED BY`` (mysql_native_password)."""
     return "*" + sha1(sha1(password.encode()).digest()).hexdigest().upper()  # noqa: S324 (MariaDB's own scheme)
 
 
 def as_mysql(patience: int = _PATIENCE) -> tuple[str, ...]:
-    """Return the same as the account that the state transfer logs in as, which Debian's package makes, for root."""
+    """Return the client command with which root logs in to MariaDB as the ``mysql`` account.
+
+    Debian's package creates this account, and the state transfer logs in with it.
+    """
     return ("runuser", "-u", "mysql", "--", *client("mysql", patience))
 
 
 def quoted(name: str) -> str:
-    """Return the name of a table or column as a statement has it, whatever is in it."""
+    """Quote a table or column name for use in an SQL statement, whatever characters it contains."""
     return f"`{name.replace('`', '``')}`"
 
 
-def shut_out(said: str) -> str | None:
-    """Return MariaDB's words where it answers and does not let the account in."""
-    found = re.search(f"{SHUT_OUT}.*$", said, re.MULTILINE)
-    return found[0].strip() if found else None
+def shut_out(output: str) -> str | None:
+    """Return MariaDB's error line if ``output`` shows that it rejected the login, otherwise None."""
+    match = re.search(f"{SHUT_OUT}.*$", output, re.MULTILINE)
+    return match[0].strip() if match else None
 
 
 def ask(statement: str, seconds: float = 5.0) -> subprocess.CompletedProcess[str]:
-    """Return what MariaDB answered root; where root was given a password, or is locked out, what it answered the account mysql."""
-    done = run(*client(), "-e", statement, seconds=seconds)
-    if done.returncode != 0 and shut_out(done.stderr):
+    """Run an SQL statement as root and return the client's result.
+
+    If root has been given a password or is locked, the statement is run as the ``mysql`` account instead.
+    """
+    result = run(*client(), "-e", statement, seconds=seconds)
+    if result.returncode != 0 and shut_out(result.stderr):
         return run(*as_mysql(), "-e", statement, seconds=seconds)
-    return done
+    return result
 
 
 class Connection:
-    """A client that stays connected, for a query that one thread repeats: starting one costs far more than the query.
+    """A mariadb client that stays connected, for a query that a single thread repeats.
 
-    Anything but a clean answer is handed to :func:`ask`, so errors read the same. It reconnects after ``lifetime`` seconds, and at once
-    if the socket file changes, to notice a server that no longer accepts new connections.
+    Starting a client costs far more than the query. If the client fails, the statement is passed to :func:`run_query`,
+    so that errors look the same. The client reconnects after ``lifetime`` seconds, and immediately if the socket file
+    changes, in order to detect a server that no longer accepts new connections.
     """
 
     def __init__(self, lifetime: float) -> None:
@@ -73,7 +85,7 @@ class Connection:
         self._expires = 0.0
 
     def query(self, statement: str, seconds: float = 5.0) -> subprocess.CompletedProcess[str]:
-        """Run one statement without a trailing semicolon, and return what :func:`ask` would."""
+        """Run one statement (without a trailing semicolon) and return a result like :func:`run_query`."""
         try:
             return subprocess.CompletedProcess((), 0, self._exchange(statement, time.monotonic() + seconds), "")
         except TimeoutError:
@@ -84,7 +96,10 @@ class Connection:
             return ask(statement, seconds)
 
     def close(self) -> None:
-        """End the client. At the end of its input it logs out, which keeps "Aborted connection" out of the server's log."""
+        """Stop the client by closing its input.
+
+        The client then logs out, which keeps "Aborted connection" out of the server's log.
+        """
         process, self._client = self._client, None
         if process is not None:
             with suppress(subprocess.TimeoutExpired):
@@ -112,7 +127,7 @@ class Connection:
             if not select.select([from_client], [], [], max(0.0, deadline - time.monotonic()))[0]:
                 raise TimeoutError
             chunk = os.read(from_client, 65536)
-            if not chunk:  # in batch mode the client exits at its first error
+            if not chunk:  # In batch mode the client exits at its first error.
                 raise EOFError
             output += chunk
         return output.removesuffix(_END).decode(errors="replace")

@@ -1,6 +1,6 @@
-"""Whenever sshd starts or reads its configuration again, the firewall lets people in at the port that it has now.
+"""Hook that opens sshd's current ports in the firewall whenever sshd starts or reloads.
 
-``webha-ssh.service`` runs this, so that nobody is locked out who gives sshd another port.
+``webha-ssh.service`` runs it, so that an administrator who changes the SSH port is not locked out.
 """
 
 import re
@@ -12,54 +12,61 @@ from webha_node import files
 from webha_node.commands import run, said
 
 SERVERS = frozenset({"sshd", "dropbear"})
-# sshd's own answer, and the socket by which systemd may listen in its place: ListenStream wins over sshd's configuration (ssh.socket).
+# Prints sshd's effective configuration and the state of ssh.socket, through which systemd may listen on sshd's behalf.
+# The socket's ListenStream takes precedence over sshd's configuration.
 CONFIGURED = "$(command -v sshd || echo /usr/sbin/sshd) -T; said=$?; systemctl show -p ActiveState,Listen ssh.socket 2>/dev/null; exit $said"
 _RULES = re.compile(r"(?:\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+)+")
 _ONE = re.compile(r"\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+")
-# Not on the loopback interface: there sshd also listens for X11 and port forwarding.
+# Loopback addresses are excluded, because sshd also listens there for X11 and port forwarding.
 _SOCKET = re.compile(r"(?:tcp\s+)?LISTEN\s+\d+\s+\d+\s+(?!127\.|\[::1\])\S+:(\d+)\s.*users:\((.*)\)")
 
 
 @dataclass(frozen=True)
 class Values:
-    """The file with the firewall's rules."""
+    """Settings of the hook: the path of the firewall's rules file."""
 
     rules: str
 
 
-def ports(configured: Iterable[str], sockets: Iterable[str]) -> tuple[int, ...]:
-    """Return where ssh answers, or will when sshd starts again; by what :data:`CONFIGURED` and ``ss -Hltnp`` print."""
-    lines = list(configured)
-    # sshd -T always names a port; one of ListenAddress wins over it.
-    found = {int(line.rpartition(":")[2]) for line in lines if re.fullmatch(r"listenaddress \S+:\d+", line)}
-    found = found or {int(line.split()[1]) for line in lines if re.fullmatch(r"port \d+", line)}
+def ports(config_lines: Iterable[str], socket_lines: Iterable[str]) -> tuple[int, ...]:
+    """Return the ports on which SSH listens now, or will listen after sshd restarts.
+
+    The arguments are the output lines of :data:`SHOW_SSH_CONFIG_SCRIPT` and of ``ss -Hltnp``.
+    """
+    lines = list(config_lines)
+    # sshd -T always prints a port, but a port in ListenAddress takes precedence.
+    ssh_ports = {int(line.rpartition(":")[2]) for line in lines if re.fullmatch(r"listenaddress \S+:\d+", line)}
+    ssh_ports = ssh_ports or {int(line.split()[1]) for line in lines if re.fullmatch(r"port \d+", line)}
     if "ActiveState=active" in lines:
-        found |= {int(one) for line in lines for one in re.findall(r"^Listen=\S*?:?(\d+) \(Stream\)", line)}
-    for line in sockets:
-        read = _SOCKET.match(line)
-        if read and SERVERS & set(re.findall(r'"([^"]+)"', read[2])):
-            found.add(int(read[1]))
-    return tuple(sorted(found))
+        ssh_ports |= {int(port) for line in lines for port in re.findall(r"^Listen=\S*?:?(\d+) \(Stream\)", line)}
+    for line in socket_lines:
+        match = _SOCKET.match(line)
+        if match and SERVERS & set(re.findall(r'"([^"]+)"', match[2])):
+            ssh_ports.add(int(match[1]))
+    return tuple(sorted(ssh_ports))
 
 
-def opened(rules: str, wanted: Iterable[int]) -> str:
-    """Return the firewall's ``rules`` with those of ssh for the ``wanted`` ports, for whom they were; unchanged without any."""
-    there, one = _RULES.search(rules), _ONE.search(rules)
-    each = [re.sub(r"dport \d+ accept", f"dport {port} accept", one[0]) for port in sorted(set(wanted)) if one]
-    return rules[: there.start()] + "".join(each) + rules[there.end() :] if there and each else rules
+def opened(rules: str, ssh_ports: Iterable[int]) -> str:
+    """Return the firewall ``rules`` with the SSH rules rewritten for ``ssh_ports``.
+
+    The allowed sources stay the same. If there are no SSH rules or no ports, the text is returned unchanged.
+    """
+    all_blocks, first_block = _RULES.search(rules), _ONE.search(rules)
+    new_blocks = [re.sub(r"dport \d+ accept", f"dport {port} accept", first_block[0]) for port in sorted(set(ssh_ports)) if first_block]
+    return rules[: all_blocks.start()] + "".join(new_blocks) + rules[all_blocks.end() :] if all_blocks and new_blocks else rules
 
 
 def main(values: Values) -> None:
-    """Change the rules on disk, and load them where some are loaded."""
+    """Update the SSH ports in the rules file, and reload it if the firewall is active."""
     path = Path(values.rules)
-    now = ports(run("sh", "-c", CONFIGURED).stdout.splitlines(), (said("ss", "-Hltnp") or "").splitlines())
-    before = path.read_text(encoding="utf-8")
-    after = opened(before, now)
-    if after == before:
+    ssh_ports = ports(run("sh", "-c", CONFIGURED).stdout.splitlines(), (said("ss", "-Hltnp") or "").splitlines())
+    old_rules = path.read_text(encoding="utf-8")
+    new_rules = opened(old_rules, ssh_ports)
+    if new_rules == old_rules:
         return
-    files.replace(path, after)
-    print(f"ssh answers at port {', '.join(map(str, now))}: the firewall lets in there")
+    files.replace(path, new_rules)
+    print(f"ssh answers at port {', '.join(map(str, ssh_ports))}: the firewall lets in there")
     if run("nft", "list", "table", "inet", "webha").returncode == 0:
-        loaded = run("nft", "-f", str(path))
-        if loaded.returncode != 0:
-            raise SystemExit(f"the rules could not be loaded: {loaded.stderr}")
+        result = run("nft", "-f", str(path))
+        if result.returncode != 0:
+            raise SystemExit(f"the rules could not be loaded: {result.stderr}")

@@ -1,4 +1,4 @@
-"""This node's values: /etc/webha/node.json, one section a program, checked when it is read."""
+"""Loading and validation of /etc/webha/node.json, which has one section of settings per program."""
 
 import json
 from dataclasses import fields
@@ -7,7 +7,7 @@ from typing import Any, TypeVar, get_type_hints
 
 T = TypeVar("T")
 PATH = Path("/etc/webha/node.json")
-# What a value may be, and how a person is told.
+# The supported value types, with their descriptions for error messages.
 _KINDS: dict[Any, str] = {
     str: "a text",
     int: "a whole number",
@@ -17,56 +17,57 @@ _KINDS: dict[Any, str] = {
 
 
 class ValuesError(ValueError):
-    """Why the values cannot be used: the file, what was found, what was expected."""
+    """Unusable node settings; the message names the file, the value found and what was expected."""
 
 
 def section(program: str, path: Path = PATH) -> dict[str, Any]:
-    """Return the values of ``program`` as they stand there. Raises ValuesError."""
+    """Return the section of node.json for ``program``, without validating it. Raises ValuesError."""
     try:
-        found = json.loads(path.read_text(encoding="utf-8"))
+        document = json.loads(path.read_text(encoding="utf-8"))
     except (OSError, ValueError) as error:
         raise ValuesError(f"{path} cannot be read: {error}; deploy again") from error
-    values = found.get(program) if isinstance(found, dict) else None
+    values = document.get(program) if isinstance(document, dict) else None
     if not isinstance(values, dict):
         raise ValuesError(f"{path} has no section {program!r}; deploy again")
     return values
 
 
-def read(kind: type[T], program: str, path: Path = PATH) -> T:
-    """Return the values of ``program`` as its dataclass ``kind``: all of them, each of its type. Raises ValuesError.
+def read(values_class: type[T], program: str, path: Path = PATH) -> T:
+    """Load the section of node.json for ``program`` into the dataclass ``values_class``.
 
-    What a newer version added is passed over: its values land before its code.
+    Raises ValuesError unless every field is present and has the right type. Keys that a newer version added are
+    ignored, because a deploy installs the settings before the code.
     """
-    hints = get_type_hints(kind)
+    hints = get_type_hints(values_class)
     known = {name: value for name, value in section(program, path).items() if name in hints}
     try:
-        return checked(kind, known, f"{path}: {program}")
+        return checked(values_class, known, f"{path}: {program}")
     except ValuesError as error:
         raise ValuesError(f"{error}; deploy again") from error
 
 
-def checked(kind: type[T], found: dict[str, Any], where: str = "values") -> T:
-    """Return ``found`` as the dataclass ``kind``. Raises ValuesError."""
-    hints = get_type_hints(kind)
-    names = [one.name for one in fields(kind)]  # type: ignore[arg-type]
-    missing = [name for name in names if name not in found]
-    unknown = [name for name in found if name not in hints]
+def checked(values_class: type[T], data: dict[str, Any], location: str = "values") -> T:
+    """Validate ``data`` and return it as an instance of ``values_class``. Raises ValuesError."""
+    hints = get_type_hints(values_class)
+    names = [field.name for field in fields(values_class)]  # type: ignore[arg-type]
+    missing = [name for name in names if name not in data]
+    unknown = [name for name in data if name not in hints]
     if missing or unknown:
-        told = [
-            f"{word} {', '.join(those)}" for word, those in (("lacks", missing), ("does not know", unknown)) if those
+        problems = [
+            f"{verb} {', '.join(keys)}" for verb, keys in (("lacks", missing), ("does not know", unknown)) if keys
         ]
-        raise ValuesError(f"{where} {' and '.join(told)}")
+        raise ValuesError(f"{location} {' and '.join(problems)}")
     for name in names:
-        if not _fits(found[name], hints[name]):
-            raise ValuesError(f"{where}.{name} is {found[name]!r}, expected {_KINDS[hints[name]]}")
-    return kind(**found)
+        if not _fits(data[name], hints[name]):
+            raise ValuesError(f"{location}.{name} is {data[name]!r}, expected {_KINDS[hints[name]]}")
+    return values_class(**data)
 
 
-def _fits(value: Any, kind: Any) -> bool:
+def _fits(value: Any, expected_type: Any) -> bool:
     if isinstance(value, bool):
         return False
-    if kind == dict[str, str]:
-        return isinstance(value, dict) and bool(value) and all(isinstance(one, str) and one for one in value.values())
-    if kind is float:
+    if expected_type == dict[str, str]:
+        return isinstance(value, dict) and bool(value) and all(isinstance(item, str) and item for item in value.values())
+    if expected_type is float:
         return isinstance(value, (int, float))
-    return isinstance(value, kind) and value != ""
+    return isinstance(value, expected_type) and value != ""

@@ -1,7 +1,8 @@
-"""Corosync's votequorum, by its library: who is a member, and whether the members are the majority.
+"""Membership and quorum queries through Corosync's votequorum library.
 
-It answers while memberships are formed. A request to any other service of Corosync's waits until it has settled, and a corosync with a
-waiting request spins at real-time priority (seen: a broken link between two nodes left nothing of the processors to anybody).
+Votequorum answers even while a new membership is forming. A request to any other Corosync service waits until the
+membership has settled, and meanwhile Corosync spins at real-time priority. With a broken link between two nodes, this
+was observed to leave no CPU time for any other process.
 """
 
 import ctypes
@@ -12,13 +13,13 @@ from webha_node.numbering import numbers
 
 CS_OK = 1
 OWN_NODE = 0
-TOTAL_VOTES = 3  # its place in Info.votes
+TOTAL_VOTES = 3  # Position in VotequorumInfo.votes.
 QUORATE = 2  # VOTEQUORUM_INFO_QUORATE
 MEMBER, DEAD, LEAVING = 1, 2, 3  # VOTEQUORUM_NODESTATE_…
 
 
 class Info(ctypes.Structure):
-    """struct votequorum_info: this node's or another's number and state, five more, the flags, and what is not asked for."""
+    """The C struct votequorum_info: a node's ID and state, five vote counts, flags and unused fields."""
 
     node: int
     state: int
@@ -35,50 +36,54 @@ class Info(ctypes.Structure):
 
 @dataclass(frozen=True)
 class View:
-    """What Corosync says of the nodes."""
+    """The quorum and the node states as Corosync reports them."""
 
-    quorate: bool  # this node is in the majority
-    own: str  # this node, as Corosync's own file has it; empty: these nodes are others
-    states: Mapping[str, int]  # without a node that Corosync does not know yet
+    quorate: bool  # This node is in the majority.
+    own: str  # This node's name in Corosync's configuration; empty if that is not one of the expected names.
+    states: Mapping[str, int]  # Node name to state. Nodes that Corosync does not know yet are omitted.
 
     @property
     def members(self) -> frozenset[str]:
-        """The nodes that are members, this one among them."""
+        """The names of the current members, including this node."""
         return frozenset({name for name, state in self.states.items() if state == MEMBER} | {self.own} - {""})
 
 
 class Votequorum:
-    """A connection to Corosync. ``names``: the nodes."""
+    """A connection to Corosync's votequorum service, for a cluster with the nodes ``names``."""
 
     def __init__(self, names: Collection[str]) -> None:
         self._names, self._numbered = names, numbers(names)
         self._library = ctypes.CDLL("libvotequorum.so.8")
         self._handle: ctypes.c_uint64 | None = None
-        self._all_votes: int | None = None  # the total at the last look, if every node was a member then
+        self._all_votes: int | None = None  # The total at the last query, if every node was a member then.
 
     def look(self) -> View | None:
-        """Ask it; None where it does not run, or has ended since the last look. The next look is at the one that runs then."""
+        """Return the current membership, or None if Corosync is down or has exited since the last query.
+
+        After None, the next query connects to whichever Corosync process is running by then.
+        """
         if self._handle is None:
             handle = ctypes.c_uint64()
             if self._library.votequorum_initialize(ctypes.byref(handle), None) != CS_OK:
                 return None
             self._handle, self._numbered, self._all_votes = handle, numbers(self._names), None
-        own = self._info(self._handle, OWN_NODE)
-        if own is None:
+        local_info = self._info(self._handle, OWN_NODE)
+        if local_info is None:
             self._library.votequorum_finalize(self._handle)
             self._handle = None
             return None
         states = dict.fromkeys(self._numbered.values(), MEMBER)
-        # Corosync adds up the members' votes for each answer (exec/votequorum.c), so the same total means that nobody is missing.
-        if own.votes[TOTAL_VOTES] != self._all_votes:
-            found = {
-                name: own if number == own.node else self._info(self._handle, number)
-                for number, name in self._numbered.items()
+        # Corosync adds up the members' votes for each answer (exec/votequorum.c), so an unchanged total means that no
+        # node is missing.
+        if local_info.votes[TOTAL_VOTES] != self._all_votes:
+            infos = {
+                name: local_info if node_id == local_info.node else self._info(self._handle, node_id)
+                for node_id, name in self._numbered.items()
             }
-            current = {name: one.state for name, one in found.items() if one is not None}
-            self._all_votes, states = own.votes[TOTAL_VOTES] if current == states else None, current
-        return View(bool(own.flags & QUORATE), self._numbered.get(own.node, ""), states)
+            current_states = {name: info.state for name, info in infos.items() if info is not None}
+            self._all_votes, states = local_info.votes[TOTAL_VOTES] if current_states == states else None, current_states
+        return View(bool(local_info.flags & QUORATE), self._numbered.get(local_info.node, ""), states)
 
-    def _info(self, handle: ctypes.c_uint64, number: int) -> Info | None:
+    def _info(self, handle: ctypes.c_uint64, node_id: int) -> Info | None:
         info = Info()
-        return info if self._library.votequorum_getinfo(handle, number, ctypes.byref(info)) == CS_OK else None
+        return info if self._library.votequorum_getinfo(handle, node_id, ctypes.byref(info)) == CS_OK else None

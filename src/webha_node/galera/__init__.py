@@ -1,1 +1,1 @@
-"""Galera's keeper: what it decides, its rounds, and what it sees and does on a real node."""
+"""The Galera keeper: its decision logic, its main loop and its interface to the local node."""

@@ -1,4 +1,4 @@
-"""The decisions of the keeper: pure."""
+"""Decision logic of the Galera keeper, as pure functions."""
 
 import re
 from collections.abc import Mapping
@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from webha_node.grastate import NO_HISTORY, Grastate
 
-GRACE = 30.0  # Galera's own recovery takes 2 to 4 s, a mariadbd that finds nobody gives up after 34
-SETTLE = 6.0  # where no mariadbd runs Galera cannot help itself: two rounds
+GRACE = 30.0  # Galera recovers in 2 to 4 s; a mariadbd without peers gives up after 34 s.
+SETTLE = 6.0  # Two rounds. Galera cannot recover by itself if no mariadbd is running.
 REJOIN = 60.0
 FRESH = 15.0
 LONGEST_PAUSE = 300.0
@@ -16,90 +16,105 @@ RUNNING = ("waiting", "outside")
 
 @dataclass(frozen=True)
 class State:
-    """What one node says of its mariadbd.
+    """The state of one node's mariadbd, as that node publishes it.
 
-    ``kind``: primary; outside (answers, in no primary component); starting; waiting (starting, and its Galera port is
-    open); bootstrapping; stopping; recovering (reads its position); down; claim (down, and about to bootstrap); unknown.
+    ``kind`` is one of:
+
+    - primary: it is in the primary component.
+    - outside: it answers queries, but is not in a primary component.
+    - starting: it is starting.
+    - waiting: it is starting, and its Galera port is open.
+    - bootstrapping: it is starting a new primary component.
+    - stopping: it is shutting down.
+    - recovering: its position is being read from disk.
+    - down: it is not running.
+    - claim: it is not running, and is about to bootstrap.
+    - unknown: its state cannot be read.
     """
 
     kind: str
-    uuid: str = ""  # the cluster of its data; empty: the directory was never a member's
+    uuid: str = ""  # Cluster UUID of its data directory; empty if that was never part of a cluster.
     seqno: int | None = None
     safe: bool = False
-    # Of one that is down: wants to run, is held back (a pause, a full disk), or left: a person stopped it.
+    # For a node that is down: "wants" if it should run, "held" if a backoff or a full disk delays its start, "left" if
+    # an administrator stopped it.
     will: str = "left"
 
-    def text(self, beat: str = "0") -> str:
-        """Return it as an attribute's value; ``beat`` makes it another one each time, so that silence shows."""
+    def text(self, heartbeat: str = "0") -> str:
+        """Serialize the state as the value of a Pacemaker attribute.
+
+        A changing ``heartbeat`` makes each value different, so that other nodes notice when updates stop.
+        """
         seqno = "?" if self.seqno is None else self.seqno
-        return f"{self.kind}/{self.uuid or '-'}/{seqno}/{int(self.safe)}/{self.will}/{beat}"
+        return f"{self.kind}/{self.uuid or '-'}/{seqno}/{int(self.safe)}/{self.will}/{heartbeat}"
 
 
 def parse(text: str) -> State:
-    """Read :meth:`State.text`; anything else is unknown."""
-    found = re.fullmatch(r"([a-z]+)/([0-9a-f-]+)/(\?|\d+)/([01])/([a-z]+)/\w+", text)
-    if not found:
+    """Parse the output of :meth:`DatabaseState.to_attribute_value`; other text gives "unknown"."""
+    match = re.fullmatch(r"([a-z]+)/([0-9a-f-]+)/(\?|\d+)/([01])/([a-z]+)/\w+", text)
+    if not match:
         return State("unknown")
-    kind, uuid, seqno, safe, will = found.groups()
+    kind, uuid, seqno, safe, will = match.groups()
     return State(kind, "" if uuid == "-" else uuid, None if seqno == "?" else int(seqno), safe == "1", will)
 
 
 @dataclass(frozen=True)
 class Seen:
-    """The local mariadbd as the machine shows it."""
+    """The observed state of the local mariadbd, its systemd unit and its data directory."""
 
     unit: str = "inactive"
     queued: bool = False
     enabled: bool = True
-    stopped_at: str = "0"  # when the unit last became inactive, which names one standstill
+    stopped_at: str = "0"  # When the unit last became inactive. This timestamp identifies one downtime.
     listens: bool = False
-    has_peer: bool = True  # a connection to another node's Galera port, or from one
+    has_peer: bool = True  # There is a connection to or from another node's Galera port.
     new_cluster: bool = False
-    status: str | None = None  # wsrep_cluster_status; None: SQL does not answer
+    status: str | None = None  # wsrep_cluster_status; None if the server does not answer SQL.
     uuid: str = ""
-    grastate: Grastate | tuple[()] | None = ()  # empty: there is none; None: it cannot be read
+    grastate: Grastate | tuple[()] | None = ()  # Empty tuple if the file is missing; None if it is unreadable.
     room: bool = True
-    job: str = ""  # ours that still runs
+    job: str = ""  # The keeper's background job that is still running: "recovering", "bootstrapping" or empty.
 
 
 @dataclass(frozen=True)
 class Position:
-    """What galera_recovery found in the standstill ``stopped_at``; no ``seqno``: it failed."""
+    """The result of galera_recovery for the downtime ``stopped_at``; no ``seqno`` means it failed."""
 
     stopped_at: str
     uuid: str = ""
     seqno: int | None = None
 
 
-def state_of(seen: Seen, asked: str, position: Position | None, pausing: bool) -> State:  # noqa: C901, PLR0911
-    """Say what ``seen`` is. ``asked``: the standstill that the keeper itself began.
+def state_of(observation: Seen, requested_stop: str, position: Position | None, in_backoff: bool) -> State:  # noqa: C901, PLR0911
+    """Derive the state to publish from an observation of the local mariadbd.
 
-    A seqno in grastate.dat is Galera's own word of a clean stop and counts before a recovered one, as in Galera.
+    ``requested_stop`` identifies the downtime that the keeper itself caused. A seqno in grastate.dat is Galera's own
+    record of a clean shutdown. As in Galera, it takes precedence over a recovered seqno.
     """
-    uuid, written, safe = seen.grastate or ("", -1, False)
-    if seen.unit in ("active", "reloading"):
-        if seen.status is None:
+    uuid, saved_seqno, safe = observation.grastate or ("", -1, False)
+    if observation.unit in ("active", "reloading"):
+        if observation.status is None:
             return State("unknown")
-        if seen.status == "Primary":
-            return State("primary", seen.uuid)
-        return State("outside", uuid, will="held" if pausing else "wants")
-    if seen.unit == "activating":
-        if seen.new_cluster:
+        if observation.status == "Primary":
+            return State("primary", observation.uuid)
+        return State("outside", uuid, will="held" if in_backoff else "wants")
+    if observation.unit == "activating":
+        if observation.new_cluster:
             return State("bootstrapping", uuid)
-        return State("waiting" if seen.listens else "starting", uuid)
-    if seen.unit == "deactivating":
+        return State("waiting" if observation.listens else "starting", uuid)
+    if observation.unit == "deactivating":
         return State("stopping", uuid)
-    if seen.job:
-        return State(seen.job, uuid)
-    if seen.queued:
+    if observation.job:
+        return State(observation.job, uuid)
+    if observation.queued:
         return State("starting", uuid)
-    if seen.grastate is None:
+    if observation.grastate is None:
         return State("unknown")
-    wants = seen.enabled and (seen.unit == "failed" or asked == seen.stopped_at)
-    will = "left" if not wants else "wants" if seen.room and not pausing else "held"
-    if written >= 0:
-        return State("down", uuid, written, safe, will)
-    if position is not None and position.stopped_at == seen.stopped_at:
+    should_run = observation.enabled and (observation.unit == "failed" or requested_stop == observation.stopped_at)
+    will = "left" if not should_run else "wants" if observation.room and not in_backoff else "held"
+    if saved_seqno >= 0:
+        return State("down", uuid, saved_seqno, safe, will)
+    if position is not None and position.stopped_at == observation.stopped_at:
         if position.seqno is None or position.uuid != uuid:
             return State("unknown")
         return State("down", uuid, position.seqno, safe, will)
@@ -108,16 +123,16 @@ def state_of(seen: Seen, asked: str, position: Position | None, pausing: bool) -
 
 @dataclass(frozen=True)
 class View:
-    """All that a decision depends on."""
+    """One node's view of the cluster, which is the only input to a decision."""
 
     name: str
-    order: tuple[str, ...]  # every node there is
+    order: tuple[str, ...]  # All nodes, in inventory order.
     members: frozenset[str]
-    states: Mapping[str, State]  # those members' values that are fresh, the own as just seen
-    settled: float = 0.0  # for how long :func:`unsettled` has had nothing to say
-    outside: float = 0.0  # for how long the own mariadbd has been outside while another is primary
-    isolated: float = 0.0  # for how long it has been starting without a connection to a peer while another is primary
-    confirmed: bool = False  # the own claim came back from the cluster
+    states: Mapping[str, State]  # Fresh states of the members; this node's was just observed.
+    settled: float = 0.0  # Seconds for which :func:`describe_unsettled_nodes` has reported nothing.
+    outside: float = 0.0  # Seconds for which the local mariadbd has been "outside" while another is primary.
+    isolated: float = 0.0  # Seconds it has been starting with no peer connection while another is primary.
+    confirmed: bool = False  # This node has read its own claim back from the cluster.
 
     @property
     def own(self) -> State:
@@ -125,17 +140,20 @@ class View:
 
     @property
     def primaries(self) -> dict[str, str]:
-        """The primary nodes, and their cluster's UUID."""
-        return {name: one.uuid for name, one in self.states.items() if one.kind == "primary"}
+        """The nodes in a primary component, mapped to their cluster UUID."""
+        return {name: state.uuid for name, state in self.states.items() if state.kind == "primary"}
 
     def of(self, *kinds: str) -> list[str]:
-        """Return the nodes of these kinds, in the inventory's order."""
+        """Return the nodes whose state is one of ``kinds``, in inventory order."""
         return [name for name in self.order if name in self.states and self.states[name].kind in kinds]
 
 
 @dataclass(frozen=True)
 class Decision:
-    """``action``: nothing, start, rejoin, stop, recover, claim or bootstrap; ``reason``: a sentence."""
+    """The keeper's next action, with a sentence that gives the reason.
+
+    ``action`` is one of nothing, start, rejoin, stop, recover, claim and bootstrap.
+    """
 
     action: str
     reason: str
@@ -146,7 +164,10 @@ def _nothing(reason: str) -> Decision:
 
 
 def unsettled(view: View) -> str:
-    """Say why it is too early to judge a cluster without a primary component; empty: every node is there and at rest."""
+    """Return why it is too early to act on a cluster that has no primary component.
+
+    The result is empty if every node is a member, reports a known state and is not starting.
+    """
     absent = [name for name in view.order if name not in view.members]
     if absent:
         return f"{', '.join(absent)} not in the cluster: it may have newer transactions, so nothing is bootstrapped"
@@ -161,7 +182,7 @@ def unsettled(view: View) -> str:
 
 
 def decide(view: View) -> Decision:
-    """Return what this node's keeper does now."""
+    """Return the action that this node's keeper should take now."""
     if view.own.kind == "primary":
         return _nothing("the database is in the primary component")
     return _join(view) if view.primaries else _bring_back(view)
@@ -171,84 +192,84 @@ def _startable(state: State, uuid: str) -> bool:
     return state.kind in ("down", "claim") and state.will == "wants" and state.uuid in (NO_HISTORY, uuid)
 
 
-def _join(view: View) -> Decision:  # noqa: PLR0911 (one return a case)
-    own, name = view.own, view.name
+def _join(view: View) -> Decision:  # noqa: PLR0911 (one return per case)
+    own_state, name = view.own, view.name
     if len(set(view.primaries.values())) > 1:
         return _nothing(
             f"{' and '.join(view.primaries)} are primary in different clusters: an administrator must decide"
         )
     uuid = next(iter(view.primaries.values()))
-    if view.isolated >= REJOIN and own.uuid in (NO_HISTORY, uuid):
-        # After a crash Galera waits without a time limit, and may never repeat a first connection that failed.
+    if view.isolated >= REJOIN and own_state.uuid in (NO_HISTORY, uuid):
+        # After a crash Galera waits without a timeout, and may never retry a first connection that failed.
         return Decision(
             "stop", f"stopped to start it again: a minute without a connection to {', '.join(view.primaries)}"
         )
-    if own.kind not in ("down", "claim", "outside"):
-        return _nothing(f"the database is {own.kind} and {', '.join(view.primaries)} primary: waiting for Galera")
-    if own.uuid not in (NO_HISTORY, uuid):
+    if own_state.kind not in ("down", "claim", "outside"):
+        return _nothing(f"the database is {own_state.kind} and {', '.join(view.primaries)} primary: waiting for Galera")
+    if own_state.uuid not in (NO_HISTORY, uuid):
         return _nothing(
-            f"the data here belong to the cluster {own.uuid or 'none'}, but the primary component is {uuid}: not joined"
+            f"the data here belong to the cluster {own_state.uuid or 'none'}, but the primary component is {uuid}: not joined"
         )
-    if own.will == "held":
+    if own_state.will == "held":
         return _nothing("waiting before the next attempt to start the database")
-    busy = [one for one in view.of("starting", "waiting", "bootstrapping") if one != name]
-    if own.kind == "outside":
-        if view.outside < REJOIN or busy:
+    busy_nodes = [node for node in view.of("starting", "waiting", "bootstrapping") if node != name]
+    if own_state.kind == "outside":
+        if view.outside < REJOIN or busy_nodes:
             return _nothing("the database is outside the primary component; waiting a minute for Galera")
         return Decision("rejoin", f"restarted: a minute outside the primary component of {', '.join(view.primaries)}")
-    if own.will == "left":
+    if own_state.will == "left":
         return _nothing("an administrator stopped the database here, so it is left alone")
-    before = [one for one in view.order[: view.order.index(name)] if one in view.states]
-    busy += [one for one in before if _startable(view.states[one], uuid)]
-    if busy:
-        return _nothing(f"one at a time: {', '.join(busy)} first")
+    earlier_nodes = [node for node in view.order[: view.order.index(name)] if node in view.states]
+    busy_nodes += [node for node in earlier_nodes if _startable(view.states[node], uuid)]
+    if busy_nodes:
+        return _nothing(f"one at a time: {', '.join(busy_nodes)} first")
     return Decision("start", f"started: {', '.join(view.primaries)} is primary")
 
 
 def _bring_back(view: View) -> Decision:
-    own = view.own
-    why = unsettled(view) or _impossible(view)
-    if why:
-        return _nothing(why)
+    own_state = view.own
+    obstacle = unsettled(view) or _impossible(view)
+    if obstacle:
+        return _nothing(obstacle)
     if view.settled < (GRACE if view.of(*RUNNING) else SETTLE):
         return _nothing("no primary component; waiting for Galera to recover by itself")
-    if own.kind in RUNNING:
+    if own_state.kind in RUNNING:
         return Decision("stop", "stopped to read its position: every node is up, but Galera does not recover by itself")
-    if own.kind == "down" and own.seqno is None:
+    if own_state.kind == "down" and own_state.seqno is None:
         return Decision("recover", "its position is read from disk")
     positions = {name: view.states[name] for name in view.of("down", "claim") if view.states[name].seqno is not None}
     if len(positions) < len(view.order):
-        return _nothing(f"waiting for the position of {', '.join(one for one in view.order if one not in positions)}")
+        return _nothing(f"waiting for the position of {', '.join(node for node in view.order if node not in positions)}")
     return _choose(view, positions)
 
 
 def _impossible(view: View) -> str:
-    clusters = {view.states[name].uuid for name in view.order if view.states[name].kind != "unknown"}
-    if len(clusters) > 1 or clusters & {"", NO_HISTORY}:
-        listed = ", ".join(f"{name}: {view.states[name].uuid or 'none'}" for name in view.order)
-        return f"the nodes have data of different clusters ({listed}): an administrator must decide"
-    lost = [one for one in view.of("down") if view.states[one].seqno is None and view.states[one].will == "left"]
-    if lost:
-        return f"an administrator stopped the database on {', '.join(lost)}, and its position is not on disk: it is left alone"
+    cluster_uuids = {view.states[name].uuid for name in view.order if view.states[name].kind != "unknown"}
+    if len(cluster_uuids) > 1 or cluster_uuids & {"", NO_HISTORY}:
+        uuid_listing = ", ".join(f"{name}: {view.states[name].uuid or 'none'}" for name in view.order)
+        return f"the nodes have data of different clusters ({uuid_listing}): an administrator must decide"
+    without_position = [node for node in view.of("down") if view.states[node].seqno is None and view.states[node].will == "left"]
+    if without_position:
+        return f"an administrator stopped the database on {', '.join(without_position)}, and its position is not on disk: it is left alone"
     return ""
 
 
 def _choose(view: View, positions: Mapping[str, State]) -> Decision:
-    best = max(one.seqno or 0 for one in positions.values())
-    most = [name for name in view.order if positions[name].seqno == best]
-    able = sorted((one for one in most if positions[one].will == "wants"), key=lambda one: not positions[one].safe)
-    if not able:
-        kept = (
+    highest_seqno = max(state.seqno or 0 for state in positions.values())
+    most_advanced = [name for name in view.order if positions[name].seqno == highest_seqno]
+    candidates = sorted((node for node in most_advanced if positions[node].will == "wants"), key=lambda node: not positions[node].safe)
+    if not candidates:
+        explanation = (
             "was stopped by an administrator"
-            if all(positions[one].will == "left" for one in most)
+            if all(positions[node].will == "left" for node in most_advanced)
             else "is waiting before its next attempt"
         )
-        return _nothing(f"{', '.join(most)} is the most advanced (seqno {best}) and {kept}")
-    if able[0] != view.name:
-        return _nothing(f"{able[0]} bootstraps: the most advanced (seqno {best})")
-    others = [one for one in view.of("claim") if one != view.name]
-    if others:
-        return _nothing(f"{', '.join(others)} is about to bootstrap")
+        return _nothing(f"{', '.join(most_advanced)} is the most advanced (seqno {highest_seqno}) and {explanation}")
+    if candidates[0] != view.name:
+        return _nothing(f"{candidates[0]} bootstraps: the most advanced (seqno {highest_seqno})")
+    other_claimants = [node for node in view.of("claim") if node != view.name]
+    if other_claimants:
+        return _nothing(f"{', '.join(other_claimants)} is about to bootstrap")
     if view.own.kind != "claim" or not view.confirmed:
-        return Decision("claim", f"most advanced of all (seqno {best}): about to bootstrap")
-    return Decision("bootstrap", f"bootstraps: every node answered, none runs, none is more advanced (seqno {best})")
+        return Decision("claim", f"most advanced of all (seqno {highest_seqno}): about to bootstrap")
+    return Decision("bootstrap", f"bootstraps: every node answered, none runs, none is more advanced (seqno {highest_seqno})")

@@ -1,23 +1,30 @@
-"""Brings Galera's primary component back after all of it was lost, and a failed mariadbd back into one.
+"""Daemon that restores a lost Galera primary component and rejoins a failed mariadbd to one.
 
-Runs on every node beside Pacemaker, which carries what each node says of its
-mariadbd (private attribute webha-galera: never in the CIB, gone with the node). 'systemctl stop webha-galera-keeper'
-on all nodes takes the matter into a person's hands.
+It runs on every node next to Pacemaker, which distributes the state that each node reports for its mariadbd. The state
+travels in the private attribute webha-galera, which is never written to the CIB and disappears with its node. To take
+manual control, run 'systemctl stop webha-galera-keeper' on all nodes.
 
-Why two nodes never bootstrap, and none that lacks a commit:
-- A node acts without a primary component only while *every* node of the inventory is a member of its corosync partition
-  and said something new within 15 s. A lone node, or two of three, never act: the missing one may hold more.
-- Every mariadbd is stopped, its position read from its disk, and all are of one cluster. A commit that was acknowledged
-  is on the disk of the node that took it (innodb_flush_log_at_trx_commit=1), and within one cluster the seqno orders all
-  commits, so the highest seqno has them all. Histories of one UUID fork only where a person bootstraps without a node.
-- Equal UUID and seqno are equal states: any of them may be first. All compute the same one: safe_to_bootstrap, then the
-  inventory's order.
-- The chosen one claims first, and bootstraps only when its claim came back from the cluster and no other one is there.
-  Corosync delivers in one order to all, so of two claims at least one sees the other.
-- A value outlives its truth for 15 s at most (a keeper died, a person starts that mariadbd): so before the bootstrap port
-  4567 of every peer must *refuse* a connection. No answer is no refusal. A person's galera_new_cluster on another node
-  within the same second is the one race that stays.
-A mariadbd that a person stopped (inactive and not failed, not stopped from here) is never started.
+Two nodes never both bootstrap, and a node that lacks a commit never bootstraps, for these reasons:
+
+- Without a primary component, a node acts only while *every* node of the inventory is a member of its Corosync
+  partition and has published a new value within the last 15 s. A single node, or two out of three, never act, because
+  the missing node may have more commits.
+- Before a bootstrap, every mariadbd is stopped, its position is read from its disk, and all nodes must belong to the
+  same cluster. An acknowledged commit is on the disk of the node that accepted it (innodb_flush_log_at_trx_commit=1),
+  and within one cluster the seqno orders all commits. The node with the highest seqno therefore has every commit.
+  Histories with the same UUID diverge only if an administrator bootstraps while a node is missing.
+- Nodes with the same UUID and seqno have the same state, so any of them may bootstrap. All nodes compute the same
+  choice: first by safe_to_bootstrap, then by inventory order.
+- The chosen node first publishes a claim. It bootstraps only after it has read its own claim back from the cluster and
+  sees no other claim. Corosync delivers messages to all nodes in the same order, so if two nodes claim, at least one of
+  them sees the other's claim.
+- A published value can be out of date for at most 15 s, for example when a keeper has died and an administrator starts
+  that node's mariadbd. Before the bootstrap, port 4567 of every peer must therefore *refuse* a connection. No answer
+  does not count as a refusal. The only remaining race is an administrator who runs galera_new_cluster on another node
+  within the same second.
+
+The keeper never starts a mariadbd that an administrator has stopped, that is, one whose unit is inactive rather than
+failed and was not stopped by the keeper.
 """
 
 import time
@@ -34,17 +41,17 @@ ROUND, REFRESH, STOPPING, AGAIN = 3.0, 60.0, 60.0, 300.0
 
 @dataclass(frozen=True)
 class Values:
-    """``nodes``: name to address, in the inventory's order."""
+    """Settings of the Galera keeper; ``nodes`` maps node names to addresses, in inventory order."""
 
     name: str
     nodes: dict[str, str]
 
 
 class Keeper:
-    """The rounds of one node. ``machine`` is what it sees and does, ``memory`` what survives the keeper's restart."""
+    """The keeper's control loop on one node, which observes and acts only through ``machine``."""
 
     def __init__(self, name: str, order: Iterable[str], machine: Machine) -> None:
-        """Remember what one before it began."""
+        """Initialize the keeper, and load any stop of mariadbd that a previous keeper process began."""
         self.name, self.order, self.machine = name, tuple(order), machine
         self.asked = machine.recall()
         self.position: decisions.Position | None = None
@@ -60,33 +67,33 @@ class Keeper:
         self.heard: dict[str, tuple[str, float]] = {}
 
     def round(self) -> None:
-        """Look, tell the others, hear them, decide and act: once."""
+        """Run one round: observe mariadbd, exchange states with the other nodes, decide and act."""
         now = self.machine.now()
-        seen = self.machine.look()
-        own = self._own(seen, now)
-        if own.kind == "primary":
+        observation = self.machine.look()
+        own_state = self._own(observation, now)
+        if own_state.kind == "primary":
             self.primary_since = now if self.primary_since is None else self.primary_since
             if now - self.primary_since >= decisions.REJOIN:
                 self.tries, self.not_before = 0, 0.0
-            self._tell(own, now)
+            self._tell(own_state, now)
             self.settled_since = self.outside_since = self.isolated_since = self.claims = None
             self.machine.say("the database is in the primary component")
             return
         self.primary_since = None
-        if self.claims is not None and own.kind == "down":
-            own = replace(own, kind="claim")
-        self._tell(own, now)
+        if self.claims is not None and own_state.kind == "down":
+            own_state = replace(own_state, kind="claim")
+        self._tell(own_state, now)
         members, values = self.machine.hear()
-        states = self._fresh(members, values, now) | {self.name: own}
+        states = self._fresh(members, values, now) | {self.name: own_state}
         confirmed = self.claims is not None and values.get(self.name) in self.claims
         view = decisions.View(self.name, self.order, frozenset(members), states, confirmed=confirmed)
         self.settled_since = (
             None if decisions.unsettled(view) else now if self.settled_since is None else self.settled_since
         )
-        outside = own.kind == "outside" and view.primaries
-        self.outside_since = None if not outside else now if self.outside_since is None else self.outside_since
-        isolated = own.kind == "waiting" and not seen.has_peer and view.primaries
-        self.isolated_since = None if not isolated else now if self.isolated_since is None else self.isolated_since
+        is_outside = own_state.kind == "outside" and view.primaries
+        self.outside_since = None if not is_outside else now if self.outside_since is None else self.outside_since
+        is_isolated = own_state.kind == "waiting" and not observation.has_peer and view.primaries
+        self.isolated_since = None if not is_isolated else now if self.isolated_since is None else self.isolated_since
         view = replace(
             view,
             settled=self._since(self.settled_since, now),
@@ -98,51 +105,56 @@ class Keeper:
         self._act(decision.action, now)
 
     @staticmethod
-    def _since(moment: float | None, now: float) -> float:
-        return 0.0 if moment is None else now - moment
+    def _since(start_time: float | None, now: float) -> float:
+        return 0.0 if start_time is None else now - start_time
 
-    def _own(self, seen: decisions.Seen, now: float) -> decisions.State:
-        found = self.machine.recovered()
-        if found is not None:
-            self.position, self.failed_at = found, now
+    def _own(self, observation: decisions.Seen, now: float) -> decisions.State:
+        recovered_position = self.machine.recovered()
+        if recovered_position is not None:
+            self.position, self.failed_at = recovered_position, now
         if self.position and self.position.seqno is None and now - self.failed_at > AGAIN:
             self.position = None
-        if seen.unit == "deactivating" and self.asked == "stopping":
+        if observation.unit == "deactivating" and self.asked == "stopping":
             self.stopping_since = now if self.stopping_since is None else self.stopping_since
             if now - self.stopping_since > STOPPING:
                 self.machine.kill()
-        elif self.asked and not seen.queued:
+        elif self.asked and not observation.queued:
             self.stopping_since = None
-            if seen.unit in ("inactive", "failed"):
+            if observation.unit in ("inactive", "failed"):
                 if self.asked == "stopping":
-                    self._remember(seen.stopped_at)
+                    self._remember(observation.stopped_at)
             else:
                 self._remember("")
-        return decisions.state_of(seen, self.asked, self.position, now < self.not_before)
+        return decisions.state_of(observation, self.asked, self.position, now < self.not_before)
 
-    def _remember(self, asked: str) -> None:
-        self.asked = asked
-        self.machine.remember(asked)
+    def _remember(self, requested_stop: str) -> None:
+        self.asked = requested_stop
+        self.machine.remember(requested_stop)
 
-    def _tell(self, own: decisions.State, now: float) -> None:
-        # A primary's value is constant, so that a healthy cluster's logs stay quiet; without one every round is news.
-        self.beats += own.kind != "primary"
-        text = own.text(self.machine.boot() if own.kind == "primary" else f"{self.machine.boot()}x{self.beats}")
+    def _tell(self, own_state: decisions.State, now: float) -> None:
+        # A primary node publishes a constant value, which keeps the logs of a healthy cluster quiet. Any other node
+        # publishes a new value in every round.
+        self.beats += own_state.kind != "primary"
+        text = own_state.text(self.machine.boot() if own_state.kind == "primary" else f"{self.machine.boot()}x{self.beats}")
         if text != self.said_text or now - self.said_at >= REFRESH:
             self.said_text, self.said_at = (text, now) if self.machine.tell(text) else ("", now)
-        if own.kind == "claim" and self.claims is not None:
+        if own_state.kind == "claim" and self.claims is not None:
             self.claims.add(text)
 
     def _fresh(self, members: set[str], values: Mapping[str, str], now: float) -> dict[str, decisions.State]:
-        """A value counts once it changed before our eyes, and for 15 s; a primary's while its node is a member."""
+        """Return the states of those member nodes whose published value is fresh.
+
+        A value is fresh for 15 s after this keeper has seen it change. The value of a primary node stays fresh for as
+        long as that node is a member.
+        """
         states = {}
         for name in self.order:
             text = values.get(name)
             if text is None or name not in members:
                 self.heard.pop(name, None)
                 continue
-            known, changed = self.heard.get(name, (text, float("-inf")))
-            self.heard[name] = (text, changed if text == known else now)
+            previous_text, changed_at = self.heard.get(name, (text, float("-inf")))
+            self.heard[name] = (text, changed_at if text == previous_text else now)
             state = decisions.parse(text)
             if state.kind == "primary" or now - self.heard[name][1] <= decisions.FRESH:
                 states[name] = state
@@ -169,7 +181,10 @@ class Keeper:
 
 
 def main(values: Values) -> None:
-    """Keep this node until systemd says stop. Raises ValuesError where Pacemaker knows the node by another name."""
+    """Run the keeper until systemd stops it.
+
+    Raises ValuesError if Pacemaker knows this node by a name that is not in the inventory.
+    """
     name = (said("crm_node", "-n") or values.name).strip()
     if name not in values.nodes:
         raise ValuesError(f"{name} is none of {', '.join(values.nodes)}")

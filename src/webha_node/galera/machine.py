@@ -1,4 +1,4 @@
-"""What Galera's keeper sees and does on a real node: systemd, mariadbd, its data directory, Pacemaker's attributes."""
+"""The Galera keeper's interface to systemd, mariadbd, its data directory and Pacemaker attributes."""
 
 import contextlib
 import json
@@ -20,7 +20,7 @@ from webha_node.reach import connects
 DATA = Path("/var/lib/mysql")
 NOTES = Path("/run/webha")
 PORT = 4567
-ROOM = 200_000_000  # bytes
+ROOM = 200_000_000
 RECOVERY = 900.0
 _DATABASE_PROGRAMS = (b"mariadbd", b"mysqld", b"mariadb-backup", b"mariabackup")
 _SHOWN = "ActiveState,Job,UnitFileState,InactiveEnterTimestampMonotonic,MainPID"
@@ -29,7 +29,10 @@ _CONNECTION = sql.Connection(lifetime=300)
 
 
 class Machine:
-    """The node ``name`` among ``nodes``, name to address."""
+    """The local node ``name`` as the keeper observes and controls it.
+
+    ``nodes`` maps the names of all nodes to their addresses.
+    """
 
     def __init__(self, name: str, nodes: Mapping[str, str]) -> None:
         self.name, self.nodes = name, nodes
@@ -39,81 +42,84 @@ class Machine:
         self.seen = Seen()
 
     def now(self) -> float:
-        """Return a clock that only goes forward."""
+        """Return the time of the monotonic clock, in seconds."""
         return time.monotonic()
 
     def boot(self) -> str:
-        """Return what tells this keeper's values from those of one before it."""
+        """Return an ID that distinguishes this keeper process's values from those of earlier processes."""
         self.begun = self.begun or f"{int(time.monotonic() * 10):x}"
         return self.begun
 
     def look(self) -> Seen:
-        """Return what there is to see of the mariadbd here."""
+        """Return the current state of the local mariadbd."""
         if self._still_primary():
             return self.seen
-        shown = said("systemctl", "show", "-p", _SHOWN, "mariadb.service")
-        if shown is None:
-            self.seen = Seen(unit="active")  # systemd does not answer: unknown
+        output = said("systemctl", "show", "-p", _SHOWN, "mariadb.service")
+        if output is None:
+            self.seen = Seen(unit="active")  # systemd does not answer: the state is unknown.
             return self.seen
-        unit = dict(line.split("=", 1) for line in shown.splitlines() if "=" in line)
-        status = _status() if unit.get("ActiveState") == "active" else {}
-        state = status.get("wsrep_cluster_status")
+        unit_properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
+        status = _status() if unit_properties.get("ActiveState") == "active" else {}
+        cluster_status = status.get("wsrep_cluster_status")
         self.seen = Seen(
-            unit=unit.get("ActiveState", "active"),
-            queued=bool(unit.get("Job", "").strip("0")),
-            enabled=unit.get("UnitFileState", "").startswith("enabled"),
-            stopped_at=unit.get("InactiveEnterTimestampMonotonic", "0"),
-            status="Primary" if state == "primary" else state,
+            unit=unit_properties.get("ActiveState", "active"),
+            queued=bool(unit_properties.get("Job", "").strip("0")),
+            enabled=unit_properties.get("UnitFileState", "").startswith("enabled"),
+            stopped_at=unit_properties.get("InactiveEnterTimestampMonotonic", "0"),
+            status="Primary" if cluster_status == "primary" else cluster_status,
             uuid=status.get("wsrep_cluster_state_uuid", ""),
         )
-        return self.seen if state == "primary" else self._closer(unit.get("MainPID", "0"))
+        return self.seen if cluster_status == "primary" else self._closer(unit_properties.get("MainPID", "0"))
 
     def _still_primary(self) -> bool:
-        """Whether all is well, as at the last look. Then systemd has nothing to add, and to ask it is half of the keeper's work."""
+        """Return True if mariadbd is still in the same primary component as at the last check.
+
+        In that case systemd need not be queried, which saves half of the keeper's work.
+        """
         if self.seen.status != "Primary" or self.seen.queued:
             return False
         return _status() == {"wsrep_cluster_status": "primary", "wsrep_cluster_state_uuid": self.seen.uuid}
 
     def _closer(self, pid: str) -> Seen:
-        written: Grastate | tuple[()] | None
+        grastate: Grastate | tuple[()] | None
         try:
-            written = parse((DATA / "grastate.dat").read_text())
+            grastate = parse((DATA / "grastate.dat").read_text())
         except FileNotFoundError:
-            written = ()
+            grastate = ()
         except (OSError, ValueError):
-            written = None
-        ports, words = [], b""
+            grastate = None
+        tcp_tables, cmdline = [], b""
         for name in ("tcp", "tcp6"):
             with contextlib.suppress(OSError):
-                ports.append(Path(f"/proc/net/{name}").read_text())
+                tcp_tables.append(Path(f"/proc/net/{name}").read_text())
         with contextlib.suppress(OSError):
-            words = Path(f"/proc/{int(pid)}/cmdline").read_bytes()
+            cmdline = Path(f"/proc/{int(pid)}/cmdline").read_bytes()
         try:
             disk = os.statvfs(DATA)
-            room = disk.f_bavail * disk.f_frsize >= ROOM and disk.f_bavail * 50 >= disk.f_blocks
+            has_free_space = disk.f_bavail * disk.f_frsize >= ROOM and disk.f_bavail * 50 >= disk.f_blocks
         except OSError:
-            room = False
+            has_free_space = False
         self.seen = replace(
             self.seen,
-            listens=any(listens(one) for one in ports),
-            has_peer=not ports or any(has_peer(table) for table in ports),
-            new_cluster=b"wsrep-new-cluster" in words.replace(b"_", b"-"),
-            grastate=written,
-            room=room,
+            listens=any(listens(table) for table in tcp_tables),
+            has_peer=not tcp_tables or any(has_peer(table) for table in tcp_tables),
+            new_cluster=b"wsrep-new-cluster" in cmdline.replace(b"_", b"-"),
+            grastate=grastate,
+            room=has_free_space,
             job=self.kind if self.work is not None and self.work.poll() is None else "",
         )
         return self.seen
 
     def tell(self, text: str) -> bool:
-        """Give the nodes this node's value; whether Pacemaker took it."""
+        """Publish this node's state to the other nodes, and return True if Pacemaker accepted it."""
         return attributes.tell(attributes.GALERA, text)
 
     def hear(self) -> tuple[set[str], dict[str, str]]:
-        """Return the members of this partition, and every node's value."""
+        """Return the members of this Corosync partition and the value that each node has published."""
         return set((said("crm_node", "-p") or "").split()), attributes.hear(attributes.GALERA)
 
     def say(self, reason: str) -> None:
-        """Tell people, once a change: the journal, and the status."""
+        """Write ``reason`` to the journal and to the status file, if it differs from the previous one."""
         if self.seen.room is False:
             reason += (
                 "; the data directory has less than 200 MB or 2 % free: the database is not started until it has more"
@@ -125,61 +131,68 @@ class Machine:
                 (NOTES / "galera-keeper.said").write_text(f"{reason}\n")
 
     def recall(self) -> str:
-        """Return what :meth:`remember` kept since the machine booted."""
+        """Return the value that :meth:`save_requested_stop` last stored since boot, or an empty string."""
         try:
             return str(json.loads((NOTES / "galera-keeper.json").read_text())["asked"])
         except (OSError, ValueError, KeyError):
             return ""
 
-    def remember(self, asked: str) -> None:
-        """Keep which standstill of mariadbd the keeper began."""
+    def remember(self, requested_stop: str) -> None:
+        """Record which downtime of mariadbd the keeper itself caused."""
         NOTES.mkdir(exist_ok=True)
-        files.replace(NOTES / "galera-keeper.json", json.dumps({"asked": asked}))
+        files.replace(NOTES / "galera-keeper.json", json.dumps({"asked": requested_stop}))
 
     def stop(self) -> None:
         said("systemctl", "--no-block", "stop", "mariadb.service")
 
     def kill(self) -> None:
-        """End a mariadbd that does not stop."""
+        """Kill a mariadbd that does not shut down."""
         said("systemctl", "kill", "-s", "KILL", "mariadb.service")
 
-    def start(self, again: bool) -> None:
-        """Begin to start mariadbd, or to restart it."""
+    def start(self, restart: bool) -> None:
+        """Start or restart mariadbd without waiting for it."""
         said("systemctl", "reset-failed", "mariadb.service")
-        said("systemctl", "--no-block", "restart" if again else "start", "mariadb.service")
+        said("systemctl", "--no-block", "restart" if restart else "start", "mariadb.service")
 
     def recover(self) -> None:
-        """Begin to read the position from the data directory, as the unit's own user, never beside a live mariadbd."""
+        """Start galera_recovery in the background to read the position from the data directory.
+
+        It runs as the same user as mariadb.service, and never while a mariadbd is running.
+        """
         if not alive():
             self._begin("recovering", "runuser", "-u", "mysql", "--", "/usr/bin/galera_recovery")
 
     def recovered(self) -> Position | None:
-        """Return the position once it is read; once."""
-        work = self.work
-        if work is None or (work.poll() is None and (self.kind == "bootstrapping" or self.now() < self.deadline)):
-            # A galera_new_cluster that is killed would leave every later start a bootstrap; systemd bounds it.
+        """Return the result of galera_recovery once, after it has finished; otherwise return None."""
+        process = self.work
+        if process is None or (process.poll() is None and (self.kind == "bootstrapping" or self.now() < self.deadline)):
+            # Never kill galera_new_cluster: that would turn every later start into a bootstrap. systemd limits how long
+            # it runs.
             return None
         self.work = None
-        if work.poll() is None:
+        if process.poll() is None:
             with contextlib.suppress(OSError):
-                os.killpg(work.pid, signal.SIGKILL)
-            work.wait()
-        if self.kind != "recovering" or work.stdout is None:
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+        if self.kind != "recovering" or process.stdout is None:
             return None
-        text = work.stdout.read().decode(errors="replace")
-        found = position(text) if work.returncode == 0 else None
-        return Position(self.standstill, *found) if found else Position(self.standstill)
+        output = process.stdout.read().decode(errors="replace")
+        uuid_and_seqno = position(output) if process.returncode == 0 else None
+        return Position(self.standstill, *uuid_and_seqno) if uuid_and_seqno else Position(self.standstill)
 
-    def _begin(self, kind: str, *words: str) -> None:
+    def _begin(self, kind: str, *argv: str) -> None:
         self.kind, self.standstill, self.deadline = kind, self.seen.stopped_at, self.now() + RECOVERY
         output = subprocess.PIPE if kind == "recovering" else None
-        self.work = subprocess.Popen(words, stdout=output, stdin=subprocess.DEVNULL, start_new_session=True)
+        self.work = subprocess.Popen(argv, stdout=output, stdin=subprocess.DEVNULL, start_new_session=True)
 
     def bootstrap(self) -> None:
-        """Make a new primary component of this node, if no peer listens."""
-        loud = [name for name, address in self.nodes.items() if name != self.name and not refused(address)]
-        if loud or alive():
-            self.say(f"not bootstrapped: a database may run on {', '.join(loud) or self.name}")
+        """Bootstrap a new primary component from this node, unless a database may be running anywhere.
+
+        Every peer must refuse a connection to its Galera port, and no local MariaDB process may be running.
+        """
+        possibly_running = [name for name, address in self.nodes.items() if name != self.name and not refused(address)]
+        if possibly_running or alive():
+            self.say(f"not bootstrapped: a database may run on {', '.join(possibly_running) or self.name}")
             return
         path = DATA / "grastate.dat"
         text = path.read_text()
@@ -192,20 +205,20 @@ class Machine:
 
 
 def _status() -> dict[str, str]:
-    """Return what mariadbd says of its component, in lower case; nothing where it does not answer."""
-    answer = _CONNECTION.query(_SQL)
-    lines = answer.stdout.lower().splitlines() if answer.returncode == 0 else []
+    """Return mariadbd's cluster status and UUID in lower case, or an empty dict if the query fails."""
+    result = _CONNECTION.query(_SQL)
+    lines = result.stdout.lower().splitlines() if result.returncode == 0 else []
     return dict(line.split("\t", 1) for line in lines if "\t" in line)
 
 
 def listens(table: str) -> bool:
-    """Whether /proc/net/tcp (or tcp6) shows a listener on Galera's port."""
+    """Return True if the text of /proc/net/tcp (or tcp6) shows a listener on the Galera port."""
     rows = (line.split() for line in table.splitlines()[1:])
     return any(row[1].endswith(f":{PORT:04X}") and row[3] == "0A" for row in rows)
 
 
 def has_peer(table: str) -> bool:
-    """Whether /proc/net/tcp (or tcp6) shows an established connection with another machine on Galera's port."""
+    """Return True if /proc/net/tcp (or tcp6) shows an established Galera connection to another host."""
     for row in (line.split() for line in table.splitlines()[1:]):
         (local, local_port), (remote, remote_port) = row[1].split(":"), row[2].split(":")
         if row[3] == "01" and local != remote and f"{PORT:04X}" in (local_port, remote_port):
@@ -214,18 +227,24 @@ def has_peer(table: str) -> bool:
 
 
 def refused(address: str) -> bool:
-    """Whether nobody listens on Galera's port there: only a refusal says so."""
+    """Return True if ``address`` refuses connections to the Galera port.
+
+    Only a refusal proves that nothing is listening; a timeout does not.
+    """
     return connects(address, PORT, 2) is False
 
 
 def _read_namespace_depth(process: Path) -> int:
-    """Return in how many PID namespaces the process has an ID (proc_pid_status(5), NSpid)."""
-    found = re.search(rb"^NSpid:(.*)$", (process / "status").read_bytes(), re.MULTILINE)
-    return len(found[1].split()) if found else 1
+    """Return the number of PID namespaces in which the process has an ID (proc_pid_status(5), NSpid)."""
+    match = re.search(rb"^NSpid:(.*)$", (process / "status").read_bytes(), re.MULTILINE)
+    return len(match[1].split()) if match else 1
 
 
 def alive() -> bool:
-    """Whether a MariaDB process runs on this machine, under systemd or not. One in a container does not count."""
+    """Return True if a MariaDB process is running on this machine, under systemd or not.
+
+    Processes in containers do not count.
+    """
     own_depth = _read_namespace_depth(Path("/proc/self"))
     for process in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):

@@ -1,1 +1,1 @@
-"""The state of the cluster as a web page: one file without scripts, in English and Spanish."""
+"""The cluster's status page: a single HTML file without scripts, in English and Spanish."""

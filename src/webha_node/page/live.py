@@ -1,4 +1,4 @@
-"""The page as a node writes it, of what webha-watch has seen and what the other nodes told it."""
+"""The live status page, which a node builds from webha-watch's checks and the other nodes' reports."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -11,7 +11,7 @@ from webha_node.watch.problems import Facts
 from webha_node.watch.state import Failover, Problem
 
 FILE = Path("/run/webha-watch/status.html")
-LAYERS = ("vip", "apache", "galera", "gluster", "cluster", "hosts", "backup")  # what the watch looks at
+LAYERS = ("vip", "apache", "galera", "gluster", "cluster", "hosts", "backup")  # Checked by webha-watch.
 _SILENT = "node-silent"
 
 
@@ -25,21 +25,25 @@ def seen(
     encrypted: bool,
     now: float,
 ) -> Page:
-    """Put together what is known; ``planned``: nodes out of service, to since when and why."""
+    """Assemble the data for the status page from this node's checks and the other nodes' reports.
+
+    ``planned`` maps each node that is out of service to a note that says since when and why.
+    """
     values = facts.seen
-    # Without Corosync the others were heard a while ago.
-    heard = {name: one for name, one in view.reports.items() if values.quorum is not None or name == view.name}
-    # All that is wrong, also where nobody is to be called for it.
-    everything = replace(
-        view, reports={name: replace(one, work="") for name, one in heard.items()}, resting=frozenset()
+    # Without Corosync, the other nodes' reports are out of date.
+    current_reports = {name: report for name, report in view.reports.items() if values.quorum is not None or name == view.name}
+    # The page shows every problem, including those for which no alert is sent.
+    unfiltered_view = replace(
+        view, reports={name: replace(report, work="") for name, report in current_reports.items()}, resting=frozenset()
     )
     work = [(name, note or "standby") for name, note in planned.items()]
     served = view.outside or (facts.served if values.quorum else None)
-    unclear = {"vip": served is None, "backup": values.restore_point_age is None}
-    found = sorted(troubles(everything), key=lambda one: one.matter != SITE)
-    # A node that dies is silent before it is away, and what the others said of that is a round old.
-    away = {one.problem.about for one in found if one.problem.code in AWAY}
-    found = [one for one in found if one.problem.code != _SILENT or one.problem.about not in away]
+    unknown_by_layer = {"vip": served is None, "backup": values.restore_point_age is None}
+    all_problems = sorted(troubles(unfiltered_view), key=lambda entry: entry.matter != SITE)
+    # A dying node goes silent before it leaves the membership, and the other nodes' reports about that are one round
+    # old.
+    absent_nodes = {entry.problem.about for entry in all_problems if entry.problem.code in AWAY}
+    all_problems = [entry for entry in all_problems if entry.problem.code != _SILENT or entry.problem.about not in absent_nodes]
     return Page(
         cluster=cluster,
         at=now,
@@ -49,9 +53,9 @@ def seen(
         served=served,
         holder=view.holder or "",
         survives=survives(view),
-        silent=frozenset(view.nodes) - frozenset(heard),
-        unclear=frozenset(layer for layer, unknown in unclear.items() if unknown),
-        troubles=tuple(_trouble(one.node, one.problem) for one in found),
+        silent=frozenset(view.nodes) - frozenset(current_reports),
+        unclear=frozenset(layer for layer, unknown in unknown_by_layer.items() if unknown),
+        troubles=tuple(_trouble(entry.node, entry.problem) for entry in all_problems),
         failovers=tuple(failovers),
         backups=bool(facts.point_age),
         point=None if values.restore_point_age is None else now - values.restore_point_age,

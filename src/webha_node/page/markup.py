@@ -1,4 +1,4 @@
-"""The page as HTML. Whatever text comes in stays text."""
+"""HTML rendering of the status page, with all external text escaped."""
 
 import time
 from collections.abc import Collection, Iterable, Iterator
@@ -11,12 +11,12 @@ from webha_node.page.words import LANGUAGES
 from webha_node.watch.state import Failover
 
 _SIGNS = {WELL: "✓", PROBLEM: "✕", UNKNOWN: "?"}
-# A page with what nodes say in it loads nothing and runs nothing.
+# The page contains text from the nodes, so it must not load or run anything.
 _POLICY = "default-src 'none'; style-src 'unsafe-inline'"
 
 
 def written(page: Page) -> str:
-    """Return the file: Spanish where its address ends with #es, else English."""
+    """Return the status page as HTML, which shows Spanish if the URL ends in #es and English otherwise."""
     state = _whole(page)
     parts = "\n".join(
         f'<div id="{language}" lang="{language}">\n{"".join(f"{line}{chr(10)}" for line in _Language(page, language).lines())}</div>'
@@ -47,85 +47,85 @@ def _whole(page: Page) -> str:
     return UNKNOWN if page.served is None else WELL
 
 
-def _moment(seconds: float) -> str:
-    there = time.localtime(seconds)
-    return f'<time datetime="{time.strftime("%Y-%m-%dT%H:%M:%S%z", there)}">{time.strftime("%Y-%m-%d %H:%M:%S %Z", there)}</time>'
+def _moment(timestamp: float) -> str:
+    local_time = time.localtime(timestamp)
+    return f'<time datetime="{time.strftime("%Y-%m-%dT%H:%M:%S%z", local_time)}">{time.strftime("%Y-%m-%d %H:%M:%S %Z", local_time)}</time>'
 
 
 def _english(text: str) -> str:
-    """Return what a node or a person said."""
+    """Escape text from a node or an administrator, and mark it as English."""
     return f'<span lang="en">{escape(text)}</span>'
 
 
 class _Language:
-    """The page in one language."""
+    """A renderer for the status page in one language."""
 
     def __init__(self, page: Page, language: str) -> None:
         self.page, self.language, self.words = page, language, LANGUAGES[language]
 
     def lines(self) -> Iterator[str]:
-        """Yield its elements."""
-        page, words = self.page, self.words
+        """Yield the HTML lines of the page in this language."""
+        page, strings = self.page, self.words
         yield from self._top()
-        yield f"<h2>{words['problems']}</h2>"
-        together: dict[Trouble, list[str]] = {}  # a node that is not reached is said once, and not for each layer
-        for one in page.troubles:
-            together.setdefault(replace(one, layer=""), []).append(one.layer)
-        yield from self._list(self._trouble(one, layers) for one, layers in together.items())
-        yield f"<p>{words['more' if page.troubles else 'no problems']}</p>"
-        yield f'<h2 id="layers-{self.language}">{words["layers"]}</h2>'
+        yield f"<h2>{strings['problems']}</h2>"
+        layers_by_problem: dict[Trouble, list[str]] = {}  # List an unreachable node once, not once per layer.
+        for problem in page.troubles:
+            layers_by_problem.setdefault(replace(problem, layer=""), []).append(problem.layer)
+        yield from self._list(self._trouble(problem, layers) for problem, layers in layers_by_problem.items())
+        yield f"<p>{strings['more' if page.troubles else 'no problems']}</p>"
+        yield f'<h2 id="layers-{self.language}">{strings["layers"]}</h2>'
         yield from self._table()
-        yield f"<h2>{words['failovers']}</h2>"
-        yield from self._list(self._failover(one) for one in reversed(page.failovers))
+        yield f"<h2>{strings['failovers']}</h2>"
+        yield from self._list(self._failover(failover) for failover in reversed(page.failovers))
         if not page.failovers:
-            yield f"<p>{words['no failovers']}</p>"
-        yield f"<h2>{words['saved']}</h2>"
+            yield f"<p>{strings['no failovers']}</p>"
+        yield f"<h2>{strings['saved']}</h2>"
         yield from self._pairs(
-            (words[name], _moment(at) if at is not None else words["never" if wanted else "off"])
-            for name, at, wanted in (
+            (strings[name], _moment(timestamp) if timestamp is not None else strings["never" if enabled else "off"])
+            for name, timestamp, enabled in (
                 ("point", page.point, page.backups),
                 ("drill", page.drill, page.backups),
                 ("certificate", page.certificate, page.encrypted),
             )
         )
-        yield f"<h2>{words['work']}</h2>"
+        yield f"<h2>{strings['work']}</h2>"
         if page.work:
-            yield from self._pairs((escape(node or words["whole"]), _english(text)) for node, text in page.work)
+            yield from self._pairs((escape(node or strings["whole"]), _english(text)) for node, text in page.work)
         else:
-            yield f"<p>{words['no work']}</p>"
+            yield f"<p>{strings['no work']}</p>"
         if page.details:
-            yield f"<h2>{words['details']}</h2>"
+            yield f"<h2>{strings['details']}</h2>"
             yield from self._pairs(
-                (words[f"layer {one}"], _english(page.details[one])) for one in LAYERS if page.details.get(one)
+                (strings[f"layer {layer}"], _english(page.details[layer])) for layer in LAYERS if page.details.get(layer)
             )
 
     def _top(self) -> Iterator[str]:
-        page, words, state = self.page, self.words, _whole(self.page)
-        other = next(one for one in LANGUAGES if one != self.language)
-        stay = "?" if page.live else ""  # one that reloads itself would come back in the former language
+        page, strings, state = self.page, self.words, _whole(self.page)
+        other_language = next(language for language in LANGUAGES if language != self.language)
+        query = "?" if page.live else ""  # Otherwise an auto-reloading page would return to the previous language.
         yield (
             f'<p class="top"><span>{escape(page.cluster)}</span>'
-            f'<a href="{stay}#{other}" lang="{other}" hreflang="{other}">{words["language"]}</a></p>'
+            f'<a href="{query}#{other_language}" lang="{other_language}" hreflang="{other_language}">{strings["language"]}</a></p>'
         )
-        said = {WELL: "served by" if page.holder else "served", PROBLEM: "not served", UNKNOWN: "not known"}[state]
+        headline_key = {WELL: "served by" if page.holder else "served", PROBLEM: "not served", UNKNOWN: "not known"}[state]
         yield (
             f'<h1><span class="{state}" aria-hidden="true">{_SIGNS[state]}</span> '
-            f"{words[said].format(escape(page.holder))}</h1>"
+            f"{strings[headline_key].format(escape(page.holder))}</h1>"
         )
         if page.served and page.survives is not None:
-            yield f"<p>{words['survives' if page.survives else 'last']}</p>"
-        yield f'<p class="soft">{words["seen by"].format(escape(page.by))} {_moment(page.at)}</p>'
+            yield f"<p>{strings['survives' if page.survives else 'last']}</p>"
+        yield f'<p class="soft">{strings["seen by"].format(escape(page.by))} {_moment(page.at)}</p>'
         if page.live:
             yield (
-                f'<p class="soft">{words["reload"]} <a href="?{self.language}#{self.language}">{words["yes"]}</a>, '
-                f'<a href="?#{self.language}">{words["no"]}</a></p>'
+                f'<p class="soft">{strings["reload"]} <a href="?{self.language}#{self.language}">{strings["yes"]}</a>, '
+                f'<a href="?#{self.language}">{strings["no"]}</a></p>'
             )
 
     def _list(self, items: Iterable[str]) -> Iterator[str]:
-        listed = list(items)
-        if listed:
+        item_list = list(items)
+        if item_list:
             yield "<ul>"
-            yield from listed
+            yield from item_list
             yield "</ul>"
 
     def _pairs(self, pairs: Iterable[tuple[str, str]]) -> Iterator[str]:
@@ -133,32 +133,32 @@ class _Language:
         yield from (f"<dt>{name}</dt><dd>{value}</dd>" for name, value in pairs)
         yield "</dl>"
 
-    def _trouble(self, one: Trouble, layers: Collection[str]) -> str:
-        words, state = self.words, UNKNOWN if one.unknown else PROBLEM
-        named = "" if len(layers) == len(self.page.layers) else ", ".join(words[f"layer {layer}"] for layer in layers)
-        what = words.get(f"code {one.code}", named)
-        since = f' <span class="soft">({words["since"]} {_moment(one.since)})</span>' if one.since else ""
-        help_ = f'<code lang="en">{escape(one.help)}</code>' if one.help else ""
+    def _trouble(self, problem: Trouble, layers: Collection[str]) -> str:
+        strings, state = self.words, UNKNOWN if problem.unknown else PROBLEM
+        layer_names = "" if len(layers) == len(self.page.layers) else ", ".join(strings[f"layer {layer}"] for layer in layers)
+        title = strings.get(f"code {problem.code}", layer_names)
+        since = f' <span class="soft">({strings["since"]} {_moment(problem.since)})</span>' if problem.since else ""
+        help_html = f'<code lang="en">{escape(problem.help)}</code>' if problem.help else ""
         return (
-            f'<li class="{state}"><h3><span class="{state}">{_SIGNS[state]} {words[state]}:</span> '
-            f"{escape(', '.join(one.nodes) or words['whole'])}{what and ', '}{what}</h3><p>{_english(one.text)}{since}</p>{help_}</li>"
+            f'<li class="{state}"><h3><span class="{state}">{_SIGNS[state]} {strings[state]}:</span> '
+            f"{escape(', '.join(problem.nodes) or strings['whole'])}{title and ', '}{title}</h3><p>{_english(problem.text)}{since}</p>{help_html}</li>"
         )
 
     def _table(self) -> Iterator[str]:
-        page, words = self.page, self.words
+        page, strings = self.page, self.words
         yield f'<div class="wide" role="region" aria-labelledby="layers-{self.language}" tabindex="0"><table>'
-        heads = "".join(f'<th scope="col">{escape(one)}</th>' for one in page.nodes)
-        yield f'<thead><tr><th scope="col">{words["layer"]}</th>{heads}</tr></thead><tbody>'
-        for layer in (one for one in LAYERS if one in page.layers):
+        header_cells = "".join(f'<th scope="col">{escape(node)}</th>' for node in page.nodes)
+        yield f'<thead><tr><th scope="col">{strings["layer"]}</th>{header_cells}</tr></thead><tbody>'
+        for layer in (name for name in LAYERS if name in page.layers):
             cells = "".join(
-                f'<td class="{state}"><span aria-hidden="true">{_SIGNS[state]}</span> {words[state]}</td>'
+                f'<td class="{state}"><span aria-hidden="true">{_SIGNS[state]}</span> {strings[state]}</td>'
                 for state in (page.cell(layer, node) for node in page.nodes)
             )
-            yield f'<tr><th scope="row">{words[f"layer {layer}"]}</th>{cells}</tr>'
+            yield f'<tr><th scope="row">{strings[f"layer {layer}"]}</th>{cells}</tr>'
         yield "</tbody></table></div>"
 
-    def _failover(self, one: Failover) -> str:
-        words = self.words
-        why = words.get(f"code {one.code}", words["no cause"])
-        said = f" ({_english(one.text)})" if one.text else ""
-        return f"<li>{_moment(one.at)}: {words['from to'].format(escape(one.former), escape(one.to))}, {why}{said}</li>"
+    def _failover(self, failover: Failover) -> str:
+        strings = self.words
+        cause = strings.get(f"code {failover.code}", strings["no cause"])
+        detail = f" ({_english(failover.text)})" if failover.text else ""
+        return f"<li>{_moment(failover.at)}: {strings['from to'].format(escape(failover.former), escape(failover.to))}, {cause}{detail}</li>"

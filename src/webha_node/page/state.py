@@ -1,4 +1,4 @@
-"""What the page shows. None is "unknown", never "fine"."""
+"""The data model of the status page, in which None always means unknown and never healthy."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -6,46 +6,49 @@ from dataclasses import dataclass, field
 from webha_node.watch.state import Failover, Problem
 
 WELL, PROBLEM, UNKNOWN = "well", "problem", "unknown"
-# From the visitor down.
+# Ordered from the layer closest to the visitor downwards.
 LAYERS = ("vip", "apache", "galera", "gluster", "drupal", "cluster", "hosts", "firewall", "backup")
 
 
 @dataclass(frozen=True)
 class Trouble(Problem):
-    """Something that is wrong. From the control machine it has no code, and no time of its beginning."""
+    """A problem as the status page shows it.
 
-    nodes: tuple[str, ...] = ()  # that it is about; none: the whole cluster
-    unknown: bool = False  # it is only that nobody knows
+    A problem that was found from the control machine has no code and no start time.
+    """
+
+    nodes: tuple[str, ...] = ()  # The affected nodes; empty means the whole cluster.
+    unknown: bool = False  # The state could not be determined; nothing is known to be broken.
 
 
 @dataclass(frozen=True)
 class Page:
-    """The cluster at one moment. Times are seconds of the epoch."""
+    """The state of the cluster at one moment, with all times as Unix timestamps."""
 
     cluster: str
     at: float
-    by: str  # who looked
+    by: str  # The machine that ran the checks.
     nodes: tuple[str, ...]
-    layers: tuple[str, ...]  # those that were looked at
-    served: bool | None = None  # the site is
-    holder: str = ""  # the node with the virtual IP
-    survives: bool | None = None  # the site outlives the loss of another node
-    silent: frozenset[str] = frozenset()  # nodes that did not answer
-    unclear: frozenset[str] = frozenset()  # layers of which nobody knows now how they are
+    layers: tuple[str, ...]  # The layers that were checked.
+    served: bool | None = None  # The site is being served.
+    holder: str = ""  # The active node, which holds the virtual IP.
+    survives: bool | None = None  # The site would survive the loss of another node.
+    silent: frozenset[str] = frozenset()  # Nodes that did not answer.
+    unclear: frozenset[str] = frozenset()  # Layers whose current state is unknown.
     troubles: tuple[Trouble, ...] = ()
     failovers: tuple[Failover, ...] = ()
-    backups: bool = True  # restore points are made
-    point: float | None = None  # when the last one was
-    drill: float | None = None  # when one was last tried with success
-    encrypted: bool = True  # the site has a certificate
-    certificate: float | None = None  # when that ends
-    work: tuple[tuple[str, str], ...] = ()  # planned work: a node, or nothing for the whole cluster, and a sentence
-    details: Mapping[str, str] = field(default_factory=dict)  # layer to its state in a few words
-    live: bool = False  # a node writes it again and again
+    backups: bool = True  # Restore points are enabled.
+    point: float | None = None  # When the last restore point was created.
+    drill: float | None = None  # When a restore drill last succeeded.
+    encrypted: bool = True  # The site has a certificate.
+    certificate: float | None = None  # When the certificate expires.
+    work: tuple[tuple[str, str], ...] = ()  # Planned work: node (empty for the whole cluster) and description.
+    details: Mapping[str, str] = field(default_factory=dict)  # Layer to a short summary of its state.
+    live: bool = False  # A node rewrites the page continuously.
 
     def cell(self, layer: str, node: str) -> str:
-        """Return how a node's part of a layer is."""
-        about = [one for one in self.troubles if one.layer == layer and (not one.nodes or node in one.nodes)]
-        if any(not one.unknown for one in about):
+        """Return the state of one layer on one node: OK, problem or unknown."""
+        problems = [problem for problem in self.troubles if problem.layer == layer and (not problem.nodes or node in problem.nodes)]
+        if any(not problem.unknown for problem in problems):
             return PROBLEM
-        return UNKNOWN if about or node in self.silent or layer in self.unclear else WELL
+        return UNKNOWN if problems or node in self.silent or layer in self.unclear else WELL

@@ -1,4 +1,7 @@
-"""How the page looks: light and dark, from a phone's width up. No colour stands without a sign and a word."""
+"""The style sheet of the status page, for light and dark mode and for screens from phone size up.
+
+Colour is never the only signal: every state also has a symbol and a word.
+"""
 
 CSS = """
 :root { color-scheme: light dark; --back: #fff; --text: #1c1e21; --soft: #565c64; --line: #d4d8dd; --box: #f4f5f7; --link: #0b57b0;

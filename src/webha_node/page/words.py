@@ -1,10 +1,13 @@
-"""The page's own words in both languages. What a node says of a problem stays in English."""
+"""The English and Spanish strings of the status page.
+
+Problem descriptions that come from the nodes are not translated.
+"""
 
 from collections.abc import Mapping
 
-# Key: English, Spanish.
+# Maps each key to its English and Spanish text.
 _WORDS = {
-    "language": ("Español", "English"),  # the link to the other one
+    "language": ("Español", "English"),  # The label of the link to the other language.
     "served": ("The site is served", "El sitio funciona"),
     "served by": ("The site is served by {}", "El sitio funciona, servido por {}"),
     "not served": ("The site is not served", "El sitio no funciona"),
@@ -88,5 +91,5 @@ _WORDS = {
     "code planned": ("planned work", "trabajo previsto"),
 }
 LANGUAGES: Mapping[str, Mapping[str, str]] = {
-    language: {key: words[number] for key, words in _WORDS.items()} for number, language in enumerate(("en", "es"))
+    language: {key: texts[index] for key, texts in _WORDS.items()} for index, language in enumerate(("en", "es"))
 }

@@ -1,1 +1,4 @@
-"""The node's own look at itself and at the cluster, as ``/run/webha-watch/state.json`` for other programs, and whom it tells of trouble."""
+"""The webha-watch daemon, which monitors the node and the cluster and sends alerts.
+
+It writes its results to ``/run/webha-watch/state.json`` for other programs.
+"""

@@ -1,7 +1,7 @@
-"""The last failovers: which node took the virtual IP from which, and why.
+"""The history of recent failovers: which node took the virtual IP from which, and why.
 
-The node that has the address now writes it down, and the others learn it from its report. So all know the same, also of the time in which
-they were off.
+The new active node records each failover, and the other nodes learn of it from that node's report. All nodes therefore
+have the same history, even for periods when they were off.
 """
 
 import json
@@ -15,42 +15,51 @@ from webha_node.watch.state import Failover, Problem
 
 FILE = Path("/var/lib/webha/failovers")
 MOST = 5
-SETTLED = 60.0  # seconds after which the cause is not looked for any more
+SETTLED = 60.0  # How long after a failover its cause is still looked for.
 
 
-def merged(*lists: Iterable[Failover]) -> tuple[Failover, ...]:
-    """Return the newest of all ``lists``, the last one last; of one that is told twice the copy that knows why."""
-    found: dict[tuple[float, str], Failover] = {}
-    for one in (one for listed in lists for one in listed):
-        if one.code or (one.at, one.to) not in found:
-            found[one.at, one.to] = one
-    return tuple(sorted(found.values(), key=lambda one: one.at)[-MOST:])
+def merged(*histories: Iterable[Failover]) -> tuple[Failover, ...]:
+    """Merge failover histories and return the most recent entries, oldest first.
+
+    If a failover appears more than once, a copy that has a cause is preferred.
+    """
+    by_key: dict[tuple[float, str], Failover] = {}
+    for failover in (failover for history in histories for failover in history):
+        if failover.code or (failover.at, failover.to) not in by_key:
+            by_key[failover.at, failover.to] = failover
+    return tuple(sorted(by_key.values(), key=lambda failover: failover.at)[-MOST:])
 
 
 def cause(
     former: str, problems: Iterable[Problem], reports: Mapping[str, Report], planned: Collection[str]
 ) -> tuple[str, str]:
-    """Return code and sentence of what made the address leave the node ``former``; both empty where that is not known."""
+    """Return the problem code and message that explain why the virtual IP left the node ``former``.
+
+    Both are empty if the cause is unknown.
+    """
     if former in planned:
         return "planned", f"{former} was taken out of service"
-    theirs = reports[former].problems if former in reports else ()
-    about = [one for one in problems if one.about == former and one.code in AWAY]
-    return next(((one.code, one.text) for one in (*about, *theirs) if one.code in OF_A_NODE), ("", ""))
+    reported_problems = reports[former].problems if former in reports else ()
+    absence_problems = [problem for problem in problems if problem.about == former and problem.code in AWAY]
+    return next(((problem.code, problem.text) for problem in (*absence_problems, *reported_problems) if problem.code in OF_A_NODE), ("", ""))
 
 
 def parsed(text: str) -> tuple[Failover, ...]:
-    """Read the file's text, empty where there is none. Raises ValueError, TypeError for anything else."""
-    return tuple(Failover(**one) for one in json.loads(text.strip() or "[]"))
+    """Parse the text of the failover history file; empty text gives an empty history.
+
+    Raises ValueError or TypeError if the text is invalid.
+    """
+    return tuple(Failover(**entry) for entry in json.loads(text.strip() or "[]"))
 
 
 class Failovers:
-    """Those that the node ``name`` knows of."""
+    """The recent failovers that the node ``name`` knows of."""
 
     def __init__(self, name: str) -> None:
-        """Take up what was known before the last boot."""
+        """Load the history from disk, where it survives reboots."""
         self.name = name
         self._held = False
-        self._holder = ""  # who had the address when it was seen last
+        self._holder = ""  # The other node that last reported holding the virtual IP.
         try:
             self.known = parsed(FILE.read_text(encoding="utf-8"))
         except (OSError, ValueError, TypeError):
@@ -65,24 +74,28 @@ class Failovers:
         holds: bool,
         now: float,
     ) -> tuple[Failover, ...]:
-        """Take in this look, and return what is known after it. ``reports``: of the other members; ``planned``: nodes out of service."""
-        known = merged(self.known, *(one.failovers for one in reports.values()))
-        former = known[-1].to if known else self._holder
+        """Merge the other members' histories, record a failover to this node, and return the result.
+
+        ``reports`` are the other members' reports, and ``planned`` are the nodes that are out of service. ``holds`` is
+        True if this node holds the virtual IP.
+        """
+        history = merged(self.known, *(report.failovers for report in reports.values()))
+        former = history[-1].to if history else self._holder
         if holds and not self._held and former not in ("", self.name):
-            known = merged(known, [Failover(round(now, 1), self.name, former)])
-        if known and known[-1].to == self.name and not known[-1].code and now - known[-1].at < SETTLED:
-            code, text = cause(known[-1].former, problems, reports, planned)
-            known = (*known[:-1], replace(known[-1], code=code, text=text))
+            history = merged(history, [Failover(round(now, 1), self.name, former)])
+        if history and history[-1].to == self.name and not history[-1].code and now - history[-1].at < SETTLED:
+            code, text = cause(history[-1].former, problems, reports, planned)
+            history = (*history[:-1], replace(history[-1], code=code, text=text))
         self._held = holds
-        self._holder = next((name for name, one in reports.items() if one.holds), self._holder)
-        if known != self.known:
-            self.known = known
+        self._holder = next((name for name, report in reports.items() if report.holds), self._holder)
+        if history != self.known:
+            self.known = history
             self._keep()
-        return known
+        return history
 
     def _keep(self) -> None:
         try:
             FILE.parent.mkdir(parents=True, exist_ok=True)
-            files.replace(FILE, json.dumps([asdict(one) for one in self.known], indent=1))
-        except OSError as error:  # a full disk, which is told of elsewhere
+            files.replace(FILE, json.dumps([asdict(failover) for failover in self.known], indent=1))
+        except OSError as error:  # The disk is full, which is reported elsewhere.
             print(f"cannot write {FILE}: {error}", flush=True)

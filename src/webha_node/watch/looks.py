@@ -1,4 +1,7 @@
-"""What the watch sees of its node, cheap things often and expensive ones rarely. Each look may hang, and then only it is unknown."""
+"""The individual checks of webha-watch, of which cheap ones run often and expensive ones rarely.
+
+Any check may hang, in which case only its own result becomes unknown.
+"""
 
 import os
 import re
@@ -15,40 +18,40 @@ from webha_node.backup import moment, record
 from webha_node.commands import run, said
 
 T = TypeVar("T")
-# What the system, the database, the logs and the volume lie on.
-FOLDERS = ("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp", "/var/lib/mysql", "/var/lib/glusterd")  # noqa: S108 (names)
-STALE = 3  # times its interval after which a look that did not end says nothing any more
-SLACK = 15.0  # seconds more
-SOON = 60.0  # seconds until what was not seen is looked at again, at most
-OVERLOAD_MARKER = Path("/run/webha-php/overloaded")  # prepend.php touches it when a request gets no PHP worker
+# The directories that hold the system, the database, the logs and the volume.
+FOLDERS = ("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp", "/var/lib/mysql", "/var/lib/glusterd")  # noqa: S108 (not used for temporary files)
+STALE = 3  # A result expires if its check has not finished again within this many intervals.
+SLACK = 15.0  # Added to that time.
+SOON = 60.0  # A check without a result is repeated after at most this long.
+OVERLOAD_MARKER = Path("/run/webha-php/overloaded")  # prepend.php touches this when a request gets no PHP worker.
 OVERLOAD_SECONDS = 60
 _EXPIRES = re.compile(r"notAfter=(.+)")
 _ANSWER = re.compile(r"reply from \S+ \[([0-9a-f:]+)\]")
 
 
 class Look(Generic[T]):
-    """``ask`` again and again in a thread of its own, ``every`` so many seconds."""
+    """A check that calls ``probe`` every ``interval`` seconds in its own thread."""
 
-    def __init__(self, ask: Callable[[], T | None], every: float) -> None:
-        """Nothing is known yet."""
-        self.ask, self.every = ask, every
+    def __init__(self, probe: Callable[[], T | None], interval: float) -> None:
+        """Set up the check, with no result yet."""
+        self.ask, self.every = probe, interval
         self._found: T | None = None
         self._at, self._said = float("-inf"), ""
 
     def start(self) -> None:
-        """Begin."""
+        """Start the check's background thread."""
         threading.Thread(target=self._repeat, daemon=True).start()
 
     def once(self) -> None:
-        """Look; what cannot be seen is unknown."""
-        found, why = None, ""
+        """Run the check once and store its result, which is None if the check fails."""
+        result, error_message = None, ""
         try:
-            found = self.ask()
+            result = self.ask()
         except (OSError, ValueError, KeyError, TypeError, subprocess.SubprocessError) as error:
-            why = f"unknown for now: {error}"
-        if why and why != self._said:
-            print(why, flush=True)
-        self._found, self._at, self._said = found, time.monotonic(), why
+            error_message = f"unknown for now: {error}"
+        if error_message and error_message != self._said:
+            print(error_message, flush=True)
+        self._found, self._at, self._said = result, time.monotonic(), error_message
 
     def _repeat(self) -> None:
         while True:
@@ -56,53 +59,64 @@ class Look(Generic[T]):
             time.sleep(self.every if self._found is not None else min(self.every, SOON))
 
     def found(self) -> T | None:
-        """Return what was seen last; None where that is too long ago."""
+        """Return the latest result of the check, or None if it is too old."""
         return self._found if time.monotonic() - self._at <= STALE * self.every + SLACK else None
 
 
-def free(folders: Iterable[str]) -> dict[str, float]:
-    """Return the free part of each file system that these folders lie on, under the first folder that is there."""
-    found: dict[int, tuple[str, float]] = {}
-    for folder in folders:
+def free(directories: Iterable[str]) -> dict[str, float]:
+    """Return the free fraction of each file system that holds one of ``directories``.
+
+    Each file system is listed under the first of its directories that exists.
+    """
+    by_device: dict[int, tuple[str, float]] = {}
+    for directory in directories:
         try:
-            there, disk = Path(folder).stat(), os.statvfs(folder)
+            dir_stat, disk = Path(directory).stat(), os.statvfs(directory)
         except FileNotFoundError:
             continue
-        room = disk.f_blocks - disk.f_bfree + disk.f_bavail  # without what is kept for root, as df(1) counts
-        # What the unit hides is an empty folder of /run without any permission (systemd.exec(5), InaccessiblePaths=).
-        if there.st_dev not in found and room and there.st_mode & 0o777:
-            found[there.st_dev] = folder, round(disk.f_bavail / room, 4)
-    return dict(found.values())
+        usable_blocks = disk.f_blocks - disk.f_bfree + disk.f_bavail  # Excludes blocks reserved for root, as df(1) does.
+        # A directory that the systemd unit hides appears as an empty directory from /run without any permissions
+        # (systemd.exec(5), InaccessiblePaths=).
+        if dir_stat.st_dev not in by_device and usable_blocks and dir_stat.st_mode & 0o777:
+            by_device[dir_stat.st_dev] = directory, round(disk.f_bavail / usable_blocks, 4)
+    return dict(by_device.values())
 
 
 def mounted(root: str, mounts: str) -> bool:
-    """Whether the docroot is GlusterFS, by /proc/mounts."""
+    """Return True if ``mounts``, the text of /proc/mounts, shows GlusterFS mounted at ``root``."""
     return any(line.split()[1:3] == [root, "fuse.glusterfs"] for line in mounts.splitlines())
 
 
 def connected(root: str) -> tuple[int, int] | None:
-    """Return to how many bricks the docroot's client is connected, and how many there are: it says so in a folder of the mount that only exists when it is named."""
-    for told in sorted(Path(root, ".meta/graphs/active").glob("*-replicate-*/private")):
-        if children := re.findall(r"^child_up\[\d+\] = (-?\d+)", told.read_text(), re.MULTILINE):
+    """Return the number of bricks to which the docroot's client is connected, and the total number.
+
+    The client reports this in the mount's virtual .meta directory, which exists only when it is accessed by name.
+    """
+    for state_file in sorted(Path(root, ".meta/graphs/active").glob("*-replicate-*/private")):
+        if children := re.findall(r"^child_up\[\d+\] = (-?\d+)", state_file.read_text(), re.MULTILINE):
             return children.count("1"), len(children)
     return None
 
 
 def to_heal(brick: str) -> int | None:
-    """Return how many files this brick has and another one lacks: what ``gluster volume heal VOLUME statistics heal-count`` counts, without glusterd and its lock."""
+    """Return the number of files on this brick that another brick lacks.
+
+    This is the number that ``gluster volume heal VOLUME statistics heal-count`` reports, but it needs neither glusterd
+    nor its lock.
+    """
     index = Path(brick, ".glusterfs/indices/xattrop")
-    return sum(not one.startswith("xattrop-") for one in os.listdir(index)) if index.is_dir() else None  # noqa: PTH208 (names alone)
+    return sum(not name.startswith("xattrop-") for name in os.listdir(index)) if index.is_dir() else None  # noqa: PTH208 (only names are needed)
 
 
 def points(root: str) -> Mapping[str, object]:
-    """Return what the cluster remembers of its restore points. Raises OSError where the volume is not there."""
+    """Return the cluster's record of its restore points; raise OSError if the volume is not mounted."""
     if not Path(root).is_mount():
         raise FileNotFoundError(f"{root} is not mounted")
     return record.state(Path(root, moment.FOLDER))
 
 
 def is_overloaded(now: float) -> bool:
-    """Whether Apache has recently turned a visitor away. ``now`` is in seconds of the epoch."""
+    """Return True if Apache recently turned a visitor away; ``now`` is the Unix time."""
     try:
         return now - OVERLOAD_MARKER.stat().st_mtime < OVERLOAD_SECONDS
     except OSError:
@@ -110,44 +124,51 @@ def is_overloaded(now: float) -> bool:
 
 
 def failed_units() -> tuple[str, ...] | None:
-    """Return the units that systemd calls failed."""
-    listed = said("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
-    return None if listed is None else failed_in(listed)
+    """Return the failed systemd units, or None if systemd does not answer."""
+    output = said("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
+    return None if output is None else failed_in(output)
 
 
-def failed_in(listed: str) -> tuple[str, ...]:
-    """Return the units in systemctl's list, without logins: one that failed harms nothing, and stays listed."""
-    names = (line.split()[0] for line in listed.splitlines() if line.strip())
+def failed_in(output: str) -> tuple[str, ...]:
+    """Return the unit names in the output of ``systemctl list-units``, without login sessions.
+
+    A failed session is harmless, and stays in the list.
+    """
+    names = (line.split()[0] for line in output.splitlines() if line.strip())
     return tuple(name for name in names if not re.fullmatch(r"session-\w+\.scope", name))
 
 
 def answering(vip: str) -> tuple[str, ...] | None:
-    """Return the hardware addresses that answer for the virtual IP; none on the node that has it, which the others ask."""
+    """Return the MAC addresses that answer ARP requests for the virtual IP.
+
+    The result is empty on the active node, which is probed by the other nodes instead.
+    """
     route = re.search(r" dev (\S+)", said("ip", "-4", "route", "get", vip) or "")
     if route is None:
         return None
     if route[1] == "lo":
         return ()
-    # arping(8), -b: every request goes to all, so that a second machine hears it too. 1: fewer answers than requests.
-    done = run("arping", "-b", "-c", "2", "-w", "2", "-I", route[1], vip)
-    return tuple(sorted(set(_ANSWER.findall(done.stdout.lower())))) if done.returncode in (0, 1) else None
+    # With -b, arping(8) broadcasts every request, so that a second machine receives it too. Exit code 1 means that
+    # there were fewer replies than requests.
+    result = run("arping", "-b", "-c", "2", "-w", "2", "-I", route[1], vip)
+    return tuple(sorted(set(_ANSWER.findall(result.stdout.lower())))) if result.returncode in (0, 1) else None
 
 
 def expiry(name: str, port: int = 443) -> float | None:
-    """Return when the certificate ends that this node's Apache shows for the host ``name``, in seconds of the epoch."""
+    """Return the Unix time at which the certificate that the local Apache serves for ``name`` expires."""
     context = ssl.create_default_context()
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # it is looked at, not believed
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # The certificate is only inspected, not trusted.
     with (
         socket.create_connection(("127.0.0.1", port), timeout=10) as plain,
         context.wrap_socket(plain, server_hostname=name) as encrypted,
     ):
         certificate = encrypted.getpeercert(binary_form=True)
-    done = subprocess.run(
+    result = subprocess.run(
         ("openssl", "x509", "-inform", "DER", "-noout", "-enddate"),
         input=certificate,
         capture_output=True,
         timeout=10,
         check=False,
     )
-    found = _EXPIRES.search(done.stdout.decode(errors="replace"))
-    return ssl.cert_time_to_seconds(found[1].strip()) if found else None
+    match = _EXPIRES.search(result.stdout.decode(errors="replace"))
+    return ssl.cert_time_to_seconds(match[1].strip()) if match else None

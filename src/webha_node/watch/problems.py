@@ -1,4 +1,7 @@
-"""What a person should know of, from what was seen. Pure. What is unknown is no problem here: it may be known in a minute."""
+"""Pure functions that derive the problems to report from a node's measurements.
+
+An unknown value is not treated as a problem here, because it may be known a minute later.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -7,14 +10,14 @@ from typing import Any
 from webha_node.readiness import Findings
 from webha_node.watch.state import Failover, Problem, Seen
 
-FULL = 0.05  # free part of a file system that is too little: Galera and Gluster need room to go on
+FULL = 0.05  # Galera and Gluster need free disk space to keep working.
 DAY = 86400.0
-CERTIFICATE = 14 * DAY  # seconds before its end; the status says so earlier
-DRILL = 8 * DAY  # weekly, and a day
-UPGRADES = 3 * DAY  # a day that is left out is nothing yet
-HOUR, RESTLESS = 3600.0, 4  # so many failovers within an hour are no accident
+CERTIFICATE = 14 * DAY  # Time before expiry. The status task warns earlier.
+DRILL = 8 * DAY  # Drills run weekly; one more day is allowed.
+UPGRADES = 3 * DAY  # One skipped day is not a problem yet.
+HOUR, RESTLESS = 3600.0, 4  # This many failovers within an hour are not a coincidence.
 _STATUS = "pyinfra inventory.py tasks/status.py"
-# What webha-ready looks at: layer, code, and what shows more on that node.
+# Maps each check of webha-ready to its layer, its problem code and a command that shows more on that node.
 _SERVES = {
     "volume": ("gluster", "volume", "systemctl restart webha-docroot.service; journalctl -u webha-docroot"),
     "database": ("galera", "database", "journalctl -u mariadb -u webha-galera-keeper"),
@@ -26,12 +29,25 @@ _POINTS = ("backup-failed", "backup-none", "backup-old", "drill-failed", "drill-
 
 @dataclass(frozen=True)
 class Facts:
-    """What is judged beside ``seen``. ``volume``: its name; ``away``: nodes that are no members, and which of them
-    ``departed`` in order; ``served``: whether a member has the virtual IP and serves; ``findings``: webha-ready's; ``failed``: units of systemd;
-    ``points``: what the cluster remembers of its restore points; ``point_age``: seconds that the last may be old, 0: none are wanted; ``https``: the site
-    has a certificate; ``silent``: members that say nothing of themselves; ``failovers``: the last; ``maintenance``: Pacemaker moves nothing;
-    ``upgrades``: since when Debian's upgrades wait for this node's turn, and for what; ``answering``: the hardware that answers for the virtual IP.
-    None: not known, or not so.
+    """All the inputs from which problems are derived.
+
+    None means that a value is unknown or does not apply.
+
+    - ``seen``: the measurements.
+    - ``volume``: the name of the Gluster volume.
+    - ``away``: the nodes that are not members.
+    - ``departed``: the nodes that left cleanly.
+    - ``served``: True if a member holds the virtual IP and serves the site.
+    - ``findings``: the report of webha-ready.
+    - ``failed``: the failed systemd units.
+    - ``points``: the cluster's record of its restore points.
+    - ``point_age``: the maximum age of the last restore point in seconds, or 0 if restore points are off.
+    - ``https``: True if the site has a certificate.
+    - ``silent``: the members that publish no report.
+    - ``failovers``: the most recent failovers.
+    - ``maintenance``: True in maintenance mode, when Pacemaker moves nothing.
+    - ``upgrades``: since when Debian's upgrades have been waiting for this node's turn, and why.
+    - ``answering``: the MAC addresses that answer for the virtual IP.
     """
 
     seen: Seen
@@ -52,37 +68,37 @@ class Facts:
 
 
 def unseen(facts: Facts) -> set[str]:
-    """Return the codes of what cannot be seen now: such a problem may be there still."""
-    seen = facts.seen
+    """Return the codes of the problems that cannot be checked right now and so may still exist."""
+    measurements = facts.seen
     unknown = {
-        ("node-away", "node-left", "no-quorum"): seen.quorum is None,
+        ("node-away", "node-left", "no-quorum"): measurements.quorum is None,
         ("site-down",): facts.served is None,
         (*(code for _, code, _ in _SERVES.values()), "galera-donor"): facts.findings is None,
         ("address-shared",): facts.answering is None,
-        ("disk-full",): not seen.disk_free,
+        ("disk-full",): not measurements.disk_free,
         ("unit-failed",): facts.failed is None,
-        ("brick-away",): seen.bricks_up is None,
-        ("gluster-heal",): seen.files_to_heal is None,
-        ("certificate",): facts.https and seen.certificate_expires is None,
+        ("brick-away",): measurements.bricks_up is None,
+        ("gluster-heal",): measurements.files_to_heal is None,
+        ("certificate",): facts.https and measurements.certificate_expires is None,
         _POINTS: facts.point_age > 0 and facts.points is None,
     }
-    return {code for codes, so in unknown.items() if so for code in codes}
+    return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
 
 
-def donates(why: str) -> bool:
-    """Whether webha-ready's words say no more than that the database gives a full copy to another node."""
-    return set(why.removeprefix("galera: ").split(", ")) == {"Donor/Desynced", "Primary", "ON"}
+def donates(message: str) -> bool:
+    """Return True if a webha-ready message says only that Galera is the donor of a state transfer."""
+    return set(message.removeprefix("galera: ").split(", ")) == {"Donor/Desynced", "Primary", "ON"}
 
 
 def found(facts: Facts, now: float) -> Iterator[Problem]:
-    """Say what is wrong, each once; ``now``: seconds of the epoch."""
+    """Yield each current problem once; ``now`` is the Unix time."""
     yield from _cluster(facts, now)
     yield from _machine(facts, now)
     yield from _volume(facts)
     if facts.seen.certificate_expires is not None and facts.seen.certificate_expires - now < CERTIFICATE:
-        left = (facts.seen.certificate_expires - now) / DAY
-        words = f"the site's certificate ends in {left:.0f} days" if left > 0 else "the site's certificate has ended"
-        yield Problem("certificate", "apache", words, "pyinfra inventory.py tasks/apache.py")
+        days_left = (facts.seen.certificate_expires - now) / DAY
+        message = f"the site's certificate ends in {days_left:.0f} days" if days_left > 0 else "the site's certificate has ended"
+        yield Problem("certificate", "apache", message, "pyinfra inventory.py tasks/apache.py")
     if facts.point_age:
         yield from _points(facts)
 
@@ -100,17 +116,17 @@ def _cluster(facts: Facts, now: float) -> Iterator[Problem]:
     elif facts.served is False:
         yield Problem("site-down", "vip", "no node has the virtual IP and serves", "crm_mon -1rf")
     for name in facts.silent:
-        words = f"{name} is in the cluster, and says nothing of itself"
-        yield Problem("node-silent", "hosts", words, f"ssh {name} systemctl restart webha-watch", name)
-    if sum(one.code != "planned" and now - one.at < HOUR for one in facts.failovers) >= RESTLESS:
-        words = f"the virtual IP has moved {RESTLESS} times within an hour"
-        yield Problem("address-restless", "vip", words, _STATUS)
+        message = f"{name} is in the cluster, and says nothing of itself"
+        yield Problem("node-silent", "hosts", message, f"ssh {name} systemctl restart webha-watch", name)
+    if sum(failover.code != "planned" and now - failover.at < HOUR for failover in facts.failovers) >= RESTLESS:
+        message = f"the virtual IP has moved {RESTLESS} times within an hour"
+        yield Problem("address-restless", "vip", message, _STATUS)
     if facts.answering is not None and len(facts.answering) > 1:
-        words = f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): visitors may reach the wrong one"
-        yield Problem("address-shared", "vip", words, _STATUS)
+        message = f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): visitors may reach the wrong one"
+        yield Problem("address-shared", "vip", message, _STATUS)
     if facts.maintenance:
-        words = "maintenance mode is on: failed resources are neither restarted nor moved"
-        yield Problem("maintenance", "cluster", words, "crm configure property maintenance-mode=false")
+        message = "maintenance mode is on: failed resources are neither restarted nor moved"
+        yield Problem("maintenance", "cluster", message, "crm configure property maintenance-mode=false")
 
 
 def _machine(facts: Facts, now: float) -> Iterator[Problem]:
@@ -118,49 +134,49 @@ def _machine(facts: Facts, now: float) -> Iterator[Problem]:
         yield Problem(
             "readiness", "vip", "webha-ready does not say whether this node could serve", "journalctl -u webha-ready"
         )
-    for thing, why in (facts.findings.wrong if facts.findings is not None else {}).items():
-        layer, code, more = _SERVES.get(thing, ("hosts", thing, _STATUS))
-        if donates(why):
+    for check, detail in (facts.findings.wrong if facts.findings is not None else {}).items():
+        layer, code, help_command = _SERVES.get(check, ("hosts", check, _STATUS))
+        if donates(detail):
             code = "galera-donor"
-        yield Problem(code, layer, f"{thing}: {why}", more)
+        yield Problem(code, layer, f"{check}: {detail}", help_command)
     if facts.seen.overloaded:
-        words = "overloaded: visitors get 503 because all PHP workers are busy"
-        yield Problem("overload", "apache", words, "tail /var/log/apache2/access.log; top")
-    for folder, part in facts.seen.disk_free.items():
-        if part < FULL:
-            yield Problem("disk-full", "hosts", f"{folder} is {1 - part:.0%} full", f"df -h {folder}", folder)
+        message = "overloaded: visitors get 503 because all PHP workers are busy"
+        yield Problem("overload", "apache", message, "tail /var/log/apache2/access.log; top")
+    for directory, free_ratio in facts.seen.disk_free.items():
+        if free_ratio < FULL:
+            yield Problem("disk-full", "hosts", f"{directory} is {1 - free_ratio:.0%} full", f"df -h {directory}", directory)
     for unit in facts.failed or ():
         yield Problem("unit-failed", "hosts", f"{unit} has failed", f"journalctl -u {unit}", unit)
     if facts.upgrades is not None and now - facts.upgrades[0] > UPGRADES:
         days = (now - facts.upgrades[0]) / DAY
-        words = f"Debian's own upgrades have waited for {days:.0f} days: {facts.upgrades[1]}"
-        yield Problem("upgrades-wait", "hosts", words, _STATUS)
+        message = f"Debian's own upgrades have waited for {days:.0f} days: {facts.upgrades[1]}"
+        yield Problem("upgrades-wait", "hosts", message, _STATUS)
 
 
 def _volume(facts: Facts) -> Iterator[Problem]:
-    seen = facts.seen
-    if seen.bricks_up is not None and seen.bricks_up < seen.bricks - len(facts.away):
-        words = f"the docroot is connected to {seen.bricks_up} of {seen.bricks} bricks"
-        yield Problem("brick-away", "gluster", words, "gluster volume status")
-    if seen.files_to_heal:
-        words = f"{seen.files_to_heal} files of this node's brick are missing or old on another one"
-        yield Problem("gluster-heal", "gluster", words, f"gluster volume heal {facts.volume} info")
+    measurements = facts.seen
+    if measurements.bricks_up is not None and measurements.bricks_up < measurements.bricks - len(facts.away):
+        message = f"the docroot is connected to {measurements.bricks_up} of {measurements.bricks} bricks"
+        yield Problem("brick-away", "gluster", message, "gluster volume status")
+    if measurements.files_to_heal:
+        message = f"{measurements.files_to_heal} files of this node's brick are missing or old on another one"
+        yield Problem("gluster-heal", "gluster", message, f"gluster volume heal {facts.volume} info")
 
 
 def _points(facts: Facts) -> Iterator[Problem]:
-    seen, known = facts.seen, facts.points or {}
-    if isinstance(failed := known.get("failed"), Mapping):
-        words = f"the last backup failed: {failed.get('why')}"
-        yield Problem("backup-failed", "backup", words, "pyinfra inventory.py tasks/backup.py")
-    if "begun" in known and not known.keys() & {"last", "failed"}:
+    measurements, backup_record = facts.seen, facts.points or {}
+    if isinstance(failed := backup_record.get("failed"), Mapping):
+        message = f"the last backup failed: {failed.get('why')}"
+        yield Problem("backup-failed", "backup", message, "pyinfra inventory.py tasks/backup.py")
+    if "begun" in backup_record and not backup_record.keys() & {"last", "failed"}:
         yield Problem("backup-none", "backup", "no restore point was made yet", "pyinfra inventory.py tasks/backup.py")
-    if seen.restore_point_age is not None and seen.restore_point_age > facts.point_age:
-        words = f"the last restore point is {seen.restore_point_age / 3600:.0f} hours old"
-        yield Problem("backup-old", "backup", words, "pyinfra inventory.py tasks/backup.py")
-    drill = known.get("drill")
+    if measurements.restore_point_age is not None and measurements.restore_point_age > facts.point_age:
+        message = f"the last restore point is {measurements.restore_point_age / 3600:.0f} hours old"
+        yield Problem("backup-old", "backup", message, "pyinfra inventory.py tasks/backup.py")
+    drill = backup_record.get("drill")
     if isinstance(drill, Mapping) and drill.get("why"):
-        words = f"the last restore point could not be restored on trial: {drill['why']}"
-        yield Problem("drill-failed", "backup", words, "pyinfra inventory.py tasks/drill.py")
-    elif seen.drill_age is not None and seen.drill_age > DRILL:
-        words = f"no restore point was tried for {seen.drill_age / DAY:.0f} days"
-        yield Problem("drill-old", "backup", words, "pyinfra inventory.py tasks/drill.py")
+        message = f"the last restore point could not be restored on trial: {drill['why']}"
+        yield Problem("drill-failed", "backup", message, "pyinfra inventory.py tasks/drill.py")
+    elif measurements.drill_age is not None and measurements.drill_age > DRILL:
+        message = f"no restore point was tried for {measurements.drill_age / DAY:.0f} days"
+        yield Problem("drill-old", "backup", message, "pyinfra inventory.py tasks/drill.py")

@@ -1,6 +1,6 @@
-"""What a node knows of itself and of the cluster, and the file that others read it from. Everybody on the node may read it: no secrets.
+"""A node's monitoring state, and the file through which other programs read it.
 
-None is "unknown", never "fine".
+The file is world-readable, so it must not contain secrets. None always means unknown and never healthy.
 """
 
 import json
@@ -10,86 +10,89 @@ from pathlib import Path
 
 from webha_node import files
 
-FORMAT = 1  # another one only where a reader of this one would go wrong; a field more is none
+FORMAT = 1  # Increase this only if existing readers would go wrong, not for a new field.
 PATH = Path("/run/webha-watch/state.json")
 
 
 @dataclass(frozen=True)
 class Problem:
-    """Something that a person should know of, as this node sees it."""
+    """A problem that this node has detected and that an administrator should know about."""
 
-    code: str  # what kind of problem: a word that stays the same from version to version
-    layer: str  # as tasks/status.py names it
-    text: str  # a sentence for a person, as it was when the problem began
-    help: str  # the command that helps, or shows more
-    about: str = ""  # what it is about, where there may be several of this code: a node, a folder, a unit
-    since: float = 0.0  # seconds of the epoch
+    code: str  # The kind of problem, as an identifier that is stable across versions.
+    layer: str  # The layer, as tasks/status.py names it.
+    text: str  # The message for the administrator, as worded when the problem began.
+    help: str  # A command that fixes the problem or shows more detail.
+    about: str = ""  # The affected node, directory or unit, if several problems can have this code.
+    since: float = 0.0  # Unix time at which the problem began.
 
     @property
     def key(self) -> tuple[str, str]:
-        """What it is known by from one look to the next."""
+        """The identity of the problem from one check to the next."""
         return self.code, self.about
 
 
 @dataclass(frozen=True)
 class Failover:
-    """The virtual IP went from one node to another."""
+    """A move of the virtual IP from one node to another."""
 
-    at: float  # seconds of the epoch
+    at: float  # Unix time.
     to: str
-    former: str  # the node that had it before
-    code: str = ""  # why, as a problem's code, or "planned"; empty: not known
-    text: str = ""  # the same in a sentence
+    former: str  # The node that held the virtual IP before.
+    code: str = ""  # The cause: a problem code or "planned"; empty if unknown.
+    text: str = ""  # The cause as a message.
 
 
 @dataclass(frozen=True)
 class Seen:
-    """What was measured. The fields of ``values`` in the file."""
+    """The measured values, which are stored under ``values`` in the state file."""
 
-    ready: bool | None = None  # this node could serve the site now: volume, database, Apache and room are well
-    holds_vip: bool | None = None  # it has the virtual IP
-    quorum: bool | None = None  # it is in the majority, as Corosync says
-    nodes_online: int | None = None  # members of Corosync that this node sees, itself included
-    nodes: int = 0  # how many there are
-    galera_state: str | None = None  # wsrep_local_state_comment: Synced, Joined, …; None also where MariaDB is down
-    galera_size: int | None = None  # nodes in the database's component
-    galera_flow_control_paused: float | None = None  # part of the time since the last look that writes waited
-    volume_mounted: bool | None = None  # the docroot is GlusterFS
-    bricks_up: int | None = None  # bricks that this node's docroot is connected to
-    bricks: int = 0  # how many there are
-    files_to_heal: int | None = None  # files that this node's brick has and another one lacks
-    restore_point_age: float | None = None  # seconds; None also where no restore points are made, or none is there yet
-    drill_age: float | None = None  # seconds since a restore point was tried with success
-    certificate_expires: float | None = None  # of the site's certificate, as Apache shows it: seconds of the epoch
-    disk_free: Mapping[str, float] = field(default_factory=dict)  # folder to the free part of its file system, 0 to 1
-    overloaded: bool | None = None  # visitors got 503 within the last minute because no PHP worker was free
+    ready: bool | None = None  # This node can serve the site: volume, database, Apache and disk space are OK.
+    holds_vip: bool | None = None  # This node holds the virtual IP.
+    quorum: bool | None = None  # This node is in the majority according to Corosync.
+    nodes_online: int | None = None  # Number of Corosync members that this node sees, including itself.
+    nodes: int = 0  # Number of configured nodes.
+    galera_state: str | None = None  # wsrep_local_state_comment (Synced, Joined, …); None if MariaDB is down.
+    galera_size: int | None = None  # Number of nodes in this node's Galera component.
+    galera_flow_control_paused: float | None = None  # Fraction of time since the last check that writes were paused.
+    volume_mounted: bool | None = None  # GlusterFS is mounted at the docroot.
+    bricks_up: int | None = None  # Number of bricks to which this node's mount is connected.
+    bricks: int = 0  # Number of bricks in the volume.
+    files_to_heal: int | None = None  # Pending heals: files on this node's brick that another brick lacks.
+    restore_point_age: float | None = None  # In seconds; also None if restore points are off or none exists yet.
+    drill_age: float | None = None  # Seconds since the last successful restore drill.
+    certificate_expires: float | None = None  # Unix time at which the certificate that Apache presents expires.
+    disk_free: Mapping[str, float] = field(default_factory=dict)  # Directory to free fraction of its file system, 0 to 1.
+    overloaded: bool | None = None  # Visitors got a 503 within the last minute because no PHP worker was free.
 
 
-def text(name: str, at: float, problems: Iterable[Problem], seen: Seen) -> str:
-    """Return the file: ``at`` (seconds of the epoch) this look was made by the node ``name``."""
+def text(name: str, at: float, problems: Iterable[Problem], measurements: Seen) -> str:
+    """Return the JSON text of the state file for a check by node ``name`` at the Unix time ``at``."""
     return json.dumps(
         {
             "format": FORMAT,
             "at": round(at, 1),
             "name": name,
-            "problems": [asdict(one) for one in problems],
-            "values": asdict(seen),
+            "problems": [asdict(problem) for problem in problems],
+            "values": asdict(measurements),
         },
         indent=1,
     )
 
 
 def write(content: str) -> None:
-    """Write the file for everybody. Raises OSError."""
+    """Write the state file and make it world-readable. Raises OSError."""
     PATH.parent.mkdir(parents=True, exist_ok=True)
     PATH.parent.chmod(0o755)
     files.replace(PATH, f"{content}\n")
 
 
 def known() -> dict[tuple[str, str], Problem]:
-    """Return the problems of the last look, also of a program that ran before this one; none where there is no such file."""
+    """Return the problems in the state file by key, or an empty dict if the file cannot be read.
+
+    The file may have been written by an earlier webha-watch process.
+    """
     try:
-        found = [Problem(**one) for one in json.loads(PATH.read_text(encoding="utf-8"))["problems"]]
+        problems = [Problem(**entry) for entry in json.loads(PATH.read_text(encoding="utf-8"))["problems"]]
     except (OSError, ValueError, KeyError, TypeError):
         return {}
-    return {one.key: one for one in found}
+    return {problem.key: problem for problem in problems}
