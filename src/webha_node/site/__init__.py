@@ -1,1 +1,1 @@
-"""The site's releases on the volume: where each lies, which one runs, and the way from one to another."""
+"""Node-side management of the site's releases: storing, switching, importing and exporting them."""

@@ -1,4 +1,4 @@
-"""The application and this node's servers, as a change of the release uses them."""
+"""Actions on the application, its database and the local web server during a release change."""
 
 import http.client
 import json
@@ -15,16 +15,16 @@ from webha_node.commands import run
 from webha_node.site import apps, console, database, layout, serving
 from webha_node.site.layout import ChangeError
 
-# The process that puts the database back, which pages of this node stay away for.
+# Holds the PID of the process that is restoring the database. Pages on this node answer 503 while it runs.
 ABSENT = Path("/run/webha/site.restoring")
-PATIENCE = 3600.0  # seconds for updates of the database
-PAGE = 30.0  # seconds for a first page without caches
+PATIENCE = 3600.0  # for database updates
+PAGE = 30.0  # for the first page with empty caches
 BROKEN = 500
 
 
 @contextmanager
 def away() -> Generator[None]:
-    """Have pages of this node answer 503, for as long as this process lives."""
+    """Make pages on this node answer 503 until the context exits or this process dies."""
     files.readable_folder(ABSENT.parent)
     ABSENT.write_text(str(os.getpid()))
     ABSENT.chmod(0o644)
@@ -36,7 +36,11 @@ def away() -> Generator[None]:
 
 @dataclass(frozen=True)
 class Looked:
-    """What a release's code says of the database: the updates that it asks for, and what is against running them."""
+    """The state of the database, as reported by a release's code.
+
+    ``updates`` are the pending database updates, ``wrong`` lists the problems that prevent running them, and ``closed``
+    is true if the site is in maintenance mode.
+    """
 
     updates: Sequence[str]
     wrong: Sequence[str]
@@ -45,91 +49,103 @@ class Looked:
 
 @dataclass(frozen=True)
 class Application:
-    """The site's application on this node. What goes wrong is raised as ChangeError."""
+    """The site's application on this node.
+
+    Its methods raise ChangeError on failure.
+    """
 
     root: Path  # the docroot
-    host: str  # the address by which it is asked
-    database: str  # of an application without a program of ours it asks for nothing
-    account: str = ""  # its own in MariaDB
+    host: str  # address under which the site is requested
+    database: str  # database name; an application without an update script (App.program) never has updates
+    account: str = ""  # the site's MariaDB account
 
     def look(self, release: str) -> Looked:
-        """Ask the code of a release, by the application's own lists of updates."""
-        said = self._php(release, "look")
-        return Looked([*said["updates"], *said["post"]], said["wrong"], said["closed"])
+        """Ask a release's code which database updates are pending and what prevents them."""
+        result = self._php(release, "look")
+        return Looked([*result["updates"], *result["post"]], result["wrong"], result["closed"])
 
     def update(self, release: str) -> None:
-        """Have a release bring the database to itself, as the application's own page of updates does; by the site's own drush, where it has one, which knows what its modules add to that."""
-        home = layout.code_folder(self.root, release)
-        its, served = layout.known(home)
-        own = console.program(home) if its is apps.DRUPAL else None
-        if own is not None:
-            console.updatedb(own, served, self.host, PATIENCE)
-            if left := self.look(release).updates:
-                raise ChangeError(f"drush updatedb left {', '.join(left)}")
+        """Run a release's pending database updates, as the application's own update page does.
+
+        If the site has its own drush, that is used, because it knows what the site's modules add to the procedure.
+        """
+        release_dir = layout.code_folder(self.root, release)
+        app, served_dir = layout.known(release_dir)
+        drush_path = console.program(release_dir) if app is apps.DRUPAL else None
+        if drush_path is not None:
+            console.updatedb(drush_path, served_dir, self.host, PATIENCE)
+            if remaining_updates := self.look(release).updates:
+                raise ChangeError(f"drush updatedb left {', '.join(remaining_updates)}")
             return
-        said = self._php(release, "update")
-        if said["wrong"]:
-            raise ChangeError("; ".join(said["wrong"]))
+        result = self._php(release, "update")
+        if result["wrong"]:
+            raise ChangeError("; ".join(result["wrong"]))
 
     def rebuild(self, release: str) -> None:
-        """Have it forget all that it cached."""
+        """Discard all of the application's caches."""
         self._php(release, "rebuild")
 
     def close(self, release: str, closed: bool) -> None:
-        """Close the site to visitors, or open it, by its maintenance mode or what stands for one."""
+        """Close or open the site to visitors, using its maintenance mode or an equivalent."""
         self._php(release, "close" if closed else "open")
 
     def settle(self) -> None:
-        """See :mod:`webha_node.site.database`."""
+        """Wait until the requests and cron jobs that are using the database have finished."""
         database.settled(self.database)
 
     def dump(self, path: Path) -> None:
-        """See :mod:`webha_node.site.database`."""
+        """Write a compressed dump of the site's database to ``path``."""
         database.dump(self.database, path)
 
     def restore(self, path: Path) -> None:
-        """See :mod:`webha_node.site.database`. Pages of this node, which is the one that serves, answer 503 meanwhile."""
+        """Restore the site's database from the dump at ``path``.
+
+        Meanwhile, pages on this node, which is the active node, answer 503.
+        """
         with away():
             database.restore(self.database, path, self.account)
 
     def reload(self) -> None:
-        """See :mod:`webha_node.site.serving`."""
+        """Switch this node's web server to the current release."""
         serving.reload(self.root)
 
     def answers(self, closed: bool) -> None:
-        """See that this node serves a page: any answer that is no failure; of a closed site the one that says so."""
-        end = time.monotonic() + PAGE
+        """Wait until this node serves the front page with a status below 500, or raise ChangeError.
+
+        If the site is ``closed`` for maintenance, status 503 is also accepted.
+        """
+        deadline = time.monotonic() + PAGE
         while True:
-            status, words = self._page()
+            status, body = self._page()
             if 0 < status < BROKEN or (closed and status == http.client.SERVICE_UNAVAILABLE):
                 return
-            if time.monotonic() > end:
-                raise ChangeError(f"this node's page answers {status or 'nothing'}: {words}")
+            if time.monotonic() > deadline:
+                raise ChangeError(f"this node's page answers {status or 'nothing'}: {body}")
             time.sleep(0.5)
 
     def _page(self) -> tuple[int, str]:
         connection = http.client.HTTPConnection("127.0.0.1", 80, timeout=PAGE)
         try:
             connection.request("GET", "/", headers={"Host": self.host, "Cookie": serving.CACHE_BYPASS})
-            answer = connection.getresponse()
-            return answer.status, answer.read(300).decode("utf-8", "replace").strip()
+            response = connection.getresponse()
+            return response.status, response.read(300).decode("utf-8", "replace").strip()
         except (OSError, http.client.HTTPException) as error:
             return 0, str(error)
         finally:
             connection.close()
 
     def _php(self, release: str, action: str) -> dict[str, Any]:
-        its, served = layout.known(layout.code_folder(self.root, release))
-        if not its.program:
+        app, served_dir = layout.known(layout.code_folder(self.root, release))
+        if not app.program:
             return {"updates": [], "post": [], "wrong": [], "closed": False}
-        wanted = {"root": str(served), "host": self.host, "action": action}
-        program = (*console.AS_SERVER, "php", "-d", "memory_limit=512M", its.program)
-        done = run(*program, seconds=PATIENCE, given=json.dumps(wanted))
+        request = {"root": str(served_dir), "host": self.host, "action": action}
+        command = (*console.AS_SERVER, "php", "-d", "memory_limit=512M", app.program)
+        process = run(*command, seconds=PATIENCE, given=json.dumps(request))
         try:
-            said = json.loads(done.stdout.splitlines()[-1])
+            result = json.loads(process.stdout.splitlines()[-1])
         except (IndexError, ValueError):
-            said = None
-        if done.returncode != 0 or not isinstance(said, dict):
-            words = " ".join(one for one in (done.stderr + done.stdout).splitlines() if one.strip() and one[0] != "#")
-            raise ChangeError(f"the code of the release {release} fails ({action}): {words[:600] or done.returncode}")
-        return said
+            result = None
+        if process.returncode != 0 or not isinstance(result, dict):
+            output = " ".join(line for line in (process.stderr + process.stdout).splitlines() if line.strip() and line[0] != "#")
+            raise ChangeError(f"the code of the release {release} fails ({action}): {output[:600] or process.returncode}")
+        return result

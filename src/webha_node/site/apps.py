@@ -1,6 +1,7 @@
-"""What an application is to the cluster: where its code, its settings and its uploads lie. All else of it is its own.
+"""The supported applications, and where each keeps its code, settings and uploads.
 
-A release is known by what lies in it, so that nothing has to be told which application it is.
+The cluster needs to know nothing else about an application. A release's application is detected from its files, so it
+never has to be specified.
 """
 
 from collections.abc import Iterable, Mapping
@@ -12,46 +13,49 @@ PROGRAMS = "/usr/local/lib/webha"
 
 @dataclass(frozen=True)
 class App:
-    """An application. Paths are relative: of code to the folder that is served, of what all releases share to the docroot."""
+    """The file layout of a supported application.
+
+    Paths of code are relative to the served directory. Paths that all releases share are relative to the docroot.
+    """
 
     name: str
     title: str
-    sign: str  # the file by which code is known to be its, which says its version
-    version: str  # regular expression with one group; empty: it says none
-    shared: str  # the folder at the docroot's top that belongs to no release
-    # Places in a release that lead to it, each with the place there (empty: itself).
+    sign: str  # file that identifies the application's code and contains its version
+    version: str  # regular expression with one group that extracts the version; empty if there is no version
+    shared: str  # top-level directory of the docroot that belongs to no release
+    # Symlinks in a release, each mapped to its target in the shared directory (empty: that directory itself).
     links: Mapping[str, str] = field(hash=False)
-    settings: str  # what a deploy writes
+    settings: str  # settings file that a deploy writes
     uploads: str
-    writable: tuple[str, ...]  # what the web server may write
-    docroots: tuple[str, ...] = ("", "web", "docroot")  # where a project may have what is served
-    needs: tuple[str, ...] = ()  # what else is there in a whole one
-    beside: tuple[str, ...] = ()  # the same beside the served folder
-    left: tuple[str, ...] = ()  # files of an archive that are the place's where it comes from
-    made: tuple[str, ...] = ()  # uploads that it makes again by itself
-    login: str = ""  # the page where somebody logs in
-    added: tuple[str, ...] = ()  # folders of code where an administrator puts what is not the core's
-    core: str = ""  # names there that are: a regular expression
-    bare: str = ""  # the archives that have no others: the same
-    own: tuple[str, ...] = ()  # settings of somebody's beside ours, in the shared folder
-    # Brings its database to its code, closes and opens it (JSON on standard input); empty: nothing does.
+    writable: tuple[str, ...]  # directories that the web server may write to
+    docroots: tuple[str, ...] = ("", "web", "docroot")  # candidates for a project's served directory
+    needs: tuple[str, ...] = ()  # other paths that a complete release has in its served directory
+    beside: tuple[str, ...] = ()  # paths that a complete release has at the top of the project
+    left: tuple[str, ...] = ()  # files of an archive that are specific to its origin and are dropped
+    made: tuple[str, ...] = ()  # upload subdirectories that the application regenerates
+    login: str = ""  # path of the login page
+    added: tuple[str, ...] = ()  # code directories where administrators add extensions
+    core: str = ""  # regular expression for the names in the "added" directories that belong to core
+    bare: str = ""  # regular expression for the names of archives that contain only core
+    own: tuple[str, ...] = ()  # the owner's own settings files in the shared directory
+    # Script that updates the database and toggles maintenance mode (JSON on standard input); empty if there is none.
     program: str = ""
-    package: str = ""  # Debian's, which it is made of where no archive is named, in a folder of that name in /usr/share
-    tables: bool = True  # it is not there without a database
-    made_of: tuple[str, ...] = ()  # further folders of its code
+    package: str = ""  # Debian package used if no archive is configured; its code is in /usr/share/PACKAGE
+    tables: bool = True  # true if the application cannot run without a database
+    made_of: tuple[str, ...] = ()  # other top-level directories of the application's code
 
     @property
     def uploads_url(self) -> str:
-        """The path of the uploads below the served folder."""
+        """The path of the uploads, relative to the served directory."""
         return next(
             (link for link, target in self.links.items() if f"{self.shared}/{target}" == self.uploads), self.uploads
         )
 
     @property
     def folders(self) -> tuple[str, ...]:
-        """The folders at the top of what is served that are its own, and no owner's."""
-        named = (self.shared, *self.links, *self.needs, *self.beside, *self.added, *self.made_of)
-        return tuple(sorted({one.partition("/")[0] for one in named if not one.endswith(".php")}))
+        """The top-level served directories that belong to the application rather than the site's owner."""
+        paths = (self.shared, *self.links, *self.needs, *self.beside, *self.added, *self.made_of)
+        return tuple(sorted({path.partition("/")[0] for path in paths if not path.endswith(".php")}))
 
 
 DRUPAL = App(
@@ -72,7 +76,7 @@ DRUPAL = App(
     program=f"{PROGRAMS}/drupal-update.php",
     made_of=("recipes",),
 )
-# Their shared folder begins with a dot, so that nobody gets anything of it but through the links.
+# The shared directory of the next two starts with a dot, so its files are served only through the symlinks.
 WORDPRESS = App(
     name="wordpress",
     title="WordPress",
@@ -112,27 +116,30 @@ PHP = App(
     left=("webha.php",),
     tables=False,
 )
-APPS: Mapping[str, App] = {one.name: one for one in (DRUPAL, WORDPRESS, PHP)}
+APPS: Mapping[str, App] = {app.name: app for app in (DRUPAL, WORDPRESS, PHP)}
 
 
-def recognised(names: Iterable[str]) -> tuple[App, str] | None:
-    """Return the application whose code these paths of a project are, and its served folder; None: there is no index.php."""
-    there = frozenset(names)
-    for one in APPS.values():
-        for docroot in one.docroots:
-            if {inner(docroot, "index.php"), inner(docroot, one.sign)} <= there:
-                return one, docroot
+def recognised(paths: Iterable[str]) -> tuple[App, str] | None:
+    """Detect the application and its served directory from the file paths of a project.
+
+    Return None if there is no index.php.
+    """
+    existing_paths = frozenset(paths)
+    for app in APPS.values():
+        for docroot in app.docroots:
+            if {inner(docroot, "index.php"), inner(docroot, app.sign)} <= existing_paths:
+                return app, docroot
     return None
 
 
-def of(release: Path) -> tuple[App, str] | None:
-    """Return the same of a folder."""
-    signs = {
-        inner(docroot, name) for one in APPS.values() for docroot in one.docroots for name in ("index.php", one.sign)
+def of(directory: Path) -> tuple[App, str] | None:
+    """Detect the application in a directory; return it with its served subdirectory, or None."""
+    marker_paths = {
+        inner(docroot, name) for app in APPS.values() for docroot in app.docroots for name in ("index.php", app.sign)
     }
-    return recognised(name for name in signs if (release / name).is_file())
+    return recognised(name for name in marker_paths if (directory / name).is_file())
 
 
 def inner(docroot: str, name: str) -> str:
-    """Return where a file of a served folder lies in its project."""
+    """Return the project-relative path of a file in the served directory ``docroot``."""
     return "/".join(filter(None, (docroot, name)))

@@ -1,4 +1,7 @@
-"""Unpack a release onto this node's disk by ``tar``, which takes half as long as Python; what it has made is looked at afterwards."""
+"""Unpack a release onto the local disk with ``tar``, and check the result afterwards.
+
+``tar`` takes half as long as Python's tarfile module.
+"""
 
 import os
 import stat
@@ -12,39 +15,46 @@ _GZIP, _PLAIN, _PLAIN_AT = b"\x1f\x8b", b"ustar", 257
 
 
 def reads(archive: Path) -> bool:
-    """Whether tar reads it on every Debian: bzip2 and xz are packages that a node may lack."""
+    """Return True if the archive is a plain or gzipped tar file, which tar reads on every Debian.
+
+    bzip2 and xz are separate packages that a node may lack.
+    """
     with archive.open("rb") as file:
-        begin = file.read(_PLAIN_AT + len(_PLAIN))
-    return begin.startswith(_GZIP) or begin[_PLAIN_AT:] == _PLAIN
+        header = file.read(_PLAIN_AT + len(_PLAIN))
+    return header.startswith(_GZIP) or header[_PLAIN_AT:] == _PLAIN
 
 
 def unpack(archive: Path, into: Path) -> list[tuple[Path, str]]:
-    """Unpack what lies in the archive's one folder, root's and nobody else's to write; return its links, each with where to.
+    """Unpack the contents of the archive's top-level directory; return its symlinks and their targets.
 
-    GNU tar writes nothing outside of ``into``: it refuses ``..``, and makes links that could lead out last. The folder stays closed to
-    others, until the caller has judged the links. Raises LayoutError.
+    The files are owned by root, and nobody else can write to them. GNU tar writes nothing outside ``into``: it refuses
+    ``..``, and creates symlinks that could point outside last. The directory stays inaccessible to other users until
+    the caller has checked the symlinks. Raises LayoutError.
     """
     into.chmod(0o700)
-    ours = ("--no-same-owner", "--no-same-permissions", "--touch")
-    words = ("tar", "-x", "-f", str(archive), "-C", str(into), "--strip-components=1", *ours)
-    done = subprocess.run(words, capture_output=True, check=False, text=True, errors="replace")
-    if done.returncode != 0:
-        first = done.stderr.strip().partition("\n")[0]  # "tar: NAME: Cannot open: WHY"; the others follow from it
-        raise LayoutError(f"the release could not be unpacked in {into.parent}: {first.rpartition(': ')[2]} ({first})")
+    options = ("--no-same-owner", "--no-same-permissions", "--touch")
+    command = ("tar", "-x", "-f", str(archive), "-C", str(into), "--strip-components=1", *options)
+    process = subprocess.run(command, capture_output=True, check=False, text=True, errors="replace")
+    if process.returncode != 0:
+        first_error = process.stderr.strip().partition("\n")[0]  # "tar: NAME: Cannot open: WHY"; later errors follow from it
+        raise LayoutError(f"the release could not be unpacked in {into.parent}: {first_error.rpartition(': ')[2]} ({first_error})")
     return list(_as_code(str(into)))
 
 
 def _as_code(folder: str) -> Iterator[tuple[Path, str]]:
-    """Give files and folders the modes of code; yield the links. Raises LayoutError for anything else."""
-    for one in list(os.scandir(folder)):
-        mode = one.stat(follow_symlinks=False).st_mode
+    """Set files and directories to mode 644 or 755, and yield each symlink with its target.
+
+    Raises LayoutError for any other file type.
+    """
+    for entry in list(os.scandir(folder)):
+        mode = entry.stat(follow_symlinks=False).st_mode
         if stat.S_ISLNK(mode):
-            yield Path(one), str(Path(one).readlink())
+            yield Path(entry), str(Path(entry).readlink())
             continue
         if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
-            raise LayoutError(f"{one.name} of the archive is neither a file, a folder nor a link")
-        wanted = 0o755 if stat.S_ISDIR(mode) or mode & stat.S_IXUSR else 0o644
-        if stat.S_IMODE(mode) != wanted:
-            Path(one).chmod(wanted)
+            raise LayoutError(f"{entry.name} of the archive is neither a file, a folder nor a link")
+        desired_mode = 0o755 if stat.S_ISDIR(mode) or mode & stat.S_IXUSR else 0o644
+        if stat.S_IMODE(mode) != desired_mode:
+            Path(entry).chmod(desired_mode)
         if stat.S_ISDIR(mode):
-            yield from _as_code(one.path)
+            yield from _as_code(entry.path)

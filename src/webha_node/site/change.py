@@ -1,9 +1,12 @@
-"""From one release to another, and back by itself where anything goes wrong.
+"""Switch the site from one release to another, with an automatic rollback on failure.
 
-Without changes to the database: the switch, and Apache reads anew. With them the site is closed first (Drupal's maintenance mode), then the
-database is dumped, so that the dump has every row that was acknowledged; only then the code is switched and the updates run. Whatever
-fails, and whatever was cut off by a dead run or node, goes back: the old code, and the dump where the updates had begun. Once the site is
-being opened to visitors there is no way back but the one that somebody asks for: what they write from then on stays.
+Without database updates, the code is switched and Apache is reloaded. With updates, the site is first closed (Drupal's
+maintenance mode) and the database is then dumped, so that the dump has every acknowledged row. Only then is the code
+switched and the updates are run.
+
+A change that fails, or is interrupted because the run or the node dies, is rolled back: the old code is restored, and
+so is the dump if the updates had begun. Once the site is being reopened to visitors, a rollback happens only on
+request, so that what they write from then on is kept.
 """
 
 from collections.abc import Callable
@@ -22,19 +25,20 @@ ASKED = "asked for"
 
 
 def dump_of(root: Path, release: str) -> Path:
-    """Return where the database lies as it was when a release was left."""
+    """Return the path of the database dump that was taken when the site switched away from a release."""
     return root / layout.RELEASES / f"{release}.sql.gz"
 
 
-def change(site: Application, new: str, before: str, say: Callable[[str], None], why: str = "") -> Journal:
-    """Make ``new``, which is placed, the running release. Returns how it ended. Raises ChangeError where nothing was changed.
+def change(site: Application, new: str, before: str, report: Callable[[str], None], why: str = "") -> Journal:
+    """Switch the site to the unpacked release ``new``, and return the final journal entry.
 
-    ``before``: what the code at the volume's top is called from now on, where it lies there; ``why``: :data:`ASKED` for a return by hand.
+    ``before`` is the release name to give to code that is still stored directly at the top of the volume. ``why`` is
+    :data:`REASON_REQUESTED` for a manual rollback. Raises ChangeError if the change is refused before it starts.
     """
     root = site.root
-    looked = site.look(new)
-    if looked.wrong:
-        raise ChangeError(f"the release {new} cannot run here: " + "; ".join(looked.wrong))
+    check = site.look(new)
+    if check.wrong:
+        raise ChangeError(f"the release {new} cannot run here: " + "; ".join(check.wrong))
     if layout.flat(root):
         entry = Journal(layout.running(root) or before, new, "adopting", schema=False, closed=False)
         journal.write(root, entry)
@@ -42,8 +46,8 @@ def change(site: Application, new: str, before: str, say: Callable[[str], None],
     old = layout.running(root)
     if old is None:
         raise ChangeError("there is no code on the volume")
-    schema = bool(looked.updates)
-    entry = Journal(old, new, "begun", schema, closed=schema and not looked.closed, why=why)
+    changes_schema = bool(check.updates)
+    entry = Journal(old, new, "begun", changes_schema, closed=changes_schema and not check.closed, why=why)
     journal.write(root, entry)
     try:
         if entry.closed:
@@ -53,21 +57,24 @@ def change(site: Application, new: str, before: str, say: Callable[[str], None],
         entry = _at(root, entry, "switched")
         layout.switch(root, new)
         site.reload()
-        if schema:
-            say(f"{len(looked.updates)} updates of the database")
+        if changes_schema:
+            report(f"{len(check.updates)} updates of the database")
             entry = _at(root, entry, "updating")
             site.update(new)
         site.rebuild(new)
-        site.answers(schema)
+        site.answers(changes_schema)
     except FAILURES as error:
         entry = replace(entry, why=str(error) or type(error).__name__)
-        journal.write(root, entry)  # what went wrong is known to whoever has to go on from here
+        journal.write(root, entry)  # record the cause for whichever run has to continue from here
         return back(site, entry)
     return opened(site, entry)
 
 
 def opened(site: Application, entry: Journal) -> Journal:
-    """Open the site that was closed for the change, which is done then: from here on it only goes forward."""
+    """Reopen the site if it was closed for the change, and record the change as done.
+
+    From this point on, the change is never rolled back automatically.
+    """
     if entry.closed:
         entry = _at(site.root, entry, "opening")
         site.close(entry.new, False)
@@ -75,14 +82,15 @@ def opened(site: Application, entry: Journal) -> Journal:
 
 
 def adopt(root: Path, entry: Journal) -> None:
-    """Make a release of the code at the volume's top; done again it goes on where it was cut off."""
+    """Move the code at the top of the volume into a release; resume if this was interrupted."""
     layout.adopt(root, entry.old, layout.names(root, entry.new))
 
 
 def back(site: Application, entry: Journal) -> Journal:
-    """Return to the release before, and to its database where the updates had begun. Done again it does the same.
+    """Return to the previous release, and restore its database if the updates had begun.
 
-    A change that was only to be opened to visitors is finished instead; an adoption is finished, and the release that it made runs.
+    This can safely be repeated. A change that only needed the site to be reopened is finished instead. An interrupted
+    conversion of a flat layout is also finished, and the release that it creates keeps running.
     """
     root = site.root
     if entry.phase == "opening":
@@ -103,7 +111,11 @@ def back(site: Application, entry: Journal) -> Journal:
 
 
 def _reopened(site: Application, entry: Journal) -> Journal:
-    """Open the site after a return, by the code that runs: of one that only began it is the newer one. What visitors write from then on stays."""
+    """Reopen the site after a rollback, and record the change as reverted.
+
+    The site is reopened with the current release's code, which is still the newer release if a manual rollback had only
+    begun. What visitors write from then on is kept.
+    """
     if entry.closed:
         entry = _at(site.root, entry, "reopening")
         site.close(layout.running(site.root) or entry.old, False)
@@ -111,9 +123,9 @@ def _reopened(site: Application, entry: Journal) -> Journal:
 
 
 def roll_back(site: Application, old: str) -> Journal:
-    """Return to a release and to the database as it was when it was left. What was written since is given up, but for a dump of it.
+    """Return to an earlier release and to the database dump taken when the site switched away from it.
 
-    Raises ChangeError where nothing was changed.
+    Data written since then survives only in a new dump. Raises ChangeError if nothing was changed.
     """
     root = site.root
     new = layout.running(root)
@@ -121,7 +133,7 @@ def roll_back(site: Application, old: str) -> Journal:
         raise ChangeError(f"the database of the release {old} was not saved, so it cannot be restored")
     try:
         closed = not site.look(new).closed
-    except ChangeError:  # it may be the reason for going back
+    except ChangeError:  # broken code may be the reason for the rollback
         closed = True
     entry = Journal(old, new, "begun", schema=True, closed=closed, why=ASKED)
     journal.write(root, entry)
@@ -136,7 +148,10 @@ def roll_back(site: Application, old: str) -> Journal:
 
 
 def _closes(site: Application, release: str) -> bool:
-    """Close it; code that does not run any more may be the reason for going back, and lets nobody write."""
+    """Close the site to visitors; return False if the release's code fails to do so.
+
+    Broken code may be the reason for the rollback, and it lets nobody write anyway.
+    """
     try:
         site.close(release, True)
     except ChangeError:

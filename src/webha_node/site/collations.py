@@ -1,4 +1,7 @@
-"""The name that this MariaDB has for a collation of another server. The server itself is asked whether it knows one."""
+"""Map the collations of other database servers to those that the local MariaDB supports.
+
+Support is tested by querying the server.
+"""
 
 import re
 from collections.abc import Callable, Iterator
@@ -7,8 +10,9 @@ from functools import cache
 from webha_node.site import database
 from webha_node.site.dump import DumpError
 
-UNKNOWN = "ERROR 1273 "  # ER_UNKNOWN_COLLATION; 1253 says that it is one, of another character set than the statement's
-# MySQL 8's follow Unicode 9, MariaDB's of 10.10 and later Unicode 14, both without padding: since 11.4.5 MariaDB itself takes the first for the second.
+UNKNOWN = "ERROR 1273 "  # ER_UNKNOWN_COLLATION; 1253 means it exists, but for another character set
+# MySQL 8's collations follow Unicode 9, and those of MariaDB 10.10 and later follow Unicode 14, both without padding.
+# Since 11.4.5, MariaDB itself treats the former as aliases of the latter.
 _MYSQL8 = re.compile(r"utf8mb4_(?:([a-z_]+)_)?0900_(ai_ci|as_ci|as_cs|bin)")
 _MARIADB = re.compile(r"utf8mb4_uca1400_(?:nopad_)?(ai_ci|as_ci|as_cs)")
 _LANGUAGES = {
@@ -33,11 +37,11 @@ _LANGUAGES = {
     "tr": "turkish",
     "vi": "vietnamese",
 }
-_OLDER = {"ai_ci": "utf8mb4_unicode_520_ci", "as_ci": "utf8mb4_unicode_520_ci", "as_cs": "utf8mb4_bin"}  # before 10.10
+_OLDER = {"ai_ci": "utf8mb4_unicode_520_ci", "as_ci": "utf8mb4_unicode_520_ci", "as_cs": "utf8mb4_bin"}  # for MariaDB before 10.10
 
 
 def known(name: str) -> bool:
-    """Whether this server takes the collation. Raises DatabaseError where it cannot be asked."""
+    """Return True if the local server accepts the collation; raise DatabaseError if the query fails."""
     try:
         database.ask(f"SELECT '' COLLATE {name}")
     except database.DatabaseError as error:
@@ -49,34 +53,41 @@ def known(name: str) -> bool:
     return True
 
 
-def nearest(takes: Callable[[str], bool] = known) -> Callable[[bytes], bytes]:
-    """Return what names the nearest collation that the server ``takes``, and asks once for each. It raises DumpError where there is none."""
+def nearest(is_supported: Callable[[str], bool] = known) -> Callable[[bytes], bytes]:
+    """Return a function that maps a collation to the closest one that the server supports.
+
+    The function caches its result for each collation, and raises DumpError if there is no substitute.
+    """
 
     @cache
-    def named(name: bytes) -> bytes:
-        text = name.decode().lower()
-        found = next((one for one in _candidates(text) if takes(one)), None)
-        if found is None:
+    def map_collation(name: bytes) -> bytes:
+        collation = name.decode().lower()
+        substitute = next((candidate for candidate in _candidates(collation) if is_supported(candidate)), None)
+        if substitute is None:
             raise DumpError(
-                f"MariaDB here has no collation {text}, and none that sorts like it: change it on the old server (ALTER TABLE … CONVERT TO), and dump again"
+                f"MariaDB here has no collation {collation}, and none that sorts like it: change it on the old server (ALTER TABLE … CONVERT TO), and dump again"
             )
-        return name if found == text else found.encode()
+        return name if substitute == collation else substitute.encode()
 
-    return named
+    return map_collation
 
 
 def _candidates(name: str) -> Iterator[str]:
-    """Return names to try. A language's own rules tell letters apart that the general ones take for one, which a unique key would not bear."""
+    """Yield the collation itself and then its possible substitutes, best first.
+
+    A language-specific collation is never replaced by a general one. It distinguishes letters that the general one
+    treats as equal, so the substitution could violate a unique key.
+    """
     yield name
-    if (found := _MYSQL8.fullmatch(name)) is not None:
-        language, rest = found.groups()
+    if (match := _MYSQL8.fullmatch(name)) is not None:
+        language, sensitivity = match.groups()
         if language is not None and language not in _LANGUAGES:
             return
-        if rest == "bin":
+        if sensitivity == "bin":
             yield from ("utf8mb4_nopad_bin", "utf8mb4_bin")
             return
-        yield f"utf8mb4_uca1400_{_LANGUAGES[language] + '_' if language else ''}nopad_{rest}"
+        yield f"utf8mb4_uca1400_{_LANGUAGES[language] + '_' if language else ''}nopad_{sensitivity}"
         if language is None:
-            yield _OLDER[rest]
-    elif (found := _MARIADB.fullmatch(name)) is not None:
-        yield _OLDER[found[1]]
+            yield _OLDER[sensitivity]
+    elif (match := _MARIADB.fullmatch(name)) is not None:
+        yield _OLDER[match[1]]

@@ -1,4 +1,4 @@
-"""The site's own drush, as the web server, on this node."""
+"""Run the site's own drush on this node as the web server's user."""
 
 import subprocess
 from collections.abc import Sequence
@@ -7,40 +7,47 @@ from pathlib import Path
 from webha_node.site import layout
 from webha_node.site.layout import ChangeError
 
-SERVER = "www-data"  # the web server's account, whose the uploads are
-# It ends with this process, whatever ends that: nobody goes back while it still changes the database.
+SERVER = "www-data"  # owns the uploads
+# The command is killed when this process ends for any reason, so a rollback never starts while the command is still
+# changing the database.
 AS_SERVER = ("setpriv", f"--reuid={SERVER}", f"--regid={SERVER}", "--init-groups", "--pdeathsig=KILL", "--")
 WHERE = ("vendor/bin/drush", "vendor/drush/drush/drush")
 NOT_FOUND = "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), then run tasks/site.py"
-SAID = 600  # characters of its last words that a person gets
+SAID = 600  # how much of the end of drush's output is shown
 
 
-def program(home: Path) -> Path | None:
-    """Return the drush of the release in this folder; None: it has none."""
-    return next((home / one for one in WHERE if (home / one).is_file()), None)
+def program(release_dir: Path) -> Path | None:
+    """Return the path of drush in a release's directory, or None if the release has none."""
+    return next((release_dir / path for path in WHERE if (release_dir / path).is_file()), None)
 
 
-def command(found: Path, root: Path, host: str, words: Sequence[str]) -> tuple[str, ...]:
-    """Return the command line that runs it for the code served from ``root``. What it links to begins with ``--uri``: theirs, or the ``host``."""
-    uri = () if any(one.startswith("--uri") for one in words) else (f"--uri=http://{host}",)
-    return (*AS_SERVER, "php", "-d", "memory_limit=512M", str(found), f"--root={root}", *uri, *words)
+def command(drush_path: Path, root: Path, host: str, arguments: Sequence[str]) -> tuple[str, ...]:
+    """Return the command line that runs drush on the code served from ``root``.
+
+    drush builds links from ``--uri``, which is set to ``host`` unless the arguments already include it.
+    """
+    uri = () if any(argument.startswith("--uri") for argument in arguments) else (f"--uri=http://{host}",)
+    return (*AS_SERVER, "php", "-d", "memory_limit=512M", str(drush_path), f"--root={root}", *uri, *arguments)
 
 
-def drush(root: Path, host: str, words: Sequence[str]) -> int:
-    """Run that of the release that runs, with these words; what it prints goes where this process prints. Raises ChangeError where there is none."""
-    home = layout.code_folder(root, layout.running(root))
-    found = program(home)
-    if found is None:
+def drush(root: Path, host: str, arguments: Sequence[str]) -> int:
+    """Run the current release's drush with the given arguments, and return its exit status.
+
+    Its output goes to this process's standard output. Raises ChangeError if the release has no drush.
+    """
+    release_dir = layout.code_folder(root, layout.running(root))
+    drush_path = program(release_dir)
+    if drush_path is None:
         raise ChangeError(NOT_FOUND)
-    _, served = layout.known(home)  # where the code really lies: drush knows no Drupal in a docroot of links
-    done = command(found, served, host, words)
-    return subprocess.run(done, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False).returncode
+    _, served_dir = layout.known(release_dir)  # the real path: drush does not find Drupal in a docroot of symlinks
+    command_line = command(drush_path, served_dir, host, arguments)
+    return subprocess.run(command_line, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False).returncode
 
 
-def updatedb(found: Path, root: Path, host: str, seconds: float) -> None:
-    """Have it bring the database to its code. Raises ChangeError with its last words where it fails."""
-    done = subprocess.run(
-        command(found, root, host, ("updatedb", "--yes", "--no-interaction")),
+def updatedb(drush_path: Path, root: Path, host: str, seconds: float) -> None:
+    """Run ``drush updatedb``; raise ChangeError with the end of its output if it fails."""
+    process = subprocess.run(
+        command(drush_path, root, host, ("updatedb", "--yes", "--no-interaction")),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -49,5 +56,5 @@ def updatedb(found: Path, root: Path, host: str, seconds: float) -> None:
         timeout=seconds,
         check=False,
     )
-    if done.returncode != 0:
-        raise ChangeError(f"drush updatedb ended with {done.returncode}: {' '.join(done.stdout.split())[-SAID:]}")
+    if process.returncode != 0:
+        raise ChangeError(f"drush updatedb ended with {process.returncode}: {' '.join(process.stdout.split())[-SAID:]}")

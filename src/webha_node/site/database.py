@@ -1,4 +1,4 @@
-"""The site's database as a file beside its release, and back."""
+"""Dump the site's database to a file, and load or restore it from one."""
 
 import gzip
 import subprocess
@@ -13,132 +13,145 @@ from webha_node.site.dump import DumpError, autocommitted
 from webha_node.site.layout import ChangeError
 from webha_node.sql import SOCKET, client
 
-_END = 1 << 16  # bytes
-ENDING = 120.0  # seconds that requests of before may take to end
-# All of a database at one moment; no LOCK TABLES in it, which Galera does not replicate, no transaction around a table
-# (mariadb-dump 11.8: --no-autocommit is on by default), and rows of any length (--max-allowed-packet: 24 MB by default).
+_END = 1 << 16
+ENDING = 120.0  # for requests that are already running to finish
+# Dump a consistent snapshot of the whole database. Omit LOCK TABLES, which Galera does not replicate, and the
+# transaction around each table (--no-autocommit is on by default in mariadb-dump 11.8). Allow rows of any length
+# (--max-allowed-packet is 24 MB by default).
 DUMPED = (
     *("--single-transaction", "--quick", "--skip-add-locks", "--routines", "--triggers", "--events"),
     *("--skip-no-autocommit", "--max-allowed-packet=1G"),
 )
-PACKET = 1 << 30  # bytes, MariaDB's greatest max_allowed_packet
-# What a server has to allow while it takes a dump.
+PACKET = 1 << 30  # MariaDB's upper limit for max_allowed_packet
+# Server variables that must be set while a dump is loaded.
 ALLOWED = {
-    # A dump's statement can be longer than the packet that wrote the row, as its values are escaped: "Server has gone away".
+    # Escaping can make a dump's statement longer than the packet that wrote the row, which causes "Server has gone
+    # away".
     "max_allowed_packet": PACKET,
-    # Galera's log counts as a binary log: without this a trigger asks for SUPER, and a function that is not DETERMINISTIC is refused (error 1418).
+    # Galera's log counts as a binary log. Without this, creating a trigger requires SUPER, and a function that is not
+    # DETERMINISTIC is refused (error 1418).
     "log_bin_trust_function_creators": 1,
 }
 SITES_OWN = "SELECT id FROM information_schema.processlist WHERE db='{}' AND user NOT IN ('root', 'system user')"
 
 
 class DatabaseError(ChangeError):
-    """What MariaDB said where a dump or a restore did not go through."""
+    """A failed query, dump or restore, with MariaDB's error message."""
 
 
 def dumping(database: str, *options: str) -> tuple[str, ...]:
-    """Return the command that prints all of the database."""
-    place = ("--no-defaults", "--protocol=socket", f"--socket={SOCKET}", "--user=root")
-    return ("mariadb-dump", *place, *DUMPED, *options, database)
+    """Return the mariadb-dump command that prints the whole database."""
+    connection_options = ("--no-defaults", "--protocol=socket", f"--socket={SOCKET}", "--user=root")
+    return ("mariadb-dump", *connection_options, *DUMPED, *options, database)
 
 
 def dump(database: str, path: Path) -> None:
-    """Write all of the database, as it is at one moment, into ``path``, which is seen whole or not at all. Root's alone."""
-    part = path.with_name(f".{path.name}.part")
-    part.unlink(missing_ok=True)
-    part.touch(mode=0o600)
-    with part.open("wb") as file:
-        wrong = _piped(dumping(database), ("gzip", "-1"), file)
-    if wrong:
-        part.unlink()
-        raise DatabaseError(f"the database {database} could not be dumped: {wrong}")
-    part.rename(path)
+    """Write a consistent, compressed dump of the database to ``path``.
+
+    The file appears atomically, and only root can read it.
+    """
+    partial_path = path.with_name(f".{path.name}.part")
+    partial_path.unlink(missing_ok=True)
+    partial_path.touch(mode=0o600)
+    with partial_path.open("wb") as file:
+        problem = _piped(dumping(database), ("gzip", "-1"), file)
+    if problem:
+        partial_path.unlink()
+        raise DatabaseError(f"the database {database} could not be dumped: {problem}")
+    partial_path.rename(path)
 
 
 def restore(database: str, path: Path, account: str = "") -> None:
-    """Make the database what ``path`` has, and nothing else. Nothing is removed for a file that is broken (one whose name ends with .gz).
+    """Replace the entire contents of the database with the dump at ``path``.
 
-    The site's ``account`` is let in by no node meanwhile: a page that found half of the tables would write what it made of them into the site's
-    caches, after they were rebuilt. Done again it lets it in at its end.
+    A dump whose name ends in .gz is tested first, so that nothing is dropped if it is corrupt.
+
+    Meanwhile, the site's ``account`` is locked on all nodes. Otherwise a page that found only half of the tables could
+    write wrong results to the site's caches after they were rebuilt. Repeating an interrupted restore unlocks the
+    account at the end.
     """
-    packed = path.suffix == ".gz"
-    test = ("gzip", "-t", str(path)) if packed else ("test", "-r", str(path))
-    tried = subprocess.run(test, capture_output=True, check=False, text=True)
-    wrong = tried.stderr.strip() or ("it is damaged" if tried.returncode else "")
-    if not wrong:
+    is_gzipped = path.suffix == ".gz"
+    test_command = ("gzip", "-t", str(path)) if is_gzipped else ("test", "-r", str(path))
+    test_result = subprocess.run(test_command, capture_output=True, check=False, text=True)
+    problem = test_result.stderr.strip() or ("it is damaged" if test_result.returncode else "")
+    if not problem:
         with _shut_out(account):
             empty(database)
-            with gzip.open(path) if packed else path.open("rb") as lines:
-                wrong = load(lines, (*client(), "--binary-mode", database))
-    if wrong:
-        raise DatabaseError(f"{path} could not be restored into the database {database}: {wrong}")
+            with gzip.open(path) if is_gzipped else path.open("rb") as lines:
+                problem = load(lines, (*client(), "--binary-mode", database))
+    if problem:
+        raise DatabaseError(f"{path} could not be restored into the database {database}: {problem}")
 
 
 def load(
     lines: Iterable[bytes],
-    words: Sequence[str],
+    command: Sequence[str],
     environment: Mapping[str, str] | None = None,
-    answers: IO[bytes] | None = None,
+    output_file: IO[bytes] | None = None,
 ) -> str:
-    """Have the client ``words`` run a dump in this cluster; return what went wrong, or nothing. The one way in for dumps, whoever made them.
+    """Load a dump into this cluster; return an error message, or an empty string on success.
 
-    ``environment``: the client's, this process's own where none is given; ``answers``: a file for what it prints.
+    All dumps, whatever their origin, enter the cluster through this function. ``command`` runs the MariaDB client, in
+    ``environment`` or by default in this process's environment. The client's output goes to ``output_file``.
     """
-    before = {name: ask(f"SELECT @@GLOBAL.{name}").strip() for name in ALLOWED}
+    previous_values = {name: ask(f"SELECT @@GLOBAL.{name}").strip() for name in ALLOWED}
     ask("; ".join(f"SET GLOBAL {name}={value}" for name, value in ALLOWED.items()))
     try:
-        return run_dump(lines, words, environment, answers)
+        return run_dump(lines, command, environment, output_file)
     finally:
-        ask("; ".join(f"SET GLOBAL {name}={value}" for name, value in before.items()))
+        ask("; ".join(f"SET GLOBAL {name}={value}" for name, value in previous_values.items()))
 
 
 def run_dump(
     lines: Iterable[bytes],
-    words: Sequence[str],
+    command: Sequence[str],
     environment: Mapping[str, str] | None = None,
-    answers: IO[bytes] | None = None,
+    output_file: IO[bytes] | None = None,
 ) -> str:
-    """Do the same with a MariaDB that allows that always: the drill's."""
-    running = subprocess.Popen(
-        (*words, f"--max-allowed-packet={PACKET}"),
+    """Feed a dump to the MariaDB client; return an error message, or an empty string on success.
+
+    The server must already have ``LOAD_VARIABLES`` set, as the scratch server of a restore drill always does.
+    """
+    process = subprocess.Popen(
+        (*command, f"--max-allowed-packet={PACKET}"),
         stdin=subprocess.PIPE,
-        stdout=subprocess.DEVNULL if answers is None else answers,
+        stdout=subprocess.DEVNULL if output_file is None else output_file,
         stderr=subprocess.PIPE,
         env=environment,
     )
-    assert running.stdin is not None and running.stderr is not None  # noqa: S101, PT018 (pipes were asked for)
-    wrong = ""
+    assert process.stdin is not None and process.stderr is not None  # noqa: S101, PT018  # both pipes were requested
+    problem = ""
     with ThreadPoolExecutor(
         1
-    ) as beside:  # who waits for the one pipe while the client waits for the other waits for ever
-        last = beside.submit(_last_words, running.stderr)
+    ) as executor:  # read stderr in parallel, or this process and the client could deadlock on the two pipes
+        stderr_tail = executor.submit(_last_words, process.stderr)
         try:
-            running.stdin.writelines(autocommitted(lines))
+            process.stdin.writelines(autocommitted(lines))
         except BrokenPipeError:
-            pass  # the client has stopped at a statement, and says which
+            pass  # the client stopped at a statement, and reports which one
         except DumpError as error:
-            wrong = str(error)
+            problem = str(error)
         except (OSError, EOFError) as error:
-            wrong = f"it is damaged ({error})"
+            problem = f"it is damaged ({error})"
         except BaseException:
-            running.kill()  # or its last words would be waited for for ever
+            process.kill()  # otherwise the read of its stderr would never end
             raise
-        if wrong:
-            running.kill()
+        if problem:
+            process.kill()
         with suppress(BrokenPipeError):
-            running.stdin.close()
-        # With -B it repeats all of the statement first, between two such lines.
-        said = last.result().decode("utf-8", "replace").rpartition("--------------")[2]
-    ended = running.wait()
-    return wrong or (" ".join(said.split()) or f"{words[0]} ended with {ended}" if ended else "")
+            process.stdin.close()
+        # With -B, the client first echoes the whole statement between two such lines.
+        error_output = stderr_tail.result().decode("utf-8", "replace").rpartition("--------------")[2]
+    exit_status = process.wait()
+    return problem or (" ".join(error_output.split()) or f"{command[0]} ended with {exit_status}" if exit_status else "")
 
 
-def _last_words(said: IO[bytes]) -> bytes:
-    """Read all of it, and return its end."""
-    end = b""
-    while piece := said.read(_END):
-        end = (end + piece)[-_END:]
-    return end
+def _last_words(stream: IO[bytes]) -> bytes:
+    """Read a stream to its end, and return the last 64 KiB."""
+    tail = b""
+    while chunk := stream.read(_END):
+        tail = (tail + chunk)[-_END:]
+    return tail
 
 
 @contextmanager
@@ -154,49 +167,55 @@ def _shut_out(account: str) -> Generator[None]:
 
 
 def settled(database: str) -> None:
-    """Wait for the requests, and cron, that use the database now: they end with what they began. Raises DatabaseError where they do not."""
-    begun, end = set(ask(SITES_OWN.format(database)).split()), time.monotonic() + ENDING
-    while left := begun & set(ask(SITES_OWN.format(database)).split()):
-        if time.monotonic() > end:
+    """Wait until the requests and cron jobs that are using the database now have finished.
+
+    Connections opened later are ignored. Raises DatabaseError on timeout.
+    """
+    connection_ids, deadline = set(ask(SITES_OWN.format(database)).split()), time.monotonic() + ENDING
+    while remaining_ids := connection_ids & set(ask(SITES_OWN.format(database)).split()):
+        if time.monotonic() > deadline:
             raise DatabaseError(
-                f"{len(left)} earlier requests, or cron, still use the database {database} after {ENDING:.0f} s: see SHOW PROCESSLIST, and try again when they have finished"
+                f"{len(remaining_ids)} earlier requests, or cron, still use the database {database} after {ENDING:.0f} s: see SHOW PROCESSLIST, and try again when they have finished"
             )
         time.sleep(0.2)
 
 
 def empty(database: str) -> None:
-    """Remove all that a dump has of the database, whatever its name: tables, sequences and views, routines and events."""
-    drops = ask(
+    """Drop all tables, sequences, views, routines and events of the database, whatever their names."""
+    drop_statements = ask(
         f"""SELECT CONCAT('DROP ', kind, ' IF EXISTS `{database}`.`', REPLACE(name, '`', '``'), '`;') FROM (
         SELECT IF(table_type='VIEW', 'VIEW', 'TABLE') AS kind, table_name AS name FROM information_schema.tables WHERE table_schema='{database}'
         UNION ALL SELECT routine_type, routine_name FROM information_schema.routines WHERE routine_schema='{database}'
         UNION ALL SELECT 'EVENT', event_name FROM information_schema.events WHERE event_schema='{database}') AS found"""
     )
-    ask(f"USE `{database}`; SET FOREIGN_KEY_CHECKS=0; {drops}")  # in it: binary logs are gone through by database
+    ask(f"USE `{database}`; SET FOREIGN_KEY_CHECKS=0; {drop_statements}")  # USE: binary logs are filtered by database
 
 
 def ask(statements: str) -> str:
-    """Have MariaDB do what root asks; return what it says, as it is."""
-    words = (*client(), "--raw", "--default-character-set=utf8mb4")  # names of tables are in any language
-    done = subprocess.run(words, input=statements, capture_output=True, check=False, text=True)
-    if done.returncode != 0:
-        raise DatabaseError(done.stderr.strip())
-    return done.stdout
+    """Run SQL statements as MariaDB's root and return the raw output; raise DatabaseError on failure."""
+    command = (*client(), "--raw", "--default-character-set=utf8mb4")  # table names can be in any language
+    process = subprocess.run(command, input=statements, capture_output=True, check=False, text=True)
+    if process.returncode != 0:
+        raise DatabaseError(process.stderr.strip())
+    return process.stdout
 
 
 def _piped(source: Sequence[str], target: Sequence[str], file: IO[bytes]) -> str:
-    """Have the one program read what the other writes; return what went wrong. Neither waits for one that has ended."""
-    giving = subprocess.Popen(source, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    taking = subprocess.Popen(target, stdin=giving.stdout, stdout=file, stderr=subprocess.PIPE)
-    if giving.stdout is not None:
-        giving.stdout.close()  # or the giver would never hear that nobody reads any more
-    _, said = taking.communicate()
-    if taking.returncode != 0:
+    """Run ``source | target > file``; return an error message, or an empty string on success.
+
+    Neither program blocks if the other one exits.
+    """
+    producer = subprocess.Popen(source, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    consumer = subprocess.Popen(target, stdin=producer.stdout, stdout=file, stderr=subprocess.PIPE)
+    if producer.stdout is not None:
+        producer.stdout.close()  # otherwise the producer would never notice that the consumer has exited
+    _, consumer_errors = consumer.communicate()
+    if consumer.returncode != 0:
         with suppress(OSError):
-            giving.kill()
-    told = giving.stderr.read() if giving.stderr is not None else b""
-    ended = giving.wait()
-    if taking.returncode == 0 and ended == 0:
+            producer.kill()
+    producer_errors = producer.stderr.read() if producer.stderr is not None else b""
+    producer_status = producer.wait()
+    if consumer.returncode == 0 and producer_status == 0:
         return ""
-    words = (said if taking.returncode != 0 else told).decode("utf-8", "replace").strip()
-    return words or f"{source[0]} ended with {ended}, {target[0]} with {taking.returncode}"
+    message = (consumer_errors if consumer.returncode != 0 else producer_errors).decode("utf-8", "replace").strip()
+    return message or f"{source[0]} ended with {producer_status}, {target[0]} with {consumer.returncode}"

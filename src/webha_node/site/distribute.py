@@ -1,6 +1,7 @@
-"""A release on each node's own disk: on the volume it is one file, which every node unpacks by itself.
+"""Releases stored on each node's local disk.
 
-So a node that was away, or whose disk is new, comes to the release that runs without the control machine, and all have the same bytes.
+The volume holds such a release as a single archive, which every node unpacks for itself. A node that was down or has a
+new disk therefore gets the current release without the control machine, and all nodes have identical files.
 """
 
 import fcntl
@@ -23,52 +24,58 @@ from webha_node.site.layout import ON_DISK, RELEASES, LayoutError
 PACK = ("tar", "--use-compress-program", "gzip -1", "-c", "-f")
 PROGRESS = Path("/run/webha/release.percent")  # exists while a release is being unpacked here
 _CHUNK = 1 << 20
-DIGEST = "tar"  # the key of the file's checksum, on the volume and on the node's disk
+DIGEST = "tar"  # JSON key of the archive's checksum, in the metadata on the volume and on the local disk
 
 
 def file_of(root: Path, release: str) -> Path:
-    """Return the release as one file on the volume."""
+    """Return the path of a release's archive on the volume."""
     return root / RELEASES / f"{release}.tar.gz"
 
 
 def here(root: Path, release: str) -> bool:
-    """Whether a release lies whole on this node's disk, and is the one of that name on the volume."""
+    """Return True if the release is complete on the local disk and matches the one on the volume."""
     try:
-        noted = json.loads((layout.LOCAL / f"{release}.json").read_text())
+        local_metadata = json.loads((layout.LOCAL / f"{release}.json").read_text())
     except (FileNotFoundError, ValueError):
         return False
     try:
-        return bool(noted.get(DIGEST) == layout.described(root, release).get(DIGEST))
+        return bool(local_metadata.get(DIGEST) == layout.described(root, release).get(DIGEST))
     except FileNotFoundError:
         return True
 
 
 def keep(root: Path, release: str) -> str:
-    """Write the release of this node's disk onto the volume, and note that it is whole here; return the file's checksum."""
-    file = file_of(root, release)
-    part = file.with_name(f".{release}.part")
-    part.unlink(missing_ok=True)
-    part.touch(mode=0o600)
+    """Pack a release from the local disk onto the volume, and return the archive's checksum.
+
+    The local copy is marked as complete.
+    """
+    archive = file_of(root, release)
+    partial_path = archive.with_name(f".{release}.part")
+    partial_path.unlink(missing_ok=True)
+    partial_path.touch(mode=0o600)
     try:
-        threading.Thread(target=os.sync).start()  # the release's files: the one below has little left to wait for
-        _done(*PACK, str(part), "-C", str(layout.LOCAL), release)
-        digest = files.sha256(part)
-        part.rename(file)
+        threading.Thread(target=os.sync).start()  # flush the release's files early, to shorten the sync below
+        _done(*PACK, str(partial_path), "-C", str(layout.LOCAL), release)
+        digest = files.sha256(partial_path)
+        partial_path.rename(archive)
     finally:
-        part.unlink(missing_ok=True)
+        partial_path.unlink(missing_ok=True)
     os.sync()
     _whole(release, digest)
     return digest
 
 
 def lacking(root: Path, release: str | None) -> bool:
-    """Whether ``release`` is one of the nodes' disks, lies on the volume, and not here."""
+    """Return True if the release belongs on the local disk and is on the volume, but not yet here."""
     return bool(release and release.endswith(ON_DISK) and not here(root, release) and file_of(root, release).exists())
 
 
 def spread(root: Path, release: str) -> None:
-    """Have the release on this node's disk, from the volume; one process at a time. Does nothing where it is. Raises LayoutError."""
-    os.umask(0o022)  # of a daemon's process, too: the web server reads what is made here
+    """Unpack a release from the volume onto the local disk, unless it is already there.
+
+    A lock admits one process at a time. Raises LayoutError.
+    """
+    os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
     layout.LOCAL.mkdir(parents=True, exist_ok=True)
     with (layout.LOCAL / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -76,27 +83,27 @@ def spread(root: Path, release: str) -> None:
             _unpacked(file_of(root, release), release)
 
 
-def _unpacked(file: Path, release: str) -> None:
-    if not file.exists():
+def _unpacked(archive: Path, release: str) -> None:
+    if not archive.exists():
         raise LayoutError(
-            f"{file} is missing, and the release {release} is not on this node's disk: run tasks/site.py with its archive"
+            f"{archive} is missing, and the release {release} is not on this node's disk: run tasks/site.py with its archive"
         )
-    part, home = layout.LOCAL / f".{release}.part", layout.LOCAL / release
-    shutil.rmtree(part, ignore_errors=True)
-    part.mkdir()
+    partial_dir, release_dir = layout.LOCAL / f".{release}.part", layout.LOCAL / release
+    shutil.rmtree(partial_dir, ignore_errors=True)
+    partial_dir.mkdir()
     try:
-        digest = _extract(file, part)
-        os.sync()  # a power cut must not leave the name, or the note, beside files that are empty
+        digest = _extract(archive, partial_dir)
+        os.sync()  # a power failure must not leave empty files in a release that is marked as complete
         (layout.LOCAL / f"{release}.json").unlink(missing_ok=True)
-        shutil.rmtree(home, ignore_errors=True)
-        (part / release).rename(home)
+        shutil.rmtree(release_dir, ignore_errors=True)
+        (partial_dir / release).rename(release_dir)
     finally:
-        shutil.rmtree(part, ignore_errors=True)
+        shutil.rmtree(partial_dir, ignore_errors=True)
     _whole(release, digest)
 
 
 def _extract(file: Path, folder: Path) -> str:
-    """Unpack the archive and return its SHA-256. Reads it from the volume once, and records the progress."""
+    """Unpack the archive and return its SHA-256, reading it only once and recording the progress."""
     digest = hashlib.sha256()
     command = ("tar", "-x", "-z", "-f", "-", "-C", str(folder), "--no-same-owner", "-p")
     with file.open("rb") as archive, tempfile.TemporaryFile("w+", errors="replace") as errors:
@@ -115,7 +122,7 @@ def _whole(release: str, digest: str) -> None:
     files.replace(layout.LOCAL / f"{release}.json", json.dumps({DIGEST: digest}))
 
 
-def _done(*words: str) -> None:
-    done = subprocess.run(words, capture_output=True, check=False, text=True, errors="replace")
-    if done.returncode != 0:
-        raise LayoutError(f"{words[0]} of a release failed: {done.stderr.strip()}")
+def _done(*command: str) -> None:
+    process = subprocess.run(command, capture_output=True, check=False, text=True, errors="replace")
+    if process.returncode != 0:
+        raise LayoutError(f"{command[0]} of a release failed: {process.stderr.strip()}")

@@ -1,4 +1,7 @@
-"""Unpacks the current release on this node and switches the web server to it. The docroot's keeper starts it as a unit."""
+"""Unpack the current release on this node and switch the web server to it.
+
+The docroot keeper starts this program as a systemd unit.
+"""
 
 import subprocess
 import sys
@@ -10,8 +13,8 @@ from pathlib import Path
 
 from webha_node.site import distribute, layout, serving
 
-FETCH_UNIT = "webha-release.service"  # transient: unpacks the current release on this node
-FETCH_STALL_SECONDS = 1800  # without reading anything; the sync at its end may take long on a slow disk
+FETCH_UNIT = "webha-release.service"  # transient unit that unpacks the current release on this node
+FETCH_STALL_SECONDS = 1800  # without read progress; the final sync may take long on a slow disk
 _FETCH_SANDBOX = (
     "NoNewPrivileges=yes",
     "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_KILL",
@@ -21,13 +24,16 @@ _FETCH_SANDBOX = (
 
 @dataclass(frozen=True)
 class Values:
-    """``root``: the docroot."""
+    """The program's configuration; ``root`` is the docroot."""
 
     root: str
 
 
 def start_unit(part_of: str, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
-    """Start this program in a unit without a time limit, unless it runs already. The unit stops with ``part_of``."""
+    """Start this program in a systemd unit without a time limit, unless it is already running.
+
+    The unit stops with the unit ``part_of``. A stalled unit is stopped, so that the next call starts it again.
+    """
     if run("systemctl", "is-active", "-q", FETCH_UNIT).returncode == 0:
         with suppress(FileNotFoundError):
             if time.time() - distribute.PROGRESS.stat().st_mtime > FETCH_STALL_SECONDS:
@@ -35,12 +41,12 @@ def start_unit(part_of: str, run: Callable[..., subprocess.CompletedProcess[str]
                 distribute.PROGRESS.unlink()
                 run("systemctl", "--no-block", "stop", FETCH_UNIT)
         return
-    done = run(
+    process = run(
         *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),
         *(f"--property={setting}" for setting in (f"PartOf={part_of}", *_FETCH_SANDBOX)),
         *(sys.executable, "-Iu", sys.argv[0], "release"),
     )
-    problem = done.stderr.strip() if done.returncode != 0 else ""
+    problem = process.stderr.strip() if process.returncode != 0 else ""
     print(f"fetching the current release: {problem or f'journalctl -u {FETCH_UNIT}'}", flush=True)
 
 

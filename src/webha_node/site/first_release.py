@@ -1,4 +1,4 @@
-"""The first release of a volume that holds nothing: by links, as every later one."""
+"""Activate the first release on an empty volume, with the same symlink layout as later releases."""
 
 import os
 import shutil
@@ -10,41 +10,42 @@ from webha_node.site.apps import DRUPAL
 from webha_node.site.console import SERVER
 from webha_node.site.layout import CURRENT, OWN_SITES, LayoutError
 
-STAGING = ".webha-unpack"  # stands there while it is done: what lies beside it is ours, cut off
-UPLOADS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # in the shared folder
+STAGING = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
+UPLOADS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # globs in the shared directory
 
 
 def begin(root: Path, release: str) -> None:
-    """Make a placed release the one that runs, and what it brings (Drupal's ``sites``) the shared folder. Done again it goes on.
+    """Make an unpacked release the current one, and create the shared directory from it.
 
-    Settings that it brings are the web server's to read and nobody else's, and what was uploaded to it is the web server's. Raises
-    LayoutError where something of somebody's is there.
+    The shared directory starts as a copy of what the release has in its place (Drupal's ``sites``). Its settings are
+    made readable only to the web server, and its uploads are given to the web server. An interrupted call can be
+    repeated. Raises LayoutError if the volume has foreign files.
     """
-    wanted, home = layout.names(root, release), layout.home(root, release)
-    its = layout.app(home)
-    shared = root / its.shared
-    if not (root / STAGING).exists() and (found := [one.name for one in root.iterdir() if not _ours(one)]):
-        raise LayoutError(f"new files appeared in {root} during this run: {', '.join(sorted(found)[:3])}")
-    _clear_former(root, wanted | layout.CODE)
+    served_names, release_dir = layout.names(root, release), layout.home(root, release)
+    app = layout.app(release_dir)
+    shared_dir = root / app.shared
+    if not (root / STAGING).exists() and (foreign_names := [entry.name for entry in root.iterdir() if not _ours(entry)]):
+        raise LayoutError(f"new files appeared in {root} during this run: {', '.join(sorted(foreign_names)[:3])}")
+    _clear_former(root, served_names | layout.CODE)
     (root / STAGING).mkdir(exist_ok=True)
-    for name in sorted(wanted):
+    for name in sorted(served_names):
         path = root / name
         if os.path.lexists(path) and not _linked(path):
             raise LayoutError(f"{path} already exists and is not from this release: move it away, then run this again")
-    if not shared.exists():
-        part = root / ".webha-sites"
-        shutil.rmtree(part, ignore_errors=True)
-        own = home / OWN_SITES
-        part.mkdir(mode=0o700)
-        if own.is_dir():
-            shutil.copytree(own, part, symlinks=True, dirs_exist_ok=True)
-            part.chmod(0o700)
+    if not shared_dir.exists():
+        partial_dir = root / ".webha-sites"
+        shutil.rmtree(partial_dir, ignore_errors=True)
+        bundled_dir = release_dir / OWN_SITES
+        partial_dir.mkdir(mode=0o700)
+        if bundled_dir.is_dir():
+            shutil.copytree(bundled_dir, partial_dir, symlinks=True, dirs_exist_ok=True)
+            partial_dir.chmod(0o700)
         _given(
-            [*part.glob("*/settings*.php")] if its is DRUPAL else [part / one for one in its.own],
-            [*part.glob(UPLOADS[its.name])],
+            [*partial_dir.glob("*/settings*.php")] if app is DRUPAL else [partial_dir / file_name for file_name in app.own],
+            [*partial_dir.glob(UPLOADS[app.name])],
         )
-        part.chmod(0o755)
-        part.rename(shared)
+        partial_dir.chmod(0o755)
+        partial_dir.rename(shared_dir)
     layout.switch(root, release)
     shutil.rmtree(root / STAGING)
 
@@ -54,19 +55,21 @@ def _linked(path: Path) -> bool:
 
 
 def _ours(path: Path) -> bool:
-    """Whether it may lie on an empty volume."""
+    """Return True if the path is lost+found or was created by this project."""
     return path.name == "lost+found" or path.name.startswith(".webha-") or _linked(path)
 
 
 def _clear_former(root: Path, names: Iterable[str]) -> None:
-    """Take away what version 0.3 or one before it moved to the top, and was cut off: it had found nobody's files there.
+    """Remove the files that an interrupted install by version 0.3 or earlier left in the docroot.
 
-    It wrote a release into the staging folder, then ``.complete``, then moved name after name: what is not there any more is at the top.
+    Those versions had verified that the volume had no foreign files. They unpacked a release into the staging
+    directory, wrote ``.complete``, and then moved the entries one by one. So any entry that is no longer in the staging
+    directory is at the top of the volume.
     """
     staging = root / STAGING
     if not (staging / ".complete").exists():
         return
-    for name in set(names) - {one.name for one in staging.iterdir()}:
+    for name in set(names) - {entry.name for entry in staging.iterdir()}:
         path = root / name
         if path.is_dir() and not path.is_symlink():
             shutil.rmtree(path)
@@ -80,6 +83,6 @@ def _given(settings: list[Path], uploads: list[Path]) -> None:
         if path.exists() and not path.is_symlink():
             shutil.chown(path, group=SERVER)
             path.chmod(0o640)
-    for path in [*uploads, *(one for each in uploads for one in each.rglob("*"))]:
+    for path in [*uploads, *(child for upload_dir in uploads for child in upload_dir.rglob("*"))]:
         if path.exists() and not path.is_symlink():
             shutil.chown(path, SERVER, SERVER)

@@ -1,4 +1,4 @@
-"""Make PHP-FPM forget the previous release.
+"""Clear PHP-FPM's caches of the previous release.
 
 A reload would make all requests wait for the longest running one, and then kill it. Replacing the workers does neither.
 """
@@ -17,13 +17,16 @@ _TIMEOUT = 20.0
 
 
 def list_units() -> list[str]:
-    """Return the PHP-FPM units that have this project's pools and are installed. The list is empty under mod_php."""
+    """Return the installed PHP-FPM units that have this project's pools; none under mod_php."""
     versions = sorted(path.parts[3] for path in Path("/etc/php").glob("*/fpm/pool.d/webha.conf"))
     return [f"php{version}-fpm.service" for version in versions if Path(f"/usr/sbin/php-fpm{version}").exists()]
 
 
 def forget_code(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> None:
-    """Empty the path caches, the opcache and APCu. Does nothing if PHP-FPM does not run. Raises OSError if it hangs."""
+    """Empty PHP-FPM's realpath caches, the opcache and APCu.
+
+    Does nothing if PHP-FPM is not running. Raises OSError if it hangs.
+    """
     with socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(_TIMEOUT)
         try:
@@ -36,15 +39,15 @@ def forget_code(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> 
             with suppress(ProcessLookupError):
                 os.kill(worker, signal.SIGQUIT)
         connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "1"}))
-        answer = connection.makefile("rb").read()
-    if b"\r\n\r\nreset" not in answer:
-        raise OSError(f"PHP-FPM did not empty its opcache: run tasks/apache.py ({answer[8:200]!r})")
+        response = connection.makefile("rb").read()
+    if b"\r\n\r\nreset" not in response:
+        raise OSError(f"PHP-FPM did not empty its opcache: run tasks/apache.py ({response[8:200]!r})")
 
 
 def _list_site_workers(master: int) -> list[int]:
     workers = []
     for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError):  # it has ended
+        with suppress(OSError):  # the process has exited
             if (process / "cmdline").read_bytes().rstrip(b"\0 ") == b"php-fpm: pool webha":
                 parent = (process / "stat").read_text().rpartition(")")[2].split()[1]
                 workers += [int(process.name)] * (int(parent) == master)
@@ -52,7 +55,10 @@ def _list_site_workers(master: int) -> list[int]:
 
 
 def _encode_request(parameters: dict[str, str]) -> bytes:
-    """Encode a FastCGI request without a body. Names and values must be ASCII and shorter than 128 bytes."""
+    """Encode a FastCGI request without a body.
+
+    Names and values must be ASCII and shorter than 128 bytes.
+    """
     pairs = b"".join(bytes((len(name), len(value))) + f"{name}{value}".encode() for name, value in parameters.items())
     records = ((_BEGIN_REQUEST, struct.pack("!HB5x", 1, 0)), (_PARAMS, pairs), (_PARAMS, b""), (_STDIN, b""))
     return b"".join(struct.pack("!BBHH2x", 1, kind, 1, len(body)) + body for kind, body in records)

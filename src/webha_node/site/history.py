@@ -1,7 +1,8 @@
-"""Rows of a dump with their history (mariadb-dump --dump-history), as this server counts time.
+"""Adapt dumps of system-versioned tables (mariadb-dump --dump-history) to the local server.
 
-A row that still holds ends with the last moment that a server knows: 2038 before MariaDB 11.5, 2106 since then. A server refuses the later one, and takes
-a row with the earlier one for history: its table would look empty.
+A current row ends at the server's maximum timestamp, which is in 2038 before MariaDB 11.5 and in 2106 since then. An
+older server refuses the later timestamp. A newer server treats a row with the earlier one as history, so the table
+would look empty.
 """
 
 import re
@@ -9,24 +10,24 @@ from collections.abc import Iterable, Iterator
 
 from webha_node.site import database
 
-# In whatever time zone the dump was made.
+# Either maximum timestamp, in whatever time zone the dump was made.
 _LAST = re.compile(rb"(?<=[,(])'(?:2038-01-1[89]|2106-02-0[67]) \d\d:\d\d:(?:07|15)\.999999'(?=[,)])")
 _BEGINS = (
-    b"@old_system_versioning_insert_history="  # around each table with history; at its end this is on the right side
+    b"@old_system_versioning_insert_history="  # starts a versioned table; at its end, this name follows the "="
 )
 _FIRST, _SECOND = b"FROM_UNIXTIME(2147483647.999999)", b"FROM_UNIXTIME(4294967295.999999)"
 
 
 def last_moment() -> bytes:
-    """Return SQL for the last moment that this server knows. Raises DatabaseError."""
-    known = database.ask(f"SELECT {_SECOND.decode()} IS NOT NULL").strip() == "1"
-    return _SECOND if known else _FIRST
+    """Return an SQL expression for the local server's maximum timestamp, or raise DatabaseError."""
+    supports_2106 = database.ask(f"SELECT {_SECOND.decode()} IS NOT NULL").strip() == "1"
+    return _SECOND if supports_2106 else _FIRST
 
 
-def fitted(lines: Iterable[bytes], last: bytes) -> Iterator[bytes]:
-    """Return the dump's lines; in tables with history a row that still holds ends with ``last``."""
-    history = False
+def fitted(lines: Iterable[bytes], max_timestamp: bytes) -> Iterator[bytes]:
+    """Yield the dump's lines, with current rows of versioned tables ending at ``max_timestamp``."""
+    in_versioned_table = False
     for line in lines:
         if line.startswith(b"/*M!") and b"system_versioning_insert_history" in line:
-            history = _BEGINS in line
-        yield _LAST.sub(last, line) if history else line
+            in_versioned_table = _BEGINS in line
+        yield _LAST.sub(max_timestamp, line) if in_versioned_table else line

@@ -1,7 +1,8 @@
-"""What of a release's .htaccess files Apache does not follow here.
+"""Find the directives in a release's .htaccess files that Apache ignores on this cluster.
 
-In folders of the owner's it follows who gets in, and nothing else; in the application's own, and at the top, it does not look for such files:
-each look would cost every request (templates/apache/webha-protection.conf.j2). All else belongs into the setting apache_rules.
+In the owner's directories, Apache applies only access control directives. At the top of the docroot and in the
+application's own directories it does not look for .htaccess files at all, because the lookups would slow down every
+request (templates/apache/webha-protection.conf.j2). All other directives belong in the setting apache_rules.
 """
 
 import json
@@ -14,39 +15,45 @@ from webha_node.site.apps import App
 from webha_node.site.layout import MARKER
 
 NAME = ".htaccess"
-KEY = "unread"  # in what is written down of a release
-DISTRIBUTED = "core/assets/scaffold/files/htaccess"  # Drupal's own, from which the one at the top is made
-_MOST = 20  # that are named
-# Who gets in: AllowOverride AuthConfig Limit (mod_authz_core, mod_auth_basic and their like).
+KEY = "unread"  # JSON key in a release's metadata
+DISTRIBUTED = "core/assets/scaffold/files/htaccess"  # Drupal's template for the top-level .htaccess
+_MOST = 20
+# Access control directives: AllowOverride AuthConfig Limit (mod_authz_core, mod_auth_basic and similar modules).
 _FOLLOWED = re.compile(r"auth\w*|require|satisfy|order|allow|deny|sslrequire\w*", re.IGNORECASE)
-# What changes no page, or is so here, too.
+# Directives that change no page, or whose effect the cluster's configuration already has.
 _IDLE = re.compile(
     r"options|rewriteengine|rewritebase|directoryindex|indexignore|addtype|adddefaultcharset|addcharset|fileetag|serversignature|expires\w*",
     re.IGNORECASE,
 )
-# An application's own rules: all that is not there is for index.php.
+# An application's standard rules, which send requests for missing files to index.php.
 _WORDPRESS = re.compile(r"# BEGIN WordPress.*?# END WordPress", re.DOTALL)
 _FRONT = re.compile(r"RewriteCond +%\{REQUEST_FILENAME\} +!-[fdl]|RewriteRule +\S+ +/?index\.php\b", re.IGNORECASE)
 
 
-def unread(served: Path, app: App) -> list[str]:
-    """Return the files with lines that Apache does not follow, each with their first words: ``old/.htaccess (RedirectMatch)``."""
-    found = []
-    for path in _files(served, app):
-        top = path.parent == served
+def unread(served_dir: Path, app: App) -> list[str]:
+    """Return the .htaccess files with directives that Apache ignores, and the names of those.
+
+    An entry looks like ``old/.htaccess (RedirectMatch)``.
+    """
+    entries = []
+    for path in _files(served_dir, app):
+        is_top_level = path.parent == served_dir
         lines = _lines(path.read_text(encoding="utf-8", errors="replace"))
-        if top and (served / DISTRIBUTED).is_file():
-            known = set(_lines((served / DISTRIBUTED).read_text(encoding="utf-8", errors="replace")))
-            lines = [one for one in lines if one not in known]
-        words = [one.split()[0] for one in lines]
-        lost = dict.fromkeys(one for one in words if not _IDLE.fullmatch(one) and (top or not _FOLLOWED.fullmatch(one)))
-        if lost:
-            found.append(f"{path.relative_to(served)} ({', '.join(lost)})")
-    return found[:_MOST]
+        if is_top_level and (served_dir / DISTRIBUTED).is_file():
+            standard_lines = set(_lines((served_dir / DISTRIBUTED).read_text(encoding="utf-8", errors="replace")))
+            lines = [line for line in lines if line not in standard_lines]
+        directives = [line.split()[0] for line in lines]
+        ignored = dict.fromkeys(directive for directive in directives if not _IDLE.fullmatch(directive) and (is_top_level or not _FOLLOWED.fullmatch(directive)))
+        if ignored:
+            entries.append(f"{path.relative_to(served_dir)} ({', '.join(ignored)})")
+    return entries[:_MOST]
 
 
 def noted(root: Path) -> list[str]:
-    """Return what was found in the release that runs; nothing of code that somebody unpacked."""
+    """Return the ignored directives that were recorded for the current release.
+
+    The list is empty for code that was unpacked by hand.
+    """
     try:
         return list(json.loads((root / MARKER).read_text()).get(KEY, ()))
     except FileNotFoundError:
@@ -54,29 +61,29 @@ def noted(root: Path) -> list[str]:
 
 
 def sentence(files: Iterable[str]) -> str:
-    """Say what becomes of the lines that :func:`unread` found; empty without any."""
-    named = ", ".join(files)
+    """Return a warning about the result of :func:`find_ignored_directives`, or an empty string."""
+    file_list = ", ".join(files)
     return (
-        f"Apache does not follow all of {named}: put those lines into apache_rules, and take them out there (docs/sites.md, .htaccess)"
-        if named
+        f"Apache does not follow all of {file_list}: put those lines into apache_rules, and take them out there (docs/sites.md, .htaccess)"
+        if file_list
         else ""
     )
 
 
-def _files(served: Path, app: App) -> Iterator[Path]:
-    """Return those at the top and in the owner's folders."""
-    if (served / NAME).is_file():
-        yield served / NAME
-    for folder in sorted(one for one in served.iterdir() if one.is_dir() and not one.is_symlink()):
+def _files(served_dir: Path, app: App) -> Iterator[Path]:
+    """Yield the .htaccess files at the top of the served directory and in the owner's directories."""
+    if (served_dir / NAME).is_file():
+        yield served_dir / NAME
+    for folder in sorted(entry for entry in served_dir.iterdir() if entry.is_dir() and not entry.is_symlink()):
         if folder.name not in app.folders:
-            for inner, folders, names in os.walk(folder):
+            for parent, folders, names in os.walk(folder):
                 folders.sort()
                 if NAME in names:
-                    yield Path(inner, NAME)
+                    yield Path(parent, NAME)
 
 
 def _lines(text: str) -> list[str]:
-    """Return the directives: no comments, no sections."""
-    whole = _WORDPRESS.sub("", text).replace("\\\n", " ")
-    lines = (" ".join(one.split()) for one in whole.splitlines())
-    return [one for one in lines if one and one[0] not in "#<" and not _FRONT.match(one)]
+    """Return the directive lines, without comments, section tags and standard application rules."""
+    joined_text = _WORDPRESS.sub("", text).replace("\\\n", " ")
+    lines = (" ".join(line.split()) for line in joined_text.splitlines())
+    return [line for line in lines if line and line[0] not in "#<" and not _FRONT.match(line)]

@@ -1,7 +1,8 @@
-"""A site from elsewhere: its database into an empty one, its uploads beside the settings. On the virtual IP's holder, where the site writes.
+"""Import an existing site: its dump into an empty database, and its uploads onto the volume.
 
-What was taken is noted on the volume by its checksums, so that it is not taken twice; a database that was cut off is emptied, and begun anew:
-a table of ours stands in it meanwhile.
+This runs on the active node, where the site writes. The checksums of imported files are recorded on the volume, so that
+nothing is imported twice. A marker table exists while the database is being imported; after an interruption, the
+database is emptied and the import starts again.
 """
 
 import gzip
@@ -24,10 +25,11 @@ from webha_node.site.layout import ChangeError
 from webha_node.site.login import Login, own_account
 
 NOTE = ".webha-releases/imported.json"
-# What mysqldump sets first. Dumps without these lines (--compact, DBeaver) rely on it: 0 stays 0 in a column that counts, tables come in any order.
+# The session settings that mysqldump writes first. Dumps without them (--compact, DBeaver) still rely on them: 0 stays
+# 0 in an AUTO_INCREMENT column, and tables can come in any order.
 FIRST = "SET SESSION sql_mode='NO_AUTO_VALUE_ON_ZERO', foreign_key_checks=0"
 _ELSEWHERE = "Only another server or version knows this: change it there, and dump again without a compatibility mode"
-# What helps where MariaDB refuses a statement, by the error's number.
+# Advice for a statement that MariaDB refuses, by error number.
 WAYS = dict.fromkeys(arrived.RIGHTS, arrived.OTHER) | {
     "1146": "The dump has only a part of the database, or a sequence behind its table, as phpMyAdmin writes it: dump all of it, with mariadb-dump",
     "4089": "phpMyAdmin writes sequences as tables: dump with mariadb-dump",
@@ -35,10 +37,10 @@ WAYS = dict.fromkeys(arrived.RIGHTS, arrived.OTHER) | {
     "1064": _ELSEWHERE,
     "1901": _ELSEWHERE,
 }
-_ANOTHER = "If another program than mysqldump made the dump, make it with that"  # phpMyAdmin loses columns that it does not know
-INSTALLING = "webha_installing"  # the installer's mark, a table that stands in the database while it works
-IMPORTING = "webha_importing"  # ours, a table that stands in the database until all of it is there
-PART = ".webha-files"  # beside the uploads, while some come in
+_ANOTHER = "If another program than mysqldump made the dump, make it with that"  # phpMyAdmin drops columns that it does not know
+INSTALLING = "webha_installing"  # marker table that exists while the installer is running
+IMPORTING = "webha_importing"  # marker table that exists until the import is complete
+PART = ".webha-files"  # staging directory next to the uploads, used during an import
 INCLUDE = """
 // Added by pyinfra-webha (tasks/import_site.py): this cluster's database and addresses.
 include $app_root . '/' . $site_path . '/settings.webha.php';
@@ -46,119 +48,129 @@ include $app_root . '/' . $site_path . '/settings.webha.php';
 
 
 def taken(root: Path) -> dict[str, str]:
-    """Return the checksums of what was taken: ``database``, ``files``."""
+    """Return the checksums of completed imports, under the keys ``database`` and ``files``."""
     try:
-        found = json.loads((root / NOTE).read_text())
+        record = json.loads((root / NOTE).read_text())
     except FileNotFoundError:
         return {}
-    return {str(key): str(value) for key, value in found.items()}
+    return {str(key): str(value) for key, value in record.items()}
 
 
-def note(root: Path, what: str, checksum: str) -> None:
-    """Note that something was taken, whole."""
+def note(root: Path, kind: str, checksum: str) -> None:
+    """Record the checksum of a completed import of ``database`` or ``files``."""
     (root / NOTE).parent.mkdir(mode=0o755, exist_ok=True)
-    replace(root / NOTE, json.dumps(taken(root) | {what: checksum}))
+    replace(root / NOTE, json.dumps(taken(root) | {kind: checksum}))
 
 
-def take_database(site: Application, name: str, path: Path, checksum: str) -> None:
-    """Bring a dump (gzip) into the database ``name``, which is empty, and the site's code to it; print what has arrived. Raises ChangeError.
+def take_database(site: Application, database_name: str, path: Path, checksum: str) -> None:
+    """Import a gzipped dump into the empty database, run pending updates, and print a summary.
 
-    The client logs in as the site's own account: a dump from elsewhere changes nothing beside that database, and its views, triggers and
-    routines go on with the rights of who made them.
+    The client logs in with the site's own account. A foreign dump therefore cannot change anything outside that
+    database, and its views, triggers and routines later run with that account's privileges. Raises ChangeError.
     """
-    if _count(name, INSTALLING) > 0:
-        raise ChangeError(f"the installation of a site into the database {name} has not finished: run tasks/drupal.py")
-    if _count(name) > 0 and _count(name, IMPORTING) == 0:
-        raise ChangeError(f"the database {name} is not empty any more")
-    database.empty(name)
-    database.ask(f"CREATE TABLE `{name}`.`{IMPORTING}` (id INT PRIMARY KEY)")
+    if _count(database_name, INSTALLING) > 0:
+        raise ChangeError(f"the installation of a site into the database {database_name} has not finished: run tasks/drupal.py")
+    if _count(database_name) > 0 and _count(database_name, IMPORTING) == 0:
+        raise ChangeError(f"the database {database_name} is not empty any more")
+    database.empty(database_name)
+    database.ask(f"CREATE TABLE `{database_name}`.`{IMPORTING}` (id INT PRIMARY KEY)")
     with own_account(site.account) as login:
-        changed = _run(name, path, login)
-        sequences.made(name)
-        said = [*arrived.counted(name, IMPORTING), *changed, *arrived.broken(name, login)]
+        value_warnings = _run(database_name, path, login)
+        sequences.made(database_name)
+        messages = [*arrived.counted(database_name, IMPORTING), *value_warnings, *arrived.broken(database_name, login)]
     _include(site.root)
     release = layout.running(site.root) or ""
-    looked = site.look(release)
-    if looked.wrong:
-        raise ChangeError("the code does not run with this database: " + "; ".join(looked.wrong))
-    if looked.updates:
-        print(f"{len(looked.updates)} updates of the database")
+    check = site.look(release)
+    if check.wrong:
+        raise ChangeError("the code does not run with this database: " + "; ".join(check.wrong))
+    if check.updates:
+        print(f"{len(check.updates)} updates of the database")
         site.update(release)
     site.rebuild(release)
-    database.ask(f"DROP TABLE `{name}`.`{IMPORTING}`")
+    database.ask(f"DROP TABLE `{database_name}`.`{IMPORTING}`")
     note(site.root, "database", checksum)
-    print("\n".join(said))
+    print("\n".join(messages))
 
 
 def take_files(root: Path, archive: Path, checksum: str, files: int | None = None) -> None:
-    """Unpack uploads, the web server's; what lies there under the same name stays. Raises LayoutError where it leads out of its folder.
+    """Unpack an archive of uploads, owned by the web server, without overwriting existing files.
 
-    ``files``: how many there have to be on the volume; where fewer are, none of them is taken and ChangeError raised.
+    ``files`` is the expected number of files. If a different number arrives on the volume, none is imported and
+    ChangeError is raised. Raises LayoutError if a member of the archive points outside its directory.
     """
-    home = root / running(root).uploads
-    part = home.with_name(PART)
-    shutil.rmtree(part, ignore_errors=True)
-    part.mkdir()
+    uploads_dir = root / running(root).uploads
+    staging_dir = uploads_dir.with_name(PART)
+    shutil.rmtree(staging_dir, ignore_errors=True)
+    staging_dir.mkdir()
     try:
-        placing.unpack(archive, part, SERVER, links=False)
-        arrived = sum(len(names) for _, _, names in os.walk(part))
-        if files is not None and arrived != files:
+        placing.unpack(archive, staging_dir, SERVER, links=False)
+        unpacked_count = sum(len(names) for _, _, names in os.walk(staging_dir))
+        if files is not None and unpacked_count != files:
             raise ChangeError(
-                f"{arrived} of {files} uploads arrived on the volume, so none was imported: run this again"
+                f"{unpacked_count} of {files} uploads arrived on the volume, so none was imported: run this again"
             )
-        stays = _merge(part, home)
+        skipped_count = _merge(staging_dir, uploads_dir)
     finally:
-        shutil.rmtree(part, ignore_errors=True)
+        shutil.rmtree(staging_dir, ignore_errors=True)
     print(
-        f"{arrived - stays} uploads were imported"
-        + (f", {stays} already existed and were not changed" if stays else "")
+        f"{unpacked_count - skipped_count} uploads were imported"
+        + (f", {skipped_count} already existed and were not changed" if skipped_count else "")
     )
     note(root, "files", checksum)
 
 
-def _merge(part: Path, home: Path) -> int:
-    """Move what is not there yet, folders as a whole; return how many files were there."""
-    stays = 0
-    for path in sorted(part.iterdir()):
-        there = home / path.name
-        if not os.path.lexists(there):
-            path.rename(there)
-        elif path.is_dir() and there.is_dir() and not there.is_symlink():
-            stays += _merge(path, there)
+def _merge(source_dir: Path, target_dir: Path) -> int:
+    """Move the entries that the target directory lacks, and return the number that already existed.
+
+    A missing directory is moved as a whole.
+    """
+    skipped_count = 0
+    for path in sorted(source_dir.iterdir()):
+        target = target_dir / path.name
+        if not os.path.lexists(target):
+            path.rename(target)
+        elif path.is_dir() and target.is_dir() and not target.is_symlink():
+            skipped_count += _merge(path, target)
         else:
-            stays += 1
-    return stays
+            skipped_count += 1
+    return skipped_count
 
 
-def _run(name: str, path: Path, login: Login) -> list[str]:
-    """Run the dump; return what MariaDB changed of its values."""
-    with tempfile.TemporaryFile() as warnings, path.open("rb") as packed, gzip.open(packed) as lines:
-        fitted = history.fitted(adapted(lines, nearest()), history.last_moment())
-        read = progress.noted(fitted, packed, path)
-        words = (*login.words, "--show-warnings", f"--init-command={FIRST}", name)
-        wrong = database.load(read, words, login.environment, warnings)
-        if wrong:
-            number = re.match(r"ERROR (\d+) ", wrong)
-            way = f". {WAYS.get(number[1], _ANOTHER)}" if number else ""
-            raise ChangeError(f"the dump could not be imported: {wrong}{way}")
+def _run(database_name: str, path: Path, login: Login) -> list[str]:
+    """Rewrite and load the dump, and return messages about the values that MariaDB altered."""
+    with tempfile.TemporaryFile() as warnings, path.open("rb") as compressed_file, gzip.open(compressed_file) as lines:
+        rewritten_lines = history.fitted(adapted(lines, nearest()), history.last_moment())
+        tracked_lines = progress.noted(rewritten_lines, compressed_file, path)
+        command = (*login.words, "--show-warnings", f"--init-command={FIRST}", database_name)
+        problem = database.load(tracked_lines, command, login.environment, warnings)
+        if problem:
+            error_match = re.match(r"ERROR (\d+) ", problem)
+            hint = f". {WAYS.get(error_match[1], _ANOTHER)}" if error_match else ""
+            raise ChangeError(f"the dump could not be imported: {problem}{hint}")
         warnings.seek(0)
         return arrived.changed(warnings)
 
 
 def _include(root: Path) -> None:
-    """Have settings of somebody's own read ours, at their end; nothing else of them changes. Drupal's alone can."""
+    """Append an include of the cluster's settings to a foreign settings.php (Drupal only).
+
+    The rest of the file is left unchanged.
+    """
     if running(root) is not apps.DRUPAL:
         return
     path = root / apps.DRUPAL.settings
     text = path.read_text(errors="surrogateescape")
     if ours(text) or any(_includes(line) for line in text.splitlines()):
         return
-    closing = text.rstrip().endswith("?>")
-    edit(path, text.rstrip() + ("\n<?php" if closing else "") + "\n" + INCLUDE)
+    has_closing_tag = text.rstrip().endswith("?>")
+    edit(path, text.rstrip() + ("\n<?php" if has_closing_tag else "") + "\n" + INCLUDE)
 
 
 def ours(settings: str) -> bool:
-    """Whether the text of a settings.php says that it is ours (webha.ground.manifest.HEADER)."""
+    """Return True if the text of a settings.php has this project's header.
+
+    The header is webha.ground.manifest.HEADER.
+    """
     return any("Written by pyinfra-webha" in line for line in settings.splitlines()[:3])
 
 
@@ -166,16 +178,16 @@ def _includes(line: str) -> bool:
     return "settings.webha.php" in line and not line.lstrip().startswith(("#", "*", "//"))
 
 
-def _count(name: str, table: str = "") -> int:
-    narrower = f" AND table_name='{table}'" if table else ""
-    return int(database.ask(f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{name}'{narrower}"))
+def _count(database_name: str, table: str = "") -> int:
+    table_filter = f" AND table_name='{table}'" if table else ""
+    return int(database.ask(f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{database_name}'{table_filter}"))
 
 
 def uploads(root: Path) -> Iterator[Path]:
-    """Return what was uploaded: not what the application makes of it again by itself."""
-    its = running(root)
-    for path in sorted((root / its.uploads).iterdir()):
-        if path.name not in its.made:
+    """Yield the top-level entries of the uploads directory, except those the application regenerates."""
+    app = running(root)
+    for path in sorted((root / app.uploads).iterdir()):
+        if path.name not in app.made:
             yield path
 
 

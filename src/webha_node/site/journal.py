@@ -1,4 +1,4 @@
-"""What is under way with the site's releases, for whoever comes after this node or this run: one file on the volume."""
+"""The journal of the latest release change, stored on the volume for later runs and other nodes."""
 
 import json
 from dataclasses import asdict, dataclass
@@ -8,34 +8,41 @@ from webha_node.files import replace
 from webha_node.site.layout import RELEASES, LayoutError
 
 NAME = "journal.json"
-# The phases that something has to be done about.
+# The phases in which a change still has to be finished or reverted.
 OPEN = ("adopting", "begun", "switched", "updating", "opening", "reopening")
 
 
 @dataclass(frozen=True)
 class Journal:
-    """The last change of the running release: from which to which, and how far it came.
+    """The latest release change: its old and new release, and how far it got.
 
-    ``phase``: ``adopting`` (the code at the volume's top becomes a release), ``begun`` (the site is closed, or about to be), ``switched`` (the
-    new code runs), ``updating`` (it changes the database), ``opening`` and ``reopening`` (all is done, or gone back from, and visitors come again), ``done``, or ``returned`` (all
-    is as before).
+    ``phase`` is one of:
+
+    - ``adopting``: the code at the top of the volume is being moved into a release.
+    - ``begun``: the change has started, and the site is closed or about to be, if that is needed.
+    - ``switched``: the new code is running.
+    - ``updating``: the database is being changed.
+    - ``opening``: the change succeeded, and the site is being opened to visitors.
+    - ``reopening``: the change was reverted, and the site is being opened to visitors.
+    - ``done``: the change is complete.
+    - ``returned``: the change was reverted, and everything is as before.
     """
 
     old: str
     new: str
     phase: str
-    schema: bool  # it changes the database
-    closed: bool  # by us
-    why: str = ""  # it was returned
+    schema: bool  # true if the change updates the database
+    closed: bool  # true if this change put the site into maintenance mode
+    why: str = ""  # reason for reverting the change
 
     @property
     def unfinished(self) -> bool:
-        """Whether something was cut off."""
+        """True if the change was neither completed nor fully reverted."""
         return self.phase in OPEN
 
 
 def read(root: Path) -> Journal | None:
-    """Return the last entry; None: there is none. Raises LayoutError where it cannot be read."""
+    """Return the journal entry, or None if there is none; raise LayoutError if it is unreadable."""
     path = root / RELEASES / NAME
     try:
         return Journal(**json.loads(path.read_text()))
@@ -46,5 +53,5 @@ def read(root: Path) -> Journal | None:
 
 
 def write(root: Path, entry: Journal) -> None:
-    """Write the entry, in the place of the one before."""
+    """Write the journal entry, replacing the previous one."""
     replace(root / RELEASES / NAME, json.dumps(asdict(entry)))

@@ -1,14 +1,18 @@
-"""Where releases lie on the volume, and how one of them becomes the running one.
+"""The layout of releases on the volume, and the switch from one release to another.
 
-``.webha-releases/ID`` is a release, all of it, root's and never written again; beside it ``ID.json`` says what it is. ``.webha-current`` is
-a link to the folder of the running one that is served; each of its names at the top of the volume is a link through that one. So a
-release begins to run everywhere by one rename, and a request that began with the old one ends with it: PHP knows code by its real path.
-What releases share (Drupal's ``sites``, see :mod:`webha_node.site.apps`) lies at the top, and every release has links to it.
+``.webha-releases/ID`` is a complete release, owned by root and never modified. ``ID.json`` next to it holds its
+metadata. ``.webha-current`` is a symlink to the served directory of the current release, and each entry of that
+directory has a symlink at the top of the volume that goes through it. A single rename therefore activates a release on
+all nodes. A request that started on the old release also finishes on it, because PHP identifies code by its real path.
+The directory that releases share (Drupal's ``sites``, see :mod:`webha_node.site.apps`) is at the top of the volume, and
+every release has symlinks to it.
 
-A volume of before releases has its code at the top itself. :func:`adopt` moves that into a release of its own, name by name.
+A volume that predates releases has a flat layout, with the code directly at its top. :func:`move_flat_code_to_release`
+moves that code into a release of its own, entry by entry.
 
-A release whose name ends with :data:`ON_DISK` lies on each node's own disk, and on the volume as one file, from which every node unpacks it
-(:mod:`webha_node.site.distribute`). All else is the same: one link on the volume says which one runs.
+A release whose name ends with :data:`LOCAL_SUFFIX` is stored on each node's local disk. The volume holds it as a single
+archive that every node unpacks (:mod:`webha_node.site.distribute`). Everything else is the same: one symlink on the
+volume selects the current release.
 """
 
 import json
@@ -24,11 +28,11 @@ from webha_node.site.apps import App
 RELEASES = ".webha-releases"
 CURRENT = ".webha-current"
 MARKER = ".webha-release"
-LOCAL = Path("/var/lib/webha/site")  # of releases on each node's own disk
+LOCAL = Path("/var/lib/webha/site")  # holds the releases on the node's local disk
 ON_DISK = "-local"
-OWN_SITES = ".sites"  # what a release brings in the place of the shared folder
-# Of core: what a volume of before releases has at its top, besides what the release that follows has there. From Drupal 11.4 on index.php
-# asks for autoload_runtime.php.
+OWN_SITES = ".sites"  # the release's own version of the shared directory, moved aside
+# Entries of Drupal core that a flat layout has at its top, in addition to those of the next release. Since Drupal 11.4,
+# index.php requires autoload_runtime.php.
 CODE = frozenset(
     {"core", "modules", "profiles", "themes", "libraries", "recipes", "vendor"}
     | {"index.php", "autoload.php", "autoload_runtime.php"}
@@ -36,44 +40,48 @@ CODE = frozenset(
 
 
 class LayoutError(Exception):
-    """What keeps a release from being placed or run, in a sentence."""
+    """A problem that prevents a release from being unpacked or activated."""
 
 
 class ChangeError(Exception):
-    """What went wrong while the site was changed, in a sentence."""
+    """A failure while changing, importing or exporting the site."""
 
 
-def app(release: Path) -> App:
-    """Return the application that a release's code is. Raises LayoutError where there is none."""
-    return known(release)[0]
+def app(release_dir: Path) -> App:
+    """Return the application in a release's directory; raise LayoutError if there is none."""
+    return known(release_dir)[0]
 
 
-def known(release: Path) -> tuple[App, Path]:
-    """Return the application and the folder that is served, asked once: of code on the volume each look is a round trip."""
-    found = apps.of(release)
-    if found is None:
-        raise LayoutError(f"{release} has no index.php, neither at its top nor in web, docroot or public")
-    its, inner = found
-    return its, release / inner
+def known(release_dir: Path) -> tuple[App, Path]:
+    """Return the application in a release's directory, and the directory that is served.
+
+    Both are returned together because each lookup on the volume costs a round trip. Raises LayoutError if there is no
+    application.
+    """
+    detected = apps.of(release_dir)
+    if detected is None:
+        raise LayoutError(f"{release_dir} has no index.php, neither at its top nor in web, docroot or public")
+    detected_app, subdirectory = detected
+    return detected_app, release_dir / subdirectory
 
 
 def home(root: Path, release: str) -> Path:
-    """Return the folder that a release lies in. Raises LayoutError for what is no release's name."""
+    """Return the directory of a release; raise LayoutError if the release name is invalid."""
     if "/" in release or release.startswith("."):
         raise LayoutError(f"{release!r} is not a valid name of a release")
     return LOCAL / release if release.endswith(ON_DISK) else root / RELEASES / release
 
 
 def code_folder(root: Path, release: str | None) -> Path:
-    """Return the folder that a release's code lies in; without a release that is the volume's top."""
+    """Return the directory of a release, or the top of the volume if ``release`` is None."""
     return home(root, release) if release else root
 
 
 def running(root: Path) -> str | None:
-    """Return the running release's name; None: code lies at the top, or none at all."""
+    """Return the name of the current release, or None if the volume has a flat layout or no code."""
     try:
-        link = (root / CURRENT).readlink()
-        return link.relative_to(LOCAL).parts[0] if link.is_absolute() else link.parts[1]
+        link_target = (root / CURRENT).readlink()
+        return link_target.relative_to(LOCAL).parts[0] if link_target.is_absolute() else link_target.parts[1]
     except FileNotFoundError:
         return None
     except (OSError, IndexError, ValueError) as error:
@@ -81,7 +89,10 @@ def running(root: Path) -> str | None:
 
 
 def flat(root: Path) -> bool:
-    """Whether the code lies at the top itself, or some of it still does (:func:`adopt` was cut off)."""
+    """Return True if the code is stored directly at the top of the volume.
+
+    This includes an interrupted :func:`move_flat_code_to_release`, which leaves some of the code there.
+    """
     release = running(root)
     if release is None:
         return (root / "index.php").is_file()
@@ -89,78 +100,83 @@ def flat(root: Path) -> bool:
 
 
 def described(root: Path, release: str) -> dict[str, Any]:
-    """Return what is written down of a release."""
-    found = json.loads((root / RELEASES / f"{release}.json").read_text())
-    if not isinstance(found, dict):
+    """Return a release's metadata from its JSON file on the volume."""
+    metadata = json.loads((root / RELEASES / f"{release}.json").read_text())
+    if not isinstance(metadata, dict):
         raise LayoutError(f"{root / RELEASES / release}.json does not describe a release")
-    return found
+    return metadata
 
 
-def describe(root: Path, release: str, what: dict[str, Any]) -> None:
-    """Write down on the volume what a release is: the last thing that is placed of it there."""
-    replace(root / RELEASES / f"{release}.json", json.dumps(what))
+def describe(root: Path, release: str, metadata: dict[str, Any]) -> None:
+    """Write a release's metadata to the volume, which is the last step of adding a release."""
+    replace(root / RELEASES / f"{release}.json", json.dumps(metadata))
 
 
 def share(root: Path, release: str) -> None:
-    """Put the links to the shared folder in the place of the release's own."""
-    its, served = known(home(root, release))
-    for name, there in its.links.items():
-        path, shared = served / name, root / its.shared / there
+    """Create the release's symlinks to the shared directory."""
+    detected_app, served_dir = known(home(root, release))
+    for name, shared_name in detected_app.links.items():
+        path, shared_path = served_dir / name, root / detected_app.shared / shared_name
         if not path.is_symlink():
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.symlink_to(shared if release.endswith(ON_DISK) else os.path.relpath(shared, path.parent))
+            path.symlink_to(shared_path if release.endswith(ON_DISK) else os.path.relpath(shared_path, path.parent))
 
 
 def adopt(root: Path, release: str, names: Iterable[str]) -> None:
-    """Make a release of the code at the top: of the ``names`` that the next release has there, and of core's own.
+    """Move the code at the top of the volume into a release of its own.
 
-    What else lies there stays, and is served as before: a search engine's proof, an icon. Done again it goes on where it was cut off.
+    The entries that the next release has are moved, along with those of Drupal core. Other files, such as a search
+    engine's verification file or an icon, stay and are served as before. An interrupted call can be repeated.
     """
-    top = home(root, release)
-    top.mkdir(parents=True, exist_ok=True)
+    release_dir = home(root, release)
+    release_dir.mkdir(parents=True, exist_ok=True)
     link(root / CURRENT, f"{RELEASES}/{release}")
     for name in sorted({*names, *CODE} - {apps.DRUPAL.shared}):
-        spare = root / f".webha-new-{name.lstrip('.')}"
+        new_link = root / f".webha-new-{name.lstrip('.')}"
         if (root / name).exists() and not (root / name).is_symlink():
-            link(spare, f"{CURRENT}/{name}")  # ready, so that the name is missing for one rename only
-            (root / name).rename(top / name)
-        if os.path.lexists(top / name) and not os.path.lexists(root / name):
-            if not os.path.lexists(spare):
-                link(spare, f"{CURRENT}/{name}")
-            spare.rename(root / name)
+            link(new_link, f"{CURRENT}/{name}")  # prepared first, so the entry is missing for only one rename
+            (root / name).rename(release_dir / name)
+        if os.path.lexists(release_dir / name) and not os.path.lexists(root / name):
+            if not os.path.lexists(new_link):
+                link(new_link, f"{CURRENT}/{name}")
+            new_link.rename(root / name)
     share(root, release)
     describe(root, release, json.loads((root / MARKER).read_text()))
 
 
 def names(root: Path, release: str) -> set[str]:
-    """Return what of a release is served at the top."""
-    its, served = known(home(root, release))
-    return {one.name for one in served.iterdir()} - {its.shared, OWN_SITES}
+    """Return the names of a release's entries that are served at the top of the docroot."""
+    detected_app, served_dir = known(home(root, release))
+    return {entry.name for entry in served_dir.iterdir()} - {detected_app.shared, OWN_SITES}
 
 
 def switch(root: Path, release: str) -> None:
-    """Make a release the running one, on every node by one rename; of names that only one of both has the link comes before, or goes after."""
-    wanted = names(root, release)
-    for name in sorted(wanted):
+    """Make a release the current one on all nodes with a single rename.
+
+    Symlinks for entries that only the new release has are created before the rename. Those for entries that only the
+    old release has are removed after it.
+    """
+    served_names = names(root, release)
+    for name in sorted(served_names):
         if not os.path.lexists(root / name):
             link(root / name, f"{CURRENT}/{name}")
     link(root / CURRENT, target(root, release))
     for path in list(root.iterdir()):
-        if path.name not in wanted and path.is_symlink() and str(path.readlink()) == f"{CURRENT}/{path.name}":
+        if path.name not in served_names and path.is_symlink() and str(path.readlink()) == f"{CURRENT}/{path.name}":
             path.unlink()
     replace(root / MARKER, json.dumps(described(root, release)))
 
 
 def target(root: Path, release: str) -> str:
-    """Return where the link to the running release points for this one: its served folder."""
-    _, served = known(home(root, release))
-    return str(served if release.endswith(ON_DISK) else served.relative_to(root))
+    """Return the target that ``.webha-current`` needs for this release: its served directory."""
+    _, served_dir = known(home(root, release))
+    return str(served_dir if release.endswith(ON_DISK) else served_dir.relative_to(root))
 
 
-def link(path: Path, to: str) -> None:
-    """Make a link, or another one in its place, by one rename."""
-    new = path.with_name(f"{path.name}.webha-new" if path.name.startswith(".webha") else f".webha-link-{path.name}")
-    if os.path.lexists(new):
-        new.unlink()
-    new.symlink_to(to)
-    new.rename(path)
+def link(path: Path, link_target: str) -> None:
+    """Create or replace a symlink atomically."""
+    new_link = path.with_name(f"{path.name}.webha-new" if path.name.startswith(".webha") else f".webha-link-{path.name}")
+    if os.path.lexists(new_link):
+        new_link.unlink()
+    new_link.symlink_to(link_target)
+    new_link.rename(path)

@@ -1,4 +1,7 @@
-"""The site's own account of the database, for programs of the web server on this node: what they make there belongs to it, and is under its rights."""
+"""Temporary logins with the site's own database account, for programs run as the web server.
+
+The database objects that such a program creates belong to that account and have its privileges.
+"""
 
 import os
 import re
@@ -13,44 +16,45 @@ from webha_node.site.console import AS_SERVER
 from webha_node.site.layout import ChangeError
 from webha_node.sql import client, native_password
 
-# An account's hashes, a line each. Of one that logs in otherwise there is none.
+# A password hash of an account. An account that uses another authentication method has none.
 _HASH = re.compile(r"\*[0-9A-F]{40}")
 
 
 @dataclass(frozen=True)
 class Login:
-    """How a program logs in: the client's command, and the environment with the password."""
+    """A MariaDB login: the client's command line (``words``) and an environment with the password."""
 
     words: tuple[str, ...]
     environment: Mapping[str, str] = field(repr=False)
 
-    def ask(self, statements: str, name: str) -> tuple[str, str]:
-        """Run all ``statements`` in the database ``name``, whichever of them fail; return what MariaDB answers, and its errors."""
-        words = (*self.words, "--force", "--raw", name)
-        done = run(*words, seconds=None, given=statements, env=self.environment)
-        return done.stdout, done.stderr
+    def ask(self, statements: str, database_name: str) -> tuple[str, str]:
+        """Run all statements in the database, even if some fail; return the output and the errors."""
+        command = (*self.words, "--force", "--raw", database_name)
+        process = run(*command, seconds=None, given=statements, env=self.environment)
+        return process.stdout, process.stderr
 
 
 @contextmanager
 def own_account(account: str) -> Generator[Login]:
-    """Let programs log in as ``account`` meanwhile, by a second password that nobody else has. Raises ChangeError where it has none at all.
+    """Yield a login for ``account`` that uses a temporary, random second password.
 
-    Of a process that was killed the second one stays, unknown to everybody; the next deploy removes it.
+    If this process is killed, the second password remains, unknown to anyone, until the next deploy removes it. Raises
+    ChangeError if the account has no password at all.
     """
-    known = _HASH.findall(
+    existing_hashes = _HASH.findall(
         database.ask(f"SELECT Priv FROM mysql.global_priv WHERE User='{account}' AND Host='localhost'")
     )
-    if not known:
+    if not existing_hashes:
         raise ChangeError(f"MariaDB's account {account}@localhost does not log in with a password: run tasks/drupal.py")
     password = secrets.token_hex(20)
-    _let_in(account, (*known, native_password(password)))
+    _let_in(account, (*existing_hashes, native_password(password)))
     try:
-        words = (*AS_SERVER, *client(account), "--sandbox", "--default-character-set=utf8mb4")
-        yield Login(words, {**os.environ, "MYSQL_PWD": password})
+        command = (*AS_SERVER, *client(account), "--sandbox", "--default-character-set=utf8mb4")
+        yield Login(command, {**os.environ, "MYSQL_PWD": password})
     finally:
-        _let_in(account, known)
+        _let_in(account, existing_hashes)
 
 
 def _let_in(account: str, hashes: tuple[str, ...] | list[str]) -> None:
-    ways = " OR ".join(f"mysql_native_password USING '{one}'" for one in dict.fromkeys(hashes))
-    database.ask(f"ALTER USER '{account}'@localhost IDENTIFIED VIA {ways}")
+    auth_methods = " OR ".join(f"mysql_native_password USING '{password_hash}'" for password_hash in dict.fromkeys(hashes))
+    database.ask(f"ALTER USER '{account}'@localhost IDENTIFIED VIA {auth_methods}")

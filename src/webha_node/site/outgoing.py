@@ -1,4 +1,4 @@
-"""The site for elsewhere: code, database and uploads, three archives in a folder of root's alone."""
+"""Export the site's code, database and uploads as three archives that only root can read."""
 
 import shutil
 import subprocess
@@ -12,18 +12,19 @@ from webha_node.site.layout import ChangeError
 
 CODE, DATABASE, UPLOADS = "code.tar.gz", "database.sql.gz", "files.tar.gz"
 PREFIX = "webha-export."
-_ANCHORED = ("--anchored", "--no-wildcards-match-slash")  # patterns are of whole paths
+_ANCHORED = ("--anchored", "--no-wildcards-match-slash")  # patterns match whole paths
 
 
-def export(root: Path, name: str) -> Path:
-    """Write the three archives; return their folder. Settings of ours, with their secrets, are left out: a deploy makes them anew.
+def export(root: Path, database_name: str) -> Path:
+    """Write the archives of the code, database and uploads, and return their directory.
 
-    The database is of one moment; an upload of the seconds after it is in the files without its row. Raises ChangeError.
+    Managed settings files contain secrets and are left out; a deploy creates them again. The dump is a consistent
+    snapshot, so a file uploaded just after it is exported without its database row. Raises ChangeError.
     """
     folder = Path(tempfile.mkdtemp(prefix=PREFIX, dir="/var/tmp"))
     try:
-        database.dump(name, folder / DATABASE)
-        _pack(folder / UPLOADS, root / running(root).uploads, "files", [one.name for one in uploads(root)])
+        database.dump(database_name, folder / DATABASE)
+        _pack(folder / UPLOADS, root / running(root).uploads, "files", [upload.name for upload in uploads(root)])
         _code(root, folder / CODE)
     except BaseException:
         shutil.rmtree(folder)
@@ -32,50 +33,57 @@ def export(root: Path, name: str) -> Path:
 
 
 def _code(root: Path, path: Path) -> None:
-    """Pack the release that runs, what somebody put beside it at the volume's top, and what releases share (``sites``) without uploads."""
-    release, its = layout.running(root), running(root)
-    home = layout.code_folder(root, release)
-    _, served = layout.known(home)
-    plain, top = path.with_suffix(""), str(Path("site", served.relative_to(home)))
-    skipped = [f"--exclude={served.relative_to(home.parent)}/{one}" for one in its.links]
-    own = (f"{home.name}/{one}" for one in _names(home, its))
-    _tar("-c", "-f", str(plain), *_renamed(home.name, "site"), *skipped, "-C", str(home.parent), *own)
-    if release is not None and (theirs := [one for one in _names(root, its) if not (root / one).is_symlink()]):
-        beside = (f"{root.name}/{one}" for one in theirs)
-        _tar("-r", "-f", str(plain), *_renamed(root.name, top), "-C", str(root.parent), *beside)
-    if its is apps.DRUPAL:  # whose settings may be somebody's own
-        own_settings = () if _foreign(root / its.settings) else ("default/settings.php",)
-        left = [f"--exclude=sites/{one}" for one in ("*/files", f"*/{PART}", "*/settings.webha.php", *own_settings)]
-        _tar("-r", "-f", str(plain), *_renamed("sites", f"{top}/sites"), *left, "-C", str(root), "sites")
-    for name in its.own:
-        if (root / its.shared / name).exists():
-            _tar("-r", "-f", str(plain), *_renamed(its.shared, top), "-C", str(root), f"{its.shared}/{name}")
-    done = subprocess.run(("gzip", "-1", str(plain)), capture_output=True, check=False, text=True)
-    if done.returncode != 0:
-        raise ChangeError(f"the code could not be packed: {done.stderr.strip()}")
+    """Pack the current release, the owner's files in the docroot, and the shared directory.
+
+    The shared directory (Drupal's ``sites``) is packed without the uploads.
+    """
+    release, app = layout.running(root), running(root)
+    release_dir = layout.code_folder(root, release)
+    _, served_dir = layout.known(release_dir)
+    tar_path, served_prefix = path.with_suffix(""), str(Path("site", served_dir.relative_to(release_dir)))
+    link_excludes = [f"--exclude={served_dir.relative_to(release_dir.parent)}/{link}" for link in app.links]
+    release_paths = (f"{release_dir.name}/{entry}" for entry in _names(release_dir, app))
+    _tar("-c", "-f", str(tar_path), *_renamed(release_dir.name, "site"), *link_excludes, "-C", str(release_dir.parent), *release_paths)
+    if release is not None and (owner_names := [entry for entry in _names(root, app) if not (root / entry).is_symlink()]):
+        owner_paths = (f"{root.name}/{entry}" for entry in owner_names)
+        _tar("-r", "-f", str(tar_path), *_renamed(root.name, served_prefix), "-C", str(root.parent), *owner_paths)
+    if app is apps.DRUPAL:  # Drupal's settings.php may be the owner's own file
+        managed_settings = () if _foreign(root / app.settings) else ("default/settings.php",)
+        sites_excludes = [f"--exclude=sites/{pattern}" for pattern in ("*/files", f"*/{PART}", "*/settings.webha.php", *managed_settings)]
+        _tar("-r", "-f", str(tar_path), *_renamed("sites", f"{served_prefix}/sites"), *sites_excludes, "-C", str(root), "sites")
+    for name in app.own:
+        if (root / app.shared / name).exists():
+            _tar("-r", "-f", str(tar_path), *_renamed(app.shared, served_prefix), "-C", str(root), f"{app.shared}/{name}")
+    process = subprocess.run(("gzip", "-1", str(tar_path)), capture_output=True, check=False, text=True)
+    if process.returncode != 0:
+        raise ChangeError(f"the code could not be packed: {process.stderr.strip()}")
 
 
 def _names(folder: Path, app: App) -> list[str]:
-    names = sorted(one.name for one in folder.iterdir())
-    return [one for one in names if not one.startswith(".webha-") and one not in (layout.OWN_SITES, app.shared)]
+    names = sorted(entry.name for entry in folder.iterdir())
+    return [name for name in names if not name.startswith(".webha-") and name not in (layout.OWN_SITES, app.shared)]
 
 
 def _foreign(settings: Path) -> bool:
     return settings.is_file() and not ours(settings.read_text(errors="replace"))
 
 
-def _pack(path: Path, folder: Path, top: str, names: list[str]) -> None:
-    inner = [f"{folder.name}/{one}" for one in names] or ["-T", "/dev/null"]
-    _tar("-c", "-z", "-f", str(path), *_renamed(folder.name, top), "-C", str(folder.parent), *inner)
+def _pack(path: Path, folder: Path, prefix: str, names: list[str]) -> None:
+    members = [f"{folder.name}/{name}" for name in names] or ["-T", "/dev/null"]
+    _tar("-c", "-z", "-f", str(path), *_renamed(folder.name, prefix), "-C", str(folder.parent), *members)
 
 
-def _renamed(folder: str, top: str) -> tuple[str, ...]:
-    """Return tar's words for another name of the folder that all is in; links keep what they point at."""
-    return (f"--transform=flags=r;s,^{folder}\\(/\\|$\\),{top}\\1,",)
+def _renamed(folder: str, new_name: str) -> tuple[str, ...]:
+    """Return the tar option that renames the top-level directory without changing symlink targets."""
+    return (f"--transform=flags=r;s,^{folder}\\(/\\|$\\),{new_name}\\1,",)
 
 
-def _tar(*words: str) -> None:
-    """A file that is written meanwhile (tar's 1, and its words) is in the archive as it was read: on a site that is used that is no failure."""
-    done = subprocess.run(("tar", *_ANCHORED, *words), capture_output=True, check=False, text=True, errors="replace")
-    if done.returncode > 1 or (done.returncode == 1 and "file changed as we read it" not in done.stderr):
-        raise ChangeError(f"tar failed: {done.stderr.strip()}")
+def _tar(*arguments: str) -> None:
+    """Run tar, and raise ChangeError if it fails.
+
+    Exit status 1 with "file changed as we read it" is normal on a live site and is not a failure. The archive then has
+    the file as it was read.
+    """
+    process = subprocess.run(("tar", *_ANCHORED, *arguments), capture_output=True, check=False, text=True, errors="replace")
+    if process.returncode > 1 or (process.returncode == 1 and "file changed as we read it" not in process.stderr):
+        raise ChangeError(f"tar failed: {process.stderr.strip()}")

@@ -1,4 +1,4 @@
-"""Unpack a release beside the running one: onto the volume, or onto this node's disk."""
+"""Add a release next to the current one, on the volume or the local disk, and remove old ones."""
 
 import os
 import re
@@ -17,107 +17,112 @@ from webha_node.site import by_tar, distribute, htaccess, layout, progress
 from webha_node.site.apps import App
 from webha_node.site.layout import OWN_SITES, RELEASES, LayoutError
 
-# Creating a file on the volume is a dozen round trips: several at once (docs/decisions/0005-docroot.md).
+# Creating a file on the volume takes a dozen round trips, so several are written at once
+# (docs/decisions/0005-docroot.md).
 WRITERS = 8
-_MOST = 50 * WRITERS  # files in memory at a time, and how many bytes of one: a larger one is written as it is read
+_MOST = 50 * WRITERS  # files held in memory at a time; those above the next limit are streamed
 _LARGE = 1 << 18
 
 
-def place(root: Path, archive: Path, release: str, what: dict[str, Any]) -> None:
-    """Have the release ``archive`` there, with what the running one has of modules and themes that it lacks.
+def place(root: Path, archive: Path, release: str, metadata: dict[str, Any]) -> None:
+    """Unpack ``archive`` as a new release, and copy over the current modules and themes that it lacks.
 
-    Does nothing where it is there. One that was cut off is written anew; of one that does not fit nothing stays.
-    Raises LayoutError, OSError, tarfile.TarError.
+    Does nothing if the release exists. A release whose unpacking was interrupted is written again, and one that does
+    not fit leaves nothing behind. Raises LayoutError, OSError or tarfile.TarError.
     """
     if there(root, release):
         return
-    home = layout.home(root, release)
-    part = home.with_name(f".{release}.part")
-    shutil.rmtree(part, ignore_errors=True)
-    part.mkdir(parents=True)
+    release_dir = layout.home(root, release)
+    partial_dir = release_dir.with_name(f".{release}.part")
+    shutil.rmtree(partial_dir, ignore_errors=True)
+    partial_dir.mkdir(parents=True)
     try:
-        _unpack_release(archive, part, on_volume=not release.endswith(layout.ON_DISK))
+        _unpack_release(archive, partial_dir, on_volume=not release.endswith(layout.ON_DISK))
     except LayoutError:
-        shutil.rmtree(part, ignore_errors=True)
+        shutil.rmtree(partial_dir, ignore_errors=True)
         raise
     except OSError as error:
-        shutil.rmtree(part, ignore_errors=True)
-        raise LayoutError(f"the release could not be unpacked in {home.parent}: {error.strerror}") from error
-    _set_aside(part)
-    shutil.rmtree(home, ignore_errors=True)
-    part.rename(home)
+        shutil.rmtree(partial_dir, ignore_errors=True)
+        raise LayoutError(f"the release could not be unpacked in {release_dir.parent}: {error.strerror}") from error
+    _set_aside(partial_dir)
+    shutil.rmtree(release_dir, ignore_errors=True)
+    partial_dir.rename(release_dir)
     layout.share(root, release)
-    carry(root, home, str(what.get("archive", "")))
+    carry(root, release_dir, str(metadata.get("archive", "")))
     if release.endswith(layout.ON_DISK):
-        what = what | {distribute.DIGEST: distribute.keep(root, release)}
-    its, served = layout.known(home)
-    layout.describe(root, release, what | {htaccess.KEY: htaccess.unread(served, its)})
+        metadata = metadata | {distribute.DIGEST: distribute.keep(root, release)}
+    app, served_dir = layout.known(release_dir)
+    layout.describe(root, release, metadata | {htaccess.KEY: htaccess.unread(served_dir, app)})
 
 
-def _unpack_release(archive: Path, part: Path, on_volume: bool) -> None:
+def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:
     if on_volume or not by_tar.reads(archive):
-        unpack(archive, part, on_volume=on_volume)
+        unpack(archive, partial_dir, on_volume=on_volume)
         return
-    for path, target in by_tar.unpack(archive, part):
-        _inside(part, path, target)
-    part.chmod(0o755)
+    for path, target in by_tar.unpack(archive, partial_dir):
+        _inside(partial_dir, path, target)
+    partial_dir.chmod(0o755)
 
 
-def _set_aside(part: Path) -> None:
-    """Take what a release brings in the place of the shared folder out of the way: the first one's becomes that."""
-    its, served = layout.known(part)
-    for name in its.left:
-        (served / name).unlink(missing_ok=True)
-    for name, there in its.links.items():
-        if os.path.lexists(served / name) and not (served / name).is_symlink():
-            aside = part / OWN_SITES / there
-            aside.parent.mkdir(parents=True, exist_ok=True)
-            (served / name).rename(aside)
+def _set_aside(partial_dir: Path) -> None:
+    """Move the release's own version of the shared files aside, to make room for the symlinks.
+
+    The shared directory is created from these files if this is the first release.
+    """
+    app, served_dir = layout.known(partial_dir)
+    for name in app.left:
+        (served_dir / name).unlink(missing_ok=True)
+    for name, shared_name in app.links.items():
+        if os.path.lexists(served_dir / name) and not (served_dir / name).is_symlink():
+            destination = partial_dir / OWN_SITES / shared_name
+            destination.parent.mkdir(parents=True, exist_ok=True)
+            (served_dir / name).rename(destination)
     with suppress(FileNotFoundError):
-        (part / OWN_SITES).chmod(0o700)  # settings of the place where it comes from
+        (partial_dir / OWN_SITES).chmod(0o700)  # holds the settings of the site's previous host
 
 
 def there(root: Path, release: str) -> bool:
-    """Whether a release lies whole on the volume; one of the nodes' disks as one file."""
-    described = (root / RELEASES / f"{release}.json").exists()
-    return described and (not release.endswith(layout.ON_DISK) or distribute.file_of(root, release).exists())
+    """Return True if the volume has the complete release, or its archive for a local-disk release."""
+    has_metadata = (root / RELEASES / f"{release}.json").exists()
+    return has_metadata and (not release.endswith(layout.ON_DISK) or distribute.file_of(root, release).exists())
 
 
 def unpack(archive: Path, into: Path, owner: str | None = None, links: bool = True, on_volume: bool = True) -> None:
-    """Unpack what lies in the archive's one folder: ``owner``'s, None: root's, nobody else's to write.
+    """Unpack the contents of the archive's top-level directory into ``into``.
 
-    Its links lead to what lies in it; without ``links`` it has none. Only ``on_volume`` files are written side by side:
-    on a disk the threads would wait for each other. Raises LayoutError.
+    The files belong to ``owner``, by default root, and nobody else can write to them. Symlinks must point inside the
+    archive, and are refused altogether unless ``links`` is set. Files are written in parallel only with ``on_volume``,
+    because on a local disk the threads would wait for each other. Raises LayoutError.
     """
-    begun: set[Future[None]] = set()
-    linked: list[tuple[Path, str]] = []
-    # Each mkdir of a folder that is there already is a round trip to all bricks.
-    folder = lru_cache(maxsize=64)(partial(_folder, owner=owner))
+    pending_writes: set[Future[None]] = set()
+    symlinks: list[tuple[Path, str]] = []
+    # Cached, because each mkdir of an existing directory is a round trip to all bricks.
+    ensure_directory = lru_cache(maxsize=64)(partial(_folder, owner=owner))
     if owner is not None:
         shutil.chown(into, owner, owner)
     with (
-        archive.open("rb") as packed,
-        tarfile.open(fileobj=packed) as tar,
+        archive.open("rb") as archive_file,
+        tarfile.open(fileobj=archive_file) as tar,
         ThreadPoolExecutor(WRITERS) as writers,
     ):
-        for inner, member in progress.noted(_members(tar), packed, archive):
-            path = into / inner
+        for relative_path, member in progress.noted(_members(tar), archive_file, archive):
+            path = into / relative_path
             if member.isdir():
-                folder(path)
+                ensure_directory(path)
             elif member.issym():
-                linked.append((path, member.linkname))
+                symlinks.append((path, member.linkname))
             else:
-                folder(path.parent)
-                begun |= _file(tar, member, path, owner, writers if on_volume else None)
-            if len(begun) >= _MOST:
-                done, begun = wait(begun, return_when=FIRST_COMPLETED)
-                _all_well(done)
-        _all_well(begun)
-    if linked and not links:
+                ensure_directory(path.parent)
+                pending_writes |= _file(tar, member, path, owner, writers if on_volume else None)
+            if len(pending_writes) >= _MOST:
+                finished_writes, pending_writes = wait(pending_writes, return_when=FIRST_COMPLETED)
+                _all_well(finished_writes)
+        _all_well(pending_writes)
+    if symlinks and not links:
         raise LayoutError(
-            f"the archive has symbolic links ({linked[0][0].relative_to(into)}): uploads may have files and folders only"
+            f"the archive has symbolic links ({symlinks[0][0].relative_to(into)}): uploads may have files and folders only"
         )
-    _link(into, linked)
+    _link(into, symlinks)
 
 
 def _folder(path: Path, owner: str | None) -> None:
@@ -128,7 +133,7 @@ def _folder(path: Path, owner: str | None) -> None:
 def _file(
     tar: tarfile.TarFile, member: tarfile.TarInfo, path: Path, owner: str | None, writers: ThreadPoolExecutor | None
 ) -> set[Future[None]]:
-    """Write a file, or have it written: what is begun."""
+    """Write an archive member to ``path``, or queue the write; return the queued future, if any."""
     file = tar.extractfile(member) or BytesIO()
     mode = 0o755 if member.mode & 0o100 else 0o644
     if member.size > _LARGE:
@@ -140,43 +145,49 @@ def _file(
     return set()
 
 
-def _link(into: Path, linked: Iterable[tuple[Path, str]]) -> None:
-    """Make the links after all files, so that none of these is written through one; each leads to what lies in ``into``, also through others."""
-    for path, target in linked:
+def _link(into: Path, symlinks: Iterable[tuple[Path, str]]) -> None:
+    """Create the symlinks, and check that each stays inside ``into``, even through other symlinks.
+
+    Call this after all files are written, so that no file is written through a symlink.
+    """
+    for path, target in symlinks:
         _inside(into, path, target)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.symlink_to(target)
-    for path, target in linked:
+    for path, target in symlinks:
         _inside(into, path, target)
 
 
 def _inside(into: Path, path: Path, target: str) -> None:
-    """Raise LayoutError where the link at ``path`` leads out of ``into``."""
-    top, lexically = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
+    """Raise LayoutError if the symlink at ``path`` points outside ``into``."""
+    real_root, normalized_target = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
     if (
-        lexically.startswith(("..", "/"))
-        or not path.parent.resolve().is_relative_to(top)
-        or not path.resolve().is_relative_to(top)
+        normalized_target.startswith(("..", "/"))
+        or not path.parent.resolve().is_relative_to(real_root)
+        or not path.resolve().is_relative_to(real_root)
     ):
         raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
 
 
 def _members(tar: tarfile.TarFile) -> Iterator[tuple[PurePosixPath, tarfile.TarInfo]]:
-    """Return what lies in the archive's folder, by its name there."""
+    """Yield each archive member with its path below the archive's top-level directory.
+
+    Raises LayoutError for a path that leads outside it, and for a special file or hard link.
+    """
     for member in tar:
-        tar.members.clear()  # type: ignore[attr-defined]  # tarfile's own memory of all that it has read
-        inner = PurePosixPath(member.name.partition("/")[2])
-        if ".." in inner.parts or inner.is_absolute():
+        tar.members.clear()  # type: ignore[attr-defined]  # tarfile caches every member that it has read
+        relative_path = PurePosixPath(member.name.partition("/")[2])
+        if ".." in relative_path.parts or relative_path.is_absolute():
             raise LayoutError(f"{member.name} of the archive reaches out of its folder")
         if not (member.isdir() or member.isfile() or member.issym()):
             raise LayoutError(f"{member.name} of the archive is neither a file, a folder nor a link")
-        if inner.parts:
-            yield inner, member
+        if relative_path.parts:
+            yield relative_path, member
 
 
-def _all_well(written: Iterable[Future[None]]) -> None:
-    for one in written:
-        one.result()
+def _all_well(futures: Iterable[Future[None]]) -> None:
+    for future in futures:
+        future.result()
 
 
 def _write(path: Path, content: bytes | IO[bytes], mode: int, owner: str | None) -> None:
@@ -190,32 +201,32 @@ def _write(path: Path, content: bytes | IO[bytes], mode: int, owner: str | None)
             shutil.copyfileobj(content, file, 1 << 20)
 
 
-def carry(root: Path, home: Path, archive: str = "") -> None:
-    """Copy what the running code has of modules, themes and libraries, and a release that is core alone lacks.
+def carry(root: Path, release_dir: Path, archive: str = "") -> None:
+    """Copy the current code's modules, themes and libraries into a core-only release that lacks them.
 
-    A project that brings modules itself is whole as it is.
+    A project that has modules of its own is considered complete.
     """
-    its, served = layout.known(home)
+    app, served_dir = layout.known(release_dir)
     release = layout.running(root)
     if layout.flat(root):
-        old = root
+        current_dir = root
     elif release is not None:
-        _, old = layout.known(layout.home(root, release))
+        _, current_dir = layout.known(layout.home(root, release))
     else:
         return
-    if core_alone(served, its, archive):
-        for kind, name in added(old, its):
-            if not (served / kind / name).exists():
-                (served / kind).mkdir(parents=True, exist_ok=True)
-                if (old / kind / name).is_dir():
-                    shutil.copytree(old / kind / name, served / kind / name, symlinks=True)
+    if core_alone(served_dir, app, archive):
+        for kind, name in added(current_dir, app):
+            if not (served_dir / kind / name).exists():
+                (served_dir / kind).mkdir(parents=True, exist_ok=True)
+                if (current_dir / kind / name).is_dir():
+                    shutil.copytree(current_dir / kind / name, served_dir / kind / name, symlinks=True)
                 else:
-                    shutil.copy(old / kind / name, served / kind / name)
-                _as_code(served / kind / name)
+                    shutil.copy(current_dir / kind / name, served_dir / kind / name)
+                _as_code(served_dir / kind / name)
 
 
 def _as_code(top: Path) -> None:
-    """Take from a copy what code must not have: others who may write it, and marks of a program that becomes somebody."""
+    """Set copied code to mode 644 or 755, removing write access for others and setuid or setgid bits."""
     if top.is_file() and not top.is_symlink():
         top.chmod(0o644)
     for folder, _, files in os.walk(top):
@@ -227,17 +238,20 @@ def _as_code(top: Path) -> None:
 
 
 def remove(root: Path, release: str) -> None:
-    """Remove a release that does not run, with its dump: what says that it is there goes first. Raises LayoutError for the one that runs."""
+    """Remove a release and its database dump; raise LayoutError if it is the current release.
+
+    The metadata is removed first, so that a partly removed release no longer counts as present.
+    """
     if release == layout.running(root):
         raise LayoutError(f"the release {release} runs")
-    home = layout.home(root, release)
-    for ending in ("json", "sql.gz", "tar.gz"):
-        (root / RELEASES / f"{release}.{ending}").unlink(missing_ok=True)
-    home.with_name(f"{release}.json").unlink(missing_ok=True)
+    release_dir = layout.home(root, release)
+    for suffix in ("json", "sql.gz", "tar.gz"):
+        (root / RELEASES / f"{release}.{suffix}").unlink(missing_ok=True)
+    release_dir.with_name(f"{release}.json").unlink(missing_ok=True)
     with ThreadPoolExecutor(WRITERS) as removers:
-        folders = [Path(one) for one, _, _ in os.walk(home)]
-        _all_well([removers.submit(_empty, one) for one in folders])
-    shutil.rmtree(home, ignore_errors=True)
+        folders = [Path(directory) for directory, _, _ in os.walk(release_dir)]
+        _all_well([removers.submit(_empty, directory) for directory in folders])
+    shutil.rmtree(release_dir, ignore_errors=True)
 
 
 def _empty(folder: Path) -> None:
@@ -246,15 +260,18 @@ def _empty(folder: Path) -> None:
             path.unlink()
 
 
-def core_alone(served: Path, app: App, archive: str) -> bool:
-    """Whether a release has nothing but core in it: by its ``archive`` of an application whose core brings some of what is added."""
-    return re.fullmatch(app.bare, archive) is not None if app.bare else not list(added(served, app))
+def core_alone(served_dir: Path, app: App, archive: str) -> bool:
+    """Return True if a release contains only the application's core, without extensions.
+
+    If the application's core ships with extensions of its own, the name of the ``archive`` decides.
+    """
+    return re.fullmatch(app.bare, archive) is not None if app.bare else not list(added(served_dir, app))
 
 
-def added(served: Path, app: App) -> Iterator[tuple[str, str]]:
-    """Return modules, themes and the like that are not core's: kind and name."""
+def added(served_dir: Path, app: App) -> Iterator[tuple[str, str]]:
+    """Yield the directory and name of each module, theme or other extension that is not part of core."""
     for kind in app.added:
-        if (served / kind).is_dir():
-            for one in sorted((served / kind).iterdir()):
-                if (one.is_dir() or app.core) and not re.fullmatch(app.core, one.name):
-                    yield kind, one.name
+        if (served_dir / kind).is_dir():
+            for entry in sorted((served_dir / kind).iterdir()):
+                if (entry.is_dir() or app.core) and not re.fullmatch(app.core, entry.name):
+                    yield kind, entry.name

@@ -1,7 +1,11 @@
-"""What a run asks of the site's releases, one thing at a time: JSON on standard input, sentences on standard output.
+"""The node program that performs one action on the site's releases for a run.
 
-Ends with 1 and a sentence on standard error where it refuses, or where nothing came of it and nothing was changed. A change that went
-back by itself ends with 0: the other nodes have to follow it, and the run says so after them.
+It reads a JSON request from standard input and prints messages to standard output. The request's ``do`` selects the
+handler, and its other keys are the handler's arguments.
+
+It exits with status 1 and a message on standard error if it refuses the request, or fails without changing anything. A
+change that was rolled back automatically exits with status 0: the other nodes must follow it first, and the run reports
+the failure afterwards.
 """
 
 import fcntl
@@ -34,12 +38,16 @@ from webha_node.site.journal import Journal
 from webha_node.site.layout import ChangeError
 
 LOCK = ".lock"
-PATIENCE = 900.0  # seconds for what a killed run left at work, on whatever node
+PATIENCE = 900.0  # for work that a killed run left running, on any node
 
 
 @dataclass(frozen=True)
 class Values:
-    """The docroot, where the volume is mounted; the virtual IP, by which the site is asked; the site's database and its account there."""
+    """The program's configuration.
+
+    ``root`` is the docroot, where the volume is mounted, and ``vip`` is the virtual IP under which the site is
+    requested. ``database`` and ``user`` are the site's database and its MariaDB account.
+    """
 
     root: str
     vip: str
@@ -48,32 +56,35 @@ class Values:
 
 
 def main(values: Values) -> None:
-    """Do what standard input says."""
-    asked = json.load(sys.stdin)
+    """Run the action that the JSON request on standard input names."""
+    request = json.load(sys.stdin)
     site = Application(Path(values.root), values.vip, values.database, values.user)
     try:
-        if asked["do"] in EACH:
-            EACH[asked.pop("do")](site, **asked)
+        if request["do"] in EACH:
+            EACH[request.pop("do")](site, **request)
             return
         with alone(site.root):
-            DONE[asked.pop("do")](site, **asked)
+            DONE[request.pop("do")](site, **request)
     except (*change.FAILURES, tarfile.TarError) as error:
         sys.exit(f"refused: {error}")
 
 
 @contextmanager
 def alone(root: Path) -> Generator[None]:
-    """Be the only one on all nodes who changes releases; a node that dies lets go. Raises ChangeError where somebody does for too long."""
-    releases = root / layout.RELEASES
-    releases.mkdir(mode=0o755, exist_ok=True)
-    with (releases / LOCK).open("w") as file:
-        end = time.monotonic() + PATIENCE
+    """Hold the cluster-wide lock for changing releases; raise ChangeError if waiting times out.
+
+    The lock is released if the node that holds it dies.
+    """
+    releases_dir = root / layout.RELEASES
+    releases_dir.mkdir(mode=0o755, exist_ok=True)
+    with (releases_dir / LOCK).open("w") as file:
+        deadline = time.monotonic() + PATIENCE
         while True:
             try:
                 fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 break
             except BlockingIOError:
-                if time.monotonic() > end:
+                if time.monotonic() > deadline:
                     raise ChangeError(
                         "another run is still changing the site's release: look for the process 'node.pyz site' on the nodes"
                     ) from None
@@ -82,7 +93,10 @@ def alone(root: Path) -> Generator[None]:
 
 
 def place(site: Application, release: str, archive: str, what: dict[str, Any]) -> None:
-    """Unpack a release beside the running one; the ``archive`` goes in any case."""
+    """Unpack a release next to the current one, and delete ``archive`` even if that fails.
+
+    ``what`` is the release's metadata.
+    """
     try:
         placing.place(site.root, Path(archive), release, what)
     finally:
@@ -90,7 +104,10 @@ def place(site: Application, release: str, archive: str, what: dict[str, Any]) -
 
 
 def update(site: Application, release: str, before: str) -> None:
-    """Make a placed release the running one. ``before``: what the code at the volume's top is called, where it lies there."""
+    """Make an unpacked release the current one.
+
+    ``before`` is the release name to give to code that is still stored directly at the top of the volume.
+    """
     unfinish(site)
     if layout.running(site.root) != release:
         tell(site, change.change(site, release, before, print))
@@ -98,52 +115,58 @@ def update(site: Application, release: str, before: str) -> None:
 
 
 def unfinish(site: Application, asked: bool = False) -> None:
-    """Go back from what was cut off; ``asked``: this and nothing else."""
+    """Revert an interrupted release change, or finish it if it was past the point of no return.
+
+    ``requested`` means that the user asked for just this, so it is not reported as a failure.
+    """
     entry = journal.read(site.root)
     if entry is not None and entry.unfinished:
-        for one in (entry.old, entry.new):  # on this node, which may not be the one that began it
-            if distribute.lacking(site.root, one):
-                distribute.spread(site.root, one)
+        for release in (entry.old, entry.new):  # the change may have been started on another node
+            if distribute.lacking(site.root, release):
+                distribute.spread(site.root, release)
         tell(site, change.back(site, entry), asked)
     serving.note(site.root)
 
 
 def rollback(site: Application, release: str, restore: bool) -> None:
-    """Return to a release that is still there. ``restore``: to its database, too."""
+    """Return to a release that is still stored; with ``restore``, restore its database as well."""
     unfinish(site)
     if layout.running(site.root) != release:
-        ended = (
+        entry = (
             change.roll_back(site, release) if restore else change.change(site, release, release, print, change.ASKED)
         )
-        tell(site, ended, asked=restore)
+        tell(site, entry, asked=restore)
     serving.note(site.root)
 
 
 def remove(site: Application, releases: list[str]) -> None:
-    for one in releases:
-        placing.remove(site.root, one)
+    for release in releases:
+        placing.remove(site.root, release)
 
 
 def begin(site: Application, release: str) -> None:
-    """Make a placed release the first one of a volume that holds none."""
+    """Make an unpacked release the current one on a volume that has none yet."""
     first_release.begin(site.root, release)
     serving.reload(site.root)  # after a reset, PHP may still hold the previous site's code
     serving.note(site.root)
 
 
 def spread(site: Application, release: str) -> None:
-    """Have a release of the nodes' disks on this one's."""
+    """Unpack a local-disk release from the volume onto this node's disk."""
     distribute.spread(site.root, release)
 
 
 def follow(site: Application) -> None:
-    """Have this node's web server run what the volume says, and forget the pages from before the change."""
+    """Switch this node's web server to the current release, and empty its page cache."""
     serving.follow(site.root)
     serving.empty_page_cache()
 
 
 def bring(site: Application, what: str, path: str, checksum: str, files: int | None = None) -> None:
-    """Take somebody's ``database`` or ``files``, a file on this node that goes afterwards; there are so many ``files`` in it."""
+    """Import a database dump or an archive of uploads from ``path``, and then delete that file.
+
+    ``what`` is ``database`` or ``files``. The argument ``files`` is the number of files in the archive.
+    """
     try:
         if what == "database":
             incoming.take_database(site, site.database, Path(path), checksum)
@@ -157,7 +180,11 @@ def bring(site: Application, what: str, path: str, checksum: str, files: int | N
 
 
 def first_page(site: Application) -> None:
-    """See that the imported site serves a page, where a web server runs; it fills the caches, for which visitors would wait. Raises ChangeError."""
+    """Raise ChangeError unless the imported site serves its front page.
+
+    The request also fills the caches, so that visitors do not have to wait for that. Does nothing if no web server is
+    running.
+    """
     if not serving.PID.exists():
         return
     try:
@@ -171,24 +198,27 @@ def export(site: Application) -> None:
 
 
 def rebuild(site: Application) -> None:
-    """Have the site forget what it cached."""
+    """Discard all of the site's caches."""
     site.rebuild(layout.running(site.root) or "")
 
 
 def drush(site: Application, words: list[str]) -> None:
-    """Run the site's own drush; it says what it says, and ends as it ends."""
+    """Run the site's own drush with the arguments ``words``, passing on its output and exit status."""
     sys.exit(console.drush(site.root, site.host, words))
 
 
 def tell(site: Application, entry: Journal, asked: bool = False) -> None:
-    """Say how a change ended, in the last line, as JSON: the release that runs, the other one, and why it is not the new one."""
-    running = layout.running(site.root)
-    other = entry.old if running == entry.new else entry.new
-    why = "" if asked or entry.phase == "done" else entry.why
-    print(json.dumps({"running": running, "before": other, "why": why}))
+    """Print the result of a release change as the last line of output, in JSON.
+
+    The result names the current release, the other release, and the reason if the change was reverted.
+    """
+    current_release = layout.running(site.root)
+    other_release = entry.old if current_release == entry.new else entry.new
+    reason = "" if asked or entry.phase == "done" else entry.why
+    print(json.dumps({"running": current_release, "before": other_release, "why": reason}))
 
 
-# By each node for itself, all at once.
+# Actions that all nodes run at the same time, each for itself, without the cluster-wide lock.
 EACH: dict[str, Callable[..., None]] = {"follow": follow, "spread": spread, "drush": drush}
 DONE: dict[str, Callable[..., None]] = {
     "place": place,

@@ -1,4 +1,4 @@
-"""How far a dump or an archive has been read, in a small file beside it: the run on the control machine looks there, and says it."""
+"""Record how much of a dump or archive has been read, for the control machine to display."""
 
 import time
 from collections.abc import Iterable, Iterator
@@ -7,22 +7,23 @@ from pathlib import Path
 from typing import IO, TypeVar
 
 SUFFIX = ".percent"
-_EVERY = 2.0  # seconds
+_EVERY = 2.0
 _Piece = TypeVar("_Piece")
 
 
-def noted(pieces: Iterable[_Piece], packed: IO[bytes], path: Path, note: Path | None = None) -> Iterator[_Piece]:
-    """Return the ``pieces`` that are read from ``packed``, the file at ``path``; note meanwhile how much of it was read.
+def noted(items: Iterable[_Piece], source_file: IO[bytes], path: Path, progress_file: Path | None = None) -> Iterator[_Piece]:
+    """Yield ``items`` unchanged, while recording what percentage of their source file has been read.
 
-    ``note``: where to write the percentage; by default beside the file.
+    ``source_file`` is the open file at ``path``. The percentage is written to ``progress_file``, by default a file next
+    to ``path``.
     """
-    size, due, note = path.stat().st_size, 0.0, note or path.with_name(path.name + SUFFIX)
+    size, next_write, progress_file = path.stat().st_size, 0.0, progress_file or path.with_name(path.name + SUFFIX)
     try:
-        for piece in pieces:
-            if time.monotonic() > due:
-                due = time.monotonic() + _EVERY
+        for item in items:
+            if time.monotonic() > next_write:
+                next_write = time.monotonic() + _EVERY
                 with suppress(OSError):  # only for display
-                    note.write_text(f"{packed.tell() * 100 // max(size, 1)}")
-            yield piece
+                    progress_file.write_text(f"{source_file.tell() * 100 // max(size, 1)}")
+            yield item
     finally:
-        note.unlink(missing_ok=True)
+        progress_file.unlink(missing_ok=True)

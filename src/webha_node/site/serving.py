@@ -1,4 +1,7 @@
-"""Which release this node's web server runs. The docroot's keeper needs no more of the site than this."""
+"""Keep this node's web server on the current release.
+
+This is all that the docroot keeper needs to know about the site.
+"""
 
 import os
 import signal
@@ -11,11 +14,14 @@ PID = Path("/run/apache2/apache2.pid")
 CACHE_MODULE = Path("/etc/apache2/mods-enabled/cache_socache.load")
 # The page cache passes requests with an unknown cookie on to PHP.
 CACHE_BYPASS = "webha-check=1"
-NOTE = Path("/run/webha/site.release")  # the release that this node's web server was told of last
+NOTE = Path("/run/webha/site.release")  # the release that this node's web server was last switched to
 
 
 def follow(root: Path) -> None:
-    """Have this node's web server run what the volume says. Raises LayoutError, OSError."""
+    """Switch this node's web server to the current release if needed, fetching the release first.
+
+    Raises LayoutError or OSError.
+    """
     release = layout.running(root)
     if distribute.lacking(root, release):
         distribute.spread(root, release or "")
@@ -27,7 +33,10 @@ def follow(root: Path) -> None:
 
 
 def reload(root: Path) -> None:
-    """Have this node's web server begin at the release that the volume says; requests that are under way end with the code that they began with."""
+    """Point this node's web server at the current release, clear PHP's caches and reload Apache.
+
+    Requests in progress finish with the code that they started with.
+    """
     webroot.follow(root)
     fpm.forget_code()
     reload_apache()
@@ -41,11 +50,11 @@ def empty_page_cache() -> None:
 
 def reload_apache() -> None:
     """Reload Apache gracefully. This closes idle connections and empties the page cache."""
-    with suppress(OSError, ValueError):  # none runs here
+    with suppress(OSError, ValueError):  # Apache is not running here
         os.kill(int(PID.read_text()), signal.SIGUSR1)
 
 
 def note(root: Path, release: str | None = None) -> None:
-    """Note what this node's web server was told; by default the release that the volume says."""
+    """Record which release this node's web server serves, by default the volume's current release."""
     NOTE.parent.mkdir(exist_ok=True)
     NOTE.write_text(release or layout.running(root) or "")

@@ -1,8 +1,9 @@
-"""Where this node's web server begins (its DocumentRoot): a link on the node's own disk that follows the release that runs.
+"""The web server's DocumentRoot: a symlink on the local disk that follows the current release.
 
-Of a release on the nodes' disks it leads to a folder of links: each name of the docroot, to the release here or, for what belongs to no release
-(uploads, settings, an owner's icon or proof), to the volume. So a file of the release is served without one question to the volume. Of code
-on the volume it leads to the docroot itself.
+For a release on the local disk, it points to a directory of symlinks with one for each entry of the docroot. Each of
+those points to the local release or, for files that belong to no release (uploads, settings, the owner's icon or
+verification file), to the volume. A file of the release is therefore served without any access to the volume. For code
+on the volume, the DocumentRoot points to the docroot itself.
 """
 
 import fcntl
@@ -14,63 +15,75 @@ from pathlib import Path
 from webha_node.site import layout
 from webha_node.site.layout import CURRENT, ON_DISK
 
-NAME = "www"  # of the link, in the folder of releases on this node's disk
-FOLDERS = ".www"  # there, too: the folders of links, one a release
+NAME = "www"  # name of the symlink, in the directory of local releases
+FOLDERS = ".www"  # next to that symlink; holds one directory of symlinks per release
 
 
 def link() -> Path:
-    """Return where the web server begins."""
+    """Return the path of the symlink that is the web server's DocumentRoot."""
     return layout.LOCAL / NAME
 
 
 def follow(root: Path) -> None:
-    """Have the web server begin at the release that the volume says. Raises LayoutError where that one is not on this node's disk."""
+    """Point the DocumentRoot at the current release.
+
+    Raises LayoutError if that is a local-disk release that this node does not have.
+    """
     release = layout.running(root)
-    os.umask(0o022)  # of a daemon's process, too: the web server reads what is made here
-    folders = layout.LOCAL / FOLDERS
-    folders.mkdir(parents=True, exist_ok=True)
+    os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
+    link_dirs = layout.LOCAL / FOLDERS
+    link_dirs.mkdir(parents=True, exist_ok=True)
     with (layout.LOCAL / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        begin = root
+        target = root
         if release is not None and release.endswith(ON_DISK):
-            begin = folders / release
-            _fill(begin, dict(names(root, release)))
-        if not link().is_symlink() or link().readlink() != begin:
-            layout.link(link(), str(begin))
-        for one in folders.iterdir():
-            if one != begin:
-                _remove_folder(one, begin)
+            target = link_dirs / release
+            _fill(target, dict(names(root, release)))
+        if not link().is_symlink() or link().readlink() != target:
+            layout.link(link(), str(target))
+        for link_dir in link_dirs.iterdir():
+            if link_dir != target:
+                _remove_folder(link_dir, target)
 
 
 def names(root: Path, release: str) -> Iterator[tuple[str, Path]]:
-    """Return what is served at the top, and where it lies; an owner's file wins over the release's of the same name."""
-    its, served = layout.known(layout.home(root, release))
+    """Yield the name and location of each top-level entry that is served.
+
+    The owner's files come last, so they override the release's files of the same name.
+    """
+    app, served_dir = layout.known(layout.home(root, release))
     for name in layout.names(root, release):
-        yield name, served / name
-    for one in root.iterdir():
-        of_release = one.is_symlink() and str(one.readlink()).startswith(f"{CURRENT}/")
-        if one.name == its.shared or not (of_release or one.name.startswith(".webha")):
-            yield one.name, one
+        yield name, served_dir / name
+    for entry in root.iterdir():
+        is_release_link = entry.is_symlink() and str(entry.readlink()).startswith(f"{CURRENT}/")
+        if entry.name == app.shared or not (is_release_link or entry.name.startswith(".webha")):
+            yield entry.name, entry
 
 
-def _fill(folder: Path, wanted: dict[str, Path]) -> None:
+def _fill(folder: Path, targets: dict[str, Path]) -> None:
     folder.mkdir(exist_ok=True)
-    for name, place in wanted.items():
+    for name, target in targets.items():
         path = folder / name
-        if not _is_unmanaged(path) and (not path.is_symlink() or path.readlink() != place):
-            layout.link(path, str(place))
+        if not _is_unmanaged(path) and (not path.is_symlink() or path.readlink() != target):
+            layout.link(path, str(target))
     for path in folder.iterdir():
-        if path.name not in wanted and not _is_unmanaged(path):
+        if path.name not in targets and not _is_unmanaged(path):
             path.unlink()
 
 
 def _is_unmanaged(path: Path) -> bool:
-    """Whether a person or a program put a file or folder among the links. The status reports those."""
+    """Return True if the path is a real file or directory that was put among the symlinks.
+
+    The status task reports such files.
+    """
     return not path.is_symlink() and path.exists()
 
 
 def _remove_folder(folder: Path, successor: Path) -> None:
-    """Remove a former release's folder of links. Unmanaged files move to its successor; if they cannot, they stay."""
+    """Remove a previous release's directory of symlinks.
+
+    Unmanaged files are moved to its successor if possible, and otherwise stay.
+    """
     for path in folder.iterdir():
         if not _is_unmanaged(path):
             path.unlink()

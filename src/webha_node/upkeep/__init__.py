@@ -1,1 +1,1 @@
-"""Planned work on a node that others stand in for: out of service, restarts and upgrades, back, and whose turn it is."""
+"""Node-side planned maintenance: standby, restarts and upgrades, one node at a time."""

@@ -23,7 +23,10 @@ def find_problem() -> str:
 
 
 def check_install_devices(debconf: str) -> str:
-    """Judge the output of ``debconf-show grub-pc``. Without a terminal the postinst fails instead of asking for a disk."""
+    """Return the problem with GRUB's target disks in ``debconf-show grub-pc``, or an empty string.
+
+    Without a terminal, the postinst script fails instead of asking for a disk.
+    """
     answers = dict(re.findall(r"^[* ]*grub-pc/(\w+):[ \t]*(.*)$", debconf, re.MULTILINE))
     if "install_devices" not in answers or answers.get("cloud_style_installation") == "true":
         return ""
@@ -40,7 +43,10 @@ def describe_missing_disks(disks: Iterable[str]) -> str:
 
 
 def update_arm64_cloud_loader() -> None:
-    """Update the UEFI loader of Debian's arm64 cloud image, which may not boot Debian 13 otherwise (release notes, 5.1.30)."""
+    """Update the UEFI boot loader of Debian's arm64 cloud image.
+
+    Otherwise it may not boot Debian 13 (release notes, 5.1.30).
+    """
     is_cloud_image = CLOUD_RELEASE.exists() and platform.machine() == "aarch64" and EFI.exists()
     # grub-efi-arm64 updates the loader by itself, and conflicts with the cloud package.
     if is_cloud_image and not packages.is_installed("grub-efi-arm64"):

@@ -1,6 +1,7 @@
-"""This node's way from one Debian release to the next.
+"""Upgrade this node from one Debian release to the next.
 
-The next run resumes what was cut off: os-release, dpkg and apt say what is left to do, and the record in which boot packages were installed.
+The next run resumes an interrupted upgrade. os-release, dpkg and apt show what is left to do, and the upgrade record
+shows during which boot the packages were installed.
 """
 
 import json
@@ -29,11 +30,12 @@ from webha_node.upkeep.values import UpkeepError, Values
 
 RELEASE, BOOT = Path("/etc/os-release"), Path("/proc/sys/kernel/random/boot_id")
 RECORD = Path("/var/lib/webha/upgrade")
-# Debian's unit runs mariadb-upgrade after each start (debian-start). It has to wait until no node has the old version any more.
+# Debian's unit runs mariadb-upgrade after each start (debian-start). This drop-in disables that until no node runs the
+# old version any more.
 HELD = Path("/etc/systemd/system/mariadb.service.d/00-webha-upgrade.conf")
 _HELD = f"# {sources.OURS} (tasks/upgrade.py), until all nodes have the same Debian: no mariadb-upgrade.\n[Service]\nExecStartPost=\n"
 DISKS = ("/", "/usr", "/var")
-BASE = "base-files"  # of every Debian, which says the release
+BASE = "base-files"  # installed on every Debian system; identifies the release
 SYSCTL, READ = Path("/etc/sysctl.conf"), Path("/etc/sysctl.d/99-sysctl.conf")
 CRYPTTAB = Path("/etc/crypttab")
 _TRAFFIC = (
@@ -45,42 +47,49 @@ _UNITS = {"": 1, "K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
 
 
 def release() -> str:
-    """Return the name of this node's Debian."""
-    found = re.search(r"^VERSION_CODENAME=\"?(\w+)", RELEASE.read_text(), re.MULTILINE)
-    return found[1] if found else ""
+    """Return the codename of this node's Debian release."""
+    match = re.search(r"^VERSION_CODENAME=\"?(\w+)", RELEASE.read_text(), re.MULTILINE)
+    return match[1] if match else ""
 
 
 def examine(_: Values, to: str) -> str:
-    """Return as JSON what there is to know before this node may go to the release ``to``."""
-    now = release()
+    """Return, as JSON, the facts that decide if this node can be upgraded to the release ``to``."""
+    current_release = release()
     packages.refresh_lists()
-    hour, kept = traffic(sql.ask(_TRAFFIC).stdout)
-    found = {
-        "release": now,
+    bytes_per_hour, gcache_bytes = traffic(sql.ask(_TRAFFIC).stdout)
+    facts = {
+        "release": current_release,
         "begun": RECORD.exists(),
-        "free": min(disk_usage(one).free for one in DISKS) // 2**20,
+        "free": min(disk_usage(path).free for path in DISKS) // 2**20,
         "boot": disk_usage("/boot").free // 2**20,
         "boot_loader": boot_loader.find_problem(),
         "held": (said("apt-mark", "showhold", seconds=60) or "").split(),
-        "newer": packages.pending() if now != to and not RECORD.exists() else [],
-        "hour": hour,
-        "kept": kept,
+        "newer": packages.pending() if current_release != to and not RECORD.exists() else [],
+        "hour": bytes_per_hour,
+        "kept": gcache_bytes,
     }
-    return json.dumps(found)
+    return json.dumps(facts)
 
 
 def traffic(text: str) -> tuple[int, int | None]:
-    """Return how many bytes the cluster writes in an hour, on average, and how many Galera keeps for a node that was away; None: not told."""
+    """Return the cluster's average bytes written per hour, and the size of Galera's gcache in bytes.
+
+    The gcache holds the writes that a node missed while it was down. The result is ``(0, None)`` if the query's output
+    lacks these values.
+    """
     lines = text.splitlines()
-    kept = re.search(r"gcache\.size = (\d+)([KMGT]?)", text)
-    if kept is None or len(lines) < 4 or not all(one.isdigit() for one in lines[:3]):  # noqa: PLR2004 (three numbers, the options)
+    gcache_match = re.search(r"gcache\.size = (\d+)([KMGT]?)", text)
+    if gcache_match is None or len(lines) < 4 or not all(line.isdigit() for line in lines[:3]):  # noqa: PLR2004  # three numbers, then the provider options
         return 0, None
     uptime, *written = map(int, lines[:3])
-    return sum(written) * HOUR // max(uptime, HOUR), int(kept[1]) * _UNITS[kept[2]]
+    return sum(written) * HOUR // max(uptime, HOUR), int(gcache_match[1]) * _UNITS[gcache_match[2]]
 
 
 def begin(_: Values, to: str) -> str:
-    """Record that the cluster is on its way to the release ``to``: guards and status then take nodes of two releases for what they are."""
+    """Record that the cluster is being upgraded to the release ``to``, and patch the SST script.
+
+    The record tells the guards and the status task that nodes on two releases are expected.
+    """
     if not RECORD.exists():
         RECORD.parent.mkdir(parents=True, exist_ok=True)
         replace(RECORD, f"# {sources.OURS} (tasks/upgrade.py): this cluster is being upgraded.\nto {to}\n")
@@ -89,18 +98,21 @@ def begin(_: Values, to: str) -> str:
 
 
 def move(values: Values, to: str) -> str:
-    """Bring this node to the release ``to`` and back into service; return ``reboot`` where the machine has to be started anew first."""
-    cut = packages.unfinished()
-    if cut and "\nboot " not in RECORD.read_text():
+    """Upgrade this node to the Debian release ``to``, and return it to service.
+
+    Return ``reboot`` if the machine must be rebooted first.
+    """
+    was_interrupted = packages.unfinished()
+    if was_interrupted and "\nboot " not in RECORD.read_text():
         raise UpkeepError(
             "packages of this node are installed by half: dpkg --configure -a, then apt-get --fix-broken install"
         )
-    if cut or release() != to or packages.pending(packages.TO_THE_NEXT):
+    if was_interrupted or release() != to or packages.pending(packages.TO_THE_NEXT):
         with _sources_of(to):
             packages.refresh_lists()
-            if not cut:
+            if not was_interrupted:
                 _prepare(to)
-            if pacemaker.view() is None:  # a coordinator of a newer version lets no older node in
+            if pacemaker.view() is None:  # a DC with a newer Pacemaker does not let an older node join
                 print("Pacemaker does not run here, so the node serves nobody", flush=True)
             else:
                 service.leave(values, f"upgrade to Debian {to}")
@@ -115,7 +127,7 @@ def move(values: Values, to: str) -> str:
             raise UpkeepError(
                 f"apt has ended, but this node still runs {release()}: 'apt-cache policy {BASE}' says why"
             )
-    if "\nboot " in RECORD.read_text():  # also after an interruption just after apt's end
+    if "\nboot " in RECORD.read_text():  # also after an interruption just after apt has finished
         _keep_sysctl_settings()
         boot_loader.update_arm64_cloud_loader()
     if BOOT.read_text().strip() in RECORD.read_text():
@@ -126,23 +138,23 @@ def move(values: Values, to: str) -> str:
 
 @contextmanager
 def _sources_of(to: str) -> Iterator[None]:
-    """Have apt's sources name the release ``to``, and the former one again where something keeps the node from its upgrade."""
-    if not sources.archives():  # the lists are of other sources
+    """Switch apt's sources to the release ``to``, and restore them if the block raises UpkeepError."""
+    if not sources.archives():  # apt's lists belong to other sources
         packages.refresh_lists()
-    before, off = sources.switch(sources.BEFORE[to], to)
+    original_contents, disabled_uris = sources.switch(sources.BEFORE[to], to)
     try:
         yield
     except UpkeepError:
-        sources.put_back(before)
+        sources.put_back(original_contents)
         with suppress(UpkeepError):
             packages.refresh_lists()
         raise
-    if off:
-        print(f"apt sources that are not Debian's are switched off: {', '.join(off)}", flush=True)
+    if disabled_uris:
+        print(f"apt sources that are not Debian's are switched off: {', '.join(disabled_uris)}", flush=True)
 
 
 def _prepare(to: str) -> None:
-    """Do all that can fail or take long while the node serves."""
+    """Do the steps of the upgrade that can fail or take long while the node is still in service."""
     if release() != to and BASE not in packages.pending(packages.TO_THE_NEXT):
         raise UpkeepError(
             f"apt's sources bring no Debian {to}: is there a pin (/etc/apt/preferences.d), or a mirror that does not have it?"
@@ -152,13 +164,16 @@ def _prepare(to: str) -> None:
 
 
 def _settings(file: Path) -> bool:
-    """Whether a file has lines that are no comments."""
+    """Return True if the file has a line that is neither blank nor a comment."""
     lines = file.read_text().splitlines() if file.exists() else ()
-    return any(one.strip() and one.strip()[0] not in "#;" for one in lines)
+    return any(line.strip() and line.strip()[0] not in "#;" for line in lines)
 
 
 def _keep_sysctl_settings() -> None:
-    """Keep /etc/sysctl.conf in effect: Debian 13's procps moves an edited one aside, and systemd reads only sysctl.d."""
+    """Keep /etc/sysctl.conf in effect after the upgrade.
+
+    Debian 13's procps moves an edited file aside, and systemd reads only sysctl.d.
+    """
     moved_aside = SYSCTL.with_name(f"{SYSCTL.name}.dpkg-bak")
     if not SYSCTL.exists() and _settings(moved_aside):
         moved_aside.rename(SYSCTL)
@@ -172,24 +187,24 @@ def _hold() -> None:
     run("systemctl", "daemon-reload", seconds=60)
 
 
-def _installs_in(boot: str) -> None:
-    """Record the boot in which packages were installed: their programs run from the next one on."""
+def _installs_in(boot_id: str) -> None:
+    """Record the boot during which the packages are installed; they take effect after the next boot."""
     text = re.sub(r"^boot .*\n", "", RECORD.read_text(), flags=re.MULTILINE)
-    replace(RECORD, f"{text}boot {boot}\n")
+    replace(RECORD, f"{text}boot {boot_id}\n")
 
 
 def settle(_: Values) -> str:
-    """Do what had to wait until all nodes had the new release; nothing where that is done."""
+    """Run the steps that had to wait until all nodes were upgraded, unless they are already done."""
     if not RECORD.exists() and not HELD.exists():
         return ""
     HELD.unlink(missing_ok=True)
     run("systemctl", "daemon-reload", seconds=60)
-    done = run(
+    process = run(
         "mariadb-upgrade", "--defaults-extra-file=/etc/mysql/debian.cnf", "--version-check", "--silent", seconds=HOUR
     )
-    if done.returncode != 0 and "already upgraded" not in done.stdout + done.stderr:
-        words = " ".join((done.stderr or done.stdout).split()[-40:])
-        raise UpkeepError(f"mariadb-upgrade failed: {words}")
+    if process.returncode != 0 and "already upgraded" not in process.stdout + process.stderr:
+        output = " ".join((process.stderr or process.stdout).split()[-40:])
+        raise UpkeepError(f"mariadb-upgrade failed: {output}")
     pool.raised()
     interface_names.remove_unneeded_pins()
     RECORD.unlink(missing_ok=True)

@@ -1,8 +1,8 @@
-"""The virtual IP leaves this node when no request is under way here.
+"""Move the virtual IP away from this node at a moment when no request is in progress.
 
-A connection ends with the address that it was made to, so whoever is being answered then gets an error. So the address goes at a moment without
-requests; for the last half second new connections are let in by nobody: the kernel of who makes one tries again after a second, and
-then finds the next holder (tcp(7), tcp_syn_retries).
+A connection breaks when its address moves, and the client then gets an error. The address is therefore moved when
+Apache is idle. For the last half second, new connections are dropped. The client's kernel retries after one second, and
+then reaches the new active node (tcp(7), tcp_syn_retries).
 """
 
 import http.client
@@ -15,11 +15,11 @@ from webha_node.commands import run, wait_until
 from webha_node.site.serving import reload_apache
 from webha_node.upkeep.values import UpkeepError, Values
 
-CALM = 20.0  # seconds that requests under way are waited for, while new ones come in
-LAST = 0.5  # the same while none do
-LEAVES = 20.0  # until the address is elsewhere
+CALM = 20.0  # to wait for requests to finish while new ones are still accepted
+LAST = 0.5  # to wait for requests to finish while new connections are dropped
+LEAVES = 20.0  # for the address to leave this node
 TABLE = "webha_drain"
-# The entry goes by itself: whatever becomes of this program, visitors are let in again.
+# The set element expires by itself, so visitors are let in again even if this program dies.
 _RULES = """
 table ip {table} {{
     set leaving {{ type ipv4_addr; flags timeout; }}
@@ -30,12 +30,13 @@ table ip {table} {{
 }}
 add element ip {table} leaving {{ {vip} timeout 5s }}
 """
-# mod_status: sending a reply, finishing, logging, closing. While nobody new comes in also reading: a browser's spare connection reads for long.
+# mod_status scoreboard states: sending a reply (W), finishing (G), logging (L) and closing (C). Reading (R) counts only
+# while new connections are dropped, because a browser's spare connection stays in that state for a long time.
 _ANSWERED, _ALL = "WGLC", "RWGLC"
 
 
-def busy(port: int, kinds: str = _ANSWERED) -> int:
-    """Return how many requests Apache is at, but for this question; none where it does not say."""
+def busy(port: int, states: str = _ANSWERED) -> int:
+    """Return how many requests Apache is handling besides this query, or 0 if it does not answer."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=2)
     try:
         connection.request("GET", "/server-status?auto")
@@ -44,23 +45,26 @@ def busy(port: int, kinds: str = _ANSWERED) -> int:
         return 0
     finally:
         connection.close()
-    return at_work(text, kinds)
+    return at_work(text, states)
 
 
-def at_work(text: str, kinds: str = _ANSWERED) -> int:
-    """Read mod_status' scoreboard."""
-    board = re.search(r"^Scoreboard: (.*)$", text, re.MULTILINE)
-    return max(0, sum(board[1].count(one) for one in kinds) - 1) if board else 0
+def at_work(text: str, states: str = _ANSWERED) -> int:
+    """Count the workers in the given states on mod_status's scoreboard, minus the one that served it."""
+    scoreboard = re.search(r"^Scoreboard: (.*)$", text, re.MULTILINE)
+    return max(0, sum(scoreboard[1].count(state) for state in states) - 1) if scoreboard else 0
 
 
-def calm(port: int, seconds: float, kinds: str = _ANSWERED) -> bool:
-    """Wait for a moment in which Apache is at no request; whether there was one."""
-    return wait_until(lambda: not busy(port, kinds), seconds, 0.02)
+def calm(port: int, seconds: float, states: str = _ANSWERED) -> bool:
+    """Wait for a moment when Apache is handling no request; return False on timeout."""
+    return wait_until(lambda: not busy(port, states), seconds, 0.02)
 
 
 @contextmanager
 def closed(vip: str) -> Generator[None]:
-    """Let no new connection to the address in. Without nft nothing is closed."""
+    """Drop new HTTP and HTTPS connections to the virtual IP while the context is active.
+
+    Nothing is blocked if nft is not installed.
+    """
     run("nft", _RULES.format(table=TABLE, vip=vip))
     try:
         yield
@@ -72,13 +76,13 @@ def leave(values: Values) -> None:
     if not address.held(values.vip):
         return
     print(f"{values.vip} goes to another node", flush=True)
-    can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration ends Apache
+    can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
     if not calm(values.health_port, CALM):
         print(f"requests are still under way after {CALM:.0f} s; they end", flush=True)
     with closed(values.vip):
         if can_reload:
-            reload_apache()  # ends keep-alive connections, which would go on sending requests
+            reload_apache()  # closes keep-alive connections, which would keep sending requests
         calm(values.health_port, LAST, _ALL)
-        gone = address.left(values.vip, LAST + 3)
-    if not gone and not address.left(values.vip, LEAVES):
+        has_moved = address.left(values.vip, LAST + 3)
+    if not has_moved and not address.left(values.vip, LEAVES):
         raise UpkeepError(f"{values.vip} does not leave this node: no other one takes it over (crm_mon -1rf)")

@@ -1,6 +1,7 @@
-"""What keeps the cluster from being whole, as this node sees it: asked before a node is taken out of service, and before it comes back.
+"""Cluster health checks that run before a node leaves service and before it returns.
 
-A node in ``without`` does not count: it is out of service, or about to be.
+They show the cluster as this node sees it. Nodes listed in ``without`` are ignored, because they are out of service or
+about to be.
 """
 
 import re
@@ -18,7 +19,7 @@ _SQL = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size')"
 )
-CLIENTS = 2  # of each node: its mount and its self-heal daemon
+CLIENTS = 2  # the mount and the self-heal daemon
 # The total also counts files that are being healed right now, which are not "in heal pending" (glfs-heal.c).
 _OWED = re.compile(r"^Total Number of entries: (\S+)$", re.MULTILINE)
 
@@ -26,107 +27,121 @@ _OWED = re.compile(r"^Total Number of entries: (\S+)$", re.MULTILINE)
 def problems(
     values: Values, without: Collection[str] = (), *, serving: bool = True, apart: Collection[str] = ()
 ) -> list[str]:
-    """Say what is wrong, in sentences; ``serving``: also where a node could not serve the site now. Pacemaker may lack the nodes ``apart``."""
-    seen = pacemaker.view()
-    if seen is None:
+    """Return a message for each problem with Pacemaker, Galera or the volume.
+
+    With ``serving``, a node that could not serve the site right now is also a problem. The nodes in ``apart`` may be
+    missing from Pacemaker, but their databases and bricks still count.
+    """
+    status = pacemaker.view()
+    if status is None:
         return ["Pacemaker does not answer"]
     return [
         *of_nodes(
-            values, seen, attributes.hear(attributes.READY, pacemaker.PATIENCE) if serving else None, {*without, *apart}
+            values, status, attributes.hear(attributes.READY, pacemaker.PATIENCE) if serving else None, {*without, *apart}
         ),
         *of_database(values, without),
         *of_volume(values, without),
     ]
 
 
-def of_nodes(values: Values, seen: View, ready: dict[str, str] | None, without: Collection[str]) -> list[str]:
-    """Say which nodes are away; with ``ready``, what they say of themselves, also which are out of service or not ready."""
-    found = [] if seen.quorate else ["the cluster has no quorum"]
+def of_nodes(values: Values, status: View, ready: dict[str, str] | None, without: Collection[str]) -> list[str]:
+    """Return messages about a lost quorum and offline nodes.
+
+    If ``ready`` gives each node's readiness attribute, nodes that are in standby or not ready are reported too.
+    """
+    messages = [] if status.quorate else ["the cluster has no quorum"]
     for name in values.nodes:
         if name in without:
             continue
-        if name not in seen.online:
-            found.append(f"{name} is not online")
-        elif ready is not None and name in seen.standby:
-            found.append(f"{name} is in standby")
+        if name not in status.online:
+            messages.append(f"{name} is not online")
+        elif ready is not None and name in status.standby:
+            messages.append(f"{name} is in standby")
         elif ready is not None and ready.get(name) != str(attributes.BEST):
-            found.append(f"{name} is not ready to serve")
-    return found
+            messages.append(f"{name} is not ready to serve")
+    return messages
 
 
 def of_database(values: Values, without: Collection[str]) -> list[str]:
-    """Say what is wrong with this node's MariaDB, or how many others it misses."""
-    done = sql.ask(_SQL)
-    if done.returncode != 0:
+    """Return a message if the local MariaDB is not synced or its Galera cluster has too few nodes."""
+    process = sql.ask(_SQL)
+    if process.returncode != 0:
         return [f"MariaDB on {values.name} does not answer"]
-    state = dict(line.split("\t", 1) for line in done.stdout.splitlines() if "\t" in line)
+    state = dict(line.split("\t", 1) for line in process.stdout.splitlines() if "\t" in line)
     size = state.pop("wsrep_cluster_size", "0")
     if sorted(state.values()) != ["ON", "Primary", "Synced"]:
         return [f"MariaDB on {values.name} is not Synced: {', '.join(state.values())}"]
-    wanted = len(values.nodes) - len(without)
-    return [] if int(size) >= wanted else [f"Galera has {size} of {len(values.nodes)} nodes"]
+    expected_size = len(values.nodes) - len(without)
+    return [] if int(size) >= expected_size else [f"Galera has {size} of {len(values.nodes)} nodes"]
 
 
 def of_volume(values: Values, without: Collection[str]) -> list[str]:
-    """Say whether the docroot answers, every client reaches every brick, and files wait for healing.
+    """Return messages about an unresponsive docroot, missing brick connections and pending heals.
 
-    All of that before another brick may go: of a file that one brick misses while the next one goes, two versions may come to be (a
-    split-brain), and a client without a connection makes such files as it writes.
+    None of these may exist when another brick is stopped. If one brick lacks a change to a file while the next one goes
+    down, the file can end up in split-brain. A client that is disconnected from a brick creates such files as it
+    writes.
     """
     keeper = docroot.Keeper(
         docroot.Values(values.volume, values.brick, values.root, values.unit, values.vip, values.nodes)
     )
     if not keeper.mounted() or keeper.stat_root().returncode != 0:
         return [f"the volume is not mounted on {values.name}, or does not answer"]
-    missing, found = _connections(keeper, values, without)
-    # What a brick misses that is away is healed when it is back.
-    return found or ([] if missing else _owed(values.volume, len(keeper.holders())))
+    unreachable, messages = _connections(keeper, values, without)
+    # Heals for a brick that is down can only happen once it is back.
+    return messages or ([] if unreachable else _owed(values.volume, len(keeper.holders())))
 
 
 def _connections(keeper: docroot.Keeper, values: Values, without: Collection[str]) -> tuple[set[str], list[str]]:
-    """Return the nodes whose bricks this one does not reach, and what is wrong with connections, by both ends."""
+    """Return the nodes whose bricks are unreachable from here, and messages about lost connections.
+
+    Both directions are checked: from the local clients to all bricks, and from all nodes to the local brick.
+    """
     sockets = keeper.connections()
-    clients_here = [keeper.newest(kind) for kind in keeper.clients]
-    missing = {
-        name for one in clients_here for name in (keeper.missing(sockets, one) if one is not None else values.nodes)
+    client_pids = [keeper.newest(kind) for kind in keeper.clients]
+    unreachable = {
+        name for pid in client_pids for name in (keeper.missing(sockets, pid) if pid is not None else values.nodes)
     }
-    found = [f"{values.name} has no connection to the brick of {name}" for name in sorted(missing - {*without})]
-    brick = next(iter(keeper.pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(values.brick)} ")), None)
-    if brick is None:
-        lacks = [f"the brick of {values.name} does not run"] if values.name in keeper.holders() else []
-        return missing, found + lacks
-    lost = [name for name, where in values.nodes.items() if clients(sockets, brick, where) < CLIENTS]
-    return missing, found + [
-        f"{name} has no connection to the brick of {values.name}" for name in lost if name not in without
+    messages = [f"{values.name} has no connection to the brick of {name}" for name in sorted(unreachable - {*without})]
+    brick_pid = next(iter(keeper.pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(values.brick)} ")), None)
+    if brick_pid is None:
+        brick_messages = [f"the brick of {values.name} does not run"] if values.name in keeper.holders() else []
+        return unreachable, messages + brick_messages
+    disconnected = [name for name, address in values.nodes.items() if clients(sockets, brick_pid, address) < CLIENTS]
+    return unreachable, messages + [
+        f"{name} has no connection to the brick of {values.name}" for name in disconnected if name not in without
     ]
 
 
-def _owed(volume: str, bricks: int) -> list[str]:
-    owed = said("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
-    counts = _OWED.findall(owed or "")
-    if len(counts) != bricks or not all(one.isdigit() for one in counts):
+def _owed(volume: str, brick_count: int) -> list[str]:
+    output = said("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
+    counts = _OWED.findall(output or "")
+    if len(counts) != brick_count or not all(count.isdigit() for count in counts):
         return ["Gluster does not say whether files need healing"]
     return [f"{sum(map(int, counts))} files need healing"] if any(map(int, counts)) else []
 
 
-def clients(sockets: str, brick: str, address: str) -> int:
-    """Return how many clients of the node ``address`` are connected to the process ``brick``, from ``ss -Htnp``."""
-    peers = [line.split()[3].rpartition(":") for line in sockets.splitlines() if f"pid={brick}," in line]
-    return sum(where == address and port != MANAGEMENT for where, _, port in peers)
+def clients(sockets: str, brick_pid: str, address: str) -> int:
+    """Count the clients at ``address`` that are connected to a brick, from the output of ``ss -Htnp``."""
+    peers = [line.split()[3].rpartition(":") for line in sockets.splitlines() if f"pid={brick_pid}," in line]
+    return sum(peer_address == address and port != MANAGEMENT for peer_address, _, port in peers)
 
 
-def wait(look: Callable[[], list[str]], seconds: float, what: str) -> None:
-    """Wait until ``look`` finds nothing twice in a row; say what it finds whenever that changes."""
-    end, shown, well = time.monotonic() + seconds, "", 0
+def wait(find_problems: Callable[[], list[str]], seconds: float, description: str) -> None:
+    """Wait until ``find_problems`` returns nothing twice in a row; raise UpkeepError on timeout.
+
+    The problems are printed whenever they change.
+    """
+    deadline, last_signature, clean_checks = time.monotonic() + seconds, "", 0
     while True:
-        found = "; ".join(look())
-        well = 0 if found else well + 1
-        if well > 1:
+        summary = "; ".join(find_problems())
+        clean_checks = 0 if summary else clean_checks + 1
+        if clean_checks > 1:
             return
-        if time.monotonic() > end:
-            raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {what}: {found or 'not for long enough'}")
-        words = re.sub(r"\d+", "", found)  # numbers change all the time
-        if found and words != shown:
-            print(f"waiting: {found}", flush=True)
-        shown = words
+        if time.monotonic() > deadline:
+            raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {description}: {summary or 'not for long enough'}")
+        signature = re.sub(r"\d+", "", summary)  # ignore the numbers, which change constantly
+        if summary and signature != last_signature:
+            print(f"waiting: {summary}", flush=True)
+        last_signature = signature
         time.sleep(1)

@@ -1,8 +1,9 @@
-"""Keeps the names of network interfaces through a Debian release upgrade.
+"""Keep the names of network interfaces through a Debian release upgrade.
 
 A new udev or kernel may name a card differently (release notes of Debian 13, 5.1.17), and a machine whose configuration
 has the old name then boots without network. The new kernel's effect cannot be seen before the reboot, and the power may
-fail at any moment. So every name is pinned before the upgrade, and the pins that prove unnecessary are removed after it.
+fail at any moment. So every name is pinned before the upgrade, and the pins that prove unnecessary are removed after
+it.
 """
 
 import json
@@ -15,13 +16,13 @@ from webha_node.upkeep.sources import OURS
 from webha_node.upkeep.values import UpkeepError
 
 INTERFACES, LINKS = Path("/sys/class/net"), Path("/etc/systemd/network")
-_PREFIX = "90-webha-name-"  # before 99-default.link, after the owner's files
+_PREFIX = "90-webha-name-"  # sorts before 99-default.link and after the owner's files
 _POLICY = (
     "ID_NET_NAME_FROM_DATABASE",
     "ID_NET_NAME_ONBOARD",
     "ID_NET_NAME_SLOT",
     "ID_NET_NAME_PATH",
-)  # 99-default.link
+)  # the order of NamePolicy in 99-default.link
 _PIN = """\
 # {ours} (tasks/upgrade.py): keeps the name that this card had before the release upgrade.
 [Match]
@@ -70,7 +71,7 @@ def _get_default_name(properties: Mapping[str, str]) -> str | None:
 
 
 def _read_address(name: str) -> str:
-    """Return the card's own hardware address. A member of a bond carries another one."""
+    """Return the card's permanent MAC address, which differs from its current one in a bond."""
     try:
         (link,) = json.loads(said("ip", "-json", "link", "show", "dev", name, seconds=60) or "")
         return str(link.get("permaddr") or link["address"])

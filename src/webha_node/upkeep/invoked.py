@@ -1,7 +1,8 @@
-"""Run by apt before each dpkg: an unattended-upgrade that a person or cron started waits for this node's turn, too.
+"""An apt hook that makes an unattended-upgrade started by hand or cron wait for this node's turn.
 
-That of apt-daily-upgrade.service has it already (``unattended``), and says so in its environment. The turn is held by a process of its own
-until the unattended-upgrade has ended, for that calls dpkg many times. Where there is none in time, dpkg is not run.
+apt runs the hook before each dpkg call. An upgrade started by apt-daily-upgrade.service already has the turn (see
+``unattended``), and says so in its environment. Because unattended-upgrade calls dpkg many times, a separate process
+holds the turn until it has exited. If the turn does not come in time, dpkg is not run.
 """
 
 import os
@@ -14,60 +15,63 @@ from webha_node.upkeep import unattended
 from webha_node.upkeep.values import Values
 
 __all__ = ["Values", "main"]
-CALLER = "unattended-upgr"  # its name as the kernel has it: 15 characters
+CALLER = "unattended-upgr"  # the kernel truncates process names to 15 characters
 REFUSED = 75  # sysexits.h: EX_TEMPFAIL
-LONGEST = 1800.0  # seconds: apt's own lock is held meanwhile
+LONGEST = 1800.0  # apt's own lock is held while waiting
 PROC = Path("/proc")
 
 
 def main(values: Values) -> None:
-    """Return once the turn is this node's; at once for whoever else calls dpkg."""
-    caller = ancestor(os.getppid())
-    if caller is None or os.environ.get(unattended.TURN) or (lock.holder() or "").startswith(unattended.WHO):
+    """Wait for this node's turn if unattended-upgrade is the caller; otherwise return at once."""
+    upgrader_pid = ancestor(os.getppid())
+    if upgrader_pid is None or os.environ.get(unattended.TURN) or (lock.holder() or "").startswith(unattended.WHO):
         return
-    reading, writing = os.pipe()
+    read_fd, write_fd = os.pipe()
     if os.fork() == 0:
-        os.close(reading)
-        _hold(values, caller, writing)
+        os.close(read_fd)
+        _hold(values, upgrader_pid, write_fd)
         os._exit(0)
-    os.close(writing)
-    with os.fdopen(reading) as answer:
-        said = answer.readline().strip()  # empty where the other process ended without its turn
-    if said != "held":
-        print(f"no upgrade now: {said or 'this node did not get its turn'}", file=sys.stderr)
+    os.close(write_fd)
+    with os.fdopen(read_fd) as pipe:
+        reply = pipe.readline().strip()  # empty if the child exited without getting the turn
+    if reply != "held":
+        print(f"no upgrade now: {reply or 'this node did not get its turn'}", file=sys.stderr)
         sys.exit(REFUSED)
 
 
 def ancestor(pid: int) -> int | None:
-    """Return the unattended-upgrade above ``pid``, or None.
+    """Return the PID of the unattended-upgrade among ``pid`` and its ancestors, or None.
 
     apt runs its hooks in a short-lived fork with the same name, so the outermost of adjacent matches is the real one.
     """
-    caller = None
+    upgrader_pid = None
     while pid > 1:
         status = (PROC / str(pid) / "status").read_text()
-        found = dict(line.split(":\t", 1) for line in status.splitlines() if ":\t" in line)
-        if found["Name"] == CALLER:
-            caller = pid
-        elif caller is not None:
+        fields = dict(line.split(":\t", 1) for line in status.splitlines() if ":\t" in line)
+        if fields["Name"] == CALLER:
+            upgrader_pid = pid
+        elif upgrader_pid is not None:
             break
-        pid = int(found["PPid"])
-    return caller
+        pid = int(fields["PPid"])
+    return upgrader_pid
 
 
-def _hold(values: Values, caller: int, answer: int) -> None:
-    """Take the turn, say so, and keep it until ``caller`` has ended and this node is well again."""
+def _hold(values: Values, upgrader_pid: int, reply_fd: int) -> None:
+    """Acquire the upgrade turn, and hold it until the upgrade has exited and this node is healthy.
+
+    The outcome is written to ``reply_fd``: ``held``, or the reason why the turn did not come.
+    """
     os.setsid()
-    nothing = os.open(os.devnull, os.O_RDWR)  # apt waits for whoever has its output open
-    for number in range(3):
-        os.dup2(nothing, number)
+    devnull_fd = os.open(os.devnull, os.O_RDWR)  # apt waits for every process that has its output open
+    for fd in range(3):
+        os.dup2(devnull_fd, fd)
 
-    def work() -> None:
-        os.write(answer, b"held\n")
-        os.close(answer)
-        while (PROC / str(caller)).exists():
+    def confirm_turn_and_wait_for_upgrader() -> None:
+        os.write(reply_fd, b"held\n")
+        os.close(reply_fd)
+        while (PROC / str(upgrader_pid)).exists():
             time.sleep(1)
 
-    reason = unattended.in_turn(values, work, LONGEST, (PROC / str(caller)).exists)
+    reason = unattended.in_turn(values, confirm_turn_and_wait_for_upgrader, LONGEST, (PROC / str(upgrader_pid)).exists)
     if reason:
-        os.write(answer, f"{reason}\n".encode())
+        os.write(reply_fd, f"{reason}\n".encode())

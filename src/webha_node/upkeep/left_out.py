@@ -1,4 +1,7 @@
-"""That Debian's own upgrades wait for this node's turn, since when and for what: written by them, and read by webha-watch."""
+"""A record of why and since when unattended upgrades have been waiting for this node's turn.
+
+The upgrades write the record, and webha-watch reads it.
+"""
 
 import json
 import time
@@ -7,11 +10,14 @@ from pathlib import Path
 from webha_node import files
 
 FILE = Path("/var/lib/webha/upgrades-wait")
-TRIED = 2 * 86400.0  # seconds after which nobody tries any more: they are daily
+TRIED = 2 * 86400.0  # upgrades are tried daily, so an older record means they have stopped
 
 
 def note(reason: str) -> None:
-    """Keep why the turn did not come this time, and since when that is so; without a ``reason`` it has come."""
+    """Record why this node did not get its upgrade turn, keeping the time of the first postponement.
+
+    An empty ``reason`` means that the turn came, and removes the record.
+    """
     try:
         if not reason:
             FILE.unlink(missing_ok=True)
@@ -24,11 +30,14 @@ def note(reason: str) -> None:
 
 
 def read() -> tuple[float, str] | None:
-    """Return since when they wait, in seconds of the epoch, and for what; None where they do not, or nobody has tried lately."""
+    """Return the Unix time since which upgrades have been postponed, and the reason.
+
+    Return None if they are not postponed or have not been tried recently.
+    """
     try:
         if time.time() - FILE.stat().st_mtime > TRIED:
             return None
-        found = json.loads(FILE.read_text(encoding="utf-8"))
-        return float(found["since"]), str(found["why"])
+        record = json.loads(FILE.read_text(encoding="utf-8"))
+        return float(record["since"]), str(record["why"])
     except (OSError, ValueError, KeyError, TypeError):
         return None

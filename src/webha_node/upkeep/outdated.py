@@ -1,6 +1,7 @@
-"""What still runs the code of before an upgrade: services by their processes, and the machine itself.
+"""Find the services that still run code from before an upgrade, and detect if a reboot is needed.
 
-A process keeps what it has opened: the kernel calls a file "(deleted)" that was replaced under it (proc_pid_maps(5)).
+A process keeps the files that it has opened. The kernel marks a mapped file as "(deleted)" once it has been replaced
+(proc_pid_maps(5)).
 """
 
 import os
@@ -12,11 +13,12 @@ from webha_node.commands import said
 
 COROSYNC = "corosync.service"
 PROC, BOOT = Path("/proc"), Path("/boot")
-# Written by packages, where unattended-upgrades or another notifier is installed.
+# Written by packages if unattended-upgrades or another notifier is installed.
 REQUIRED = Path("/run/reboot-required")
 _UNIT = re.compile(r"/([^/\n]+\.(?:service|mount))(?:/[^/\n]*)*$", re.MULTILINE)
-# Only a reboot renews these. They hold sessions, or a restart would take the network or the owner's guests and containers
-# down under the running cluster. needrestart leaves the same kinds alone (needrestart.conf, override_rc).
+# Units that are restarted only by a reboot. They hold sessions, or a restart would take down the network or the owner's
+# guests and containers while the cluster is running. needrestart leaves the same kinds alone (needrestart.conf,
+# override_rc).
 _NEEDS_REBOOT = re.compile(
     r"(dbus|dbus-broker|systemd-logind"
     r"|networking|ifup|ifupdown-pre|dhcpcd|NetworkManager|ModemManager|wpa_supplicant|ppp|ovs-vswitchd|ovsdb-server"
@@ -26,7 +28,7 @@ _NEEDS_REBOOT = re.compile(
 
 
 def replaced(folders: str = "/(?:usr|lib|lib64|bin|sbin)") -> re.Pattern[str]:
-    """Return what a line of /proc/PID/maps is like whose code below ``folders`` was replaced."""
+    """Return a pattern for the lines of /proc/PID/maps that show replaced code below ``folders``."""
     return re.compile(rf" r-xp .* {folders}/.* \(deleted\)$", re.MULTILINE)
 
 
@@ -34,47 +36,53 @@ _REPLACED = replaced()
 
 
 def old(maps: str) -> bool:
-    """Whether a process runs replaced code, by its maps."""
+    """Return True if the contents of /proc/PID/maps show that the process runs replaced code."""
     return _REPLACED.search(maps) is not None
 
 
 def unit(cgroup: str) -> str:
-    """Return the unit that a process belongs to, by its cgroup; empty: none, a login say."""
+    """Return the systemd unit named in /proc/PID/cgroup, or an empty string (for a login, say)."""
     return next(iter(_UNIT.findall(cgroup)), "")
 
 
 def _main(pid: str) -> str:
-    """Return Corosync's unit where the process is its own: it leaves its cgroup (corosync.conf(5), move_to_root_cgroup)."""
+    """Return Corosync's unit if ``pid`` is its main process, otherwise an empty string.
+
+    Corosync leaves its cgroup (corosync.conf(5), move_to_root_cgroup), so its unit cannot be read from there.
+    """
     return COROSYNC if (said("systemctl", "show", "-p", "MainPID", "--value", COROSYNC) or "").strip() == pid else ""
 
 
 def units() -> set[str]:
     """Return the units that run replaced code."""
-    found = set()
+    unit_names = set()
     for process in PROC.glob("[0-9]*"):
         try:
             if old((process / "maps").read_text(errors="replace")):
-                found.add(unit((process / "cgroup").read_text()) or _main(process.name))
-        except OSError:  # it has ended
+                unit_names.add(unit((process / "cgroup").read_text()) or _main(process.name))
+        except OSError:  # the process has exited
             continue
-    return found - {""}
+    return unit_names - {""}
 
 
-def machine(stale: Iterable[str] = ()) -> str:
-    """Say why the machine has to be started anew; empty: it has not. ``stale``: units that run replaced code."""
+def machine(outdated_units: Iterable[str] = ()) -> str:
+    """Return the reason why the machine needs a reboot, or an empty string if it does not.
+
+    ``outdated_units`` are the units that run replaced code.
+    """
     if REQUIRED.exists():
         return "a package asks for it (/run/reboot-required)"
-    held = sorted(filter(needs_reboot, stale))
-    return describe_old_kernel() or (f"{', '.join(held)} runs replaced code" if held else "")
+    reboot_only_units = sorted(filter(needs_reboot, outdated_units))
+    return describe_old_kernel() or (f"{', '.join(reboot_only_units)} runs replaced code" if reboot_only_units else "")
 
 
 def needs_reboot(name: str) -> bool:
-    """Whether the unit must not be restarted on a running node."""
+    """Return True if the unit must not be restarted on a running node."""
     return _NEEDS_REBOOT.fullmatch(name) is not None
 
 
 def describe_old_kernel() -> str:
-    """Return a sentence if a newer kernel is installed than the running one, otherwise an empty string."""
+    """Return a message if a newer kernel than the running one is installed, otherwise an empty string."""
     running = os.uname().release
     newest = newest_kernel(running, [path.name for path in BOOT.glob("vmlinuz-*")])
     return f"the kernel {newest} is installed, {running} runs" if newest != running else ""
@@ -83,14 +91,14 @@ def describe_old_kernel() -> str:
 def newest_kernel(running: str, files: Iterable[str]) -> str:
     """Return the newest kernel of the running one's flavour (``amd64``, ``cloud-amd64``)."""
     flavour = _flavour(running)
-    there = [one.removeprefix("vmlinuz-") for one in files]
-    return max((running, *(one for one in there if _flavour(one) == flavour)), key=_order)
+    installed = [kernel.removeprefix("vmlinuz-") for kernel in files]
+    return max((running, *(kernel for kernel in installed if _flavour(kernel) == flavour)), key=_order)
 
 
 def _flavour(release: str) -> str:
-    found = re.search(r"(?:-[a-z][a-z0-9]*)+$", release)
-    return found[0] if found else ""
+    match = re.search(r"(?:-[a-z][a-z0-9]*)+$", release)
+    return match[0] if match else ""
 
 
 def _order(release: str) -> list[int]:
-    return [int(one) for one in re.findall(r"\d+", release.removesuffix(_flavour(release)))]
+    return [int(number) for number in re.findall(r"\d+", release.removesuffix(_flavour(release)))]

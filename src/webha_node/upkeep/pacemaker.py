@@ -1,4 +1,4 @@
-"""Pacemaker's view of the nodes, and the attributes by which one is out of service."""
+"""Read Pacemaker's status, and set the node attributes that take a node out of service."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -8,74 +8,77 @@ from webha_node import attributes
 from webha_node.commands import run, said, wait_until
 from webha_node.upkeep.values import UpkeepError
 
-STANDBY = "standby"  # Pacemaker's own: no resource runs on such a node
-PATIENCE = 30.0  # seconds for an answer
+STANDBY = "standby"  # Pacemaker's own attribute: no resource runs on a node in standby
+PATIENCE = 30.0
 
 
 @dataclass(frozen=True)
 class View:
-    """Pacemaker's view of the nodes."""
+    """The cluster's quorum, node states and active resources, as reported by Pacemaker."""
 
     quorate: bool
     online: frozenset[str]
     standby: frozenset[str]
-    active: dict[str, frozenset[str]]  # a resource's id to the nodes where it is active
+    active: dict[str, frozenset[str]]  # maps a resource ID to the nodes where it is active
 
-    def busy(self, name: str) -> list[str]:
-        return sorted(identity for identity, nodes in self.active.items() if name in nodes)
+    def busy(self, node: str) -> list[str]:
+        return sorted(resource_id for resource_id, nodes in self.active.items() if node in nodes)
 
 
 def view() -> View | None:
-    """Ask Pacemaker; None: it does not answer."""
+    """Return Pacemaker's status, or None if it does not answer."""
     text = said("crm_mon", "--one-shot", "--inactive", "--output-as=xml", seconds=PATIENCE)
     return None if text is None else read(text)
 
 
 def read(text: str) -> View:
-    """Read what crm_mon says in XML (Pacemaker 2.1 and 3.0)."""
-    root = ElementTree.fromstring(text)  # noqa: S314 (of our own node's Pacemaker)
+    """Parse the XML output of crm_mon (Pacemaker 2.1 and 3.0)."""
+    root = ElementTree.fromstring(text)  # noqa: S314  # the XML comes from the local Pacemaker
     coordinator = root.find("summary/current_dc")
     nodes = root.findall("nodes/node")
     active: dict[str, frozenset[str]] = {}
-    for one in root.iter("resource"):
-        if one.get("active") == "true":
-            identity = one.get("id", "").partition(":")[0]
-            here = {node.get("name", "") for node in one.findall("node")}
-            active[identity] = active.get(identity, frozenset()) | here
+    for resource in root.iter("resource"):
+        if resource.get("active") == "true":
+            resource_id = resource.get("id", "").partition(":")[0]
+            resource_nodes = {node.get("name", "") for node in resource.findall("node")}
+            active[resource_id] = active.get(resource_id, frozenset()) | resource_nodes
     return View(
         coordinator is not None and coordinator.get("with_quorum") == "true",
-        frozenset(one.get("name", "") for one in nodes if one.get("online") == "true" and one.get("pending") != "true"),
-        frozenset(one.get("name", "") for one in nodes if one.get("standby") == "true"),
+        frozenset(node.get("name", "") for node in nodes if node.get("online") == "true" and node.get("pending") != "true"),
+        frozenset(node.get("name", "") for node in nodes if node.get("standby") == "true"),
         active,
     )
 
 
 def remember(node: str, name: str, value: str) -> None:
-    """Give the node a lasting attribute."""
+    """Set a permanent attribute on a node."""
     _change(node, name, "--update", value)
 
 
 def forget(node: str, name: str) -> None:
-    """Take it away; one that is not there is."""
+    """Delete a permanent attribute of a node; it is not an error if the attribute is missing."""
     _change(node, name, "--delete")
 
 
 def note(node: str) -> str | None:
-    """Return since when and why the node is out of service; None: it is not."""
-    found = said(
+    """Return the note that says since when and why the node is out of service, or None if it is not."""
+    output = said(
         "crm_attribute", "--node", node, "--name", attributes.NOTE, "--lifetime", "forever", "--query", "--quiet"
     )
-    return (found or "").strip() or None
+    return (output or "").strip() or None
 
 
-def _change(node: str, name: str, *how: str) -> None:
-    done = run("crm_attribute", "--node", node, "--name", name, "--lifetime", "forever", *how, seconds=PATIENCE)
-    if done.returncode != 0:
-        words = " ".join((done.stderr or done.stdout).split())
-        raise UpkeepError(f"Pacemaker did not change the attribute {name} of {node}: {words}")
+def _change(node: str, name: str, *options: str) -> None:
+    process = run("crm_attribute", "--node", node, "--name", name, "--lifetime", "forever", *options, seconds=PATIENCE)
+    if process.returncode != 0:
+        output = " ".join((process.stderr or process.stdout).split())
+        raise UpkeepError(f"Pacemaker did not change the attribute {name} of {node}: {output}")
 
 
-def until(condition: Callable[[View], bool], seconds: float, what: str) -> None:
-    """Wait until Pacemaker's view is so; ``what``: for the sentence when it is not in time."""
-    if not wait_until(lambda: (seen := view()) is not None and condition(seen), seconds, 0.5):
-        raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {what}: crm_mon -1rf")
+def until(condition: Callable[[View], bool], seconds: float, description: str) -> None:
+    """Wait until Pacemaker's status meets ``condition``; raise UpkeepError on timeout.
+
+    ``description`` names the condition in the error message.
+    """
+    if not wait_until(lambda: (status := view()) is not None and condition(status), seconds, 0.5):
+        raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {description}: crm_mon -1rf")

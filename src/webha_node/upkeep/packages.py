@@ -1,4 +1,4 @@
-"""Debian's packages: which newer ones there are, and their upgrade, by which nothing but sshd is started, stopped or restarted."""
+"""List and install Debian package upgrades without starting or stopping any service except sshd."""
 
 import re
 import time
@@ -12,9 +12,9 @@ from webha_node.files import replace
 from webha_node.upkeep.values import UpkeepError
 
 LOCKED = (
-    600.0  # seconds to wait for another apt: its own option waits for dpkg alone, not for the lists and what is fetched
+    600.0  # wait for another apt; DPkg::Lock::Timeout covers only dpkg's lock, not the lists or downloads
 )
-SPARE = 500 << 20  # bytes that have to be left beside what apt says that it needs
+SPARE = 500 << 20  # must stay free on top of the space that apt says it needs
 BLOCK = Path("/usr/sbin/policy-rc.d")
 MARK = "webha: services stay down while their packages install"
 DATABASE = re.compile(r"(mariadb-(server|plugin|backup)|galera-)")
@@ -22,9 +22,9 @@ _APT = (
     *("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=600", "-o", "Acquire::Retries=3"),
     *("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold"),
 )
-WITHIN = ("upgrade", "--with-new-pkgs")  # of one release
+WITHIN = ("upgrade", "--with-new-pkgs")  # stays within one Debian release
 TO_THE_NEXT = ("full-upgrade",)
-# Without these there is no cluster, or no way to the machine.
+# Without these packages, the cluster does not work or the machine cannot be reached.
 NEEDED = (
     "apache2",
     "corosync",
@@ -40,8 +40,9 @@ NEEDED = (
     "python3",
     "resource-agents",
 )
-# policy-rc.d gets the name of a service or its unit, and the action. Since 9.8 another program of OpenSSH's serves each login, which an sshd of
-# before does not start: it lets nobody in until it is restarted. Who is logged in stays.
+# policy-rc.d receives the name of a service or its unit, and the action. sshd is exempt: since OpenSSH 9.8 a separate
+# program serves each login, and an older sshd that is still running admits nobody until it is restarted. Open sessions
+# survive the restart.
 _BLOCK = f"""#!/bin/sh
 # {MARK}
 case " $* " in *" ssh "*|*" ssh.service "*) exit 0;; esac
@@ -49,33 +50,39 @@ exit 101
 """
 _CONFIGURE = ("dpkg", "--configure", "-a", "--force-confdef", "--force-confold")
 _NEEDS = re.compile(r"^After this operation, ([\d,.]+) ([kMG]?)B of additional disk space", re.MULTILINE)
-_UNITS = {"": 1, "k": 1e3, "M": 1e6, "G": 1e9}  # apt's own
+_UNITS = {"": 1, "k": 1e3, "M": 1e6, "G": 1e9}  # apt uses decimal units
 _LEFT = re.compile(r"^Errors were encountered while processing:\n((?: .+\n?)+)", re.MULTILINE)
 _QUIET = {"DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1", "APT_LISTCHANGES_FRONTEND": "none"}
 
 
 def refresh_lists() -> None:
-    """Fetch apt's lists, however recent they are: one fresh source says nothing about the others."""
+    """Update apt's package lists, however recent they are.
+
+    One fresh source says nothing about the others.
+    """
     # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
     _call(*_APT, "--error-on=any", "update", seconds=1200)
 
 
-def pending(how: Sequence[str] = WITHIN) -> list[str]:
-    """Return the packages that an upgrade would install, new dependencies included, or finish installing."""
+def pending(apt_args: Sequence[str] = WITHIN) -> list[str]:
+    """Return the packages that an upgrade would install or finish installing, with new dependencies."""
     unfinished_names = list_unfinished()
     repair = ("--fix-broken",) if unfinished_names else ()  # apt simulates nothing else while dependencies are unmet
-    return sorted({*unfinished_names, *re.findall(r"^Inst (\S+) ", _simulated((*repair, *how)), re.MULTILINE)})
+    return sorted({*unfinished_names, *re.findall(r"^Inst (\S+) ", _simulated((*repair, *apt_args)), re.MULTILINE)})
 
 
-def _simulated(how: Sequence[str]) -> str:
-    done = run("apt-get", "-s", *how, seconds=300)
-    if done.returncode != 0:
-        raise UpkeepError(f"apt cannot tell what it would upgrade: {_last(done.stderr)}")
-    return done.stdout
+def _simulated(apt_args: Sequence[str]) -> str:
+    process = run("apt-get", "-s", *apt_args, seconds=300)
+    if process.returncode != 0:
+        raise UpkeepError(f"apt cannot tell what it would upgrade: {_last(process.stderr)}")
+    return process.stdout
 
 
 def upgraded() -> None:
-    """Upgrade; first finish what was cut off. A changed configuration file stays as it is."""
+    """Upgrade the packages within the Debian release, after finishing any interrupted installation.
+
+    Modified configuration files are kept.
+    """
     with _no_starts():
         _finish_interrupted_run("--no-remove")
         _call(*_APT, *WITHIN, seconds=7200)
@@ -96,75 +103,81 @@ def install(name: str) -> None:
 
 
 def is_installed(name: str) -> bool:
-    """Whether the package's files are on this machine, configured or not."""
+    """Return True if the package's files are on this machine, even if it is not configured."""
     return run("dpkg-query", "-W", "-f", "${db:Status-Abbrev}", name, seconds=60).stdout[1:2] not in ("", "n", "c")
 
 
 def fetched() -> None:
-    """Fetch the packages of the next release, and install nothing; refuse where it would remove what is needed, or fill the disk."""
-    told = _simulated(TO_THE_NEXT)
-    brought, removed = ({*re.findall(rf"^(?:{how}) (\S+) ", told, re.MULTILINE)} for how in ("Inst", "Remv|Purg"))
+    """Download the packages of the next Debian release without installing them.
+
+    Raises UpkeepError if the upgrade would remove essential packages or PHP extensions, or fill the disk.
+    """
+    simulation = _simulated(TO_THE_NEXT)
+    installed, removed = ({*re.findall(rf"^(?:{action}) (\S+) ", simulation, re.MULTILINE)} for action in ("Inst", "Remv|Purg"))
     if lost := sorted(removed & {*NEEDED}):
         raise UpkeepError(
             f"apt would remove {', '.join(lost)}: 'apt-get -s full-upgrade' with the next release's sources"
         )
-    if lost := extensions_lost(brought, removed):
+    if lost := extensions_lost(installed, removed):
         raise UpkeepError(
             f"apt would remove {', '.join(lost)}, and nothing takes their place. If the site needs them, install the packages without "
             "a number first (php-soap for php8.2-soap), which bring the next PHP's. If it does not, remove them"
         )
-    said = _call(*_APT, "--download-only", *TO_THE_NEXT, seconds=7200)
-    needed, free = _needed(said), disk_usage("/usr").free
-    if free < needed + SPARE:
+    output = _call(*_APT, "--download-only", *TO_THE_NEXT, seconds=7200)
+    needed_bytes, free_bytes = _needed(output), disk_usage("/usr").free
+    if free_bytes < needed_bytes + SPARE:
         raise UpkeepError(
-            f"the packages need {needed >> 20} MB more below /usr, where {free >> 20} MB are free: free some"
+            f"the packages need {needed_bytes >> 20} MB more below /usr, where {free_bytes >> 20} MB are free: free some"
         )
 
 
-def extensions_lost(brought: Collection[str], removed: Collection[str]) -> list[str]:
-    """Return PHP's extensions that go, and do not come again under the next PHP's number."""
-    kinds = {re.sub(r"^php\d+\.\d+-", "", one) for one in brought}
-    numbered = (re.fullmatch(r"php\d+\.\d+-(.+)", one) for one in sorted(removed))
-    return [one[0] for one in numbered if one is not None and one[1] not in kinds]
+def extensions_lost(installed: Collection[str], removed: Collection[str]) -> list[str]:
+    """Return the PHP extensions that are removed and not installed again for the next PHP version."""
+    extension_names = {re.sub(r"^php\d+\.\d+-", "", package) for package in installed}
+    matches = (re.fullmatch(r"php\d+\.\d+-(.+)", package) for package in sorted(removed))
+    return [match[0] for match in matches if match is not None and match[1] not in extension_names]
 
 
-def _needed(said: str) -> int:
-    """Return how many bytes apt says that its packages take besides those of now."""
-    found = _NEEDS.search(said)
-    return int(float(found[1].replace(",", "")) * _UNITS[found[2]]) if found else 0
+def _needed(output: str) -> int:
+    """Return the additional disk space in bytes that apt's output says the packages need."""
+    match = _NEEDS.search(output)
+    return int(float(match[1].replace(",", "")) * _UNITS[match[2]]) if match else 0
 
 
-def moved(besides: str = "") -> None:
-    """Upgrade to the release that apt's sources name; first finish what was cut off. A changed configuration file stays as it is.
+def moved(extra_package: str = "") -> None:
+    """Upgrade to the Debian release in apt's sources, after finishing any interrupted installation.
 
-    ``besides``: a package that the machine needs there, and did not need before.
+    Modified configuration files are kept. ``extra_package`` is a package that the machine needs only on the new
+    release.
     """
     with _no_starts():
         _finish_interrupted_run()
         _call(*_APT, *TO_THE_NEXT, seconds=7200)
-    if besides:
-        install(besides)
+    if extra_package:
+        install(extra_package)
 
 
 def unfinished() -> bool:
-    """Whether dpkg was cut off at its work, or packages miss others."""
+    """Return True if dpkg was interrupted or packages have unmet dependencies."""
     return bool(list_unfinished()) or run("apt-get", "-q", "check", seconds=300).returncode != 0
 
 
 def list_unfinished() -> list[str]:
     """Return the packages that an interrupted dpkg has left behind."""
-    done = run("dpkg-query", "-W", "-f", "${db:Status-Abbrev} ${Package}\\n", seconds=60)
-    if done.returncode != 0:
-        raise UpkeepError(f"dpkg-query cannot list the packages: {_last(done.stderr)}")
-    # The second letter says what a package is: half-installed, unpacked, half-configured, or its triggers wait (dpkg-query(1)).
-    return re.findall(r"^.[HUFWt]. (\S+)$", done.stdout, re.MULTILINE)
+    process = run("dpkg-query", "-W", "-f", "${db:Status-Abbrev} ${Package}\\n", seconds=60)
+    if process.returncode != 0:
+        raise UpkeepError(f"dpkg-query cannot list the packages: {_last(process.stderr)}")
+    # The second letter is the package's status: half-installed, unpacked, half-configured, or waiting for triggers
+    # (dpkg-query(1)).
+    return re.findall(r"^.[HUFWt]. (\S+)$", process.stdout, re.MULTILINE)
 
 
 @contextmanager
 def _no_starts() -> Generator[None]:
-    """Keep the packages' scripts from touching a service (invoke-rc.d(8)): what runs goes on, with the old version.
+    """Keep package scripts from starting or stopping services, with a policy-rc.d (invoke-rc.d(8)).
 
-    A block of somebody else's stays. One that a killed run left is ours by its mark, and goes at the end.
+    Running services continue with their old version. A foreign policy-rc.d is left in place. One that a killed run left
+    behind is recognised by its marker and removed at the end.
     """
     if not BLOCK.exists():
         replace(BLOCK, _BLOCK, 0o755)
@@ -180,18 +193,21 @@ def unblock() -> None:
             BLOCK.unlink()
 
 
-def _call(*words: str, seconds: float) -> str:
-    """Return what a command printed; wait while another apt is at work. Raises UpkeepError with its last words, and the packages that failed."""
-    end = time.monotonic() + LOCKED
-    while "Could not get lock" in (done := run(*words, seconds=seconds, env=_QUIET)).stderr and time.monotonic() < end:
+def _call(*command: str, seconds: float) -> str:
+    """Run an apt command and return its output, waiting while another apt holds the lock.
+
+    Raises UpkeepError with the last lines of the output and the packages that failed.
+    """
+    deadline = time.monotonic() + LOCKED
+    while "Could not get lock" in (process := run(*command, seconds=seconds, env=_QUIET)).stderr and time.monotonic() < deadline:
         time.sleep(5)
-    if done.returncode != 0:
-        left = _LEFT.search(done.stdout) or _LEFT.search(done.stderr)
-        at = f" at {', '.join(left[1].split())}" if left else ""
+    if process.returncode != 0:
+        failed_match = _LEFT.search(process.stdout) or _LEFT.search(process.stderr)
+        location = f" at {', '.join(failed_match[1].split())}" if failed_match else ""
         raise UpkeepError(
-            f"'{words[0]} {words[-1]}' failed{at}: {_last(done.stderr or done.stdout)} (/var/log/apt/term.log)"
+            f"'{command[0]} {command[-1]}' failed{location}: {_last(process.stderr or process.stdout)} (/var/log/apt/term.log)"
         )
-    return done.stdout
+    return process.stdout
 
 
 def _last(text: str) -> str:

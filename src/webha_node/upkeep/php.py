@@ -9,7 +9,10 @@ ETC = Path("/etc")
 
 
 def use_newest_version() -> None:
-    """Enable the newest PHP and remove the older ones' settings. Debian's packages leave the old version enabled."""
+    """Enable the newest PHP version and remove this project's settings for the older ones.
+
+    Debian's packages leave the old version enabled.
+    """
     versions = sorted(
         (path.name for path in (ETC / "php").glob("*") if re.fullmatch(r"\d+\.\d+", path.name)),
         key=lambda version: [int(part) for part in version.split(".")],

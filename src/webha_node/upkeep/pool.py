@@ -1,4 +1,4 @@
-"""Gluster's pool: whether the other nodes accept this one, and the version by which all of them speak."""
+"""Repair a rejected Gluster peer, and raise the op-version of the trusted storage pool."""
 
 import re
 import time
@@ -7,18 +7,24 @@ from webha_node.commands import run, said
 from webha_node.upkeep import services
 from webha_node.upkeep.values import UpkeepError
 
-TRIES, SETTLES = 3, 10.0  # seconds for the daemons to greet each other
+TRIES, SETTLES = 3, 10.0  # restarts, and the time for the daemons' handshake after each
 _GLUSTER = ("gluster", "--mode=script")
 _VERSION = "cluster.{}op-version"
 
 
 def rejected() -> bool:
-    """Whether another node and this one reject each other: their files of a volume differ (glusterd_compare_friend_volume)."""
+    """Return True if this node and a peer reject each other.
+
+    That happens when their configuration files for a volume differ (glusterd_compare_friend_volume).
+    """
     return "Peer Rejected" in (said(*_GLUSTER, "peer", "status", seconds=30) or "")
 
 
 def accepted() -> None:
-    """Have a glusterd that is rejected greet the others anew."""
+    """Restart a rejected glusterd so that it repeats the handshake with its peers.
+
+    Raises UpkeepError if it is still rejected after ``MAX_RESTARTS`` restarts.
+    """
     for _ in range(TRIES):
         if not rejected():
             return
@@ -33,20 +39,23 @@ def accepted() -> None:
 
 
 def raised() -> None:
-    """Have the pool speak by the newest version that all nodes know; once done there is no way back to an older GlusterFS."""
-    newest, now = _version("max-"), _version("")
-    if newest > now:
-        print(f"Gluster's op-version is raised from {now} to {newest}", flush=True)
-        done = run(*_GLUSTER, "volume", "set", "all", _VERSION.format(""), str(newest), seconds=120)
-        if done.returncode != 0:
-            raise UpkeepError(f"Gluster's op-version was not raised: {' '.join((done.stderr or done.stdout).split())}")
+    """Set the pool's op-version to the highest that all nodes support.
+
+    Afterwards, GlusterFS can no longer be downgraded.
+    """
+    max_version, current_version = _version("max-"), _version("")
+    if max_version > current_version:
+        print(f"Gluster's op-version is raised from {current_version} to {max_version}", flush=True)
+        process = run(*_GLUSTER, "volume", "set", "all", _VERSION.format(""), str(max_version), seconds=120)
+        if process.returncode != 0:
+            raise UpkeepError(f"Gluster's op-version was not raised: {' '.join((process.stderr or process.stdout).split())}")
 
 
-def _version(kind: str) -> int:
-    name = _VERSION.format(kind)
-    found = re.search(
-        rf"^{re.escape(name)}\s+(\d+)", said(*_GLUSTER, "volume", "get", "all", name, seconds=60) or "", re.MULTILINE
+def _version(prefix: str) -> int:
+    option = _VERSION.format(prefix)
+    match = re.search(
+        rf"^{re.escape(option)}\s+(\d+)", said(*_GLUSTER, "volume", "get", "all", option, seconds=60) or "", re.MULTILINE
     )
-    if found is None:
-        raise UpkeepError(f"Gluster does not say its {name}: gluster volume get all {name}")
-    return int(found[1])
+    if match is None:
+        raise UpkeepError(f"Gluster does not say its {option}: gluster volume get all {option}")
+    return int(match[1])

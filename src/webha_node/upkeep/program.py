@@ -1,6 +1,7 @@
-"""The program of planned work on this node: JSON on standard input says what. Its last line is how that ended.
+"""The node program that performs one planned maintenance action.
 
-It runs in a unit of its own (``webha.upkeep.work``), so that it comes to its end whatever becomes of the machine that asked for it.
+It reads a JSON request from standard input, and its last line of output is the result. It runs in its own systemd unit
+(``webha.upkeep.work``), so that it finishes even if the control machine goes away.
 """
 
 import json
@@ -14,11 +15,14 @@ __all__ = ["Values", "main"]
 
 
 def look(values: Values, without: list[str], apart: Sequence[str] = ()) -> str:
-    """Return as JSON what is wrong with the cluster, but for the nodes ``without``, and for Pacemaker on those ``apart``."""
+    """Return the cluster's problems as a JSON list.
+
+    The nodes in ``without`` are ignored, and those in ``apart`` may be missing from Pacemaker.
+    """
     return json.dumps(health.problems(values, without, apart=apart))
 
 
-# Each returns what its last line adds to "done".
+# Each action returns the text that follows "done" in the last line. The request's other keys are its arguments.
 DONE: dict[str, Callable[..., str]] = {
     "back": service.back,
     "begin": debian.begin,
@@ -34,10 +38,13 @@ DONE: dict[str, Callable[..., str]] = {
 
 
 def main(values: Values) -> None:
-    """Do what standard input says; the last line is ``done`` and its result, or ``failed:`` and why."""
-    asked = json.loads(sys.stdin.read())
+    """Run the action that the JSON request on standard input names.
+
+    The last line of output is ``done`` followed by the result, or ``failed:`` followed by the reason.
+    """
+    request = json.loads(sys.stdin.read())
     try:
-        result = DONE[asked.pop("do")](values, **asked)
+        result = DONE[request.pop("do")](values, **request)
     except (UpkeepError, OSError, ValueError) as error:
         print(f"failed: {error}", flush=True)
         sys.exit(1)

@@ -1,6 +1,8 @@
-"""One node's turn in a rolling restart or upgrade: out of service, newer packages, what runs old code started anew, back into service.
+"""One node's turn in a rolling restart or package upgrade.
 
-A turn that was cut off is gone on with by the next one: the node's note says that it is out, dpkg and the processes say what is left to do.
+The node leaves service, upgrades its packages, restarts whatever runs replaced code, and returns to service. The next
+turn resumes an interrupted one: the node's note shows that it is out of service, and dpkg and the running processes
+show what is left to do.
 """
 
 import json
@@ -14,60 +16,64 @@ NEEDED, ALWAYS, NEVER = "needed", "always", "never"
 
 @dataclass(frozen=True)
 class Plan:
-    """What there is to do on a node."""
+    """The upgrades and restarts that a node needs."""
 
-    packages: list[str]  # that an upgrade brings
-    units: list[str]  # that run replaced code
-    machine: str  # why it has to be started anew; empty: it has not
+    packages: list[str]  # packages that an upgrade would install
+    units: list[str]  # units that run replaced code
+    machine: str  # reason why a reboot is needed; empty if it is not
 
 
 def _plan(*, upgrade: bool) -> Plan:
-    stale = outdated.units()
+    outdated_units = outdated.units()
     if upgrade:
         packages.refresh_lists()
     pending = packages.pending() if upgrade else []
     if boot_loader.PACKAGE in pending and (problem := boot_loader.find_problem()):
         raise UpkeepError(f"this node {problem}")
-    return Plan(pending, sorted(filter(services.is_renewable, stale)), outdated.machine(stale))
+    return Plan(pending, sorted(filter(services.is_renewable, outdated_units)), outdated.machine(outdated_units))
 
 
 def plan(_: Values, upgrade: bool) -> str:
-    """Return as JSON what there is to do here."""
+    """Return this node's pending upgrades and restarts as JSON."""
     return json.dumps(vars(_plan(upgrade=upgrade)))
 
 
 def renew(values: Values, upgrade: bool, restart: bool, reboot: str) -> str:
-    """Do it, and bring the node back; return ``reboot`` where the machine has to be started anew first, by who asked for this.
+    """Take this node out of service, apply its upgrades and restarts, and return it to service.
 
-    ``upgrade``: newer packages; ``restart``: all of the stack's services, not only those that run replaced code; ``reboot``:
-    ``needed``, ``always`` or ``never``.
+    ``upgrade`` installs newer packages. ``restart`` restarts all cluster services, not only those that run replaced
+    code. ``reboot`` is ``needed``, ``always`` or ``never``. The result is ``reboot`` if the caller must reboot the
+    machine before the node can return.
     """
-    found = _plan(upgrade=upgrade)
-    machine = found.machine if reboot != NEVER else ""
-    if not (found.packages or found.units or machine or restart or reboot == ALWAYS or pacemaker.note(values.name)):
+    update_plan = _plan(upgrade=upgrade)
+    planned_reboot_reason = update_plan.machine if reboot != NEVER else ""
+    if not (update_plan.packages or update_plan.units or planned_reboot_reason or restart or reboot == ALWAYS or pacemaker.note(values.name)):
         print("nothing to do", flush=True)
         return ""
     service.leave(values, "upgrade of packages" if upgrade else "restart")
-    if found.packages:
-        print(f"upgrading {len(found.packages)} packages: {' '.join(found.packages)}", flush=True)
-        # Its own scripts would stop it, and do not go on where they may not.
-        if any(map(packages.DATABASE.match, found.packages)):
+    if update_plan.packages:
+        print(f"upgrading {len(update_plan.packages)} packages: {' '.join(update_plan.packages)}", flush=True)
+        # MariaDB's package scripts would stop the server, and they fail if they are not allowed to.
+        if any(map(packages.DATABASE.match, update_plan.packages)):
             services.stop(services.DATABASE)
         packages.upgraded()
         left_out.note("")
-    stale = outdated.units()
-    why = outdated.machine(stale)
-    if reboot == ALWAYS or (why and reboot == NEEDED):
-        print(f"the machine restarts: {why or 'as asked for'}", flush=True)
+    outdated_units = outdated.units()
+    reboot_reason = outdated.machine(outdated_units)
+    if reboot == ALWAYS or (reboot_reason and reboot == NEEDED):
+        print(f"the machine restarts: {reboot_reason or 'as asked for'}", flush=True)
         return "reboot"
-    if why:
-        print(f"a restart of the machine is left to do: {why}", flush=True)
-    services.renewed(values, stale, everything=restart)
+    if reboot_reason:
+        print(f"a restart of the machine is left to do: {reboot_reason}", flush=True)
+    services.renewed(values, outdated_units, everything=restart)
     return service.back(values)
 
 
 def finish_reboot(values: Values) -> str:
-    """Bring the node back after its reboot. Raises UpkeepError afterwards if it did not boot its newest kernel."""
+    """Return the node to service after its reboot.
+
+    Raises UpkeepError afterwards if it did not boot its newest kernel.
+    """
     service.back(values)
     if problem := outdated.describe_old_kernel():
         raise UpkeepError(

@@ -1,4 +1,4 @@
-"""The cluster's services on a node that is out of service: started where they are stopped, started anew in the layers' order."""
+"""Start, stop and restart the cluster's services, in layer order, on a node that is out of service."""
 
 import re
 import time
@@ -11,20 +11,21 @@ from webha_node.site import fpm
 from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
 
-START = 1900.0  # seconds: a database may take a full copy
+START = 1900.0  # the database may need a full state transfer (SST)
 STOP = 300.0
 CLUSTER = ("corosync.service", "pacemaker.service")
 GLUSTERD, DATABASE, KEEPER = "glusterd.service", "mariadb.service", "webha-docroot.timer"
 APACHE = "apache2.service"
 GRASTATE = Path("/var/lib/mysql/grastate.dat")
-# glusterd starts both, of all volumes. The docroot's client ends with its mount, and other mounts are somebody's.
+# The bricks and self-heal daemons of all volumes, which glusterd starts. The docroot's client exits with its mount, and
+# other mounts are foreign.
 _PROCESSES = "^/usr/sbin/glusterfsd |^/usr/sbin/glusterfs .*glustershd"
-# They log people out, or are what asks.
+# Units that are never restarted, because that would log users out or kill the upgrade itself.
 _LEFT = re.compile(r"(user@|getty@|serial-getty@|console-getty|webha-upkeep|apt-daily)")
 
 
 def of(values: Values) -> tuple[str, ...]:
-    """Return the units of the stack in the order of their start, but for those of ours that look after them."""
+    """Return the units of the cluster's services in start order, without this project's helper units."""
     return (*CLUSTER, GLUSTERD, values.unit, DATABASE)
 
 
@@ -36,7 +37,7 @@ def started(values: Values) -> None:
 
 
 def is_renewable(unit: str) -> bool:
-    """Whether a node's turn replaces the unit's processes without a reboot."""
+    """Return True if a rolling restart can replace the unit's processes without a reboot."""
     if needs_reboot(unit) or _LEFT.match(unit):
         return False
     # Restarting a oneshot unit would repeat its job. Apache's is one, but Pacemaker restarts the server itself.
@@ -50,14 +51,15 @@ def _read_property(unit: str, name: str) -> str:
     return value.strip()
 
 
-def renewed(values: Values, stale: Collection[str], *, everything: bool) -> None:
-    """Start anew what is ``stale``, or with ``everything`` all of the stack: the volume, the database and the cluster's daemons, then the rest.
+def renewed(values: Values, outdated_units: Collection[str], *, everything: bool) -> None:
+    """Restart the outdated units, or with ``everything`` all of the cluster's services.
 
-    The brick and the mount go on unless they are stale: what others write meanwhile would have to be healed.
+    The order is GlusterFS, MariaDB, Corosync and Pacemaker, and then the rest. The brick and the mount keep running
+    unless they are outdated, because whatever other nodes write in the meantime would have to be healed.
     """
-    ours = {GLUSTERD, values.unit, DATABASE, *CLUSTER}
-    units = {*stale, *((*ours, *fpm.list_units()) if everything else ())}
-    if {GLUSTERD, values.unit} & set(stale):
+    stack_units = {GLUSTERD, values.unit, DATABASE, *CLUSTER}
+    units = {*outdated_units, *((*stack_units, *fpm.list_units()) if everything else ())}
+    if {GLUSTERD, values.unit} & set(outdated_units):
         _volume(values)
     elif everything:
         _say(GLUSTERD)
@@ -72,17 +74,20 @@ def renewed(values: Values, stale: Collection[str], *, everything: bool) -> None
         stop(*reversed(CLUSTER))
         for unit in CLUSTER:
             start(unit)
-    for unit in filter(is_renewable, sorted(units - ours - {APACHE})):
+    for unit in filter(is_renewable, sorted(units - stack_units - {APACHE})):
         _say(unit)
-        done = run("systemctl", "try-restart", unit, seconds=STOP)
-        if done.returncode != 0:
-            print(f"{unit} did not restart: {' '.join(done.stderr.split())}", flush=True)
+        process = run("systemctl", "try-restart", unit, seconds=STOP)
+        if process.returncode != 0:
+            print(f"{unit} did not restart: {' '.join(process.stderr.split())}", flush=True)
 
 
 def _volume(values: Values) -> None:
-    """Start glusterd, this node's bricks and clients anew. Bricks that end by themselves say so, and no client waits for them."""
+    """Restart glusterd and this node's bricks and clients.
+
+    Bricks get SIGTERM first. A brick that exits cleanly notifies its clients, so they do not wait for it.
+    """
     _say("GlusterFS: daemon, brick, mount")
-    stop(KEEPER, "webha-docroot.service")  # it would start anew what is being stopped
+    stop(KEEPER, "webha-docroot.service")  # it would restart what is being stopped
     run("systemctl", "stop", values.unit, seconds=STOP)
     while run("findmnt", "-n", "--mountpoint", values.root).returncode == 0:
         if run("umount", "-l", values.root).returncode != 0:
@@ -99,25 +104,26 @@ def _volume(values: Values) -> None:
 
 
 def start(unit: str) -> None:
-    """Start a unit; raise with its words where it does not."""
+    """Start a systemd unit; raise UpkeepError with systemctl's message if it fails."""
     run("systemctl", "reset-failed", unit)
-    done = run("systemctl", "start", unit, seconds=START)
-    if done.returncode != 0:
-        words = " ".join(done.stderr.split()) or "no answer in time"
-        raise UpkeepError(f"{unit} does not start: {words} (journalctl -u {unit})")
+    process = run("systemctl", "start", unit, seconds=START)
+    if process.returncode != 0:
+        message = " ".join(process.stderr.split()) or "no answer in time"
+        raise UpkeepError(f"{unit} does not start: {message} (journalctl -u {unit})")
 
 
 def stop(*units: str) -> None:
     for unit in units:
-        done = run("systemctl", "stop", unit, seconds=STOP)
-        if done.returncode != 0:
-            raise UpkeepError(f"{unit} does not stop: {' '.join(done.stderr.split())}")
+        process = run("systemctl", "stop", unit, seconds=STOP)
+        if process.returncode != 0:
+            raise UpkeepError(f"{unit} does not stop: {' '.join(process.stderr.split())}")
 
 
 def stop_database_cleanly() -> None:
-    """Leave MariaDB stopped after a clean shutdown: the next major version does not recover from this one's crash.
+    """Ensure that MariaDB is stopped after a clean shutdown, or raise UpkeepError.
 
-    One that crashed or was killed is started, so that it recovers, and stopped again. Raises UpkeepError if that fails.
+    The next major version cannot recover from a crash of this one. A server that crashed or was killed is therefore
+    started, so that it recovers, and then stopped again.
     """
     if _is_database_cleanly_stopped():
         return
@@ -138,7 +144,11 @@ def stop_database_cleanly() -> None:
 
 
 def _is_database_cleanly_stopped() -> bool:
-    """Ask both witnesses: systemd forgets a crash at a reboot, and Galera saves its position before InnoDB has shut down."""
+    """Return True if both systemd and grastate.dat show that MariaDB shut down cleanly.
+
+    Neither is enough alone: systemd forgets a crash at a reboot, and Galera saves its position before InnoDB has shut
+    down.
+    """
     if _read_property(DATABASE, "ActiveState") not in ("inactive", "failed"):
         return False
     try:
@@ -149,5 +159,5 @@ def _is_database_cleanly_stopped() -> bool:
     return has_position and _read_property(DATABASE, "Result") in ("success", "exit-code")
 
 
-def _say(*what: str) -> None:
-    print(f"restarting {', '.join(what)}", flush=True)
+def _say(*names: str) -> None:
+    print(f"restarting {', '.join(names)}", flush=True)

@@ -1,7 +1,8 @@
-"""A node of the former Debian gets from one of the next what its database has missed.
+"""Let a node on the previous Debian release receive a Galera state transfer from an upgraded node.
 
-MariaDB's program for that, in 11.8, sends a file under another name than the one of 10.11 reads. Then that ends, and forgets what its database
-has: nothing but a full copy would help, which no older database can read.
+The SST script of MariaDB 11.8 sends a file under a different name than the script of 10.11 expects. The receiving
+script then exits and discards the database's position. Only a full copy would help after that, and the older MariaDB
+cannot read one from the newer version.
 """
 
 from pathlib import Path
@@ -19,7 +20,10 @@ _NAMED = (
 
 
 def understood() -> None:
-    """Have this node's program take the newer name, too, until its package is upgraded. Nothing where it does, or is another one."""
+    """Patch the local SST script to accept the newer file name too, until its package is upgraded.
+
+    Does nothing if the script is already patched or is a different version.
+    """
     text = PROGRAM.read_text(encoding="utf-8") if PROGRAM.exists() else ""
     if _OLDER in text and _NAMED not in text and _RECEIVED in text:
         files.edit(PROGRAM, text.replace(_RECEIVED, _RECEIVED + _NAMED, 1))

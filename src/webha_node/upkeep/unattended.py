@@ -1,7 +1,8 @@
-"""Debian's own upgrade (apt-daily-upgrade.service, by which unattended-upgrades works) in this node's turn only.
+"""Run Debian's unattended upgrade (apt-daily-upgrade.service) only during this node's turn.
 
-Its packages restart MariaDB and the cluster's daemons at once. So it begins when no deploy and no other node is at it and the whole
-cluster is well, and gives the turn on when this node is well again. A day on which that does not come is left out: the next one comes.
+The upgraded packages restart MariaDB and the cluster daemons immediately. The upgrade therefore starts only when no
+deploy or other node holds the lock and the whole cluster is healthy. It releases the lock when this node is healthy
+again. If the turn does not come, the node skips that day's upgrade.
 """
 
 import os
@@ -19,15 +20,16 @@ __all__ = ["Values", "main"]
 DEBIANS = ("/usr/lib/apt/apt.systemd.daily", "install")  # apt-daily-upgrade.service(8)
 PROGRAM = Path("/usr/bin/unattended-upgrade")
 WHO, TURN = "unattended-upgrades", "WEBHA_TURN"
-# Seconds until the day is left out: each of the others may take an hour, and the timer spreads them over one.
+# The day's upgrade is skipped after this wait. Each other node may take an hour, and the timer spreads their starts
+# over another hour.
 LONGEST = 6 * 3600.0
 PAUSE = 30.0
-WELL = 1800.0  # seconds for this node to be well after it
+WELL = 1800.0  # for this node to be healthy again after the upgrade
 
 
 def main(values: Values) -> None:
-    """Wait for this node's turn, and have Debian's program do its work."""
-    if not PROGRAM.exists():  # then it upgrades nothing
+    """Wait for this node's turn, and then run Debian's daily upgrade."""
+    if not PROGRAM.exists():  # without unattended-upgrade, the command upgrades nothing
         subprocess.run(DEBIANS, check=False)
         return
     reason = in_turn(values, lambda: subprocess.run(DEBIANS, check=False, env=os.environ | {TURN: "1"}), LONGEST)
@@ -36,38 +38,42 @@ def main(values: Values) -> None:
 
 
 def in_turn(
-    values: Values, work: Callable[[], object], seconds: float, wanted: Callable[[], bool] = lambda: True
+    values: Values, work: Callable[[], object], seconds: float, should_keep_waiting: Callable[[], bool] = lambda: True
 ) -> str:
-    """Do the ``work`` in this node's turn; after so many ``seconds`` say why it did not come. ``wanted``: whether to go on waiting."""
-    end, said = time.monotonic() + seconds, ""
+    """Wait for this node's turn and run ``work``; return an empty string, or why the turn did not come.
+
+    The wait ends after ``seconds``, or as soon as ``should_keep_waiting`` returns False.
+    """
+    deadline, last_reason = time.monotonic() + seconds, ""
     while reason := _attempt(values, work):
-        if reason != said:
+        if reason != last_reason:
             print(f"waiting: {reason}", flush=True)
-        if time.monotonic() > end or not wanted():
+        if time.monotonic() > deadline or not should_keep_waiting():
             left_out.note(reason)
             return reason
-        said = reason
+        last_reason = reason
         time.sleep(PAUSE)
     left_out.note("")
     return ""
 
 
 def _attempt(values: Values, work: Callable[[], object]) -> str:
-    """Do the work if it is this node's turn; else say what keeps it from that."""
-    if found := health.problems(values):
-        return "; ".join(found)
+    """Run ``work`` if the cluster is healthy and the lock is free; otherwise return the reason."""
+    if problems := health.problems(values):
+        return "; ".join(problems)
     try:
         with lock.one_node_at_a_time(WHO, "Debian's security updates"):
-            # Again: who had the turn before may have changed something since.
-            if found := health.problems(values):
-                return "; ".join(found)
+            # Check again, because the previous holder of the lock may have changed something.
+            if problems := health.problems(values):
+                return "; ".join(problems)
             print("this node's turn", flush=True)
-            # At a shutdown, which an upgrade may ask for, what runs comes to its end, as Debian's unit has it, and nothing is waited for after it.
-            ending: list[int] = []
-            signal.signal(signal.SIGTERM, lambda number, _: ending.append(number))
+            # An upgrade may trigger a shutdown. On SIGTERM, let the running work finish, as Debian's unit does, and
+            # skip the health wait after it.
+            received_signals: list[int] = []
+            signal.signal(signal.SIGTERM, lambda number, _: received_signals.append(number))
             work()
             try:
-                health.wait(lambda: [] if ending else health.problems(values), WELL, "this node to be well again")
+                health.wait(lambda: [] if received_signals else health.problems(values), WELL, "this node to be well again")
             except UpkeepError as error:
                 print(f"{error}: the other nodes wait with their upgrades", flush=True)
     except (lock.LockedError, OSError) as error:

@@ -1,23 +1,23 @@
-"""What the programs of planned work know of their node and its cluster."""
+"""The configuration and the error type that the planned maintenance programs share."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
 class Values:
-    """What the programs of planned work know of their node and its cluster."""
+    """The details of this node and its cluster that the planned maintenance programs need."""
 
     name: str
-    nodes: dict[str, str]  # name to address
+    nodes: dict[str, str]  # maps each node's name to its address
     vip: str
     volume: str
     brick: str
     root: str
-    unit: str  # the docroot's mount
-    health_port: int  # where Apache tells what it does
-    site: str  # its name for visitors
-    https: int  # 1: it is served over TLS
+    unit: str  # systemd mount unit of the docroot
+    health_port: int  # port of Apache's server-status page
+    site: str  # the site's public host name
+    https: int  # 1 if the site is served over TLS
 
 
 class UpkeepError(Exception):
-    """Why planned work cannot go on, in a sentence."""
+    """A problem that stops planned maintenance; the message gives the reason."""
