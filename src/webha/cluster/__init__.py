@@ -1,4 +1,7 @@
-"""Corosync and Pacemaker: membership, quorum, resources (§2.3): its typed state and its decisions, which know nothing of pyinfra."""
+"""The Corosync and Pacemaker layer: membership, quorum and resources (§2.3 of the how-to).
+
+Its state and decision modules do not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
 

@@ -1,4 +1,7 @@
-"""What an administrator left in Pacemaker that keeps it from looking after our resources, each with the command that ends it."""
+"""Detection of manual changes that keep Pacemaker from managing this project's resources.
+
+Each message includes the command that undoes the change.
+"""
 
 from collections.abc import Collection
 
@@ -6,98 +9,103 @@ from webha.cluster.state import INFINITY, Peer, Placement
 from webha_node.ready import PART
 
 
-def administration(peer: Peer, ours: Collection[str]) -> list[str]:
-    """Say what an administrator left in Pacemaker that keeps it from looking after the resources ``ours``, each with the command that ends it."""
-    return [*_switched_off(peer, ours), *(sentence for sentence, _ in _placed(peer, ours))]
+def administration(peer: Peer, resource_ids: Collection[str]) -> list[str]:
+    """Describe the manual changes that keep Pacemaker from managing ``resource_ids``.
 
-
-def forbidden(peer: Peer, everywhere: str, once: str) -> list[str]:
-    """Say which of that keeps the cloned resource ``everywhere`` from running on every node, or ``once`` from running at all.
-
-    A move does not: where its node is away another one takes over; nor does a ban of ``once`` from one node.
+    Each message includes the command that undoes the change.
     """
-    ours = (everywhere, f"{everywhere}-clone", once)
-    bans = (sentence for sentence, one in _placed(peer, ours) if one.ban and one.resource != once)
-    return [*_switched_off(peer, ours), *bans]
+    return [*_switched_off(peer, resource_ids), *(message for message, _ in _placed(peer, resource_ids))]
 
 
-def _switched_off(peer: Peer, ours: Collection[str]) -> list[str]:
-    """Say what is switched off, or lacks its ticket: the cluster, a node or a resource."""
+def forbidden(peer: Peer, cloned_id: str, singleton_id: str) -> list[str]:
+    """Describe the manual changes that keep the two resources from running where they must.
+
+    The clone ``cloned_id`` must run on every node, and ``singleton_id`` on any one node. A move does not block either,
+    because another node takes over when the target is down. Neither does a ban of ``singleton_id`` from one node.
+    """
+    resource_ids = (cloned_id, f"{cloned_id}-clone", singleton_id)
+    bans = (message for message, placement in _placed(peer, resource_ids) if placement.ban and placement.resource != singleton_id)
+    return [*_switched_off(peer, resource_ids), *bans]
+
+
+def _switched_off(peer: Peer, resource_ids: Collection[str]) -> list[str]:
+    """Describe what is disabled or lacks its ticket: the whole cluster, a node or a resource."""
     status = peer.status
     if status is None:
         return []
-    found = []
+    problems = []
     if status.maintenance:
-        found.append(
+        problems.append(
             "maintenance-mode is on, so failed resources are neither restarted nor moved: crm configure property maintenance-mode=false"
         )
     if status.stopped:
-        found.append("stop-all-resources is on: crm configure property stop-all-resources=false")
+        problems.append("stop-all-resources is on: crm configure property stop-all-resources=false")
     if status.asymmetric:
-        found.append(
+        problems.append(
             "symmetric-cluster is off, so resources run only where a constraint allows it: crm configure property symmetric-cluster=true"
         )
-    found += [
-        f"{one.name} is in standby: crm node online {one.name}"
-        for one in status.nodes
-        if one.standby and one.name not in peer.notes
+    problems += [
+        f"{node.name} is in standby: crm node online {node.name}"
+        for node in status.nodes
+        if node.standby and node.name not in peer.notes
     ]
-    found += [
+    problems += [
         f"{name} is out of service for planned work since {since}: tasks/back.py --data node={name} brings it back"
         for name, since in sorted(peer.notes.items())
     ]
-    resting = {one.name for one in status.nodes if one.maintenance}
-    found += [f"{name} is in maintenance: crm node ready {name}" for name in sorted(resting)]
-    for identity in sorted({one.id.partition(":")[0] for one in status.resources} & set(ours)):
-        ones = status.instances(identity)
-        if any(one.stopped for one in ones):
-            found.append(f"{identity} was stopped by an administrator: crm resource start {identity}")
-        if not status.maintenance and any(not one.managed and not set(one.nodes) & resting for one in ones):
-            found.append(
-                f"{identity} is unmanaged, so Pacemaker neither moves nor restarts it: crm resource manage {identity}"
+    nodes_in_maintenance = {node.name for node in status.nodes if node.maintenance}
+    problems += [f"{name} is in maintenance: crm node ready {name}" for name in sorted(nodes_in_maintenance)]
+    for resource_id in sorted({resource.id.partition(":")[0] for resource in status.resources} & set(resource_ids)):
+        instances = status.instances(resource_id)
+        if any(instance.stopped for instance in instances):
+            problems.append(f"{resource_id} was stopped by an administrator: crm resource start {resource_id}")
+        if not status.maintenance and any(not instance.managed and not set(instance.nodes) & nodes_in_maintenance for instance in instances):
+            problems.append(
+                f"{resource_id} is unmanaged, so Pacemaker neither moves nor restarts it: crm resource manage {resource_id}"
             )
-    found += [
-        f"{one.resource} needs the ticket {one.ticket}, which is not granted ({one.id}): "
-        f"crm_ticket --ticket {one.ticket} --grant, or crm configure delete {one.id}"
-        for one in peer.tickets
-        if one.resource in ours and one.ticket not in status.granted
+    problems += [
+        f"{constraint.resource} needs the ticket {constraint.ticket}, which is not granted ({constraint.id}): "
+        f"crm_ticket --ticket {constraint.ticket} --grant, or crm configure delete {constraint.id}"
+        for constraint in peer.tickets
+        if constraint.resource in resource_ids and constraint.ticket not in status.granted
     ]
-    return found
+    return problems
 
 
-def _placed(peer: Peer, ours: Collection[str]) -> list[tuple[str, Placement]]:
-    """Say what places a resource whatever is ready, each beside the constraint that does.
+def _placed(peer: Peer, resource_ids: Collection[str]) -> list[tuple[str, Placement]]:
+    """Return a (message, constraint) pair for each location constraint that overrides readiness.
 
-    Of what a person wrote himself: a preference of a resource that runs once, by more than readiness weighs; a ban of one that is to
-    run everywhere. Any other is a wish of his that readiness beats, or goes by.
+    Constraints left by ``crm_resource --move`` or ``--ban`` always count. Of the hand-written ones, two kinds count: a
+    preference for a single-instance resource whose score outweighs the readiness score, and a ban of a resource that
+    must run on every node. Any other constraint is outweighed by readiness or is compatible with it.
     """
     status = peer.status
     if status is None:
         return []
-    left = [
+    overrides = [
         (
-            f"{one.resource} must {'not ' if one.ban else ''}run on {one.node} ({one.id}), whether that node is ready or not: crm resource clear {one.resource}",
-            one,
+            f"{placement.resource} must {'not ' if placement.ban else ''}run on {placement.node} ({placement.id}), whether that node is ready or not: crm resource clear {placement.resource}",
+            placement,
         )
-        for one in (*peer.preferences, *status.bans)
-        if one.id.startswith("cli-") and one.resource in ours and one.node
+        for placement in (*peer.preferences, *status.bans)
+        if placement.id.startswith("cli-") and placement.resource in resource_ids and placement.node
     ]
-    everywhere = {one for one in ours if len(status.instances(one.removesuffix("-clone"))) > 1}
-    left += [
+    cloned_ids = {resource_id for resource_id in resource_ids if len(status.instances(resource_id.removesuffix("-clone"))) > 1}
+    overrides += [
         (
-            f"{one.resource} prefers {one.node} by {'INFINITY' if one.score == INFINITY else one.score} ({one.id}), which outweighs "
-            f"whether a node is ready: crm configure delete {one.id}, or a score below {PART}",
-            one,
+            f"{placement.resource} prefers {placement.node} by {'INFINITY' if placement.score == INFINITY else placement.score} ({placement.id}), which outweighs "
+            f"whether a node is ready: crm configure delete {placement.id}, or a score below {PART}",
+            placement,
         )
-        for one in peer.preferences
-        if not one.id.startswith("cli-") and one.resource in {*ours} - everywhere and one.score >= PART
+        for placement in peer.preferences
+        if not placement.id.startswith("cli-") and placement.resource in {*resource_ids} - cloned_ids and placement.score >= PART
     ]
-    left += [
+    overrides += [
         (
-            f"{one.resource} must not run on {one.node} ({one.id}), whether that node is ready or not: crm configure delete {one.id}",
-            one,
+            f"{placement.resource} must not run on {placement.node} ({placement.id}), whether that node is ready or not: crm configure delete {placement.id}",
+            placement,
         )
-        for one in status.bans
-        if not one.id.startswith("cli-") and one.resource in everywhere and one.score <= -INFINITY
+        for placement in status.bans
+        if not placement.id.startswith("cli-") and placement.resource in cloned_ids and placement.score <= -INFINITY
     ]
-    return left
+    return overrides

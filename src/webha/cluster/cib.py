@@ -1,9 +1,9 @@
-"""The cluster information base: what is configured, and the same with our objects as they should be.
+"""Parsing of Pacemaker's cluster information base (CIB), and merging of managed objects into it.
 
-The comparison is made on the XML rather than through crmsh, whose ``assist weak-bond`` adds a new pair at every call,
-whose prompts need answers and whose exit code is 0 on errors (docs/decisions/0004-cib.md). What an administrator adds,
-resources, meta attributes (target-role) or parameters that are not named here, stays as it is; our resources' operations are ours, and
-one that was switched off is put back.
+The comparison works on the XML, not through crmsh: its ``assist weak-bond`` adds a new pair on every call, its prompts
+need answers, and it exits with 0 on errors (docs/decisions/0004-cib.md). Whatever an administrator adds is preserved:
+resources, meta attributes (target-role) and parameters that are not named here. The operations of managed resources are
+fully managed, so a disabled one is restored.
 """
 
 from collections.abc import Iterable, Mapping
@@ -17,7 +17,7 @@ from webha.ground.forms import AsJson
 
 @dataclass(frozen=True)
 class Operation:
-    """A resource operation; ``interval`` "0s" for start and stop."""
+    """An operation of a Pacemaker resource; ``interval`` is "0s" for start and stop."""
 
     name: str
     timeout: str
@@ -26,7 +26,7 @@ class Operation:
 
 @dataclass(frozen=True)
 class Primitive:
-    """A primitive resource. ``agent`` is ``class:provider:type``."""
+    """A primitive Pacemaker resource; ``agent`` has the form ``class:provider:type``."""
 
     id: str
     agent: str
@@ -36,7 +36,10 @@ class Primitive:
 
 @dataclass(frozen=True)
 class Clone:
-    """The primitive ``of``, active on every node at once; other resources see its instance of their own node."""
+    """A clone resource, which runs the primitive named in ``of`` on every node at once.
+
+    The clone is interleaved: other resources depend only on the instance on their own node.
+    """
 
     id: str
     of: str
@@ -44,7 +47,7 @@ class Clone:
 
 @dataclass(frozen=True)
 class Colocation:
-    """``resource`` runs only where ``with_resource`` runs (score INFINITY)."""
+    """A constraint that lets ``resource`` run only where ``with_resource`` runs (score INFINITY)."""
 
     id: str
     resource: str
@@ -53,7 +56,7 @@ class Colocation:
 
 @dataclass(frozen=True)
 class Order:
-    """``first`` is started before ``then`` and stopped after it (Mandatory)."""
+    """A mandatory constraint that starts ``first`` before ``then`` and stops it after ``then``."""
 
     id: str
     first: str
@@ -62,7 +65,10 @@ class Order:
 
 @dataclass(frozen=True)
 class Preference:
-    """``resource`` prefers the node whose attribute ``attribute``, a number, is highest; none of them is forbidden."""
+    """A constraint that makes ``resource`` prefer the node with the highest ``attribute`` value.
+
+    The node attribute is a number. No node is banned.
+    """
 
     id: str
     resource: str
@@ -74,7 +80,10 @@ Constraint = Colocation | Order | Preference
 
 @dataclass(frozen=True)
 class Wanted:
-    """What we own in the CIB; everything else is somebody else's. ``gone``: ids that were ours once."""
+    """The desired state of the managed objects in the CIB; all other objects are left alone.
+
+    ``gone`` lists the ids of formerly managed objects, which are removed.
+    """
 
     properties: Mapping[str, str] = field(default_factory=dict)
     resource_defaults: Mapping[str, str] = field(default_factory=dict)
@@ -82,7 +91,7 @@ class Wanted:
     clones: tuple[Clone, ...] = ()
     constraints: tuple[Constraint, ...] = ()
     gone: tuple[str, ...] = ()
-    # Properties for a cluster that has no resource yet, as far as nobody has set them.
+    # Initial properties, applied only while the cluster has no resources and only if they are not set yet.
     first_properties: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -95,7 +104,7 @@ class Cib(AsJson):
 
 
 def parse(text: str) -> Cib:
-    """Read ``cibadmin --query``. Raises ValueError for anything that is no CIB."""
+    """Parse the output of ``cibadmin --query``; raise ValueError if the XML is not a CIB."""
     root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only command)
     configuration = root.find("configuration")
     if root.tag != "cib" or configuration is None:
@@ -103,32 +112,38 @@ def parse(text: str) -> Cib:
     return Cib(f"{root.get('admin_epoch')}.{root.get('epoch')}", ET.tostring(configuration, encoding="unicode"))
 
 
-def merged(cib: Cib, wanted: Wanted) -> tuple[str, list[str]]:
-    """Return the configuration with ``wanted`` in it, and a line for each object that differs (none: nothing to do)."""
+def merged(cib: Cib, desired: Wanted) -> tuple[str, list[str]]:
+    """Merge ``desired`` into the CIB, and return the new configuration XML and a list of changes.
+
+    The list has one line for each object that differs. It is empty if there is nothing to do.
+    """
     root = ET.fromstring(cib.configuration)  # noqa: S314
-    before = references.identities(root)
-    taken = set(before)
+    ids_before = references.identities(root)
+    used_ids = set(ids_before)
     changes: list[str] = []
-    if properties := {**_unset(root, wanted.first_properties), **wanted.properties}:
-        found = _set(_section(root, "crm_config"), "cluster_property_set", "cib-bootstrap-options", taken)
-        _set_pairs(found, properties, changes, taken)
-    if wanted.resource_defaults:
-        found = _set(_section(root, "rsc_defaults"), "meta_attributes", "rsc-options", taken)
-        _set_pairs(found, wanted.resource_defaults, changes, taken)
-    changes += [f"{line} is no more" for line in references.removed(root, wanted.gone)]
-    for primitive in wanted.primitives:
-        _put_primitive(root, primitive, changes, taken)
-    for clone in wanted.clones:
-        _put_clone(root, clone, changes, taken)
-    for one in wanted.constraints:
-        _put(_section(root, "constraints"), constraint(one), changes)
-    # Somebody's tag of an operation that is another one now.
-    references.removed(root, before - references.identities(root))
+    if properties := {**_unset(root, desired.first_properties), **desired.properties}:
+        nvpair_set = _set(_section(root, "crm_config"), "cluster_property_set", "cib-bootstrap-options", used_ids)
+        _set_pairs(nvpair_set, properties, changes, used_ids)
+    if desired.resource_defaults:
+        nvpair_set = _set(_section(root, "rsc_defaults"), "meta_attributes", "rsc-options", used_ids)
+        _set_pairs(nvpair_set, desired.resource_defaults, changes, used_ids)
+    changes += [f"{line} is no more" for line in references.removed(root, desired.gone)]
+    for primitive in desired.primitives:
+        _put_primitive(root, primitive, changes, used_ids)
+    for clone in desired.clones:
+        _put_clone(root, clone, changes, used_ids)
+    for desired_constraint in desired.constraints:
+        _put(_section(root, "constraints"), constraint(desired_constraint), changes)
+    # Remove references to objects that were replaced above, such as a foreign tag on an operation.
+    references.removed(root, ids_before - references.identities(root))
     return ET.tostring(root, encoding="unicode"), changes
 
 
 def without(cib: Cib, ids: Iterable[str]) -> tuple[str, list[str]]:
-    """Return the configuration without the objects ``ids`` and all that is about them alone, and a line for each thing that goes."""
+    """Remove the objects ``ids`` from the CIB, and return the new XML and a line per removed object.
+
+    Objects that refer only to removed ones, such as their constraints, are removed too.
+    """
     root = ET.fromstring(cib.configuration)  # noqa: S314
     removed = references.removed(root, ids)
     return ET.tostring(root, encoding="unicode"), removed
@@ -137,141 +152,145 @@ def without(cib: Cib, ids: Iterable[str]) -> tuple[str, list[str]]:
 def _unset(root: ET.Element, properties: Mapping[str, str]) -> dict[str, str]:
     if root.find("resources/*") is not None:
         return {}
-    there = {one.get("name") for one in root.iterfind("crm_config//nvpair")}
-    return {name: value for name, value in properties.items() if name not in there}
+    existing_names = {nvpair.get("name") for nvpair in root.iterfind("crm_config//nvpair")}
+    return {name: value for name, value in properties.items() if name not in existing_names}
 
 
 def _section(root: ET.Element, name: str) -> ET.Element:
-    found = root.find(name)
-    return found if found is not None else ET.SubElement(root, name)
+    section = root.find(name)
+    return section if section is not None else ET.SubElement(root, name)
 
 
-def _new(identity: str, taken: set[str]) -> str:
-    """Return an id that nothing has, as near to ``identity`` as can be."""
-    while identity in taken:
-        identity += "-webha"
-    taken.add(identity)
-    return identity
+def _new(element_id: str, used_ids: set[str]) -> str:
+    """Reserve and return an unused id: ``element_id``, with "-webha" appended as often as needed."""
+    while element_id in used_ids:
+        element_id += "-webha"
+    used_ids.add(element_id)
+    return element_id
 
 
-def _set(parent: ET.Element, tag: str, identity: str, taken: set[str]) -> ET.Element:
-    """Find the first set of name-value pairs that always holds and is no reference to another's, or put one first."""
-    for found in parent.findall(tag):
-        if found.get("id-ref") is None and found.find("rule") is None:
-            return found
-    made = ET.Element(tag, id=_new(identity, taken))
-    parent.insert(0, made)
-    return made
+def _set(parent: ET.Element, tag: str, element_id: str, used_ids: set[str]) -> ET.Element:
+    """Return the first nvpair set that has no rule and no ``id-ref``, or insert a new one at the top."""
+    for existing_set in parent.findall(tag):
+        if existing_set.get("id-ref") is None and existing_set.find("rule") is None:
+            return existing_set
+    new_set = ET.Element(tag, id=_new(element_id, used_ids))
+    parent.insert(0, new_set)
+    return new_set
 
 
-def _set_pairs(pairs: ET.Element, values: Mapping[str, str], changes: list[str], taken: set[str]) -> None:
+def _set_pairs(pairs: ET.Element, values: Mapping[str, str], changes: list[str], used_ids: set[str]) -> None:
     for name, value in values.items():
-        pair = next((one for one in pairs.findall("nvpair") if one.get("name") == name), None)
+        pair = next((nvpair for nvpair in pairs.findall("nvpair") if nvpair.get("name") == name), None)
         if pair is None:
-            ET.SubElement(pairs, "nvpair", id=_new(f"{pairs.get('id')}-{name}", taken), name=name, value=value)
+            ET.SubElement(pairs, "nvpair", id=_new(f"{pairs.get('id')}-{name}", used_ids), name=name, value=value)
             changes.append(f"{name}={value} (was not set)")
         elif pair.get("value") != value:
             changes.append(f"{name}={value} (was {pair.get('value')})")
             pair.set("value", value)
 
 
-def _put_primitive(root: ET.Element, wanted: Primitive, changes: list[str], taken: set[str]) -> None:
+def _put_primitive(root: ET.Element, desired: Primitive, changes: list[str], used_ids: set[str]) -> None:
     resources = _section(root, "resources")
-    standard, provider, kind = wanted.agent.split(":")
-    found = next((one for one in resources.iter("primitive") if one.get("id") == wanted.id), None)
-    known = found is not None
-    if found is None:
-        found = ET.SubElement(resources, "primitive", id=wanted.id)
-        changes.append(f"{wanted.id} is not there")
-    before = deepcopy(found)
-    found.attrib.update({"class": standard, "provider": provider, "type": kind})
-    found.attrib.pop("template", None)
-    attributes = _set(found, "instance_attributes", f"{wanted.id}-instance_attributes", taken)
-    _set_pairs(attributes, wanted.parameters, [], taken)
-    _put_operations(found, wanted, taken)
-    if known and not _same(before, found):
-        changes.append(f"{wanted.id} differs")
+    standard, provider, agent_type = desired.agent.split(":")
+    primitive = next((element for element in resources.iter("primitive") if element.get("id") == desired.id), None)
+    existed = primitive is not None
+    if primitive is None:
+        primitive = ET.SubElement(resources, "primitive", id=desired.id)
+        changes.append(f"{desired.id} is not there")
+    before = deepcopy(primitive)
+    primitive.attrib.update({"class": standard, "provider": provider, "type": agent_type})
+    primitive.attrib.pop("template", None)
+    attributes = _set(primitive, "instance_attributes", f"{desired.id}-instance_attributes", used_ids)
+    _set_pairs(attributes, desired.parameters, [], used_ids)
+    _put_operations(primitive, desired, used_ids)
+    if existed and not _same(before, primitive):
+        changes.append(f"{desired.id} differs")
 
 
-def _put_operations(primitive: ET.Element, wanted: Primitive, taken: set[str]) -> None:
+def _put_operations(primitive: ET.Element, desired: Primitive, used_ids: set[str]) -> None:
     operations = primitive.find("operations")
     if operations is None:
         operations = ET.SubElement(primitive, "operations")
-    listed = {(one.get("name"), one.get("interval"), one.get("timeout")) for one in operations if not _off(one)}
-    if listed == {(op.name, op.interval, op.timeout) for op in wanted.operations}:
+    enabled_operations = {(op_element.get("name"), op_element.get("interval"), op_element.get("timeout")) for op_element in operations if not _off(op_element)}
+    if enabled_operations == {(op.name, op.interval, op.timeout) for op in desired.operations}:
         return
     operations.attrib.pop("id-ref", None)
-    for one in list(operations):
-        operations.remove(one)
-        taken -= references.identities(one)
-    for op in wanted.operations:
-        identity = _new(f"{wanted.id}-{op.name}-{op.interval}", taken)
-        ET.SubElement(operations, "op", id=identity, name=op.name, interval=op.interval, timeout=op.timeout)
+    for op_element in list(operations):
+        operations.remove(op_element)
+        used_ids -= references.identities(op_element)
+    for op in desired.operations:
+        element_id = _new(f"{desired.id}-{op.name}-{op.interval}", used_ids)
+        ET.SubElement(operations, "op", id=element_id, name=op.name, interval=op.interval, timeout=op.timeout)
 
 
 def _off(operation: ET.Element) -> bool:
-    """Whether somebody switched the operation off: disabled, without a consequence, or meant for a resource that does not run."""
-    said = {**operation.attrib, **{one.get("name", ""): one.get("value", "") for one in operation.iter("nvpair")}}
+    """Return True if a resource operation has been made ineffective.
+
+    That is the case if it is disabled, its failure has no consequence, or it applies to a role other than Started.
+    """
+    attributes = {**operation.attrib, **{nvpair.get("name", ""): nvpair.get("value", "") for nvpair in operation.iter("nvpair")}}
     return (
-        said.get("enabled", "true").lower() in ("false", "no", "off", "n", "0")
-        or said.get("on-fail") in ("ignore", "block")
-        or said.get("role", "Started") != "Started"
+        attributes.get("enabled", "true").lower() in ("false", "no", "off", "n", "0")
+        or attributes.get("on-fail") in ("ignore", "block")
+        or attributes.get("role", "Started") != "Started"
     )
 
 
-# Without "requires" Pacemaker stops each instance on a node that has no quorum, one that is about to step aside among them (Pacemaker
-# Explained, "Resource Meta-Attributes"). It may run everywhere: what only one node may have is colocated with it, and does need quorum.
+# Without "requires", Pacemaker stops the instance on any node that has no quorum, including a node that is about to
+# isolate itself (Pacemaker Explained, "Resource Meta-Attributes"). The clone is safe to run everywhere: the resource
+# that only one node may run is colocated with it, and that resource does require quorum.
 _OF_CLONES = {"interleave": "true", "requires": "nothing"}
 
 
-def _put_clone(root: ET.Element, wanted: Clone, changes: list[str], taken: set[str]) -> None:
-    """Wrap the primitive where it stands; what an administrator set on a clone that is there stays."""
+def _put_clone(root: ET.Element, desired: Clone, changes: list[str], used_ids: set[str]) -> None:
+    """Create or update a clone and move its primitive into it, keeping an administrator's settings."""
     resources = _section(root, "resources")
-    clone = next((one for one in resources.iter("clone") if one.get("id") == wanted.id), None)
-    new = clone is None
+    clone = next((element for element in resources.iter("clone") if element.get("id") == desired.id), None)
+    is_new = clone is None
     if clone is None:
-        clone = ET.SubElement(resources, "clone", id=wanted.id)
-        changes.append(f"{wanted.id} is not there")
-    attributes = _set(clone, "meta_attributes", f"{wanted.id}-meta_attributes", taken)
+        clone = ET.SubElement(resources, "clone", id=desired.id)
+        changes.append(f"{desired.id} is not there")
+    attributes = _set(clone, "meta_attributes", f"{desired.id}-meta_attributes", used_ids)
     differing: list[str] = []
-    _set_pairs(attributes, _OF_CLONES, differing, taken)
+    _set_pairs(attributes, _OF_CLONES, differing, used_ids)
     for parent in list(resources.iter()):
         for child in list(parent):
-            if parent is not clone and child.tag == "primitive" and child.get("id") == wanted.of:
+            if parent is not clone and child.tag == "primitive" and child.get("id") == desired.of:
                 parent.remove(child)
                 clone.append(child)
-                differing.append(wanted.of)
-    if differing and not new:
-        changes.append(f"{wanted.id} differs")
+                differing.append(desired.of)
+    if differing and not is_new:
+        changes.append(f"{desired.id} differs")
 
 
-def constraint(wanted: Constraint) -> ET.Element:
-    if isinstance(wanted, Colocation):
+def constraint(desired: Constraint) -> ET.Element:
+    if isinstance(desired, Colocation):
         return ET.Element(
             "rsc_colocation",
-            {"id": wanted.id, "score": "INFINITY", "rsc": wanted.resource, "with-rsc": wanted.with_resource},
+            {"id": desired.id, "score": "INFINITY", "rsc": desired.resource, "with-rsc": desired.with_resource},
         )
-    if isinstance(wanted, Order):
+    if isinstance(desired, Order):
         return ET.Element(
-            "rsc_order", {"id": wanted.id, "kind": "Mandatory", "first": wanted.first, "then": wanted.then}
+            "rsc_order", {"id": desired.id, "kind": "Mandatory", "first": desired.first, "then": desired.then}
         )
-    location = ET.Element("rsc_location", {"id": wanted.id, "rsc": wanted.resource})
-    rule = ET.SubElement(location, "rule", {"id": f"{wanted.id}-rule", "score-attribute": wanted.attribute})
-    defined = {"id": f"{wanted.id}-defined", "attribute": wanted.attribute, "operation": "defined"}
+    location = ET.Element("rsc_location", {"id": desired.id, "rsc": desired.resource})
+    rule = ET.SubElement(location, "rule", {"id": f"{desired.id}-rule", "score-attribute": desired.attribute})
+    defined = {"id": f"{desired.id}-defined", "attribute": desired.attribute, "operation": "defined"}
     ET.SubElement(rule, "expression", defined)
     return location
 
 
-def _put(parent: ET.Element, wanted: ET.Element, changes: list[str]) -> None:
-    """Put an object that is ours as a whole."""
-    found = next((one for one in parent if one.get("id") == wanted.get("id")), None)
-    if found is not None and _same(found, wanted):
+def _put(parent: ET.Element, desired: ET.Element, changes: list[str]) -> None:
+    """Add a fully managed element to ``parent``, replacing one with the same id if it differs."""
+    existing = next((child for child in parent if child.get("id") == desired.get("id")), None)
+    if existing is not None and _same(existing, desired):
         return
-    if found is not None:
-        parent.remove(found)
-    parent.append(wanted)
-    changes.append(f"{wanted.get('id')} {'is not there' if found is None else 'differs'}")
+    if existing is not None:
+        parent.remove(existing)
+    parent.append(desired)
+    changes.append(f"{desired.get('id')} {'is not there' if existing is None else 'differs'}")
 
 
-def _same(one: ET.Element, other: ET.Element) -> bool:
-    return ET.canonicalize(ET.tostring(one), strip_text=True) == ET.canonicalize(ET.tostring(other), strip_text=True)
+def _same(first: ET.Element, second: ET.Element) -> bool:
+    return ET.canonicalize(ET.tostring(first), strip_text=True) == ET.canonicalize(ET.tostring(second), strip_text=True)

@@ -1,9 +1,9 @@
-"""Corosync's configuration: corosync.conf as dotted keys, what it says of the cluster, and how its settings get in force."""
+"""Parsing of corosync.conf, and the settings that can be changed while Corosync runs."""
 
-SHIPPED_NAME = "debian"  # the one-node cluster that Debian's corosync package configures
+SHIPPED_NAME = "debian"  # the single-node cluster that Debian's corosync package configures
 
-# What corosync takes over from a changed file with `corosync-cfgtool -R`, without leaving the membership
-# (corosync.conf(5)); anything else is in force only after a restart.
+# Settings that `corosync-cfgtool -R` reloads without the node leaving the membership (corosync.conf(5)). All others
+# take effect only after a restart.
 RELOADABLE = (
     "totem.token",
     "totem.token_coefficient",
@@ -12,29 +12,30 @@ RELOADABLE = (
     "totem.crypto_hash",
     "totem.interface.knet_ping_timeout",
     "logging.",
-    # knet takes nodes in and lets them go (exec/totemconfig.c, compute_and_set_totempg_interfaces), and votequorum counts anew
-    # (exec/votequorum.c, votequorum_refresh_config). A number keeps its address (check_things_have_not_changed).
+    # knet adds and removes nodes at run time (exec/totemconfig.c, compute_and_set_totempg_interfaces), and votequorum
+    # recounts the votes (exec/votequorum.c, votequorum_refresh_config). The address of a node id cannot change
+    # (check_things_have_not_changed).
     "nodelist.",
     "quorum.expected_votes",
 )
-# What all nodes must have alike to see each other at all: a node restarted with the new value would stand alone.
+# Settings that must match on all nodes for them to see each other. A node restarted with a new value would be isolated.
 ALIKE = ("totem.cluster_name", "totem.transport", "totem.interface.")
 
 
 def flatten(configuration: str) -> dict[str, str]:
-    """Return corosync.conf as dotted keys; the n-th ``node`` of the nodelist is ``nodelist.node.n``."""
+    """Parse corosync.conf into dotted keys; the n-th ``node`` section becomes ``nodelist.node.n``."""
     values: dict[str, str] = {}
     path: list[str] = []
-    count = 0
+    node_count = 0
     for raw in configuration.splitlines():
         line = raw.split("#", 1)[0].strip()
         if line.endswith("{"):
             section = line[:-1].strip()
             if section == "node":
-                section, count = f"node.{count}", count + 1
+                section, node_count = f"node.{node_count}", node_count + 1
             path.append(section)
         elif line == "}":
-            del path[-1:]  # a brace too many is corosync's to refuse, not ours to stumble over
+            del path[-1:]  # tolerate an extra closing brace; rejecting it is Corosync's job
         elif ":" in line:
             key, _, value = line.partition(":")
             values[".".join([*path, key.strip()])] = value.strip()
@@ -42,18 +43,18 @@ def flatten(configuration: str) -> dict[str, str]:
 
 
 def numbered(configuration: str) -> dict[int, tuple[str, str]]:
-    """Return the nodes of a corosync.conf, name and address, by their numbers, the lowest first."""
+    """Return each node's (name, address) from corosync.conf, keyed and sorted by node id."""
     values = flatten(configuration)
-    found = {}
-    for key, number in values.items():
-        if key.startswith("nodelist.") and key.endswith(".nodeid") and number.isdigit():
-            node = key.removesuffix("nodeid")
-            found[int(number)] = values.get(f"{node}name", ""), values.get(f"{node}ring0_addr", "")
-    return dict(sorted(found.items()))
+    nodes_by_id = {}
+    for key, node_id in values.items():
+        if key.startswith("nodelist.") and key.endswith(".nodeid") and node_id.isdigit():
+            key_prefix = key.removesuffix("nodeid")
+            nodes_by_id[int(node_id)] = values.get(f"{key_prefix}name", ""), values.get(f"{key_prefix}ring0_addr", "")
+    return dict(sorted(nodes_by_id.items()))
 
 
 def ring(configuration: str) -> tuple[tuple[str, str], ...]:
-    """Return the nodes of a corosync.conf, name and address, in the order of their numbers."""
+    """Return each node's (name, address) from corosync.conf, in the order of the node ids."""
     return tuple(numbered(configuration).values())
 
 

@@ -1,4 +1,4 @@
-"""What may be decided of a node's cluster membership: whose it is, which key, how a configuration gets in force, what is missing."""
+"""Decisions about cluster membership: ownership, the Corosync key, reloads and missing nodes."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -13,61 +13,67 @@ from webha.vip import manifest as vip
 
 @dataclass(frozen=True)
 class ClusterVerdict(Verdict):
-    """A decision; ``source``: the node whose key is carried; ``differing``: the settings that changed."""
+    """A verdict with the node to copy the key from (``source``) and the changed settings."""
 
     source: str | None = None
     differing: tuple[str, ...] = ()
 
 
-def misplaced(status: CrmStatus, everywhere: str, once: str, names: tuple[str, ...]) -> list[str]:
-    """Say what keeps the resource ``everywhere`` from being active on all ``names`` and ``once`` on one; empty: nothing does."""
-    found = [
-        f"{identity} is configured nowhere: run tasks/vip.py"
-        for identity in (once, everywhere)
-        if not status.instances(identity)
+def misplaced(status: CrmStatus, cloned_id: str, singleton_id: str, names: tuple[str, ...]) -> list[str]:
+    """Describe why the resources are not running where they should; return [] if they are.
+
+    The clone ``cloned_id`` must be active on all nodes in ``names``, and ``singleton_id`` on exactly one node.
+    """
+    problems = [
+        f"{resource_id} is configured nowhere: run tasks/vip.py"
+        for resource_id in (singleton_id, cloned_id)
+        if not status.instances(resource_id)
     ]
-    if found:
-        return found
-    holders = sorted(status.places(once))
-    if len(holders) != 1:
-        found.append(f"{once} runs {'on ' + ' and '.join(holders) if holders else 'nowhere'}: crm_mon -1rf")
-    missing = [name for name in names if name not in status.places(everywhere)]
+    if problems:
+        return problems
+    active_nodes = sorted(status.places(singleton_id))
+    if len(active_nodes) != 1:
+        problems.append(f"{singleton_id} runs {'on ' + ' and '.join(active_nodes) if active_nodes else 'nowhere'}: crm_mon -1rf")
+    missing = [name for name in names if name not in status.places(cloned_id)]
     if missing:
-        found.append(f"{everywhere} does not run on {', '.join(missing)}: crm_mon -1rf")
-    found += [
-        f"{one.id} {'is blocked' if one.blocked else 'has failed'} on {', '.join(one.nodes) or 'a node'}: crm_mon -1rf"
-        for one in status.instances(once) + status.instances(everywhere)
-        if one.failed or one.blocked
+        problems.append(f"{cloned_id} does not run on {', '.join(missing)}: crm_mon -1rf")
+    problems += [
+        f"{instance.id} {'is blocked' if instance.blocked else 'has failed'} on {', '.join(instance.nodes) or 'a node'}: crm_mon -1rf"
+        for instance in status.instances(singleton_id) + status.instances(cloned_id)
+        if instance.failed or instance.blocked
     ]
-    return found
+    return problems
 
 
-def classify_existing_cluster(peer: Peer | None, wanted: str, peers: Peers | None = None) -> Verdict:  # noqa: PLR0911 (one return a case)
-    """Decide about a cluster that is already on the node: ours stays, Debian's shipped one goes, any other is refused.
+def classify_existing_cluster(peer: Peer | None, desired_name: str, peers: Peers | None = None) -> Verdict:  # noqa: PLR0911  # one return per case
+    """Decide whether a node's existing cluster is kept (managed), removed (Debian's) or refused.
 
-    Ours is, under the wanted name where anything of it lives, what our corosync.conf says; and where that file was lost (a person's
-    edit, dpkg's question answered with the package's) what else proves it, with ``peers``, all nodes: it is put back then. One that
-    runs as Debian's meanwhile is stopped first; its copy of the configuration goes where another node has that of the cluster.
+    A cluster is managed if this project wrote its corosync.conf. If it is running or has a CIB, it must also be named
+    ``desired_name``. The file may have been lost, through a manual edit or by accepting the package's version at dpkg's
+    prompt. Other evidence counts then, including the state of all nodes in ``peers``, and the file is restored.
+
+    A managed cluster that has meanwhile started as Debian's default cluster is stopped first. Its CIB is discarded only
+    if another node runs the real cluster.
     """
     if peer is None:
         return refuse("cannot read the state of Corosync on this node")
     names = {name for name in (cluster_name(peer.configuration), cluster_name(peer.running_configuration)) if name}
-    lives = peer.runs or peer.has_cib
-    foreign = sorted(names - {wanted, SHIPPED_NAME})
-    if foreign and (lives or not peer.wrote):
+    is_in_use = peer.runs or peer.has_cib
+    foreign = sorted(names - {desired_name, SHIPPED_NAME})
+    if foreign and (is_in_use or not peer.wrote):
         return refuse(
-            f"this node belongs to the cluster {foreign[0]!r}, not to {wanted!r}: remove it from that cluster first, or set cluster_name"
+            f"this node belongs to the cluster {foreign[0]!r}, not to {desired_name!r}: remove it from that cluster first, or set cluster_name"
         )
-    ours = _proved(peer, wanted, peers or {})
-    if not ours and (words := _theirs(peer)):
-        return refuse(words)
-    if SHIPPED_NAME not in names or wanted == SHIPPED_NAME or not lives:
-        lost = ours and not peer.wrote
-        return Verdict("nothing", _LOST if lost else "no other cluster on this node")
-    runs = cluster_name(peer.running_configuration or peer.configuration) if peer.runs else None
-    if ours and (runs == wanted or (peer.agent and not peer.runs)):
+    is_managed = _proved(peer, desired_name, peers or {})
+    if not is_managed and (problem := _theirs(peer)):
+        return refuse(problem)
+    if SHIPPED_NAME not in names or desired_name == SHIPPED_NAME or not is_in_use:
+        is_conf_lost = is_managed and not peer.wrote
+        return Verdict("nothing", _LOST if is_conf_lost else "no other cluster on this node")
+    running_name = cluster_name(peer.running_configuration or peer.configuration) if peer.runs else None
+    if is_managed and (running_name == desired_name or (peer.agent and not peer.runs)):
         return Verdict("nothing", _LOST)
-    if peer.agent and ours and not any(one is not None and one.runs_ours(wanted) for one in (peers or {}).values()):
+    if peer.agent and is_managed and not any(other_peer is not None and other_peer.runs_ours(desired_name) for other_peer in (peers or {}).values()):
         return Verdict("stop", "Debian's default one-node cluster runs here with our resources")
     return Verdict("remove", "Debian's default one-node cluster is on this node")
 
@@ -75,21 +81,26 @@ def classify_existing_cluster(peer: Peer | None, wanted: str, peers: Peers | Non
 _LOST = "the cluster is ours, but its corosync.conf was lost or changed: it is restored"
 
 
-def _proved(peer: Peer, wanted: str, peers: Peers) -> bool:
-    """Whether the cluster on the node is ours: by its file, by what runs, by our agent in the CIB, or by a key that another node has
-    beside our file.
+def _proved(peer: Peer, desired_name: str, peers: Peers) -> bool:
+    """Return True if there is proof that this project created the cluster on the node.
+
+    Proof is a managed corosync.conf (on disk or running), this project's resource agent in the CIB, or a key that
+    matches the key of a node with a managed corosync.conf.
     """
-    if peer.wrote or peer.runs_ours(wanted) or peer.agent:
+    if peer.wrote or peer.runs_ours(desired_name) or peer.agent:
         return True
-    known = [
-        one for one in peers.values() if one is not None and one.wrote and cluster_name(one.configuration) == wanted
+    managed_peers = [
+        other_peer for other_peer in peers.values() if other_peer is not None and other_peer.wrote and cluster_name(other_peer.configuration) == desired_name
     ]
-    return peer.key is not None and any(one.key == peer.key for one in known)
+    return peer.key is not None and any(other_peer.key == peer.key for other_peer in managed_peers)
 
 
 def _theirs(peer: Peer) -> str:
-    """Say what of a cluster that is not proved ours keeps this node out; empty: nothing, it is the package's own at most."""
-    foreign = [one for one in peer.resources if one not in vip.OBJECTS]
+    """Describe why an unmanaged cluster on the node blocks the deploy.
+
+    Return "" if the node has at most the Debian package's default cluster.
+    """
+    foreign = [resource_id for resource_id in peer.resources if resource_id not in vip.OBJECTS]
     if foreign:
         return f"this node has a cluster with resources that pyinfra-webha did not make ({', '.join(foreign)}): delete them there first"
     if not peer.shipped and (peer.configuration or peer.runs):
@@ -103,24 +114,24 @@ def _theirs(peer: Peer) -> str:
 
 
 def key(peers: Peers) -> ClusterVerdict:
-    """Decide where the ring's key comes from: the one that is there, else made once; two different ones are refused."""
+    """Decide whether to copy an existing Corosync key or generate one; refuse if the keys differ."""
     unknown = sorted(name for name, peer in peers.items() if peer is None)
     if unknown:
         return ClusterVerdict("refuse", f"cannot tell whether {', '.join(unknown)} has a Corosync key, so none is made")
-    holders = {name: peer.key for name, peer in peers.items() if peer is not None and peer.key}
-    if len(set(holders.values())) > 1:
+    key_by_node = {name: peer.key for name, peer in peers.items() if peer is not None and peer.key}
+    if len(set(key_by_node.values())) > 1:
         return ClusterVerdict(
             "refuse",
-            f"{', '.join(sorted(holders))} have different Corosync keys: on the node with the wrong one, stop Corosync and remove "
+            f"{', '.join(sorted(key_by_node))} have different Corosync keys: on the node with the wrong one, stop Corosync and remove "
             "/etc/corosync/authkey, then run this again",
         )
-    if holders:
-        return ClusterVerdict("carry", f"all nodes use the key of {min(holders)}", source=min(holders))
+    if key_by_node:
+        return ClusterVerdict("carry", f"all nodes use the key of {min(key_by_node)}", source=min(key_by_node))
     return ClusterVerdict("make", "no node has a key")
 
 
-def in_force(peer: Peer | None) -> ClusterVerdict:  # noqa: PLR0911 (one return a case)
-    """Decide how the configuration on disk gets in force: ``nothing``, ``start``, ``reload`` or ``restart``."""
+def in_force(peer: Peer | None) -> ClusterVerdict:  # noqa: PLR0911  # one return per case
+    """Decide how to activate corosync.conf: ``nothing``, ``start``, ``reload`` or ``restart``."""
     if peer is None:
         return ClusterVerdict("refuse", "cannot read the state of Corosync on this node")
     if not peer.runs:
@@ -139,8 +150,8 @@ def in_force(peer: Peer | None) -> ClusterVerdict:  # noqa: PLR0911 (one return 
 
 
 def _differing(before: str, after: str) -> tuple[str, ...]:
-    one, other = flatten(before), flatten(after)
-    return tuple(sorted(name for name in one.keys() | other.keys() if one.get(name) != other.get(name)))
+    old_settings, new_settings = flatten(before), flatten(after)
+    return tuple(sorted(name for name in old_settings.keys() | new_settings.keys() if old_settings.get(name) != new_settings.get(name)))
 
 
 def _alike(setting: str) -> bool:
@@ -155,38 +166,39 @@ def _together(differing: Iterable[str]) -> str:
 
 
 def _ours(peers: Peers) -> list[Peer]:
-    return [one for one in peers.values() if one is not None and (one.runs_what_we_wrote or one.wrote)]
+    return [peer for peer in peers.values() if peer is not None and (peer.runs_what_we_wrote or peer.wrote)]
 
 
 def numbers(peers: Peers, nodes: Iterable[Node]) -> dict[int, Node]:
-    """Return the ``nodes`` by Corosync's numbers, the lowest first: a node keeps its own for as long as it keeps its address.
+    """Assign a Corosync node id to each of ``nodes``, and return them keyed and sorted by id.
 
-    A new one gets the lowest that no node of the running cluster has: Corosync gives no number another address while it runs.
+    A node keeps its id as long as it keeps its address. A new node gets the lowest id that the running cluster does not
+    use, because Corosync cannot change the address of an id while it runs.
     """
-    texts = [one.running_configuration if one.runs_what_we_wrote else one.configuration for one in _ours(peers)]
-    known = {number: node for text in texts for number, node in numbered(text or "").items()}
-    own = {node: number for number, node in known.items()}
-    free = (number for number in count(1) if number not in known)
-    return dict(sorted((own.get((one.name, one.address)) or next(free), one) for one in nodes))
+    configurations = [peer.running_configuration if peer.runs_what_we_wrote else peer.configuration for peer in _ours(peers)]
+    nodes_by_id = {node_id: node for text in configurations for node_id, node in numbered(text or "").items()}
+    id_by_node = {node: node_id for node_id, node in nodes_by_id.items()}
+    free_ids = (node_id for node_id in count(1) if node_id not in nodes_by_id)
+    return dict(sorted((id_by_node.get((inventory_node.name, inventory_node.address)) or next(free_ids), inventory_node) for inventory_node in nodes))
 
 
 def other_nodes(peers: Mapping[str, Peer | None], nodes: Iterable[Node]) -> list[str]:
-    """Say that the cluster of ours that runs is not of the inventory's ``nodes``, with its addresses."""
-    wanted = tuple((node.name, node.address) for node in nodes)
-    found = [
+    """Describe where the running cluster's node names and addresses differ from the inventory."""
+    inventory_nodes = tuple((node.name, node.address) for node in nodes)
+    problems = [
         f"{name}: cannot tell whether a cluster runs there, and of which nodes: systemctl status corosync"
         for name, peer in peers.items()
         if peer is None
     ]
-    rings: dict[tuple[tuple[str, str], ...], list[str]] = {}
+    names_by_nodelist: dict[tuple[tuple[str, str], ...], list[str]] = {}
     for name, peer in peers.items():
         if peer is not None and peer.runs_what_we_wrote and peer.running_configuration:
-            rings.setdefault(ring(peer.running_configuration), []).append(name)
-    return found + [
-        f"the running cluster on {', '.join(names)} consists of {_listed(theirs)}, but the inventory has {_listed(wanted)}: correct "
+            names_by_nodelist.setdefault(ring(peer.running_configuration), []).append(name)
+    return problems + [
+        f"the running cluster on {', '.join(names)} consists of {_listed(running_nodes)}, but the inventory has {_listed(inventory_nodes)}: correct "
         f"inventory.py, or run '{CHANGE}': it takes new machines in, and lets those leave that are off"
-        for theirs, names in rings.items()
-        if theirs and set(theirs) != set(wanted)
+        for running_nodes, names in names_by_nodelist.items()
+        if running_nodes and set(running_nodes) != set(inventory_nodes)
     ]
 
 
@@ -194,46 +206,49 @@ def _listed(nodes: Iterable[tuple[str, str]]) -> str:
     return ", ".join(f"{name} ({address})" for name, address in nodes)
 
 
-def not_alike(peers: Mapping[str, Peer | None], wanted: str) -> list[str]:
-    """Say which settings of the corosync.conf ``wanted`` a node that runs cannot be given while the others run."""
-    found = []
+def not_alike(peers: Mapping[str, Peer | None], desired_conf: str) -> list[str]:
+    """Describe the changes in ``desired_conf`` that cannot be applied one node at a time."""
+    problems = []
     for name, peer in peers.items():
         if peer is not None and peer.runs_what_we_wrote and peer.running_configuration:
-            differing = [one for one in _differing(peer.running_configuration, wanted) if _alike(one)]
-            found += [f"{name}: {_together(differing)}"] if differing else []
-    return found
+            differing = [setting for setting in _differing(peer.running_configuration, desired_conf) if _alike(setting)]
+            problems += [f"{name}: {_together(differing)}"] if differing else []
+    return problems
 
 
 def former(peer: Peer | None, names: Iterable[str]) -> list[str]:
-    """Return by what Pacemaker knows the nodes that are not online and no longer Corosync's: the name, the number of one whose name is another's."""
+    """Return the offline nodes that Pacemaker still lists although Corosync no longer has them.
+
+    A node is returned by name, or by node id if a current node in ``names`` now has its name.
+    """
     if peer is None or peer.status is None or not peer.running_configuration:
         return []
-    there = {str(number) for number in numbered(peer.running_configuration)}
-    gone = [one for one in peer.status.nodes if one.id not in there and not one.online]
-    return [one.id if one.name in names else one.name for one in gone]
+    corosync_ids = {str(node_id) for node_id in numbered(peer.running_configuration)}
+    departed = [node for node in peer.status.nodes if node.id not in corosync_ids and not node.online]
+    return [node.id if node.name in names else node.name for node in departed]
 
 
 def strangers(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
-    known = status.nodes if status is not None else ()
-    return [f"{one.name} is not in the inventory" for one in known if one.name not in names]
+    crm_nodes = status.nodes if status is not None else ()
+    return [f"{node.name} is not in the inventory" for node in crm_nodes if node.name not in names]
 
 
 def offline(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
-    """Say what keeps ``names`` from being one quorate cluster of just these nodes."""
+    """Describe why the nodes in ``names`` do not form one quorate cluster without other members."""
     if status is None:
         return ["Pacemaker does not answer"]
-    found = [
-        f"{name} is not online" for name in names if not any(one.name == name and one.online for one in status.nodes)
+    problems = [
+        f"{name} is not online" for name in names if not any(node.name == name and node.online for node in status.nodes)
     ]
-    found += strangers(status, names)
+    problems += strangers(status, names)
     if not status.quorate:
-        found.append("no quorum")
+        problems.append("no quorum")
     if status.dc is None:
-        found.append("no coordinator (DC) yet")
-    return found
+        problems.append("no coordinator (DC) yet")
+    return problems
 
 
-def foreign_data(peers: Mapping[str, Peer | None], wanted: str) -> list[str]:
-    """Say which node is another Corosync cluster's, or cannot be asked."""
-    verdicts = {name: classify_existing_cluster(peer, wanted, peers) for name, peer in peers.items()}
+def foreign_data(peers: Mapping[str, Peer | None], desired_name: str) -> list[str]:
+    """Describe each node that belongs to a foreign Corosync cluster or cannot be queried."""
+    verdicts = {name: classify_existing_cluster(peer, desired_name, peers) for name, peer in peers.items()}
     return [f"{name}: {verdict.reason}" for name, verdict in verdicts.items() if verdict.action == "refuse"]

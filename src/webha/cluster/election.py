@@ -1,7 +1,7 @@
-"""Which step waits for Pacemaker's first coordinator.
+"""The choice of which deploy step waits for Pacemaker to elect its first coordinator (DC).
 
-A new cluster listens for one for 20 s before it elects one (pacemaker-controld(7), dc-deadtime). The volume and the site need none, so a whole
-deploy makes them meanwhile, and its last step waits.
+A new cluster listens for an existing DC for 20 s before it elects one (pacemaker-controld(7), dc-deadtime). The volume
+and the site do not need a DC, so a full deploy sets them up in the meantime and waits in its last step.
 """
 
 from collections.abc import Iterable
@@ -12,9 +12,9 @@ from webha.run import context
 
 
 def leave_to_the_last_step() -> None:
-    """Say that tasks/vip.py follows tasks/cluster.py in this run."""
-    first: Any = context.members()[0]
-    first.vip_follows = True
+    """Record that tasks/vip.py follows tasks/cluster.py in this run and will wait for the election."""
+    first_host: Any = context.members()[0]
+    first_host.vip_follows = True
 
 
 def last_step_waits() -> bool:
@@ -22,5 +22,8 @@ def last_step_waits() -> bool:
 
 
 def is_postponed(peers: Iterable[Peer | None]) -> bool:
-    """Whether nothing before the last step needs a coordinator: no node has had a part in a cluster of ours, so none serves."""
-    return last_step_waits() and all(one and not (one.wrote or one.runs_what_we_wrote or one.agent) for one in peers)
+    """Return True if waiting for the DC election can be left to the deploy's last step.
+
+    That requires that no node has ever been in a managed cluster, so that none is serving the site.
+    """
+    return last_step_waits() and all(peer and not (peer.wrote or peer.runs_what_we_wrote or peer.agent) for peer in peers)

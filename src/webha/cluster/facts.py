@@ -1,4 +1,4 @@
-"""Corosync, Pacemaker and their configuration on one node."""
+"""Facts about Corosync, Pacemaker and their configuration on one node."""
 
 from shlex import quote
 from typing import ClassVar
@@ -14,7 +14,7 @@ KEY = "/etc/corosync/authkey"
 CONFIGURATION = "/etc/corosync/corosync.conf"
 RUNNING_KEY = "/run/webha/corosync.authkey.sha256"
 RUNNING_CONFIGURATION = "/run/webha/corosync.conf"
-CIB = "/var/lib/pacemaker/cib/cib.xml"  # as it was last written
+CIB = "/var/lib/pacemaker/cib/cib.xml"  # the CIB as Pacemaker last wrote it to disk
 
 
 def _text(path: str) -> str:
@@ -22,7 +22,15 @@ def _text(path: str) -> str:
 
 
 class Cluster(Probe[state.Peer]):
-    """One :class:`webha.cluster.state.Peer`; needs root. The key itself never leaves the node with this fact."""
+    """The state of Corosync and Pacemaker on a node, as a :class:`webha.cluster.state.Peer`.
+
+    Requires root. The fact contains only a digest of the Corosync key, never the key itself.
+
+    Example::
+
+        host.get_fact(Cluster)
+        # ClusterNodeState(installed=True, corosync="active", pacemaker="active", has_cib=True, ...)
+    """
 
     statuses: ClassVar = {"installed": ABSENT, "status": ANY}
 
@@ -42,7 +50,10 @@ class Cluster(Probe[state.Peer]):
         )
 
     def answer(self, answers: probe.Answers) -> state.Peer:
-        """Files must be readable where they are; Pacemaker may be silent (status None)."""
+        """Build the node's state from the probe output; ``status`` is None if Pacemaker does not answer.
+
+        Files that exist must be readable.
+        """
         corosync, pacemaker = active_states(answers["units"])
         status = None
         if answers["status"].ok:
@@ -51,7 +62,7 @@ class Cluster(Probe[state.Peer]):
             except ParseError as error:
                 raise probe.ProbeError(f"crm_mon: {error}") from error
         try:
-            written = state.parse_cib(answers["cib"].text)
+            stored_cib = state.parse_cib(answers["cib"].text)
         except ParseError as error:
             raise probe.ProbeError(f"{CIB}: {error}") from error
         return state.Peer(
@@ -65,12 +76,18 @@ class Cluster(Probe[state.Peer]):
             has_cib=bool(answers["cib"].text),
             shipped=answers["shipped"].text.strip() == "yes",
             status=status,
-            **vars(written),
+            **vars(stored_cib),
         )
 
 
 class LiveCib(Probe[cib.Cib]):
-    """The CIB that the cluster runs. Unknown where Pacemaker does not answer."""
+    """The CIB of the running cluster, or None if Pacemaker does not answer.
+
+    Example::
+
+        host.get_fact(LiveCib)
+        # Cib(version="0.12", configuration="<configuration>...</configuration>")
+    """
 
     def command(self) -> str:
         return probe.script({"cib": "timeout 20 cibadmin --query"})
@@ -79,8 +96,8 @@ class LiveCib(Probe[cib.Cib]):
         return cib.parse(answers["cib"].text)
 
 
-# The site tells its own nodes by this header that it is the one (templates/apache/webha.conf.j2).
-# Whose certificate it is says nothing of whether the page is served.
+# The site identifies itself to its own nodes with the X-Webha-Site header (templates/apache/webha.conf.j2). The
+# certificate is not verified, because it says nothing about whether the page is served.
 LOOK_AT_PAGE = (
     f"{probe.CURL} -sk -b {CACHE_BYPASS} -o /dev/null "
     "-m {seconds} -w '%{{http_code}} %header{{x-webha-site}} %header{{x-webha-state}}' {url}"
@@ -88,7 +105,15 @@ LOOK_AT_PAGE = (
 
 
 class SitePage(Probe[state.Page]):
-    """What ``url`` answers this node with; status 0 where nothing answers within 15 s."""
+    """The HTTP response that this node gets from a URL; the status is 0 after a 15 s timeout.
+
+    + url: URL to request
+
+    Example::
+
+        host.get_fact(SitePage, url="http://192.0.2.10/")
+        # PageResponse(status=200, site="hacloud", state="")
+    """
 
     def command(self, url: str) -> str:
         return probe.script({"page": f"{LOOK_AT_PAGE.format(seconds=15, url=quote(url))} || true"})

@@ -1,4 +1,4 @@
-"""Corosync and Pacemaker: one key, one configuration, all nodes online (the document's §2.3.2)."""
+"""Operations that set up Corosync and Pacemaker and wait for the cluster (§2.3.2 of the how-to)."""
 
 from collections.abc import Generator, Iterable
 
@@ -31,23 +31,41 @@ _DIAGNOSIS = "timeout 10 crm_mon -1rf; journalctl -u corosync -u pacemaker -n 15
 
 @operation()
 def stray_removed(cluster_name: str, nodes: Iterable[str]) -> Commands:
-    """Own that no other cluster lives on this node: Debian's shipped one-node cluster "debian" is stopped and forgotten, but for a copy of
-    its configuration in /var/backups.
+    """Remove Debian's default single-node cluster "debian" from this node.
 
-    Ours that runs as that one, its corosync.conf lost, is stopped; its configuration stays where no other of the ``nodes`` has it.
-    Does nothing where the node is bare or ours; refuses where it belongs to somebody else's cluster.
+    The cluster is stopped and its CIB is deleted, after a copy has been saved in /var/backups. A managed cluster that
+    lost its corosync.conf and now runs as the default cluster is stopped too. Its CIB is kept unless another node runs
+    the real cluster.
+
+    Does nothing if the node has no cluster or a managed one. Fails if the node belongs to a foreign cluster.
+
+    + cluster_name: name of the managed cluster
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        remove_default_cluster(cluster_name="hacloud", nodes=["web1", "web2", "web3"])
     """
     peers = facts_of_all(Cluster, nodes)
     verdict = decisions.classify_existing_cluster(peers[host.name], cluster_name, peers)
     if is_due(verdict):
-        forget = f"; {COPY_CIB}; rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/ringid_*"
+        discard_cib = f"; {COPY_CIB}; rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/ringid_*"
         stop = "systemctl stop pacemaker.service corosync.service"
-        yield shell.script(stop if verdict.action == "stop" else stop + forget)
+        yield shell.script(stop if verdict.action == "stop" else stop + discard_cib)
 
 
 @operation()
 def key_made(nodes: Iterable[str]) -> Commands:
-    """Own that some node has the ring's key; for the first node only. Made once, where no node has one."""
+    """Generate the Corosync key if no node has one yet.
+
+    Run it on the first node only.
+
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        generate_authkey(nodes=["web1", "web2", "web3"])
+    """
     verdict = decisions.key(facts_of_all(Cluster, nodes))
     if verdict.action == "refuse":
         yield shell.refusal(verdict.reason)
@@ -61,13 +79,22 @@ def key_made(nodes: Iterable[str]) -> Commands:
 
 @operation()
 def key_carried(nodes: Iterable[str]) -> Commands:
-    """Own that this node has the key that the others have. It passes through this run's memory, never through a file here."""
+    """Copy the Corosync key from another node if this node does not have it.
+
+    The key passes through the control machine's memory and is never written to a file there.
+
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        copy_authkey(nodes=["web1", "web2", "web3"])
+    """
     peers = facts_of_all(Cluster, nodes)
     verdict = decisions.key(peers)
-    mine = peers[host.name]
-    if verdict.source is None or mine is None:
+    local_state = peers[host.name]
+    if verdict.source is None or local_state is None:
         yield shell.refusal(verdict.reason)
-    elif mine.key:
+    elif local_state.key:
         host.noop(verdict.reason)
     else:
         content = read_secret(verdict.source, KEY)
@@ -76,36 +103,44 @@ def key_carried(nodes: Iterable[str]) -> Commands:
 
 @operation()
 def key_rotated(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
-    """Give the ring another key on all ``nodes`` while it runs; for one node only. A verb: it always does.
+    """Replace the Corosync key on all nodes while the cluster is running.
 
-    The key comes to every node first; then corosync takes it on all of them in one reload of its own (corosync 3.1, knet). A run that
-    was cut off leaves a key on disk that does not run: the next one goes on with another.
+    Run it on one node only. It is not idempotent: every call generates a new key.
+
+    The key is first copied to every node. A single Corosync reload then activates it on all of them (Corosync 3.1,
+    knet). An interrupted run leaves a key on disk that is not in use; the next run replaces it with another new key.
+
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        rotate_authkey(nodes=["web1", "web2", "web3"])
     """
-    names, own = all_of(nodes), host.name
+    names, local_name = all_of(nodes), host.name
     peers = facts_of_all(Cluster, names)
-    if missing := [name for name, one in peers.items() if one is None or not one.runs]:
+    if missing := [name for name, peer in peers.items() if peer is None or not peer.runs]:
         raise shell.RefusedError(
             f"Corosync on {', '.join(missing)} is not running or does not answer: that node would keep the old key"
         )
-    if apart := [line for one in peers.values() if one is not None for line in decisions.offline(one.status, names)]:
-        raise shell.RefusedError(f"{'; '.join(dict.fromkeys(apart))}: an offline node would keep the old key")
+    if problems := [line for peer in peers.values() if peer is not None for line in decisions.offline(peer.status, names)]:
+        raise shell.RefusedError(f"{'; '.join(dict.fromkeys(problems))}: an offline node would keep the old key")
     all_nodes = Nodes()
 
-    def rotate() -> None:
-        def on(name: str, text: str, stdin: str | None = None) -> str:
-            return all_nodes.run(name, shell.script(text, KEY, stdin=stdin), 60)
+    def distribute_and_reload_key() -> None:
+        def run_on_node(name: str, script: str, stdin: str | None = None) -> str:
+            return all_nodes.run(name, shell.script(script, KEY, stdin=stdin), 60)
 
-        on(own, 'umask 077; corosync-keygen -k "$1.new" >/dev/null')
-        content = read_secret(own, f"{KEY}.new")
+        run_on_node(local_name, 'umask 077; corosync-keygen -k "$1.new" >/dev/null')
+        content = read_secret(local_name, f"{KEY}.new")
         for name in names:
-            on(name, 'umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"', stdin=content)
+            run_on_node(name, 'umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"', stdin=content)
         for name in names:
-            on(name, 'mv "$1.new" "$1"')
-        on(own, "corosync-cfgtool -R")
+            run_on_node(name, 'mv "$1.new" "$1"')
+        run_on_node(local_name, "corosync-cfgtool -R")
         for name in names:
-            on(name, _note_running())
+            run_on_node(name, _note_running())
 
-    if (yield from run_or_refuse(rotate, "{}: run this again".format)):
+    if (yield from run_or_refuse(distribute_and_reload_key, "{}: run this again".format)):
         yield _online(names, 60)
 
 
@@ -130,11 +165,19 @@ def _online(names: Iterable[str], seconds: int) -> StringCommand:
 
 @operation()
 def configuration_in_force(seconds: int = 120) -> Commands:
-    """Own that a running corosync runs the configuration on disk; run it for one node at a time.
+    """Make a running Corosync use the configuration on disk.
 
-    Reloads where corosync can take a change over while it runs (the token, say), else restarts this node's cluster
-    stack, resources moving away first. Does nothing where it runs that configuration, or does not run at all.
-    Refuses a changed key: nodes with different keys do not see each other, so it needs a stop of the whole cluster.
+    Run it on one node at a time. It reloads Corosync if the change allows that (the token timeout, for example).
+    Otherwise it restarts this node's cluster stack, after the resources have moved away. Does nothing if Corosync is
+    stopped or already uses this configuration.
+
+    Fails if the key has changed: nodes with different keys cannot see each other, so they cannot switch one at a time.
+
+    + seconds: how long to wait for the node to come back online after a restart
+
+    Example::
+
+        activate_configuration(seconds=120)
     """
     verdict = decisions.in_force(host.get_fact(Cluster))
     if verdict.action == "refuse":
@@ -156,24 +199,41 @@ def configuration_in_force(seconds: int = 120) -> Commands:
 
 @operation()
 def former_forgotten(nodes: Iterable[str]) -> Commands:
-    """Own that Pacemaker has no node that Corosync no longer has. Run it on every node: each has a memory of its own (crm_node(8), --remove)."""
-    former = decisions.former(host.get_fact(Cluster), all_of(nodes))
-    if not former:
+    """Remove the nodes from Pacemaker that are no longer in Corosync's nodelist.
+
+    Run it on every node, because each has its own node cache (crm_node(8), --remove).
+
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        remove_departed_nodes(nodes=["web1", "web2", "web3"])
+    """
+    departed = decisions.former(host.get_fact(Cluster), all_of(nodes))
+    if not departed:
         host.noop("Pacemaker knows the nodes that there are")
-    for one in former:
-        yield shell.run("crm_node", "--force", "--remove", one)
+    for node in departed:
+        yield shell.run("crm_node", "--force", "--remove", node)
 
 
 @operation()
 def online(nodes: Iterable[str], seconds: int = 120, wait: bool = True) -> Commands:
-    """Own that all nodes, and no others, are online in one quorate cluster with a coordinator; waits for it (without ``wait``: refuses).
+    """Wait until all nodes, and no others, are online in one quorate cluster with a coordinator (DC).
 
-    Does nothing where that is so already. Fails after ``seconds`` with what crm_mon shows.
+    Does nothing if they already are. On a timeout it fails with the output of crm_mon.
+
+    + nodes: names of all nodes in the cluster
+    + seconds: how long to wait
+    + wait: whether to wait; if False, fail at once when the cluster is not complete
+
+    Example::
+
+        wait_for_nodes_online(nodes=["web1", "web2", "web3"], seconds=120)
     """
     names = all_of(nodes)
     peer = host.get_fact(Cluster)
-    wrong = decisions.offline(peer.status if peer else None, names)
-    if not wrong:
+    problems = decisions.offline(peer.status if peer else None, names)
+    if not problems:
         host.noop("all nodes are online with quorum")
         return
     unknown = decisions.strangers(peer.status if peer else None, names)
@@ -182,28 +242,36 @@ def online(nodes: Iterable[str], seconds: int = 120, wait: bool = True) -> Comma
             "; ".join(unknown) + ": remove it with 'crm_node -R NAME --force', then run this again"
         )
     if not wait:
-        raise shell.RefusedError("; ".join(wrong) + ": run tasks/cluster.py first")
+        raise shell.RefusedError("; ".join(problems) + ": run tasks/cluster.py first")
     yield _online(names, seconds)
 
 
 def replace_configuration(live: cib.Cib, configuration: str) -> StringCommand:
-    """Return the command that puts ``configuration`` in place of ``live``, in one transaction."""
+    """Return the command that replaces the configuration of the ``live`` CIB in one transaction."""
     return shell.script(PATCH, live.version, stdin=configuration)
 
 
 @operation()
 def configured(wanted: cib.Wanted) -> Commands:
-    """Own the properties, resources and constraints of ``wanted`` in the CIB; for one node only.
+    """Manage properties, resources and constraints in Pacemaker's CIB.
 
-    Compares with the live CIB first and sends nothing where all is there. Everything of an administrator's own stays:
-    other resources, target-role, parameters not named here. Refuses where that is in the way: an object under a name of ours, a
-    clone, bundle or group around a resource of ours that cannot run as it should in there.
+    Run it on one node only. It compares with the live CIB first and sends nothing if there is no difference. An
+    administrator's additions are preserved: other resources, target-role, and parameters that are not named here.
+
+    Fails if a foreign object is in the way: one that uses a managed id, or a clone, bundle or group in which a managed
+    resource cannot run as intended.
+
+    + wanted: the managed properties, resources and constraints, as a ``DesiredCib``
+
+    Example::
+
+        cib_objects(wanted=DesiredCib(properties={"stonith-enabled": "false"}))
     """
     live = read_or_refuse(
         LiveCib, "Pacemaker does not answer, so its configuration cannot be read; run tasks/cluster.py first"
     )
-    if wrong := conflicts.unfit(live, wanted):
-        raise shell.RefusedError("; ".join(wrong))
+    if problems := conflicts.unfit(live, wanted):
+        raise shell.RefusedError("; ".join(problems))
     configuration, changes = cib.merged(live, wanted)
     if not changes:
         host.noop("the cluster's configuration is as it should be")
@@ -213,35 +281,47 @@ def configured(wanted: cib.Wanted) -> Commands:
 
 @operation()
 def running(everywhere: str, once: str, nodes: Iterable[str], seconds: int = 180) -> Commands:
-    """Own that the cloned resource ``everywhere`` is active on all ``nodes`` and ``once`` on one of them; waits for it.
+    """Wait until a cloned resource runs on all nodes and a second resource runs on exactly one.
 
-    Forgets failed actions first where they keep a resource stopped or blocked (their cause may be mended since).
-    What an administrator left in Pacemaker is said at the run's end; where that is what keeps them from running, it is refused at
-    once, with the command that ends it. Does nothing where all run as they should.
+    Does nothing if both already do. Otherwise it first cleans up failed actions, which can keep a resource stopped or
+    blocked after their cause has been fixed.
+
+    An administrator's manual overrides in Pacemaker are reported at the end of the run. If one of them keeps the
+    resources from running, the operation fails at once and names the command that undoes it.
+
+    + everywhere: id of the cloned primitive that must run on all nodes
+    + once: id of the resource that must run on exactly one node
+    + nodes: names of all nodes in the cluster
+    + seconds: how long to wait
+
+    Example::
+
+        wait_for_resources(everywhere="WebServer", once="HA_VIP", nodes=["web1", "web2", "web3"])
     """
     names = all_of(nodes)
     peer = host.get_fact(Cluster)
     if peer is None or peer.status is None:
         raise shell.RefusedError("Pacemaker does not answer; run tasks/cluster.py first")
-    left = administration.administration(peer, (everywhere, f"{everywhere}-clone", once))
-    for line in left:
+    overrides = administration.administration(peer, (everywhere, f"{everywhere}-clone", once))
+    for line in overrides:
         ending.say_at_end(line)
     if not decisions.misplaced(peer.status, everywhere, once, names):
         host.noop(f"{everywhere} runs on all nodes, {once} on {', '.join(peer.status.places(once))}")
         return
-    if forbidden := administration.forbidden(peer, everywhere, once):
-        raise shell.RefusedError("; ".join(forbidden))
+    if blockers := administration.forbidden(peer, everywhere, once):
+        raise shell.RefusedError("; ".join(blockers))
     for name in (everywhere, once):
         yield shell.run("crm_resource", "--cleanup", "--resource", name)
-    located = "timeout 10 crm_resource --resource {} --locate 2>/dev/null | grep -c ' running on: '"
-    # "running on" is said of one that only starts, too. Whoever asks for the address then waits 3 s for ARP to fail.
-    starts = f"timeout 10 crm_mon -1 --resource {once} 2>/dev/null | grep -q ' Starting '"
+    count_instances = "timeout 10 crm_resource --resource {} --locate 2>/dev/null | grep -c ' running on: '"
+    # crm_resource also prints "running on" for a resource that is still starting. A client that connects to the address
+    # at that point waits 3 s for ARP to fail.
+    is_starting = f"timeout 10 crm_mon -1 --resource {once} 2>/dev/null | grep -q ' Starting '"
     yield shell.until(
-        f'[ "$({located.format(everywhere)})" = {len(names)} ] && [ "$({located.format(once)})" = 1 ] && ! {starts}',
+        f'[ "$({count_instances.format(everywhere)})" = {len(names)} ] && [ "$({count_instances.format(once)})" = 1 ] && ! {is_starting}',
         seconds,
         f"{everywhere} to run on all nodes and {once} on one",
         _DIAGNOSIS,
-        # On loaded nodes Pacemaker runs one action at a time. Each has its own timeout.
+        # On busy nodes Pacemaker runs one action at a time, and each action has its own timeout.
         overtime="crm_resource --wait --timeout=10min >/dev/null 2>&1",
     )
 
@@ -256,33 +336,43 @@ def site_reachable(
     empty: bool = False,
     seconds: int = 60,
 ) -> Commands:
-    """Own that a page of ``site`` answers at ``address`` by each of the ``schemes`` (any status below 500), seen from this node; waits for it.
+    """Wait until this node gets a page of the site from an address, with any status below 500.
 
-    ``empty``: a site that still waits for its database answers with any status.
+    The site's maintenance page counts too. The summary at the end of the run names the node that has the address.
 
-    Tells the run's end which node has ``resource``, the address.
+    + address: address to request, usually the virtual IP
+    + resource: id of the Pacemaker resource that provides the address
+    + site: name that the site must send in its X-Webha-Site header
+    + schemes: URL schemes to check, "http" and/or "https"
+    + empty: whether the site may still lack its database, in which case any status is accepted
+    + seconds: how long to wait for each scheme
+
+    Example::
+
+        site_reachable(address="192.0.2.10", resource="HA_VIP", site="hacloud", schemes=["http", "https"])
     """
-    missing = []
+    failing_urls = []
     for url in (f"{scheme}://{address}/" for scheme in all_of(schemes)):
         page = host.get_fact(SitePage, url=url)
         if page is not None and page.is_in_maintenance(site):
             ending.say_at_end("The site is in maintenance mode: visitors get its maintenance page.")
         elif page is None or not page.served(site, empty):
-            missing.append(url)
-    for url in missing:
-        # A slow first page is waited for. Each abandoned request would go on rendering, and slow down the next one.
-        probe = LOOK_AT_PAGE.format(seconds=_FIRST_PAGE_TIMEOUT, url=f"--connect-timeout 15 {url}")
+            failing_urls.append(url)
+    for url in failing_urls:
+        # Wait for a slow first page instead of retrying. Each abandoned request would keep rendering and slow down the
+        # next one.
+        page_check = LOOK_AT_PAGE.format(seconds=_FIRST_PAGE_TIMEOUT, url=f"--connect-timeout 15 {url}")
         yield shell.until(
-            f'case "$({probe})" in [{"12345" if empty else "1234"}]??" {site} "*|"503 {site} maintenance") true;; *) false;; esac',
+            f'case "$({page_check})" in [{"12345" if empty else "1234"}]??" {site} "*|"503 {site} maintenance") true;; *) false;; esac',
             seconds,
             f"a page of this site at {url} (if another site answers there: run tasks/apache.py, then 'apachectl -S' on its holder)",
             f"{LOOK_AT_PAGE.format(seconds=15, url=url)}; {_DIAGNOSIS}",
         )
-    if not missing:
+    if not failing_urls:
         host.noop(f"a page of this site answers at {address}")
     peer = host.get_fact(Cluster)
     if peer is not None and peer.status is not None:
         ending.served(address, " and ".join(sorted(peer.status.places(resource))) or "no node")
 
 
-served = site_reachable  # its former name
+served = site_reachable  # former name, kept as an alias

@@ -1,7 +1,8 @@
-"""A change of the cluster's configuration on its way to Pacemaker."""
+"""The shell script that applies a configuration change to Pacemaker's CIB."""
 
-# As a patch, which Pacemaker applies in one transaction and refuses with 103, CRM_EX_OLD, where the CIB has another version meanwhile; a
-# section is replaced at any (patchset.c, cib_process_replace). What nodes and resources report counts as a version too: hence the tries.
+# The change is sent as a patch. Pacemaker applies a patch in one transaction, and rejects it with exit code 103
+# (CRM_EX_OLD) if the CIB version has changed in the meantime. Replacing a section would succeed at any version
+# (patchset.c, cib_process_replace). Status updates from nodes and resources also change the version, hence the retries.
 PATCH = r"""
 refused() { echo "pacemaker did not take the configuration" >&2; exit 1; }
 folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cd "$folder"; cat > wanted

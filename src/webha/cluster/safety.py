@@ -1,4 +1,4 @@
-"""The cluster's properties that decide whether two halves may serve at once, against those that the data want."""
+"""Checks of the Pacemaker properties that guard against split brain: quorum policy and fencing."""
 
 from collections.abc import Mapping
 
@@ -9,28 +9,31 @@ _COSTS = {
     "stonith-enabled": "whether a node that does not answer is switched off first",
 }
 
-_LEGACY = {"suicide": "fence"}  # Pacemaker's older word
+_LEGACY = {"suicide": "fence"}  # "suicide" is Pacemaker's older name for "fence"
 
 
-def properties(stonith_enabled: bool, others: Mapping[str, str]) -> dict[str, str]:
-    """Return the cluster's properties as the data ``stonith_enabled`` and ``cluster_properties`` want them."""
-    return {"stonith-enabled": str(stonith_enabled).lower(), **others}
+def properties(stonith_enabled: bool, other_properties: Mapping[str, str]) -> dict[str, str]:
+    """Return the Pacemaker properties for the settings ``stonith_enabled`` and ``cluster_properties``."""
+    return {"stonith-enabled": str(stonith_enabled).lower(), **other_properties}
 
 
-def unsafe(status: CrmStatus | None, wanted: Mapping[str, str]) -> list[str]:
-    """Say which of those properties somebody set otherwise, and that fencing is on without a device: nothing starts then."""
+def unsafe(status: CrmStatus | None, desired: Mapping[str, str]) -> list[str]:
+    """Describe the split-brain properties that differ from ``desired``, and fencing without a device.
+
+    With fencing enabled but no fencing device, Pacemaker starts no resources.
+    """
     if status is None:
         return []
-    found = []
-    for name, cost in _COSTS.items():
-        now = status.properties.get(name)
-        if name in wanted and now is not None and _LEGACY.get(now, now) != _LEGACY.get(wanted[name], wanted[name]):
-            found.append(
-                f"{name} is {now}, but the settings say {wanted[name]} ({cost}): run tasks/cluster.py, or correct the setting"
+    problems = []
+    for name, meaning in _COSTS.items():
+        current = status.properties.get(name)
+        if name in desired and current is not None and _LEGACY.get(current, current) != _LEGACY.get(desired[name], desired[name]):
+            problems.append(
+                f"{name} is {current}, but the settings say {desired[name]} ({meaning}): run tasks/cluster.py, or correct the setting"
             )
     if status.properties.get("stonith-enabled") == "true" and not status.fencing:
-        found.append(
+        problems.append(
             "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing: configure one, or "
             "crm configure property stonith-enabled=false"
         )
-    return found
+    return problems

@@ -1,4 +1,4 @@
-"""Corosync and Pacemaker: what a node says of its membership."""
+"""Data classes and parsers for the Corosync and Pacemaker state that a node reports."""
 
 import re
 from collections.abc import Mapping
@@ -13,23 +13,24 @@ from webha_node.attributes import NOTE
 
 @dataclass(frozen=True)
 class CrmNode:
-    """One node in crm_mon's eyes."""
+    """A cluster node as reported by crm_mon."""
 
     name: str
     online: bool
     standby: bool = False
     maintenance: bool = False
-    id: str = ""  # Corosync's number
+    id: str = ""  # Corosync node id
 
 
-INFINITY = 1_000_000  # Pacemaker's own: more than all else together
+INFINITY = 1_000_000  # Pacemaker's INFINITY score, which outweighs all other scores combined
 
 
 @dataclass(frozen=True)
 class Placement:
-    """A location constraint of a person's: ``resource`` prefers ``node`` by ``score``, or (``ban``) must not run there.
+    """An administrator's location constraint: a preference for a node, or a ban from it.
 
-    ``crm_resource --move`` and ``--ban`` leave such, with an id that begins with ``cli-``.
+    ``resource`` prefers ``node`` with ``score`` or, if ``ban`` is set, must not run there. ``crm_resource --move`` and
+    ``--ban`` create such constraints, with an id that starts with ``cli-``.
     """
 
     id: str
@@ -41,7 +42,7 @@ class Placement:
 
 @dataclass(frozen=True)
 class Ticket:
-    """A ticket constraint: ``resource`` runs only while ``ticket`` is granted."""
+    """A ticket constraint, which lets ``resource`` run only while ``ticket`` is granted."""
 
     id: str
     resource: str
@@ -50,7 +51,10 @@ class Ticket:
 
 @dataclass(frozen=True)
 class CrmResource:
-    """One resource instance: where it is active, and what is wrong with it. ``stopped``: its target-role, a person's wish."""
+    """A resource instance as reported by crm_mon, with the nodes on which it is active.
+
+    ``stopped`` means that an administrator has set its target-role to Stopped.
+    """
 
     id: str
     nodes: tuple[str, ...]
@@ -62,33 +66,35 @@ class CrmResource:
 
 @dataclass(frozen=True)
 class CrmStatus:
-    """What ``crm_mon`` shows of the whole cluster."""
+    """The status of the whole cluster as reported by ``crm_mon``."""
 
     dc: str | None
     quorate: bool
     nodes: tuple[CrmNode, ...]
     resources: tuple[CrmResource, ...] = ()
-    maintenance: bool = False  # the property maintenance-mode
-    stopped: bool = False  # stop-all-resources
+    maintenance: bool = False  # the maintenance-mode property is on
+    stopped: bool = False  # the stop-all-resources property is on
     bans: tuple[Placement, ...] = ()
-    asymmetric: bool = False  # nothing runs where no constraint says so: symmetric-cluster=false
-    granted: tuple[str, ...] = ()  # the tickets that are
-    properties: Mapping[str, str] = field(default_factory=dict)  # those that crm_mon tells
+    asymmetric: bool = False  # symmetric-cluster=false: resources run only where a constraint allows it
+    granted: tuple[str, ...] = ()  # ids of the granted tickets
+    properties: Mapping[str, str] = field(default_factory=dict)  # the cluster options that crm_mon reports
     fencing: bool = False  # a fencing device is configured
 
-    def instances(self, identity: str) -> tuple[CrmResource, ...]:
-        """Return the resource of that id; of a cloned one all its instances."""
-        return tuple(one for one in self.resources if one.id.partition(":")[0] == identity)
+    def instances(self, resource_id: str) -> tuple[CrmResource, ...]:
+        """Return the resource with the given id, or all its instances if it is cloned."""
+        return tuple(resource for resource in self.resources if resource.id.partition(":")[0] == resource_id)
 
-    def places(self, identity: str) -> set[str]:
-        return {node for one in self.instances(identity) for node in one.nodes}
+    def places(self, resource_id: str) -> set[str]:
+        return {node for resource in self.instances(resource_id) for node in resource.nodes}
 
 
 @dataclass(frozen=True)
 class Peer(AsJson):
-    """One node as probed. Digests and texts are None where the file is not there.
+    """The Corosync and Pacemaker state of one node.
 
-    ``running_*`` is what the running corosync was started with or last reloaded, noted by our drop-in.
+    ``corosync`` and ``pacemaker`` are the systemd states of the units, and ``key`` is the digest of the Corosync key.
+    Digests and file contents are None if the file does not exist. The ``running_*`` fields hold what Corosync was
+    started with or last reloaded, as recorded by this project's systemd drop-in.
     """
 
     installed: bool
@@ -99,27 +105,27 @@ class Peer(AsJson):
     configuration: str | None = None
     running_configuration: str | None = None
     has_cib: bool = False
-    resources: tuple[str, ...] = ()  # those of the CIB on disk
-    shipped: bool = False  # corosync.conf is the package's own, byte by byte
+    resources: tuple[str, ...] = ()  # ids of the resources in the CIB on disk
+    shipped: bool = False  # corosync.conf is byte for byte the Debian package's default
     status: CrmStatus | None = None
     preferences: tuple[Placement, ...] = ()
     tickets: tuple[Ticket, ...] = ()
-    agent: bool = False  # one of the resources is of our own agent
-    # Out of service for planned work: node to since when and why.
+    agent: bool = False  # at least one resource uses this project's resource agent
+    # Nodes that are out of service for planned work, each with a note that says since when and why.
     notes: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def wrote(self) -> bool:
-        """Whether corosync.conf says that it is ours."""
+        """True if corosync.conf starts with this project's header."""
         return HEADER in (self.configuration or "").partition("\n")[0]
 
     @property
     def runs_what_we_wrote(self) -> bool:
-        """Whether corosync runs a configuration that says that it is ours, whatever became of the file since."""
+        """True if Corosync is running with a managed configuration, even if the file has changed since."""
         return self.runs and HEADER in (self.running_configuration or "").partition("\n")[0]
 
     def runs_ours(self, name: str) -> bool:
-        """Whether corosync runs a configuration that says that it is ours, as the cluster ``name``."""
+        """Return True if Corosync is running with a managed configuration for the cluster ``name``."""
         return self.runs_what_we_wrote and cluster_name(self.running_configuration) == name
 
     @property
@@ -132,51 +138,57 @@ Peers = Mapping[str, Peer | None]
 
 @dataclass(frozen=True)
 class Page(AsJson):
-    """What answers at an address: the HTTP status (0: nothing does), and which site says that it is ours (empty: none)."""
+    """The result of requesting a page: the HTTP status and the site that answered.
+
+    ``status`` is 0 if nothing answered. ``site`` comes from the X-Webha-Site header and is empty without it.
+    """
 
     status: int
     site: str = ""
     state: str = ""  # the reason for a 503, from the header X-Webha-State
 
     def is_in_maintenance(self, site: str) -> bool:
-        """Whether ``site`` answers with its maintenance page."""
+        """Return True if the response is the maintenance page of ``site``."""
         return self.site == site and self.state == "maintenance"
 
     def served(self, site: str, empty: bool = False) -> bool:
-        """Whether it is a page of ``site``, whatever its status below 500; ``empty``: the site may have no database yet, and any will do."""
-        return 0 < self.status < (600 if empty else 500) and self.site == site  # from 500 on: the server's errors
+        """Return True if the response comes from ``site`` and has a status below 500.
+
+        With ``empty``, the site may not have a database yet, so any status is accepted.
+        """
+        return 0 < self.status < (600 if empty else 500) and self.site == site  # 5xx: server errors
 
 
 def parse_page(text: str) -> Page:
-    """Parse the status and, if present, the site's name and the reason for a 503."""
+    """Parse a page check's output: the HTTP status and, if present, site name and reason for a 503."""
     status, site, reason = [*text.strip().split(" ", 2), "", ""][:3]
     return Page(int(status or 0), site, reason)
 
 
 def parse_crm_mon(text: str) -> CrmStatus:
-    """Read ``crm_mon --one-shot --output-as=xml`` of Pacemaker 2.1 and 3.0."""
+    """Parse the output of ``crm_mon --one-shot --output-as=xml`` from Pacemaker 2.1 or 3.0."""
     root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only command)
     dc = root.find("summary/current_dc")
     nodes = tuple(
         CrmNode(
-            one.get("name", ""),
-            one.get("online") == "true" and one.get("pending") != "true",
-            one.get("standby") == "true",
-            one.get("maintenance") == "true",
-            one.get("id", ""),
+            node.get("name", ""),
+            node.get("online") == "true" and node.get("pending") != "true",
+            node.get("standby") == "true",
+            node.get("maintenance") == "true",
+            node.get("id", ""),
         )
-        for one in root.findall("nodes/node")
+        for node in root.findall("nodes/node")
     )
     resources = tuple(
         CrmResource(
-            one.get("id", ""),
-            tuple(node.get("name", "") for node in one.findall("node")) if one.get("active") == "true" else (),
-            one.get("failed") == "true",
-            one.get("blocked") == "true",
-            one.get("managed") != "false",
-            one.get("target_role", "").lower() == "stopped",
+            resource.get("id", ""),
+            tuple(node.get("name", "") for node in resource.findall("node")) if resource.get("active") == "true" else (),
+            resource.get("failed") == "true",
+            resource.get("blocked") == "true",
+            resource.get("managed") != "false",
+            resource.get("target_role", "").lower() == "stopped",
         )
-        for one in root.iter("resource")
+        for resource in root.iter("resource")
     )
     options = root.find("summary/cluster_options")
     properties = options.attrib if options is not None else {}
@@ -190,23 +202,23 @@ def parse_crm_mon(text: str) -> CrmStatus:
         properties.get("stop-all-resources") == "true",
         tuple(
             Placement(
-                one.get("id", ""),
-                one.get("resource", ""),
-                one.get("node", ""),
+                ban.get("id", ""),
+                ban.get("resource", ""),
+                ban.get("node", ""),
                 ban=True,
-                score=_score(one.get("weight")),
+                score=_score(ban.get("weight")),
             )
-            for one in root.findall("bans/ban")
+            for ban in root.findall("bans/ban")
         ),
         properties.get("symmetric-cluster") == "false",
-        tuple(one.get("id", "") for one in root.findall("tickets/ticket") if one.get("status") == "granted"),
+        tuple(ticket.get("id", "") for ticket in root.findall("tickets/ticket") if ticket.get("status") == "granted"),
         properties=dict(properties),
-        fencing=any(one.get("resource_agent", "").startswith("stonith:") for one in root.iter("resource")),
+        fencing=any(resource.get("resource_agent", "").startswith("stonith:") for resource in root.iter("resource")),
     )
 
 
 def _score(text: str | None) -> int:
-    """Read a score as Pacemaker does; 0 for what is none."""
+    """Parse a score the way Pacemaker does; return 0 if the text is not a score."""
     word = (text or "").upper().removeprefix("+")
     if word.removeprefix("-") == "INFINITY":
         return -INFINITY if word.startswith("-") else INFINITY
@@ -215,7 +227,10 @@ def _score(text: str | None) -> int:
 
 @dataclass(frozen=True)
 class Written:
-    """What the configuration on disk has: all resources, and whether one is of our own agent; where some are placed, and their tickets; ``notes``: as in :class:`Peer`."""
+    """A summary of the CIB on disk: resource ids, location preferences and ticket constraints.
+
+    The fields have the same meaning as in :class:`ClusterNodeState`.
+    """
 
     resources: tuple[str, ...] = ()
     agent: bool = False
@@ -224,43 +239,50 @@ class Written:
     notes: Mapping[str, str] = field(default_factory=dict)
 
 
-_RESOURCES = ("primitive", "template", "group", "clone", "master", "bundle")  # Pacemaker's schema, resources-*.rng
+_RESOURCES = ("primitive", "template", "group", "clone", "master", "bundle")  # from Pacemaker's resources-*.rng
 
 
 def parse_cib(text: str) -> Written:
-    """Read a CIB; of an empty text nothing. Raises ParseError for one that is damaged."""
+    """Summarize the XML of a CIB file; empty text gives an empty summary.
+
+    Raises ParseError if the XML is damaged.
+    """
     if not text.strip():
         return Written()
     root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only file)
-    resources = [one for one in root.iterfind("configuration/resources//*") if one.tag in _RESOURCES]
+    resources = [element for element in root.iterfind("configuration/resources//*") if element.tag in _RESOURCES]
     return Written(
-        tuple(one.get("id", "") for one in resources),
-        any(one.get("provider") == "webha" for one in resources),
+        tuple(element.get("id", "") for element in resources),
+        any(element.get("provider") == "webha" for element in resources),
         *_constraints(root.find("configuration/constraints")),
         notes={
-            node.get("uname", ""): one.get("value", "")
+            node.get("uname", ""): nvpair.get("value", "")
             for node in root.iterfind("configuration/nodes/node")
-            for one in node.iterfind("instance_attributes/nvpair")
-            if one.get("name") == NOTE
+            for nvpair in node.iterfind("instance_attributes/nvpair")
+            if nvpair.get("name") == NOTE
         },
     )
 
 
 def _constraints(root: ET.Element | None) -> tuple[tuple[Placement, ...], tuple[Ticket, ...]]:
-    """Read them. Of a rule those count that name one node for ever: a move for a time stays in the configuration when its time is over."""
+    """Parse the location preferences and ticket constraints in the CIB's constraints section.
+
+    A rule counts only if it names nodes without a time limit, because a temporary move stays in the configuration after
+    it has expired.
+    """
     if root is None:
         return (), ()
     placements = [
-        Placement(one.get("id", ""), resource, node, ban=False, score=score)
-        for one in root.findall("rsc_location")
-        for resource in _resources(one)
-        for node, score in _preferred(one)
+        Placement(constraint.get("id", ""), resource, node, ban=False, score=score)
+        for constraint in root.findall("rsc_location")
+        for resource in _resources(constraint)
+        for node, score in _preferred(constraint)
         if node and score > 0
     ]
     tickets = [
-        Ticket(one.get("id", ""), resource, one.get("ticket", ""))
-        for one in root.findall("rsc_ticket")
-        for resource in _resources(one)
+        Ticket(constraint.get("id", ""), resource, constraint.get("ticket", ""))
+        for constraint in root.findall("rsc_ticket")
+        for resource in _resources(constraint)
     ]
     return tuple(placements), tuple(tickets)
 
@@ -268,17 +290,17 @@ def _constraints(root: ET.Element | None) -> tuple[tuple[Placement, ...], tuple[
 def _resources(constraint: ET.Element) -> list[str]:
     return [
         *filter(None, [constraint.get("rsc")]),
-        *(one.get("id", "") for one in constraint.findall("resource_set/resource_ref")),
+        *(reference.get("id", "") for reference in constraint.findall("resource_set/resource_ref")),
     ]
 
 
 def _preferred(location: ET.Element) -> list[tuple[str, int]]:
     """Return the nodes that a location constraint names, with their scores."""
-    found = [(location.get("node", ""), _score(location.get("score")))]
+    node_scores = [(location.get("node", ""), _score(location.get("score")))]
     for rule in location.findall("rule"):
         names = [
-            one.get("value", "") for one in rule if one.get("attribute") == "#uname" and one.get("operation") == "eq"
+            expression.get("value", "") for expression in rule if expression.get("attribute") == "#uname" and expression.get("operation") == "eq"
         ]
         if names and len(names) == len(rule) and (len(names) == 1 or rule.get("boolean-op") == "or"):
-            found += [(name, _score(rule.get("score"))) for name in names]
-    return found
+            node_scores += [(name, _score(rule.get("score"))) for name in names]
+    return node_scores

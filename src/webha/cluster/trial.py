@@ -1,4 +1,4 @@
-"""How Corosync tries a configuration: its own check of the file, with the key and the addresses that are on the node."""
+"""Validation of a candidate corosync.conf with ``corosync -t``, using the node's key and addresses."""
 
 from webha.cluster.facts import CONFIGURATION
 from webha.machine.trial import Trial

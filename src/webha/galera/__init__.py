@@ -1,4 +1,7 @@
-"""MariaDB Galera: one database of all nodes (the document's §2.1): its typed state and its decisions, which know nothing of pyinfra."""
+"""The MariaDB Galera layer: one database replicated across all nodes (§2.1 of the how-to).
+
+Its state and decision modules do not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
 

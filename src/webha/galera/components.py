@@ -1,46 +1,51 @@
-"""Primary components: of a cluster there is one. Two are made by hand (galera_new_cluster beside nodes that run), and both take writes."""
+"""Detection of a split brain, in which Galera has more than one primary component.
+
+A second component results from running galera_new_cluster by hand while other nodes are up. Both components then accept
+writes.
+"""
 
 from webha.galera.datadir import PLACE
 from webha.galera.state import Member, Members
 
 
 def split_components(members: Members) -> str:
-    """Say which nodes are in which primary component, where these are more than one, and how they come together; empty: one, or none."""
-    sides = sorted(_components(members), key=lambda side: (-_size(side), sorted(side)))
-    if len(sides) < 2:  # noqa: PLR2004 (a cluster of two is none)
+    """Describe a split into several primary components and how to repair it; return "" if not split."""
+    components = sorted(_components(members), key=lambda component: (-_size(component), sorted(component)))
+    if len(components) < 2:  # noqa: PLR2004  # two components are a split
         return ""
-    listed = " and ".join(f"{', '.join(side)} ({(size := _size(side))} node{'s' * (size != 1)})" for side in sides)
-    largest = _size(sides[0]) > _size(sides[1])
-    others = sorted(name for side in sides[1:] for name in side)
-    where = f"On {', '.join(others)}, the smaller side," if largest else "Decide whose data to keep; on the others,"
+    listing = " and ".join(f"{', '.join(component)} ({(size := _size(component))} node{'s' * (size != 1)})" for component in components)
+    has_largest = _size(components[0]) > _size(components[1])
+    others = sorted(name for component in components[1:] for name in component)
+    where = f"On {', '.join(others)}, the smaller side," if has_largest else "Decide whose data to keep; on the others,"
     return (
-        f"{len(sides)} primary components: {listed}. Each accepts writes that the others never get. {where} one node at a time: "
+        f"{len(components)} primary components: {listing}. Each accepts writes that the others never get. {where} one node at a time: "
         f"'systemctl stop mariadb; rm {PLACE}/grastate.dat; systemctl start mariadb'. It takes a full copy, and what was written "
         "only there since the split is lost (dump it first if you need it)"
     )
 
 
 def _components(members: Members) -> list[dict[str, Member]]:
-    """Gather the primary nodes that may be in one component."""
-    sides: list[dict[str, Member]] = []
+    """Group the primary nodes by the component that they may share."""
+    components: list[dict[str, Member]] = []
     for name, member in sorted(members.items()):
         if member is None or not member.primary:
             continue
-        near = [side for side in sides if any(_together(member, other) for other in side.values())]
-        joined = {key: one for side in near for key, one in side.items()} | {name: member}
-        sides = [*(side for side in sides if side not in near), joined]
-    return sides
+        overlapping = [component for component in components if any(_together(member, other) for other in component.values())]
+        merged = {node_name: node_state for component in overlapping for node_name, node_state in component.items()} | {name: member}
+        components = [*(component for component in components if component not in overlapping), merged]
+    return components
 
 
-def _together(one: Member, other: Member) -> bool:
-    """Whether these may be in one component: not with two UUIDs, nor where no node is in both views.
+def _together(first: Member, second: Member) -> bool:
+    """Return True if two nodes may be in the same primary component.
 
-    A node that joins or leaves between the two answers changes sizes, not this.
+    They are not if their cluster UUIDs differ, or if their membership views have no node in common. A node that joins
+    or leaves between the two queries changes the cluster sizes, but not this result.
     """
-    if one.uuid != other.uuid:
+    if first.uuid != second.uuid:
         return False
-    return not (one.component and other.component) or bool(one.component & other.component)
+    return not (first.component and second.component) or bool(first.component & second.component)
 
 
-def _size(side: dict[str, Member]) -> int:
-    return max(member.size for member in side.values())
+def _size(component: dict[str, Member]) -> int:
+    return max(member.size for member in component.values())

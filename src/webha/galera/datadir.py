@@ -1,16 +1,17 @@
-"""MariaDB's data directory: what in it is neither MariaDB's own nor ours, and so is lost to a state transfer or a reset."""
+"""Detection of foreign data in MariaDB's data directory that a state transfer or reset would erase."""
 
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
 PLACE = "/var/lib/mysql"
-MARK = "Made by pyinfra-webha"  # the COMMENT of a database that we made: it stands in the folder's db.opt and comes with a copy
+MARK = "Made by pyinfra-webha"  # The COMMENT on databases that this project creates. It is stored in db.opt, so state transfers copy it.
 
 _SYSTEM = {"mysql", "performance_schema", "sys", "information_schema"}
-# Those of MariaDB 10.11 and 11.8, of galera-4 26.4 and of wsrep_sst_*; the ends .incomplete and .~rec~, and ours, are of what was killed.
-# After a state transfer Galera has been seen to write the end of a TLS session (17 03 03 00 13 …) into multi-master.info, whose descriptor was
-# its socket's before. MariaDB then takes that for a replica's connection and makes its four files: mysqld-relay-bin-@0017@0003@0003.000001, …
+# The files of MariaDB 10.11 and 11.8, galera-4 26.4 and wsrep_sst_*. The suffixes .incomplete and .~rec~, and this
+# project's own, are left behind by killed processes. After a state transfer, Galera has been seen to write the end of a
+# TLS session (17 03 03 00 13 …) into multi-master.info, which had reused the file descriptor of its socket. MariaDB
+# then takes that for a replication connection and creates four files for it: mysqld-relay-bin-@0017@0003@0003.000001, …
 _FILES = re.compile(
     r"aria_log.*|ib_(buffer_pool(\.incomplete)?|logfile\d+)|innodb_status\.\d+|ibdata\d+|ibtmp\d+|undo_?\d+|lost\+found|\S+\.(flag|pem|pid|err|log|sst)"
     r"|(mariadb|mysql)_upgrade_info|(multi-)?master(-\S+)?\.info|relay-log(-\S+)?\.info|(\S+-bin|\S+-relay-bin-\S+|binlog)\.(\d+(\.idx)?|index|state|~rec~)"
@@ -22,8 +23,11 @@ _FILES = re.compile(
 
 @dataclass(frozen=True)
 class Data:
-    """The data directory: whether there is one (an empty mount or the end of a link is none), its databases besides MariaDB's
-    own, the strangers, and whether a state transfer into it was cut off.
+    """The contents of MariaDB's data directory.
+
+    ``here`` is true if the directory exists; an empty mount or empty symlink target does not count. ``databases``
+    excludes MariaDB's system databases. ``strangers`` lists the foreign files. ``joining`` is true if a state transfer
+    into the directory was interrupted.
     """
 
     here: bool
@@ -33,34 +37,36 @@ class Data:
 
 
 def parse(listing: str) -> Data:
-    """Read lines of file type and name (``d shop``, find's %y; ``d .`` for the directory itself).
+    """Parse a listing of the data directory with one file type (find's %y) and name per line.
 
-    A stranger is what MariaDB does not put there, and InnoDB's files where the folder ``mysql`` and Galera's state are
-    missing: whose they are cannot be told, so they are taken for somebody's.
+    An example line is ``d shop``; ``d .`` stands for the directory itself. A file is foreign if MariaDB does not create
+    it. InnoDB's files also count as foreign when both the ``mysql`` directory and grastate.dat are missing, because
+    their owner cannot be determined then.
     """
     entries = {name: kind for kind, _, name in (line.partition(" ") for line in listing.splitlines()) if name}
-    here = bool(entries.keys() - {"lost+found"})
+    exists = bool(entries.keys() - {"lost+found"})
     entries.pop(".", None)
-    folders = {name for name, kind in entries.items() if kind == "d" and name[0] not in ".#" and name != "lost+found"}
-    known = folders | {name for name in entries if _FILES.fullmatch(name)}
-    strangers = sorted(entries.keys() - known)
+    directories = {name for name, kind in entries.items() if kind == "d" and name[0] not in ".#" and name != "lost+found"}
+    known = directories | {name for name in entries if _FILES.fullmatch(name)}
+    foreign_files = sorted(entries.keys() - known)
     if not {"mysql", "grastate.dat"} & entries.keys():
-        strangers += sorted(name for name in entries if name.startswith(("ibdata", "undo", "ib_logfile")))
+        foreign_files += sorted(name for name in entries if name.startswith(("ibdata", "undo", "ib_logfile")))
     joining = bool({"sst_in_progress", ".sst", "rsync_sst.conf"} & entries.keys())
-    return Data(here, tuple(sorted(folders - _SYSTEM)), tuple(strangers), joining)
+    return Data(exists, tuple(sorted(directories - _SYSTEM)), tuple(foreign_files), joining)
 
 
-def owning(databases: Iterable[str], strangers: Iterable[str]) -> str:
-    """Say what of its own keeps a node that was never a member from joining.
+def owning(databases: Iterable[str], foreign_files: Iterable[str]) -> str:
+    """Describe the local databases and files that keep a new node from joining the cluster.
 
-    Not that it may drop them: MariaDB started for that could be in the cluster, where they would be dropped for all.
+    The message deliberately does not suggest dropping them. A MariaDB started for that purpose could join the cluster,
+    and the databases would then be dropped on all nodes.
     """
-    words = []
+    descriptions = []
     if databases := list(databases):
-        words.append(f"databases of its own ({', '.join(databases)})")
-    if strangers := list(strangers):
-        words.append(f"files in {PLACE} that are not MariaDB's ({', '.join(strangers)})")
+        descriptions.append(f"databases of its own ({', '.join(databases)})")
+    if foreign_files := list(foreign_files):
+        descriptions.append(f"files in {PLACE} that are not MariaDB's ({', '.join(foreign_files)})")
     return (
-        f"has {' and '.join(words)} and was never in the cluster: joining would erase them. "
+        f"has {' and '.join(descriptions)} and was never in the cluster: joining would erase them. "
         f"Dump them if you need them, then stop MariaDB there and move them out of {PLACE}"
     )

@@ -1,4 +1,4 @@
-"""What may be decided from what all nodes say of their databases: bootstrap, join, restart, and the sentences for a person."""
+"""Decisions on bootstrapping, joining and restarting Galera nodes, based on the state of all nodes."""
 
 from collections.abc import Collection, Mapping
 
@@ -10,23 +10,23 @@ from webha.ground.inventory import CHANGE
 from webha.ground.verdict import Verdict, refuse
 
 
-def bootstrap(members: Members) -> Verdict:  # noqa: PLR0911 (one return a case)
-    """Decide whether the first node may make a new primary component.
+def bootstrap(members: Members) -> Verdict:  # noqa: PLR0911  # one return per case
+    """Decide whether the first node may bootstrap a new primary component.
 
-    Only if every node answered, none is in a primary component, none runs and none holds a cluster's history: unknown
-    is not absent, and a second primary component is data lost. Nor where another node holds databases of ours: they may be
-    newer, and would be copied over.
+    It may only if every node answered, and none is in a primary component, is running, or has a cluster history. An
+    unknown state must not be taken for an empty node, because a second primary component loses data. Bootstrapping is
+    also refused if another node has managed databases, which may be newer and would be overwritten.
     """
     unknown = sorted(name for name, member in members.items() if member is None)
     known = {name: member for name, member in members.items() if member is not None}
     primary = sorted(name for name, member in known.items() if member.primary)
-    closed = [words for name, member in known.items() if not member.status and (words := shut_out(name, member))]
-    if closed and not primary:
-        return refuse("; ".join(closed))
+    lockouts = [message for name, member in known.items() if not member.status and (message := shut_out(name, member))]
+    if lockouts and not primary:
+        return refuse("; ".join(lockouts))
     if unknown:
-        words = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
-        past = any(member.grastate and member.grastate.has_history for member in known.values())
-        return refuse(f"{words}. {recovery_advice(members)}" if past and not primary else words)
+        message = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
+        has_history = any(member.grastate and member.grastate.has_history for member in known.values())
+        return refuse(f"{message}. {recovery_advice(members)}" if has_history and not primary else message)
     if primary:
         return Verdict("nothing", f"a primary component is on {', '.join(primary)}")
     running = sorted(name for name, member in known.items() if member.runs)
@@ -39,13 +39,16 @@ def bootstrap(members: Members) -> Verdict:  # noqa: PLR0911 (one return a case)
         return refuse(
             f"the nodes hold data of an existing cluster, so no new one is bootstrapped. {recovery_advice(members)}"
         )
-    if words := unknown_age_refusal(members):
-        return refuse(words)
+    if message := unknown_age_refusal(members):
+        return refuse(message)
     return Verdict("bootstrap", "every node answered, and none was ever in a cluster")
 
 
 def shut_out(name: str, member: Member | None) -> str:
-    """Say that MariaDB does not let root in through the socket, and what ends that; empty where it does, or does not answer."""
+    """Describe why root cannot log in to MariaDB through the socket, and how to fix that.
+
+    Return "" if root can log in or the node does not answer.
+    """
     if member is None or member.shut_out is None:
         return ""
     statement = "ALTER USER root@localhost IDENTIFIED VIA unix_socket ACCOUNT UNLOCK"
@@ -56,29 +59,29 @@ def shut_out(name: str, member: Member | None) -> str:
     )
 
 
-def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911 (one return a case)
+def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911  # one return per case
     """Decide whether the stopped node ``name`` may be started to join the primary component.
 
-    Refuses where no node is in one (there is nothing to join), where the node's history is of another cluster, and
-    where it holds databases of its own without being a member: a state transfer would erase both.
+    The join is refused if there is no primary component. It is also refused if the node has data of another cluster, or
+    has its own databases without being a member, because a state transfer would erase them.
     """
     member = members[name]
     if member is None:
         return refuse(f"cannot read the database state of {name}")
     if member.synced:
         return Verdict("nothing", f"{name} is Synced in a primary component of {member.size}")
-    if words := shut_out(name, member):
-        return refuse(words)
-    donors = {other: one for other, one in members.items() if other != name and one is not None and one.primary}
-    if not donors and not member.primary:
+    if message := shut_out(name, member):
+        return refuse(message)
+    primary_nodes = {other: state for other, state in members.items() if other != name and state is not None and state.primary}
+    if not primary_nodes and not member.primary:
         return refuse(
             f"no other node is in a primary component, so {name} has nothing to join: {bootstrap(members).reason}"
         )
-    uuids = {one.uuid for one in donors.values()}
+    uuids = {state.uuid for state in primary_nodes.values()}
     if len(uuids) > 1:
         return refuse(f"the primary nodes belong to different clusters: {', '.join(sorted(map(str, uuids)))}")
-    if words := split_components(members):
-        return refuse(words)
+    if message := split_components(members):
+        return refuse(message)
     if member.grastate is not None and member.grastate.has_history and uuids and member.grastate.uuid not in uuids:
         return refuse(
             f"{name} holds data of another cluster ({member.grastate.uuid}, the others: {uuids.pop()}): joining would erase them. "
@@ -86,139 +89,150 @@ def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911 (one retu
         )
     if member.own:
         return refuse(f"{name} {owning(member.unmarked, member.strangers)}")
-    if not donors:
+    if not primary_nodes:
         return Verdict("join", f"{name} is joining")
-    over = (
+    overwrite_note = (
         f", with a full copy that replaces its own databases of unknown age ({', '.join(member.undated)})"
         if member.undated
         else ""
     )
-    return Verdict("join", f"{name} can join {', '.join(sorted(donors))}{over}")
+    return Verdict("join", f"{name} can join {', '.join(sorted(primary_nodes))}{overwrite_note}")
 
 
 def yet_to_join(members: Members) -> list[str]:
-    """Return the nodes that a new cluster lacks; none where there is a database to copy, or a member is or will be on its way."""
-    lacking = []
-    for name, one in members.items():
-        if one is None or one.databases or one.stale or one.encryption == "either":
+    """Return the nodes that have yet to join a new, empty cluster.
+
+    The list is empty if there is a database to copy, or if any member is starting, rejoining or due for a restart.
+    """
+    unjoined = []
+    for name, state in members.items():
+        if state is None or state.databases or state.stale or state.encryption == "either":
             return []
-        if not one.synced:
-            if one.runs or one.was_member:
+        if not state.synced:
+            if state.runs or state.was_member:
                 return []
-            lacking.append(name)
-    return lacking
+            unjoined.append(name)
+    return unjoined
 
 
 def donors(name: str, members: Members, busy: Collection[str]) -> str:
-    """Return whom ``name`` asks for what it lacks, as wsrep_sst_donor has it: not one of the ``busy``, if there is another; empty: whomever it likes.
+    """Return the wsrep_sst_donor value for node ``name``: the synced nodes that are not ``busy``.
 
-    The comma at the end allows any other where that one cannot (Galera's manual, "wsrep_sst_donor").
+    Return "", which lets Galera choose, if no node is busy or no other donor exists. The trailing comma lets Galera
+    fall back to any other node (Galera's manual, "wsrep_sst_donor").
     """
-    free = [other for other, one in members.items() if other not in (name, *busy) and one is not None and one.synced]
-    return f"{','.join(free)}," if busy and free else ""
+    idle_donors = [other for other, state in members.items() if other not in (name, *busy) and state is not None and state.synced]
+    return f"{','.join(idle_donors)}," if busy and idle_donors else ""
 
 
 def may_restart(name: str, members: Members) -> Verdict:
-    """Decide whether ``name``, running on a configuration that is no longer the one on disk, may restart now.
+    """Decide whether node ``name`` may restart now to pick up a changed configuration.
 
-    Only while every other node is a Synced member: never two down at once, also when an earlier run died half-way.
+    It may only while every other node is Synced. Two nodes are thus never down at once, even after an interrupted run.
     """
     member = members[name]
     if member is None:
         return refuse(f"cannot read the database state of {name}")
     if not member.stale:
         return Verdict("nothing", f"{name} runs the configuration on disk")
-    if words := shut_out(name, member):
-        return refuse(words)
-    missing = sorted(other for other, one in members.items() if other != name and (one is None or not one.synced))
-    if missing:
+    if message := shut_out(name, member):
+        return refuse(message)
+    unsynced = sorted(other for other, state in members.items() if other != name and (state is None or not state.synced))
+    if unsynced:
         return refuse(
-            f"{name} needs a restart for its changed configuration, but {', '.join(missing)} is not Synced: only one node may be down "
+            f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: only one node may be down "
             "at a time"
         )
-    if words := split_components(members):
-        return refuse(words)
+    if message := split_components(members):
+        return refuse(message)
     return Verdict("restart", f"the configuration of {name} changed since mariadbd started")
 
 
 def cluster_problems(members: Members, sizes: bool = True) -> list[str]:
-    """Say what keeps these members from being one cluster of all nodes; an empty list means it is whole.
+    """Describe why the nodes do not form one healthy cluster; return [] if they do.
 
-    Without ``sizes`` a member may see more nodes than were asked.
+    With ``sizes=False``, a node may report a cluster size other than the number of nodes queried.
     """
-    parted = split_components(members)
-    found = [parted] if parted else []
+    split_brain = split_components(members)
+    problems = [split_brain] if split_brain else []
     for name, member in sorted(members.items()):
         if member is None:
-            found.append(f"{name}: state unknown")
-        elif words := shut_out(name, member):
-            found.append(f"{name}: {words}")
+            problems.append(f"{name}: state unknown")
+        elif message := shut_out(name, member):
+            problems.append(f"{name}: {message}")
         elif not member.synced:
-            found.append(
+            problems.append(
                 f"{name}: not Synced in a primary component ({member.unit}, {member.status.get('wsrep_local_state_comment', 'no answer')})"
             )
-        elif sizes and not parted and member.size != len(members):
-            found.append(f"{name}: sees {member.size} of {len(members)} nodes")
+        elif sizes and not split_brain and member.size != len(members):
+            problems.append(f"{name}: sees {member.size} of {len(members)} nodes")
     uuids = {member.uuid for member in members.values() if member is not None and member.uuid}
-    if len(uuids) > 1 and not parted:
-        found.append(f"more than one cluster: {', '.join(sorted(uuids))}")
-    return found
+    if len(uuids) > 1 and not split_brain:
+        problems.append(f"more than one cluster: {', '.join(sorted(uuids))}")
+    return problems
 
 
 def foreign_data(
     members: Mapping[str, Member | None],
-    site: str = "",
+    site_database: str = "",
     *,
     called: str = "",
     addresses: Mapping[str, str] | None = None,
 ) -> list[str]:
-    """Say which node's MariaDB must not be given Galera's configuration: with it, its next start may erase what it holds.
+    """Describe each node on which deploying the Galera configuration would be unsafe.
 
-    Nor one that runs in a cluster of another name than ``called``, or of others than ``addresses`` (where these are given): its
-    restart would be for nothing, or take it out. The first node may bring databases of its own: where no node ever was in a cluster,
-    they become the cluster's. Not one of the name ``site``, which would be taken for the site's. Nor where several nodes hold
-    databases of ours and none knows how old they are, or are in more than one primary component.
+    With that configuration, the next start of MariaDB may erase the node's data. A node is also reported if its running
+    cluster is not named ``cluster_name`` or does not consist of ``addresses`` (each checked only if given). A restart
+    would then be useless or would take the node out of its cluster.
+
+    If no node has ever been in a cluster, the first node may have its own databases, which become the cluster's. None
+    of them may be named ``site_database``, because it would be mistaken for the site's.
+
+    Also reported are managed databases of unknown age on several nodes, and multiple primary components.
     """
-    new = not any(one is not None and one.was_member for one in members.values())
-    ours = {str(one.uuid) for one in members.values() if one is not None and one.primary and one.configured}
-    said = {
-        name: _of_somebodys(name, member, ours, site, first=name == next(iter(members)) if new else None)
+    is_new_cluster = not any(state is not None and state.was_member for state in members.values())
+    managed_uuids = {str(state.uuid) for state in members.values() if state is not None and state.primary and state.configured}
+    problem_by_node = {
+        name: _of_somebodys(name, member, managed_uuids, site_database, first=name == next(iter(members)) if is_new_cluster else None)
         for name, member in members.items()
     }
     for name, member in members.items():
-        said[name] = said[name] or shut_out(name, member) or _of_another(member, called, addresses or {}, name)
-    # One that starts may be primary when its turn comes: the bootstrap looks again.
-    starts = any(one is not None and one.unit == "activating" for one in members.values())
-    age = "" if starts else unknown_age_refusal(members, site)
-    if age:  # what it says of the site's database without our mark counts, not that it may be dropped
-        said |= {name: "" for name, one in members.items() if one and one.configured and one.own == (site,)}
+        problem_by_node[name] = problem_by_node[name] or shut_out(name, member) or _of_another(member, called, addresses or {}, name)
+    # A node that is starting may be primary by the time its turn comes. The bootstrap checks again.
+    is_any_starting = any(state is not None and state.unit == "activating" for state in members.values())
+    age_problem = "" if is_any_starting else unknown_age_refusal(members, site_database)
+    if age_problem:  # this message covers an unmarked site database, so drop the advice to discard it
+        problem_by_node |= {name: "" for name, state in members.items() if state and state.configured and state.own == (site_database,)}
     return [
-        *(f"{name}: {words}" for name, words in said.items() if words),
-        *filter(None, (age, split_components(members))),
+        *(f"{name}: {message}" for name, message in problem_by_node.items() if message),
+        *filter(None, (age_problem, split_components(members))),
     ]
 
 
-def _of_another(member: Member | None, called: str, addresses: Mapping[str, str], own: str) -> str:
-    """Say that mariadbd runs in a cluster of another name, or was started with other members."""
+def _of_another(member: Member | None, cluster_name: str, addresses: Mapping[str, str], node_name: str) -> str:
+    """Describe a running mariadbd whose cluster name or member addresses differ from the settings."""
     if member is None or not member.primary:
         return ""
-    name, theirs = member.status.get("wsrep_cluster_name"), set(member.addresses)
-    if called and name and name != called:
+    running_name, running_addresses = member.status.get("wsrep_cluster_name"), set(member.addresses)
+    if cluster_name and running_name and running_name != cluster_name:
         return (
-            f"mariadbd runs in the cluster {name!r}, but galera_cluster_name is {called!r}: a member that restarts under another name "
-            f"cannot join the others. Set it to {name!r}; to rename a cluster, stop MariaDB on all nodes first"
+            f"mariadbd runs in the cluster {running_name!r}, but galera_cluster_name is {cluster_name!r}: a member that restarts under another name "
+            f"cannot join the others. Set it to {running_name!r}; to rename a cluster, stop MariaDB on all nodes first"
         )
-    wanted = set(addresses.values())
-    if wanted and theirs and theirs | {addresses[own]} != wanted:  # itself it need not name
+    inventory_addresses = set(addresses.values())
+    if inventory_addresses and running_addresses and running_addresses | {addresses[node_name]} != inventory_addresses:  # a node need not list itself
         return (
-            f"mariadbd runs in a cluster of {', '.join(sorted(theirs))}, but the inventory has {', '.join(sorted(wanted))}: correct "
+            f"mariadbd runs in a cluster of {', '.join(sorted(running_addresses))}, but the inventory has {', '.join(sorted(inventory_addresses))}: correct "
             f"inventory.py, or run '{CHANGE}'"
         )
     return ""
 
 
-def _of_somebodys(name: str, member: Member | None, ours: set[str], site: str, *, first: bool | None) -> str:
-    """Say what keeps this node out; ``first``: it is the first of a new cluster (None: there is, or was, a cluster)."""
+def _of_somebodys(name: str, member: Member | None, managed_uuids: set[str], site_database: str, *, first: bool | None) -> str:
+    """Describe the foreign data or setup that keeps a node out of the cluster; return "" if none.
+
+    ``is_first`` tells whether this is the first node of a new cluster. It is None if a cluster exists or has existed.
+    """
     if member is None:
         return "cannot read the state of its database (data directory, grastate.dat, systemd)"
     if member.elsewhere:
@@ -228,45 +242,48 @@ def _of_somebodys(name: str, member: Member | None, ours: set[str], site: str, *
         )
     if member.configured is None and (member.primary or (member.grastate and member.grastate.has_history)):
         uuid = member.uuid or (member.grastate.uuid if member.grastate else "unknown")
-        if uuid not in ours:
+        if uuid not in managed_uuids:
             return (
                 f"{PLACE} holds data of another cluster ({uuid}): stop MariaDB there, back up its data if you need them, and move them "
                 "away"
             )
-    return "" if member.was_member else _brought(name, member, site, first=first)
+    return "" if member.was_member else _brought(name, member, site_database, first=first)
 
 
-def _brought(name: str, member: Member, site: str, *, first: bool | None) -> str:
-    """Say what a node that was never a member brings, and what is to be done with it first."""
+def _brought(name: str, member: Member, site_database: str, *, first: bool | None) -> str:
+    """Describe what must be cleaned up on a node that was never a member before it can join."""
     if member.instances:
         return f"has other instances of MariaDB ({', '.join(member.instances)}), which would read the new configuration too: remove them first"
     if member.own and not first:
-        ahead = (
+        alternative = (
             "" if first is None else f"; or put {name} first in inventory.py, and its databases become the cluster's"
         )
-        return f"{owning(member.unmarked, member.strangers)}{ahead}"
+        return f"{owning(member.unmarked, member.strangers)}{alternative}"
     if member.scattered and not first and member.configured is None:
         return (
             f"MariaDB keeps logs or tablespaces in {', '.join(member.scattered)}, which a state transfer would empty: remove those "
             "lines from the files under /etc/mysql first"
         )
-    if site in member.own and member.configured is None:
-        return f"already has a database {site}, which would be used as the site's: set drupal_db to another name"
+    if site_database in member.own and member.configured is None:
+        return f"already has a database {site_database}, which would be used as the site's: set drupal_db to another name"
     if member.runs and member.configured is None:
-        theirs = (
+        databases_note = (
             f" with databases of its own ({', '.join(member.databases)}), which become the cluster's"
             if member.own
             else ""
         )
-        return f"MariaDB runs outside a cluster{theirs}: run 'systemctl stop mariadb' there, then run this again"
+        return f"MariaDB runs outside a cluster{databases_note}: run 'systemctl stop mariadb' there, then run this again"
     return ""
 
 
-def not_ours(name: str, member: Member | None, ours: set[str]) -> list[str]:
-    """Say what of the data directory of the node ``name`` is not proved ours; ``ours``: databases proved otherwise."""
+def not_ours(name: str, member: Member | None, managed_databases: set[str]) -> list[str]:
+    """Describe the databases and files in a node's data directory that this project did not create.
+
+    ``managed_databases`` names the databases that are known to be managed even without the marker comment.
+    """
     if member is None:
         return [f"{name}: cannot read {PLACE}"]
-    foreign = [*(one for one in member.unmarked if one not in ours), *member.strangers]
+    foreign = [*(database for database in member.unmarked if database not in managed_databases), *member.strangers]
     if not foreign:
         return []
     return [

@@ -1,8 +1,10 @@
-"""Galera's connections in TLS: how a cluster that runs gets there, and back, without ever losing a member to it.
+"""Switching Galera's replication traffic to TLS and back without losing a cluster member.
 
-With ``socket.dynamic`` a node takes connections of both kinds, and speaks TLS to whoever does. So every member first takes both,
-one restart after the other, and then the wished kind alone, in a second round. To find out which kind another one speaks it waits
-for half a second without doing anything else, so nobody is suspected for that long meanwhile, whatever failover wishes.
+With ``socket.dynamic``, a node accepts both plain and TLS connections, and uses TLS with peers that do. In a first
+round of restarts every member is set to accept both. In a second round it is set to the desired kind only.
+
+To detect which kind a peer uses, a node blocks for half a second. During the switch, the timeouts are therefore relaxed
+regardless of the failover settings, so that no node is suspected because of that pause.
 """
 
 from collections.abc import Mapping
@@ -12,49 +14,55 @@ from webha.galera.state import Members
 
 Mode = Literal["off", "either", "on"]
 
-PATIENT = {"evs.inactive_timeout": "PT15S", "evs.suspect_timeout": "PT5S"}  # Galera's defaults; to be set while it runs
+PATIENT = {"evs.inactive_timeout": "PT15S", "evs.suspect_timeout": "PT5S"}  # Galera's defaults, which can be set at run time
 
 
-def options(mode: Mode, keys: str, authorities: str, wished: Mapping[str, str]) -> dict[str, str]:
-    """Return Galera's options of the ``mode`` with those ``wished`` for the cluster; ``keys``, ``authorities``: paths on the node."""
+def options(mode: Mode, key_path: str, ca_path: str, configured: Mapping[str, str]) -> dict[str, str]:
+    """Return Galera's provider options: the TLS options for ``mode`` plus the ``configured`` ones.
+
+    ``key_path`` and ``ca_path`` are paths on the node.
+    """
     if mode == "off":
-        return dict(wished)
-    patient = (
+        return dict(configured)
+    timeouts = (
         PATIENT | {"evs.inactive_check_period": "PT0.5S", "gmcast.peer_timeout": "PT3S"} if mode == "either" else {}
     )
     return {
         "socket.ssl": "yes",
-        "socket.ssl_key": keys,
-        "socket.ssl_cert": keys,
-        "socket.ssl_ca": authorities,
+        "socket.ssl_key": key_path,
+        "socket.ssl_cert": key_path,
+        "socket.ssl_ca": ca_path,
         "socket.dynamic": "yes" if mode == "either" else "no",
-        **wished,
-        **patient,
+        **configured,
+        **timeouts,
     }
 
 
-def without_own(wished: Mapping[str, str]) -> Mapping[str, str]:
-    """Return the options as they are; raise ValueError where they say what ``galera_tls`` says."""
-    if said := sorted(wished.keys() & options("on", "", "", {}).keys()):
+def without_own(configured: Mapping[str, str]) -> Mapping[str, str]:
+    """Return the options unchanged, or raise ValueError if they set one that ``galera_tls`` controls."""
+    if conflicting := sorted(configured.keys() & options("on", "", "", {}).keys()):
         raise ValueError(
-            f"wsrep_provider_options sets {', '.join(said)}: only galera_tls turns TLS on or off, remove it there"
+            f"wsrep_provider_options sets {', '.join(conflicting)}: only galera_tls turns TLS on or off, remove it there"
         )
-    return wished
+    return configured
 
 
 def next_mode(members: Members, *, encrypted: bool) -> Mode:
-    """Return what the configuration of all nodes says next: the wished kind, or both while a running member knows the other kind alone."""
-    against = "off" if encrypted else "on"
-    wished: Mode = "on" if encrypted else "off"
-    return "either" if any(one is not None and one.encryption == against for one in members.values()) else wished
+    """Return the TLS mode to configure next on all nodes.
+
+    That is the desired mode, or ``either`` while a running member accepts only the opposite kind of connection.
+    """
+    opposite_mode = "off" if encrypted else "on"
+    desired_mode: Mode = "on" if encrypted else "off"
+    return "either" if any(member is not None and member.encryption == opposite_mode for member in members.values()) else desired_mode
 
 
 def unencrypted(members: Members, *, encrypted: bool) -> list[str]:
-    """Say which running members' connections are not as wished."""
-    wished = "on" if encrypted else "off"
-    words = {"off": "without TLS", "either": "with or without TLS", "on": "with TLS only"}
+    """Describe each running member whose TLS mode differs from ``galera_tls``."""
+    desired_mode = "on" if encrypted else "off"
+    descriptions = {"off": "without TLS", "either": "with or without TLS", "on": "with TLS only"}
     return [
-        f"{name}: MariaDB talks to the other members {words[one.encryption]}, but galera_tls is {encrypted}: run tasks/galera.py"
-        for name, one in sorted(members.items())
-        if one is not None and one.encryption not in (None, wished)
+        f"{name}: MariaDB talks to the other members {descriptions[member.encryption]}, but galera_tls is {encrypted}: run tasks/galera.py"
+        for name, member in sorted(members.items())
+        if member is not None and member.encryption not in (None, desired_mode)
     ]

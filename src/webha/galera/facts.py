@@ -1,4 +1,4 @@
-"""The node's mariadbd, its data directory and its place in the cluster."""
+"""Facts about a node's MariaDB server, its data directory and its Galera membership."""
 
 from shlex import join
 from typing import ClassVar
@@ -16,14 +16,14 @@ from webha_node.grastate import position as parse_position
 CONFIGURATION = "/etc/mysql/mariadb.conf.d/99-webha-galera.cnf"
 STARTED_WITH = "/run/webha/galera.sha256"
 KEYS = "/etc/mysql/webha-node.pem"  # the node's key and certificate
-AUTHORITIES = "/etc/mysql/webha-ca.pem"  # of whom others' certificates have to be
-KEYS_TAKEN = "/run/webha/galera-keys.sha256"  # of both, as the running mariadbd read them last
+AUTHORITIES = "/etc/mysql/webha-ca.pem"  # the CAs that other nodes' certificates must be signed by
+KEYS_TAKEN = "/run/webha/galera-keys.sha256"  # digest of both files as the running mariadbd last read them
 SAID = "/run/webha/galera-keeper.said"
-PURGED = "/var/lib/webha/mariadb"  # a reset notes here that the MariaDB which it purged was ours
-SQL = f"timeout 10 {join(sql.client(patience=5))} -e"  # and a statement, quoted
-STATEMENTS = f"timeout 60 {join(sql.client())}"  # on its standard input
+PURGED = "/var/lib/webha/mariadb"  # a reset records here that the MariaDB it purged was managed
+SQL = f"timeout 10 {join(sql.client(patience=5))} -e"  # append a quoted SQL statement
+STATEMENTS = f"timeout 60 {join(sql.client())}"  # reads SQL statements from standard input
 _VARIABLES = "wsrep_cluster_name wsrep_cluster_address wsrep_on wsrep_OSU_method innodb_flush_log_at_trx_commit log_bin sync_binlog wsrep_provider_options"
-# Where root is not let in, the account of the state transfer is asked, behind what MariaDB said of root.
+# If root cannot log in, query as the state transfer account. Its output follows MariaDB's error message for root.
 _STATUS = f"""
 systemctl is-active -q mariadb || exit 0
 ask="SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ({", ".join(f"'{name}'" for name in _VARIABLES.split())}); {SEARCHED}"
@@ -31,10 +31,11 @@ said=$({SQL} "$ask" 2>&1); code=$?
 printf '%s\\n' "$said"
 ! printf '%s\\n' "$said" | grep -qE '{sql.SHUT_OUT}' || {{ timeout 10 {join(sql.as_mysql(patience=5))} -e "$ask"; code=$?; }}
 exit $code"""
-# Where mariadbd keeps its data: one that serves stands in that directory, whatever its files say by now (until it does, the unit's main
-# process may be the shell of ExecStart=, which stands in /); what it would be started
-# with is its own reading of all its option files (else the lines that one would read) and what its unit gives it.
-# A state transfer also empties the other directories that InnoDB, Aria and the binary log are kept in.
+# List the directories outside the standard one in which mariadbd keeps data. A running server's working directory is
+# its data directory, whatever its option files say by now. (Until the unit is active, its main process may be the shell
+# of ExecStart=, which runs in /.) For the next start, use mariadbd's own reading of its option files, or grep them as a
+# fallback, plus the options in its unit. The directories of InnoDB, Aria and the binary log are listed too, because a
+# state transfer also empties them.
 _PLACES = """
 here=$(readlink -m {0})
 say() { while read -r place; do case $place in /*) place=$(readlink -m "$place"); [ "$place" = "$here" ] || echo "$1 $place";; esac; done; }
@@ -53,7 +54,7 @@ systemctl show -p ExecStart -p Environment mariadb.service | grep -oE -e '--(dat
 systemctl list-units --all --plain --no-legend 'mariadb@*' 'mysql@*' | sed 's/ .*//; s/^/instance /'
 :
 """.replace("{0}", datadir.PLACE)
-# The trailing slash: of a link the directory that it leads to. "test" is MariaDB's own for as long as nothing is in it.
+# The trailing slash makes find follow a symlink. The "test" database counts as MariaDB's own as long as it is empty.
 _LISTED = """
 [ -d {0} ] || { [ ! -L {0} ] || echo "l $(readlink {0})"; exit 0; }
 mountpoint -q {0} || [ -L {0} ] || echo "d ."
@@ -64,7 +65,15 @@ list 2>/dev/null || list # a file that goes away meanwhile is not there the seco
 
 
 class Galera(Probe[Member]):
-    """One :class:`webha.galera.state.Member`; needs root (MariaDB's unix_socket login, the data directory)."""
+    """The state of MariaDB and Galera on a node, as a :class:`webha.galera.state.Member`.
+
+    Requires root, for MariaDB's unix_socket login and to read the data directory.
+
+    Example::
+
+        host.get_fact(Galera)
+        # GaleraNodeState(installed=True, unit="active", status={"wsrep_cluster_size": "3", ...}, ...)
+    """
 
     statuses: ClassVar = {"installed": ABSENT, "status": ANY, "keeper": ANY}
 
@@ -92,26 +101,29 @@ class Galera(Probe[Member]):
         )
 
     def answer(self, answers: probe.Answers) -> Member:
-        """A running mariadbd that does not answer SQL has no status; a grastate.dat that is there must be readable."""
+        """Build the node's state from the probe output; ``status`` is empty if mariadbd does not answer.
+
+        If grastate.dat exists, it must be readable.
+        """
         status = parse_status(answers["status"].text) if answers["status"].ok else {}
         grastate = answers["grastate"].text
-        data = datadir.parse(answers["databases"].text)
-        places = [line.partition(" ") for line in dict.fromkeys(answers["places"].lines)]
-        said = answers["keeper"].text.strip() if "keeper" in answers and answers["keeper"].ok else ""
+        contents = datadir.parse(answers["databases"].text)
+        locations = [line.partition(" ") for line in dict.fromkeys(answers["places"].lines)]
+        keeper_message = answers["keeper"].text.strip() if "keeper" in answers and answers["keeper"].ok else ""
         return Member(
             installed=answers["installed"].ok,
             unit=active_states(answers["unit"])[0],
             status=status,
             shut_out=sql.shut_out(answers["status"].text),
             grastate=parse_grastate(grastate) if grastate else None,
-            here=data.here,
-            databases=data.databases,
+            here=contents.here,
+            databases=contents.databases,
             made=tuple(answers["made"].lines),
-            strangers=data.strangers,
-            joining=data.joining,
-            elsewhere=tuple(place for kind, _, place in places if kind in ("data", "option")),
-            scattered=tuple(place for kind, _, place in places if kind == "other"),
-            instances=tuple(place for kind, _, place in places if kind == "instance"),
+            strangers=contents.strangers,
+            joining=contents.joining,
+            elsewhere=tuple(location for kind, _, location in locations if kind in ("data", "option")),
+            scattered=tuple(location for kind, _, location in locations if kind == "other"),
+            instances=tuple(location for kind, _, location in locations if kind == "instance"),
             purged=answers["purged"].text.strip() == "yes",
             configured=probe.first_word(answers["configured"]),
             running=probe.first_word(answers["running"]),
@@ -120,12 +132,20 @@ class Galera(Probe[Member]):
             certificates=parse_certificates(answers["certificates"]),
             authorities=parse_certificates(answers["authorities"]),
             recovered=parse_position(answers["position"].text) if "position" in answers else None,
-            keeper=said or None,
+            keeper=keeper_message or None,
         )
 
 
 class Account(Probe[set[str]]):
-    """The privileges of the local account ``account``, upper case; none at all where there is no such account."""
+    """The privileges of a local MariaDB account, in upper case; empty if the account does not exist.
+
+    + account: user name of the account at localhost
+
+    Example::
+
+        host.get_fact(AccountGrants, account="mysql")
+        # {"RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR"}
+    """
 
     statuses: ClassVar = {"grants": ANY}
 
@@ -133,7 +153,7 @@ class Account(Probe[set[str]]):
         return probe.script({"grants": f"{SQL} \"SHOW GRANTS FOR '{account}'@localhost\""})
 
     def answer(self, answers: probe.Answers) -> set[str]:
-        """Read the lines; error 1141 says that there is no such account, whatever the language."""
+        """Parse the output of SHOW GRANTS; error 1141 means "no such account" in every server language."""
         grants = answers["grants"]
         if grants.ok:
             return set(parse_grants(grants.text))

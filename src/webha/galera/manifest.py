@@ -1,4 +1,7 @@
-"""What Galera's steps put on every node; the keeper comes with the cluster's step, which it needs."""
+"""The files, units and directories that the Galera layer installs on every node.
+
+The recovery service (webha-galera-keeper) is installed by the cluster layer, because it needs Pacemaker.
+"""
 
 from typing import Any
 
@@ -10,7 +13,8 @@ KEEPER_UNIT = "webha-galera-keeper.service"
 MARIADB_DROP_IN = drop_in("mariadb.service")
 TRANSFER_ACCOUNT: dict[str, Any] = {"account_name": "mysql", "grants": "RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR"}
 
-# Shell of a reset, whose $packages are those that go: of a MariaDB of ours the data may go too, also where this run ends before.
+# Shell code for a reset, where $packages lists the packages to purge. It records that MariaDB was managed, so that its
+# data may still be deleted later if this run is interrupted.
 PURGING = f"case \" $packages \" in *' mariadb-server '*) mkdir -p $(dirname {PURGED}); : > {PURGED};; esac"
 RECOVERY = Part("Galera recovery service", files=(SAID, f"{NOTES}/galera-keeper.json"), units=(KEEPER_UNIT,))
 MARIADB = Part(

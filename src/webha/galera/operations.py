@@ -1,4 +1,4 @@
-"""MariaDB Galera: bootstrap once, then members one by one (the document's §2.1.3)."""
+"""Operations that bootstrap a Galera cluster and join nodes one by one (§2.1.3 of the how-to)."""
 
 from collections.abc import Iterable
 
@@ -33,7 +33,7 @@ _DIAGNOSIS = (
 
 
 def synced(size: int) -> str:
-    """Return the shell condition that this node is a Synced member of a primary component of at least ``size``."""
+    """Return a shell condition: this node is Synced in a primary component of at least ``size`` nodes."""
     return (
         f"s=$({SQL} \"SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment', "
         "'wsrep_ready', 'wsrep_connected', 'wsrep_cluster_size')\" 2>/dev/null) && "
@@ -50,31 +50,50 @@ def _wait(size: int, seconds: int) -> StringCommand:
 
 
 def _provider(option: str, value: str) -> str:
-    """Return the shell that gives a running Galera another ``value``. From MariaDB 11 on its options are variables, and times numbers."""
-    variable, plain = option.replace(".", "_"), value.removeprefix("PT").removesuffix("S")
+    """Return the shell command that sets a provider option on a running Galera node.
+
+    From MariaDB 11 on, each option is a server variable of its own and durations are plain numbers. The command tries
+    that form first.
+    """
+    variable, plain_value = option.replace(".", "_"), value.removeprefix("PT").removesuffix("S")
     return (
-        f"{SQL} 'SET GLOBAL wsrep_provider_{variable}={plain}' 2>/dev/null || "
+        f"{SQL} 'SET GLOBAL wsrep_provider_{variable}={plain_value}' 2>/dev/null || "
         f"{SQL} \"SET GLOBAL wsrep_provider_options='{option}={value}'\""
     )
 
 
 @operation()
 def configured(between: File, wished: File, nodes: Iterable[str], *, tls: bool) -> Commands:
-    """Own the configuration on disk: ``wished``, or ``between`` while a running member speaks in another way than the wished one alone.
+    """Manage Galera's configuration file, using a transitional version while TLS is being switched.
 
-    A cluster that runs gets to TLS, and back, in two rounds (:mod:`webha.galera.encryption`); this is the first. As
-    :func:`webha.machine.operations.placed` else.
+    A running cluster switches to TLS, or back, in two rounds (:mod:`webha.galera.encryption`), and this operation is
+    the first. Otherwise it behaves like :func:`webha.machine.operations.placed`.
+
+    + between: transitional file that accepts both plain and TLS connections, written while a running member accepts
+      only the opposite of ``tls``
+    + wished: final configuration file
+    + nodes: names of all nodes in the cluster
+    + tls: whether replication should use TLS in the end
+
+    Example::
+
+        configuration_file(
+            between=File("/etc/mysql/mariadb.conf.d/99-webha-galera.cnf", transitional_text),
+            wished=File("/etc/mysql/mariadb.conf.d/99-webha-galera.cnf", final_text),
+            nodes=["web1", "web2", "web3"],
+            tls=True,
+        )
     """
     members = facts_of_all(Galera, nodes)
     mode = next_mode(members, encrypted=tls)
-    silent = [name for name, one in members.items() if one is not None and one.runs and one.encryption is None]
+    unresponsive = [name for name, state in members.items() if state is not None and state.runs and state.encryption is None]
     if (
-        silent
+        unresponsive
         and mode == ("on" if tls else "off")
-        and any(one and one.encryption not in (None, mode) for one in members.values())
+        and any(state and state.encryption not in (None, mode) for state in members.values())
     ):
         raise shell.RefusedError(
-            f"cannot tell whether MariaDB on {', '.join(silent)} uses TLS between the members, and the others differ: run this again when it answers"
+            f"cannot tell whether MariaDB on {', '.join(unresponsive)} uses TLS between the members, and the others differ: run this again when it answers"
         )
     if mode == "either" and (member := members[host.name]) is not None and member.encryption not in (None, mode):
         yield shell.script("; ".join(_provider(name, value) for name, value in encryption.PATIENT.items()))
@@ -83,9 +102,15 @@ def configured(between: File, wished: File, nodes: Iterable[str], *, tls: bool) 
 
 @operation()
 def keys_in_force() -> Commands:
-    """Own that a running mariadbd has read the node's key and the authorities on disk, for its members and its clients; no connection is lost.
+    """Make a running mariadbd reload its TLS key and CAs from disk, without dropping connections.
 
-    Decides from the note of what it read last. Does nothing where it does not run, or speaks in clear (its restart reads them).
+    This covers both replication and client connections. The operation compares the files with the recorded digest of
+    what mariadbd last read. It does nothing if mariadbd is stopped or does not use TLS, because the next start reads
+    the files.
+
+    Example::
+
+        reload_tls_keys()
     """
     member = read_or_refuse(Galera, "cannot read the state of the database")
     if member.keys is None or member.keys == member.keys_taken or member.encryption in (None, "off"):
@@ -99,9 +124,15 @@ def keys_in_force() -> Commands:
 
 @operation()
 def settled(seconds: int = 1800) -> Commands:
-    """Own that mariadbd is neither starting nor stopping here: what a run before this one began is waited for.
+    """Wait until mariadbd has finished starting or stopping, as begun by an earlier run for example.
 
-    Does nothing where it is at rest. Fails after ``seconds`` with the unit's last words.
+    Does nothing if the unit is in a stable state. On a timeout it fails with the unit's last log lines.
+
+    + seconds: how long to wait
+
+    Example::
+
+        wait_for_start_or_stop(seconds=1800)
     """
     member = read_or_refuse(Galera, "cannot read the state of the database")
     if member.unit in ("activating", "deactivating"):
@@ -117,10 +148,18 @@ def settled(seconds: int = 1800) -> Commands:
 
 @operation()
 def bootstrapped(nodes: Iterable[str], seconds: int = 120) -> Commands:
-    """Own that a primary component exists; for the first node only.
+    """Bootstrap a new Galera cluster if no primary component exists.
 
-    Makes one with ``galera_new_cluster`` only where :func:`webha.galera.decisions.bootstrap` finds that every node answered and
-    none was ever a member. Does nothing where a node is primary; refuses in every other case, saying what to do.
+    Run it on the first node only. It runs ``galera_new_cluster`` only if :func:`webha.galera.decisions.bootstrap` finds
+    that every node answered and none was ever a member. It does nothing if a node is already primary. In every other
+    case it fails and says what to do.
+
+    + nodes: names of all nodes in the cluster
+    + seconds: how long to wait for the node to become Synced
+
+    Example::
+
+        bootstrap_cluster(nodes=["web1", "web2", "web3"])
     """
     verdict = bootstrap(facts_of_all(Galera, nodes))
     if is_due(verdict):
@@ -130,22 +169,29 @@ def bootstrapped(nodes: Iterable[str], seconds: int = 120) -> Commands:
 
 @operation()
 def account(account_name: str, grants: str) -> Commands:
-    """Own a local account that logs in by its operating-system name (unix_socket: no password exists).
+    """Manage a local MariaDB account that logs in through unix_socket, without a password.
 
-    Compares what SHOW GRANTS says; does nothing where the account can do what ``grants`` names. Refuses while the node
-    is no Synced member (the statement would stay on this node alone).
+    Does nothing if SHOW GRANTS already lists the privileges. Fails if the node is not Synced, because the statement
+    would not be replicated.
+
+    + account_name: name of the account, which is also the name of the system user
+    + grants: comma-separated global privileges
+
+    Example::
+
+        account(account_name="mysql", grants="RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR")
     """
     member = host.get_fact(Galera)
-    if words := shut_out("this node", member):
-        raise shell.RefusedError(words)
+    if message := shut_out("this node", member):
+        raise shell.RefusedError(message)
     if member is None or not member.synced:
         raise shell.RefusedError(f"account {account_name}: this node is not a Synced member; run tasks/galera.py first")
-    known = read_or_refuse(
+    current_grants = read_or_refuse(
         Account, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
     )
-    # Every account has it, but not every one shows it.
-    wanted = {grant.strip().upper() for grant in grants.split(",")} - {"USAGE"}
-    if known and (wanted <= known or "ALL PRIVILEGES" in known):
+    # Every account has USAGE, but SHOW GRANTS does not always list it.
+    desired_grants = {grant.strip().upper() for grant in grants.split(",")} - {"USAGE"}
+    if current_grants and (desired_grants <= current_grants or "ALL PRIVILEGES" in current_grants):
         host.noop(f"account {account_name} has its grants")
         return
     statements = (
@@ -154,7 +200,8 @@ def account(account_name: str, grants: str) -> Commands:
     yield shell.script(f'{SQL} "{statements}"', account_name, grants)
 
 
-# mariadb.service gives mariadbd what MYSQLD_OPTS says, in both Debians. A new disk that is mounted there is root's.
+# On both Debian releases, mariadb.service passes MYSQLD_OPTS to mariadbd. The chown is for a new disk mounted at the
+# data directory, which is owned by root.
 _JOIN = f"""
 systemctl reset-failed mariadb.service || :
 [ ! -d {PLACE}/ ] || chown mysql: {PLACE}/
@@ -169,38 +216,65 @@ systemctl start mariadb.service
 def member(
     node: str, nodes: Iterable[str], seconds: int = 1800, vip: str | None = None, *, wait: bool = True
 ) -> Commands:
-    """Own that the stopped node ``node`` joins, and return only when it is Synced.
+    """Start a stopped node so that it joins the cluster, and wait until it is Synced.
 
-    What it lacks comes from a member without the virtual IP ``vip``, if there is one: its visitors would wait. Does nothing where it is Synced already; refuses by :func:`webha.galera.decisions.may_join`. Run it for one node at a time.
-    Without ``wait`` one of the last two nodes of a new cluster is only started, and :func:`joined` has to follow.
+    Run it on one node at a time. It does nothing if the node is already Synced, and fails if
+    :func:`webha.galera.decisions.may_join` refuses the join. If possible, the donor is a node without the virtual IP,
+    because a donor's visitors would have to wait.
+
+    + node: name of the node that joins, which is the current host
+    + nodes: names of all nodes in the cluster
+    + seconds: how long to wait for the node to become Synced
+    + vip: the virtual IP, whose node is avoided as a donor
+    + wait: if False, the last two nodes of a new cluster are only started; :func:`wait_for_join` must follow
+
+    Example::
+
+        join_cluster(node="web2", nodes=["web1", "web2", "web3"], vip="192.0.2.10")
     """
     members = facts_of_all(Galera, nodes)
     if not is_due(may_join(node, members)):
         return
-    lacking = yet_to_join(members)
-    following = [one for one in lacking if one != node]
-    if not wait and node in lacking and following in ([], list(members)[-1:]):
+    unjoined = yet_to_join(members)
+    remaining = [name for name in unjoined if name != node]
+    if not wait and node in unjoined and remaining in ([], list(members)[-1:]):
         yield shell.script("systemctl reset-failed mariadb.service || :; systemctl --no-block start mariadb.service")
-        last_join.note_begun(following[0] if following else None)
+        last_join.note_begun(remaining[0] if remaining else None)
         return
-    holding = facts_of_all(Devices, nodes, vip=vip) if vip else {}
-    yield shell.script(_JOIN, donors(node, members, [one for one, devices in holding.items() if devices]))
+    vip_devices = facts_of_all(Devices, nodes, vip=vip) if vip else {}
+    yield shell.script(_JOIN, donors(node, members, [name for name, devices in vip_devices.items() if devices]))
     yield _wait(2, seconds)
 
 
 @operation()
 def joined(nodes: Iterable[str]) -> Commands:
-    """Own that this node is a Synced member: waits for its start, and starts it again where that has failed."""
+    """Wait until this node has joined the cluster, and start it again if its start has failed.
+
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        wait_for_join(nodes=["web1", "web2", "web3"])
+    """
     yield from settled._inner()
     yield from member._inner(host.name, nodes)
 
 
 @operation()
 def configuration_in_force(node: str, nodes: Iterable[str], seconds: int = 1800) -> Commands:
-    """Own that the running mariadbd of ``node`` was started with the configuration on disk.
+    """Restart mariadbd if it was started with a configuration other than the one on disk.
 
-    Decides from what runs, not from what this run changed: a run that died before the restart is made good by the next.
-    Restarts and waits until the node is Synced among all; refuses while another node is not. Run it for one node at a time.
+    Run it on one node at a time. The decision depends on what is running, not on what this run changed, so the next run
+    completes an interrupted one. The operation waits until the node is Synced in the full cluster. It refuses to
+    restart while another node is not Synced.
+
+    + node: name of the node to restart, which is the current host
+    + nodes: names of all nodes in the cluster
+    + seconds: how long to wait for the node to become Synced
+
+    Example::
+
+        activate_configuration(node="web2", nodes=["web1", "web2", "web3"])
     """
     members = facts_of_all(Galera, nodes)
     verdict = may_restart(node, members)
@@ -211,15 +285,21 @@ def configuration_in_force(node: str, nodes: Iterable[str], seconds: int = 1800)
 
 @operation()
 def whole(nodes: Iterable[str]) -> Commands:
-    """Assert that all nodes are Synced members of one cluster; never changes anything, fails naming what is wrong.
+    """Assert that all nodes are Synced members of one cluster, and fail with the problems if not.
 
-    Tells the run's end where one runs otherwise than acknowledged writes need it.
+    It never changes anything. Settings that can lose acknowledged writes are reported at the end of the run.
+
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        assert_synced(nodes=["web1", "web2", "web3"])
     """
     members = facts_of_all(Galera, nodes)
     for line in endangered(members):
         ending.say_at_end(line)
-    wrong = cluster_problems(members)
-    if wrong:
-        yield shell.refusal("; ".join(wrong))
+    problems = cluster_problems(members)
+    if problems:
+        yield shell.refusal("; ".join(problems))
     else:
         host.noop("all nodes are Synced in one primary component")

@@ -1,4 +1,4 @@
-"""Galera: what a node says of itself, and what may be decided from what all nodes say."""
+"""Data class and parsers for the MariaDB and Galera state that a node reports."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -12,30 +12,31 @@ from webha_node.grastate import Grastate
 
 @dataclass(frozen=True)
 class Member(AsJson):
-    """One node as probed."""
+    """The MariaDB and Galera state of one node; ``unit`` is the systemd state of mariadb.service."""
 
     installed: bool
     unit: str
-    status: Mapping[str, str] = field(default_factory=dict)  # wsrep's own and some variables; empty: no answer
+    status: Mapping[str, str] = field(default_factory=dict)  # wsrep status and variables; empty if no answer
     grastate: Grastate | None = None
-    here: bool = False  # there is a data directory
-    databases: tuple[str, ...] = ()  # those besides MariaDB's own
-    made: tuple[str, ...] = ()  # those among them that carry our mark
-    strangers: tuple[str, ...] = ()  # what else lies in the data directory and is not MariaDB's
-    joining: bool = False  # a copy of a donor's data was cut off
-    elsewhere: tuple[str, ...] = ()  # other directories that mariadbd keeps its data in, or would
-    scattered: tuple[str, ...] = ()  # those of its logs and tablespaces
-    instances: tuple[str, ...] = ()  # other MariaDBs of this machine
-    purged: bool = False  # MariaDB was ours, and a reset has taken its packages off
-    configured: str | None = None  # digest of the configuration on disk; None: not there
-    running: str | None = None  # of the one that the daemon was started with; None: not known
-    keys: str | None = None  # digest of its key with the authorities, on disk
-    keys_taken: str | None = None  # the same, as read last
-    certificates: tuple[Certificate, ...] | None = ()  # of the node's key; None: cannot be read
-    authorities: tuple[Certificate, ...] | None = ()  # of whom it takes others'; None: cannot be read
-    recovered: tuple[str, int] | None = None  # UUID and seqno with which a mariadbd that waits was started
-    keeper: str | None = None  # what the node's keeper last said
-    # MariaDB's words where it does not let root in through the socket; ``status`` is then what the account mysql was told, if that one was let in.
+    here: bool = False  # the data directory exists
+    databases: tuple[str, ...] = ()  # all databases except MariaDB's system databases
+    made: tuple[str, ...] = ()  # the databases that have this project's marker comment
+    strangers: tuple[str, ...] = ()  # foreign files in the data directory
+    joining: bool = False  # a state transfer from a donor was interrupted
+    elsewhere: tuple[str, ...] = ()  # non-standard data directories that mariadbd uses or would use
+    scattered: tuple[str, ...] = ()  # directories outside the data directory that hold logs or tablespaces
+    instances: tuple[str, ...] = ()  # other MariaDB instances on this machine
+    purged: bool = False  # MariaDB was managed, and a reset has purged its packages
+    configured: str | None = None  # digest of the configuration on disk; None if the file is missing
+    running: str | None = None  # digest of the configuration that mariadbd was started with; None if unknown
+    keys: str | None = None  # digest of the TLS key and CA files on disk
+    keys_taken: str | None = None  # digest of the TLS key and CA files as mariadbd last read them
+    certificates: tuple[Certificate, ...] | None = ()  # the node's own certificates; None if unreadable
+    authorities: tuple[Certificate, ...] | None = ()  # the trusted CA certificates; None if unreadable
+    recovered: tuple[str, int] | None = None  # UUID and seqno that a waiting mariadbd was started with
+    keeper: str | None = None  # the last message of webha-galera-keeper on this node
+    # MariaDB's error message if root cannot log in through the socket. ``status`` then comes from the mysql account,
+    # provided that it can log in.
     shut_out: str | None = None
 
     @property
@@ -48,39 +49,43 @@ class Member(AsJson):
 
     @property
     def was_member(self) -> bool:
-        """Whether its data are, or were once, a cluster's."""
+        """True if the node's data belongs, or once belonged, to a Galera cluster."""
         return self.primary or (self.grastate is not None and self.grastate.has_history)
 
     @property
     def lost_history(self) -> bool:
-        """Whether it was a member, although its grastate.dat names no cluster: what we made came to it as to one.
+        """True if the node was a member although its grastate.dat names no cluster.
 
-        Galera writes zeros there while a statement changes a structure, and where it throws a node out (galera/src/saved_state.cpp,
-        mark_unsafe and mark_corrupt): it needs a full copy.
+        The evidence is that it has the managed configuration and a managed database. Galera writes a zero UUID while a
+        statement changes a schema, and when it evicts a node (galera/src/saved_state.cpp, mark_unsafe and
+        mark_corrupt). Such a node needs a full state transfer.
         """
-        written = self.grastate is not None and not self.grastate.has_history
-        return written and self.configured is not None and not set(self.made).isdisjoint(self.databases)
+        has_blank_grastate = self.grastate is not None and not self.grastate.has_history
+        return has_blank_grastate and self.configured is not None and not set(self.made).isdisjoint(self.databases)
 
     @property
     def undated(self) -> tuple[str, ...]:
-        """The databases that carry our mark, where no grastate.dat tells whose history they are of, and how far they came."""
-        return () if self.was_member else tuple(one for one in self.databases if one in self.made)
+        """The managed databases on a node whose grastate.dat does not give their cluster and position."""
+        return () if self.was_member else tuple(database for database in self.databases if database in self.made)
 
     @property
     def unmarked(self) -> tuple[str, ...]:
-        """The databases that do not carry our mark."""
-        return tuple(one for one in self.databases if one not in self.made)
+        """The databases that lack this project's marker comment."""
+        return tuple(database for database in self.databases if database not in self.made)
 
     @property
     def own(self) -> tuple[str, ...]:
-        """What a state transfer would erase and no member has: databases that we did not make, and files of somebody's."""
+        """The unmanaged databases and foreign files that only this node has and that joining would erase."""
         if self.was_member or self.lost_history or (self.joining and self.configured is not None):
             return ()
         return (*self.unmarked, *self.strangers)
 
     @property
     def synced(self) -> bool:
-        """Whether the node is a working member: Primary, Synced, ready and connected ("active" is none of these)."""
+        """True if the node is a working member: Primary, Synced, ready and connected.
+
+        An active systemd unit implies none of these.
+        """
         return (
             self.primary
             and self.status.get("wsrep_local_state_comment") == "Synced"
@@ -90,31 +95,32 @@ class Member(AsJson):
 
     @property
     def size(self) -> int:
-        """Members of the node's component, 0 when it is in none."""
+        """The number of nodes in this node's component, or 0 if it is in none."""
         return int(self.status.get("wsrep_cluster_size", "0"))
 
     @property
     def addresses(self) -> tuple[str, ...]:
-        """The members that this running mariadbd was told of, itself included; empty where it does not say, or was told none."""
-        told = self.status.get("wsrep_cluster_address", "").removeprefix("gcomm://").partition("?")[0]
-        return tuple(one.strip().partition(":")[0] for one in told.split(",") if one.strip())
+        """The hosts in the running server's wsrep_cluster_address, itself included; empty if unknown."""
+        address_list = self.status.get("wsrep_cluster_address", "").removeprefix("gcomm://").partition("?")[0]
+        return tuple(address.strip().partition(":")[0] for address in address_list.split(",") if address.strip())
 
     @property
     def component(self) -> frozenset[str]:
-        """The addresses of the members of its component; empty where it does not say."""
-        said = self.status.get("wsrep_incoming_addresses", "")
-        return frozenset(one.strip() for one in said.split(",") if one.strip() not in ("", "AUTO"))
+        """The addresses of the nodes in this node's component; empty if unknown."""
+        address_list = self.status.get("wsrep_incoming_addresses", "")
+        return frozenset(address.strip() for address in address_list.split(",") if address.strip() not in ("", "AUTO"))
 
     @property
     def uuid(self) -> str | None:
-        """The cluster's UUID as this running member knows it."""
+        """The cluster's UUID as reported by this running node."""
         return self.status.get("wsrep_cluster_state_uuid")
 
     @property
     def position(self) -> int | None:
-        """How far the data are, as far as is known without stopping anything; None: galera_recovery would tell.
+        """The seqno of the last transaction on a node that is not serving, or None if it is unknown.
 
-        Galera's own rule: a seqno in grastate.dat counts before a recovered one.
+        Finding an unknown seqno requires stopping MariaDB and running galera_recovery. As in Galera itself, a seqno in
+        grastate.dat takes precedence over a recovered one.
         """
         if self.grastate is None or self.status:
             return None
@@ -124,12 +130,15 @@ class Member(AsJson):
 
     @property
     def encryption(self) -> str | None:
-        """How the running mariadbd speaks to the other members: ``off``, ``either`` (it takes both), ``on``; None where it does not say."""
-        said = self.status.get("wsrep_provider_options")
-        if said is None:
+        """The running server's TLS mode for replication: ``off``, ``either``, ``on``, or None if unknown.
+
+        ``either`` means that it accepts both plain and TLS connections.
+        """
+        provider_options = self.status.get("wsrep_provider_options")
+        if provider_options is None:
             return None
         options = {
-            name.strip(): value.strip().lower() for name, _, value in (one.partition("=") for one in said.split(";"))
+            name.strip(): value.strip().lower() for name, _, value in (option.partition("=") for option in provider_options.split(";"))
         }
         if options.get("socket.ssl") not in _YES:
             return "off"
@@ -137,17 +146,17 @@ class Member(AsJson):
 
     @property
     def stale(self) -> bool:
-        """Whether the running daemon was started with another configuration than the one on disk."""
+        """True if mariadbd is running with a configuration that differs from the one on disk."""
         return self.runs and self.running != self.configured
 
 
-_YES = ("yes", "true", "on", "1")  # Galera's
+_YES = ("yes", "true", "on", "1")  # the values that Galera accepts as true
 
 Members = Mapping[str, Member | None]
 
 
 def parse_grastate(text: str) -> Grastate:
-    """Read grastate.dat. Raises ProbeError for a file that says less than a cluster's history."""
+    """Parse grastate.dat; raise ProbeError if the file is incomplete."""
     try:
         return grastate.parse(text)
     except ValueError as error:
@@ -155,22 +164,25 @@ def parse_grastate(text: str) -> Grastate:
 
 
 def parse_status(text: str) -> dict[str, str]:
-    """Read ``SHOW STATUS`` as mariadb's batch mode prints it: name, tab, value."""
+    """Parse ``SHOW STATUS`` output in mariadb's batch format: name, tab, value."""
     lines = (line.partition("\t") for line in text.splitlines())
     return {name.lower(): value for name, separator, value in lines if name and separator}
 
 
 def parse_grants(text: str) -> frozenset[str]:
-    """Return the privileges that ``SHOW GRANTS`` gives on everything (``ON *.*``), upper case; others with what they are on."""
-    found: set[str] = set()
+    """Parse ``SHOW GRANTS`` output into a set of upper-case privileges.
+
+    Global privileges (``ON *.*``) are returned by name alone. Others keep their ``ON <object>`` suffix.
+    """
+    privileges: set[str] = set()
     for line in text.splitlines():
-        grant, on, rest = line.removeprefix("GRANT ").partition(" ON ")
+        grant, separator, rest = line.removeprefix("GRANT ").partition(" ON ")
         if not line.startswith("GRANT "):
             continue
-        place = rest.partition(" TO ")[0]
-        found |= {
-            one.strip().upper() + ("" if place == "*.*" else f" ON {place}" if on else "") for one in grant.split(",")
+        target = rest.partition(" TO ")[0]
+        privileges |= {
+            privilege.strip().upper() + ("" if target == "*.*" else f" ON {target}" if separator else "") for privilege in grant.split(",")
         }
         if rest.endswith(" WITH GRANT OPTION"):
-            found.add("GRANT OPTION")
-    return frozenset(found)
+            privileges.add("GRANT OPTION")
+    return frozenset(privileges)

@@ -1,21 +1,23 @@
-"""How MariaDB tries a configuration: a whole start and stop of it, apart from the one that runs.
+"""Validation of a candidate MariaDB configuration by starting and stopping a sandboxed server.
 
-It has no option that checks a file, and Galera reads its own options only when it opens its connections. So a second mariadbd is
-started with the candidate in the place of the file that it will be, as a cluster of its own in an empty directory, and told to
-shut down. systemd keeps it apart: it writes nowhere else, sees no network but the node's addresses on a loopback of its own,
-and is the first to go where memory runs out. 1 to 5 s in the lab.
+MariaDB has no option that checks a file, and Galera reads its own options only when it opens its connections. A second
+mariadbd is therefore started with the candidate in place of the real file, as a separate cluster in an empty directory,
+and is told to shut down.
+
+systemd isolates this server. It cannot write anywhere else, its only network is a private loopback interface with the
+node's addresses, and it is killed first if memory runs out. The check takes 1 to 5 s in the lab.
 """
 
 from webha.galera.facts import CONFIGURATION
 from webha.machine.trial import Trial
 
 _ETC = "/etc/mysql"
-_PLACE = "/var/lib/webha"  # on a disk, as the database is
+_PLACE = "/var/lib/webha"  # on a disk, like the real database
 _SECONDS = 90
 
-# What of somebody's own would write, listen or call elsewhere is set back here; the redo log and the first tablespace are small.
-# Without the privilege tables it starts in an empty directory. Where the kernel promises no more memory than there is, that of
-# the running database counts too: the pool is not tried then.
+# Override any custom options that would write, listen or call out elsewhere, and keep the redo log and the first
+# tablespace small. --skip-grant-tables lets the server start in an empty directory. If the kernel does not overcommit
+# memory, the running database's memory counts too, so the configured buffer pool size is not tested.
 _START = r"""
 folder=$1; shift
 [ "$(readlink /proc/self/ns/net)" != "$(readlink /proc/1/ns/net)" ] || { echo '[ERROR] systemd gave it no network of its own'; exit 1; }
@@ -31,8 +33,9 @@ exec setpriv --reuid mysql --regid mysql --init-groups mariadbd --datadir="$fold
   --init-file="$folder/end" $pool
 """
 
-# The limit on memory's addresses is for a pool that the kernel would promise and the machine does not have; that on a file's size for
-# a gcache that would fill the disk under the running database. Galera may lose its own words in a race, so it is asked again.
+# LimitAS catches a buffer pool that the kernel would grant but the machine cannot hold. LimitFSIZE catches a gcache
+# that would fill the disk under the running database. Galera may lose its error message in a race, so the start is
+# retried in that case.
 _TRIAL = r"""
 candidate=$1 start=$2 etc=$3 place=$4 file=$5 seconds=$6
 mkdir -p "$place"; find "$place" -maxdepth 1 -name 'trial.*' -mmin +10 -exec rm -rf {} +

@@ -1,6 +1,9 @@
-"""GlusterFS: the replicated volume under the docroot (§2.4): its typed state and its decisions, which know nothing of pyinfra."""
+"""The GlusterFS layer: the replicated volume mounted at the docroot (§2.4 of the how-to).
+
+Its state and decision modules do not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
-from webha.gluster.state import mount_unit as mount_unit  # tests/lab knows it from here
+from webha.gluster.state import mount_unit as mount_unit  # re-exported for tests/lab
 
 deploy = of_task("gluster")

@@ -1,4 +1,7 @@
-"""What a node's brick knows that others lack, node by node: ``gluster volume heal`` counts files, and does not tell whose."""
+"""A fact that counts pending heals for each node that needs them.
+
+``gluster volume heal`` counts the files, but does not say which brick is behind.
+"""
 
 import re
 from collections import Counter
@@ -10,14 +13,15 @@ from webha.gluster.facts import IDENTITY
 from webha.ground import probe
 from webha.ground.fact import Probe
 
-# Each file that another brick lacks something of is named by its gfid in this index. Its attribute of that brick counts what is owed:
-# trusted.afr.VOLUME-client-N, three numbers (gluster's developer guide, afr-self-heal-daemon.md and afr.md). Which node N is glusterd notes.
+# This index lists, by gfid, every file that has changes pending for another brick. The file's attribute
+# trusted.afr.VOLUME-client-N holds three counters of the changes pending for brick N (Gluster's developer guide,
+# afr-self-heal-daemon.md and afr.md). glusterd's own files map N to a node.
 _OWED = """
 cd {brick}/.glusterfs/indices/xattrop || exit 1
 find . -maxdepth 1 -type f ! -name 'xattrop-*' -printf '%f\\n' | sed -E 's#^(..)(..)(.*)#../../\\1/\\2/\\1\\2\\3#' |
   xargs -r getfattr -e hex -d -m '^trusted.afr.{volume}-client-' 2>/dev/null | grep -vE '^(#.*|.*=0x0*)?$' | cut -d= -f1 | sort | uniq -c
 """
-# Of each brick glusterd notes whose it is, by the node's identity.
+# glusterd records the UUID of each brick's node. Exit without output if no brick belongs to this node.
 _WITHOUT = f"""
 own=$(sed -n 's/^UUID=//p' {IDENTITY}); [ -z "$own" ] || grep -qE "^uuid=($own|00000000-)" {{bricks}}/* || exit 0
 """
@@ -25,24 +29,35 @@ _LINE = re.compile(r"\s*(\d+) trusted\.afr\.(\S+)")
 
 
 class Debts(Probe[Mapping[str, int]]):
-    """How many files of this node's brick another node's brick lacks something of, by that node's name."""
+    """The number of files on this node's brick that still have to be healed to each other node.
 
-    lasting: ClassVar = False  # healing goes on by itself
+    The result is keyed by node name. It is empty on a node without a brick.
+
+    + volume: name of the volume
+    + brick: path of the brick directory
+
+    Example::
+
+        host.get_fact(PendingHeals, volume="fs_ha", brick="/gluster")
+        # {"web3": 42}
+    """
+
+    lasting: ClassVar = False  # never cached, because healing continues in the background
 
     def command(self, volume: str, brick: str) -> str:
-        """Read the index of the brick, and glusterd's notes of which brick is whose. A node without one knows of nothing."""
-        bricks = f"/var/lib/glusterd/vols/{quote(volume)}/bricks"
+        """Return the script that reads the brick's heal index and glusterd's brick-to-node mapping."""
+        bricks_directory = f"/var/lib/glusterd/vols/{quote(volume)}/bricks"
         return probe.script(
             {
-                "bricks": f'awk -F= \'$1 == "hostname" {{ host = $2 }} $1 == "brick-id" {{ print $2, host }}\' {bricks}/*',
-                "owed": _WITHOUT.format(bricks=bricks) + _OWED.format(brick=quote(brick), volume=volume),
+                "bricks": f'awk -F= \'$1 == "hostname" {{ host = $2 }} $1 == "brick-id" {{ print $2, host }}\' {bricks_directory}/*',
+                "owed": _WITHOUT.format(bricks=bricks_directory) + _OWED.format(brick=quote(brick), volume=volume),
             }
         )
 
     def answer(self, answers: probe.Answers) -> Mapping[str, int]:
-        names = dict(line.split() for line in answers["bricks"].lines)
-        found: Counter[str] = Counter()
+        node_by_brick_id = dict(line.split() for line in answers["bricks"].lines)
+        counts: Counter[str] = Counter()
         for line in answers["owed"].lines:
             if match := _LINE.fullmatch(line):
-                found[names[match[2]]] += int(match[1])
-        return dict(found)
+                counts[node_by_brick_id[match[2]]] += int(match[1])
+        return dict(counts)

@@ -1,4 +1,4 @@
-"""What may be decided of the pool and the volume: whom to probe, whether to create, which options differ."""
+"""Decisions about the Gluster pool and volume: peers to probe, volume creation and options."""
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
@@ -10,62 +10,62 @@ from webha.ground.verdict import Verdict, refuse
 
 @dataclass(frozen=True)
 class PoolVerdict(Verdict):
-    """A decision, and the nodes it is about."""
+    """A verdict with the names of the nodes that it applies to."""
 
     names: tuple[str, ...] = ()
 
 
 def to_probe(
-    own: str, names: tuple[str, ...], aliases: Mapping[str, tuple[str, ...]], pool: tuple[PoolMember, ...] | None
+    local_name: str, names: tuple[str, ...], aliases: Mapping[str, tuple[str, ...]], pool: tuple[PoolMember, ...] | None
 ) -> PoolVerdict:
-    """Decide which nodes ``own`` has to probe; a pool with a stranger in it is refused.
+    """Decide which peers ``local_name`` must probe; refuse if the pool has a foreign member.
 
-    ``aliases``: what else a node may be called (address, full name). A node that the pool knows only by its address
-    is probed again by name, as the document does from a second node, so that bricks and peers have the same names.
+    ``aliases`` gives each node's other names (address, FQDN). A node that the pool knows only by its address is probed
+    again by name, as the how-to does from a second node, so that bricks and peers use the same names.
     """
     if pool is None:
         return PoolVerdict("refuse", "glusterd does not answer, so its pool cannot be read")
-    if others := strangers(names, aliases, pool):
+    if foreign_peers := strangers(names, aliases, pool):
         return PoolVerdict(
             "refuse",
-            f"the pool of {own} has {', '.join(others)}, which is not in the inventory: "
+            f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: "
             f"'gluster peer detach' it, or remove this node from its old pool first; '{CHANGE}' lets nodes leave that are off",
         )
-    known = {alias for peer in pool for alias in peer.hostnames}
-    missing = tuple(name for name in names if name != own and name not in known)
+    known_hostnames = {alias for peer in pool for alias in peer.hostnames}
+    missing = tuple(name for name in names if name != local_name and name not in known_hostnames)
     if missing:
-        return PoolVerdict("probe", f"{', '.join(missing)} not in the pool of {own} by name", missing)
-    return PoolVerdict("nothing", f"{own} knows all nodes by name")
+        return PoolVerdict("probe", f"{', '.join(missing)} not in the pool of {local_name} by name", missing)
+    return PoolVerdict("nothing", f"{local_name} knows all nodes by name")
 
 
 def strangers(names: Iterable[str], aliases: Mapping[str, tuple[str, ...]], pool: Iterable[PoolMember]) -> list[str]:
-    """Return the members of the pool that are none of ``names``, whatever these are called."""
-    ours = {alias for name in names for alias in (name, *aliases.get(name, ()))}
-    return [peer.hostnames[0] for peer in pool if ours.isdisjoint(peer.hostnames)]
+    """Return the host names of the pool members that match none of ``names`` or their aliases."""
+    inventory_hostnames = {alias for name in names for alias in (name, *aliases.get(name, ()))}
+    return [peer.hostnames[0] for peer in pool if inventory_hostnames.isdisjoint(peer.hostnames)]
 
 
-def to_create(name: str, bricks: tuple[str, ...], stores: Mapping[str, Store | None]) -> Verdict:  # noqa: PLR0911 (one return a case)
-    """Decide whether to create the volume, start it, or leave it.
+def to_create(name: str, bricks: tuple[str, ...], states: Mapping[str, Store | None]) -> Verdict:  # noqa: PLR0911  # one return per case
+    """Decide whether to create the volume, start it, or do nothing.
 
-    Refuses a volume of that name made of other bricks, and brick directories that hold somebody's files.
+    The verdict is a refusal if a volume of that name has other bricks, or if a brick directory contains foreign files.
     """
-    for node, store in sorted(stores.items()):
-        if store is None or store.volumes is None:
+    for node, state in sorted(states.items()):
+        if state is None or state.volumes is None:
             return refuse(f"glusterd on {node} does not answer, so cannot tell whether the volume {name} exists")
-    known = {node: store for node, store in stores.items() if store is not None}
-    volume = next((found for store in known.values() if (found := store.volume(name))), None)
+    known_states = {node: state for node, state in states.items() if state is not None}
+    volume = next((candidate for state in known_states.values() if (candidate := state.volume(name))), None)
     if volume is not None:
         if not _fits(volume, bricks):
             return refuse(_other_bricks(volume, bricks))
         if volume.status != "Started":
             return Verdict("start", f"volume {name} is {volume.status}")
         return Verdict("nothing", f"volume {name} is started")
-    foreign = sorted(node for node, store in known.items() if store.brick == "foreign")
+    foreign = sorted(node for node, state in known_states.items() if state.brick == "foreign")
     if foreign:
         return refuse(
             f"the brick directory on {', '.join(foreign)} has files that belong to no volume: move them away first"
         )
-    used = tuple(sorted(node for node, store in known.items() if store.brick == "used"))
+    used = tuple(sorted(node for node, state in known_states.items() if state.brick == "used"))
     if used:
         return refuse(
             f"the brick directory on {', '.join(used)} belonged to a volume that no longer exists, and may have the last copy of its "
@@ -74,100 +74,113 @@ def to_create(name: str, bricks: tuple[str, ...], stores: Mapping[str, Store | N
     return Verdict("create", f"there is no volume {name}")
 
 
-def _fits(volume: Volume, wanted: Collection[str]) -> bool:
-    """Whether its bricks are of those ``wanted``: a node that was added to the cluster has none, it only mounts the volume."""
-    return set(volume.bricks) <= set(wanted) and SMALLEST_CLUSTER <= len(volume.bricks) == volume.replica
+def _fits(volume: Volume, desired_bricks: Collection[str]) -> bool:
+    """Return True if the volume is a full replica set whose bricks are all in ``desired_bricks``.
+
+    A subset is enough, because a node that was added to the cluster later only mounts the volume and has no brick.
+    """
+    return set(volume.bricks) <= set(desired_bricks) and SMALLEST_CLUSTER <= len(volume.bricks) == volume.replica
 
 
-def _other_bricks(volume: Volume, wanted: Collection[str]) -> str:
+def _other_bricks(volume: Volume, desired_bricks: Collection[str]) -> str:
     return (
         f"volume {volume.name} exists with other bricks ({', '.join(volume.bricks)}, replica {volume.replica}), "
-        f"wanted: {', '.join(sorted(wanted))}"
+        f"wanted: {', '.join(sorted(desired_bricks))}"
     )
 
 
 def differing(volume: Volume, options: Mapping[str, str]) -> dict[str, str]:
-    """Return the options whose value in the volume is another than wanted (an option never set counts as another)."""
+    """Return the entries of ``options`` that are unset or have a different value on the volume."""
     return {name: value for name, value in options.items() if volume.options.get(name) != value}
 
 
 def unsafe(volume: Volume, options: Mapping[str, str]) -> list[str]:
-    """Say which option that keeps two halves from writing at once is another in the volume than in ``options``, the data's."""
-    wanted = {name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options}
+    """Describe the split-brain (quorum) options whose value on the volume differs from ``options``."""
+    quorum_options = {name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options}
     return [
         f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, but the settings say {value} (whether a minority may write): "
         "run tasks/gluster.py, or correct the setting"
-        for name, value in differing(volume, wanted).items()
+        for name, value in differing(volume, quorum_options).items()
     ]
 
 
 def foreign_data(
-    stores: Mapping[str, Store | None], volume: str, brick: str, root: str, names: Collection[str] = ()
+    states: Mapping[str, Store | None], volume: str, brick: str, root: str, names: Collection[str] = ()
 ) -> list[str]:
-    """Say which node's brick directory or docroot holds what is not the volume's; and, with the nodes' ``names``, that it is made of other bricks."""
-    known = next((one for store in stores.values() if store is not None and (one := store.volume(volume))), None)
-    wanted = {f"{name}:{brick}" for name in names}
-    if known is not None and wanted and not _fits(known, wanted):
-        return [_other_bricks(known, wanted)]
-    found = []
-    ours = {store.known[volume] for store in stores.values() if store is not None and volume in store.known}
-    for name, store in stores.items():
-        if store is None:
-            found.append(f"{name}: cannot read {brick} and {root}")
+    """Describe each node whose brick directory or docroot contains data from outside the volume.
+
+    If the node ``names`` are given, also report an existing volume that consists of other bricks.
+    """
+    existing_volume = next((candidate for state in states.values() if state is not None and (candidate := state.volume(volume))), None)
+    desired_bricks = {f"{name}:{brick}" for name in names}
+    if existing_volume is not None and desired_bricks and not _fits(existing_volume, desired_bricks):
+        return [_other_bricks(existing_volume, desired_bricks)]
+    problems = []
+    managed_ids = {state.known[volume] for state in states.values() if state is not None and volume in state.known}
+    for name, state in states.items():
+        if state is None:
+            problems.append(f"{name}: cannot read {brick} and {root}")
             continue
-        if store.brick == "foreign":
-            what = (
-                f"has files of no volume ({', '.join(store.brick_holds)})"
-                if store.brick_holds
+        if state.brick == "foreign":
+            detail = (
+                f"has files of no volume ({', '.join(state.brick_holds)})"
+                if state.brick_holds
                 else "is not a directory"
             )
-            found.append(f"{name}: {brick} {what}: move it away, or set gluster_brick to another directory")
-        elif store.brick == "used" and store.brick_id not in ours:
-            found.append(
-                f"{name}: {brick} belonged to a volume that no longer exists (id {store.brick_id}), and may have the last copy of its "
+            problems.append(f"{name}: {brick} {detail}: move it away, or set gluster_brick to another directory")
+        elif state.brick == "used" and state.brick_id not in managed_ids:
+            problems.append(
+                f"{name}: {brick} belonged to a volume that no longer exists (id {state.brick_id}), and may have the last copy of its "
                 "files: save them, then move the directory away"
             )
-        if store.mounted is not None and store.source != f"localhost:/{volume}":
-            found.append(
-                f"{name}: {store.source} is mounted at {root} instead of the volume {volume}: unmount it and remove it from fstab first"
+        if state.mounted is not None and state.source != f"localhost:/{volume}":
+            problems.append(
+                f"{name}: {state.source} is mounted at {root} instead of the volume {volume}: unmount it and remove it from fstab first"
             )
-        if store.under:
-            found.append(
-                f"{name}: {root} has files that exist on this node only ({', '.join(store.under)}): move them away, the volume is mounted over them"
+        if state.under:
+            problems.append(
+                f"{name}: {root} has files that exist on this node only ({', '.join(state.under)}): move them away, the volume is mounted over them"
             )
-    return found
+    return problems
 
 
 def not_ours(
-    name: str, store: Store | None, ours: Collection[str], *, volume: str, brick: str, marked: bool
+    name: str, state: Store | None, managed_ids: Collection[str], *, volume: str, brick: str, marked: bool
 ) -> list[str]:
-    """Say what of this node's storage is not proved ours; ``ours``: the volume's ids, ``marked``: our release is on the volume."""
-    if store is None:
+    """Describe the volumes and brick contents on a node that this project did not provably create.
+
+    ``managed_ids`` are the ids of the managed volume. ``has_release_marker`` is true if a release deployed by this
+    project is on the volume.
+    """
+    if state is None:
         return [f"{name}: cannot read {brick}"]
-    found = []
-    others = sorted(set(store.known) - {volume})
-    if others:
-        found.append(f"{name}: glusterd also has the volume {', '.join(others)}: stop and delete it first")
-    if store.brick == "foreign":
-        what = ", ".join(store.brick_holds) or "it is not a directory"
-        found.append(
-            f"{name}: {brick} is not a brick of {volume} ({what}): set gluster_brick to the one that is, or move it away"
+    problems = []
+    other_volumes = sorted(set(state.known) - {volume})
+    if other_volumes:
+        problems.append(f"{name}: glusterd also has the volume {', '.join(other_volumes)}: stop and delete it first")
+    if state.brick == "foreign":
+        detail = ", ".join(state.brick_holds) or "it is not a directory"
+        problems.append(
+            f"{name}: {brick} is not a brick of {volume} ({detail}): set gluster_brick to the one that is, or move it away"
         )
-    elif store.brick == "used" and store.brick_id not in ours:
-        found.append(
-            f"{name}: {brick} belongs to another volume than {volume} (id {store.brick_id}): save its files and move it away"
+    elif state.brick == "used" and state.brick_id not in managed_ids:
+        problems.append(
+            f"{name}: {brick} belongs to another volume than {volume} (id {state.brick_id}): save its files and move it away"
         )
-    elif store.brick == "used" and store.brick_holds and not (marked or store.brick_site & {"release", "unpack"}):
-        found.append(
-            f"{name}: the volume {volume} has files that pyinfra-webha did not put there ({', '.join(store.brick_holds)}): move them away first"
+    elif state.brick == "used" and state.brick_holds and not (marked or state.brick_site & {"release", "unpack"}):
+        problems.append(
+            f"{name}: the volume {volume} has files that pyinfra-webha did not put there ({', '.join(state.brick_holds)}): move them away first"
         )
-    elif "own-settings" in store.brick_site:
-        found.append(
+    elif "own-settings" in state.brick_site:
+        problems.append(
             f"{name}: the site on {brick} has a settings.php of its own: save the site with tasks/export_site.py, then move that file to another folder"
         )
-    return found
+    return problems
 
 
-def volume_ids(stores: Iterable[Store | None], volume: str) -> frozenset[str]:
-    """Return the ids that any node's glusterd knows ``volume`` by; one, where nobody made another of the same name."""
-    return frozenset(one.known[volume] for one in stores if one is not None and volume in one.known)
+def volume_ids(states: Iterable[Store | None], volume: str) -> frozenset[str]:
+    """Return the ids under which the nodes know ``volume``.
+
+    There is only one, unless another volume with the same name was created.
+    """
+    return frozenset(state.known[volume] for state in states if state is not None and volume in state.known)

@@ -1,7 +1,8 @@
-"""Gluster's TLS: between the glusterds (secure-access) and to the bricks (client.ssl, server.ssl); which, when, and what is not as wished.
+"""Gluster's TLS settings for management (secure-access) and data traffic (client.ssl, server.ssl).
 
-glusterd, brick and client each speak one kind alone, so a volume that serves gets there brick after brick
-(:mod:`webha.gluster.rolling`). Source: Gluster's administrator guide, "SSL"; volfiles carry the kind brick by brick.
+glusterd, bricks and clients each use either TLS or plain connections, never both. A volume in use is therefore switched
+one brick at a time (:mod:`webha.gluster.rolling`), which works because volfiles set TLS for each brick separately.
+Source: Gluster's administrator guide, "SSL".
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,41 +13,47 @@ _KINDS = ("client.ssl", "server.ssl")
 
 
 def options(allowed: Sequence[str], *, tls: bool) -> dict[str, str]:
-    """Return the volume's options; ``allowed``: to whom the certificates are issued that may mount it. None where TLS was never asked for."""
+    """Return the volume options that enable TLS, or an empty dict if ``tls`` is false.
+
+    ``allowed`` lists the certificate names that may mount the volume.
+    """
     return dict.fromkeys(_KINDS, "on") | {"auth.ssl-allow": ",".join(allowed)} if tls else {}
 
 
-def without_own(wished: Mapping[str, str]) -> Mapping[str, str]:
-    """Return the options as they are; raise ValueError where they say what ``gluster_tls`` says."""
-    if said := sorted(wished.keys() & {*_KINDS, "auth.ssl-allow"}):
+def without_own(configured: Mapping[str, str]) -> Mapping[str, str]:
+    """Return the options unchanged, or raise ValueError if they set one that ``gluster_tls`` controls."""
+    if conflicting := sorted(configured.keys() & {*_KINDS, "auth.ssl-allow"}):
         raise ValueError(
-            f"gluster_options sets {', '.join(said)}: only gluster_tls turns TLS on or off, remove it there"
+            f"gluster_options sets {', '.join(conflicting)}: only gluster_tls turns TLS on or off, remove it there"
         )
-    return wished
+    return configured
 
 
 def encrypts(volume: Volume) -> bool:
-    """Whether clients and bricks of ``volume`` speak TLS, as far as its options say."""
-    return all(volume.options.get(one) == "on" for one in _KINDS)
+    """Return True if the options of ``volume`` enable TLS for both clients and bricks."""
+    return all(volume.options.get(option) == "on" for option in _KINDS)
 
 
-def management(stores: Mapping[str, Store | None], *, tls: bool) -> bool:
-    """Return how glusterd is to speak on a node that has no volume: as those speak that have one, else as is wished."""
-    there = [one.management for one in stores.values() if one is not None and one.known]
-    return any(there) if there else tls
+def management(states: Mapping[str, Store | None], *, tls: bool) -> bool:
+    """Return True if glusterd must use TLS on a node that has no volume yet.
+
+    Such a node follows the nodes that have a volume. If there are none, it follows ``tls``.
+    """
+    tls_flags = [state.management for state in states.values() if state is not None and state.known]
+    return any(tls_flags) if tls_flags else tls
 
 
-def not_yet(stores: Mapping[str, Store | None], volume: str, *, tls: bool) -> list[str]:
-    """Say what of the volume does not speak as is wished; what a node does not say is not judged."""
-    known = {name: one for name, one in sorted(stores.items()) if one is not None and one.glusterd == "active"}
-    word = {True: "with TLS only", False: "without TLS"}
-    found = [
-        f"{name}: glusterd talks to the others {word[one.management]}"
-        for name, one in known.items()
-        if one.management != tls
+def not_yet(states: Mapping[str, Store | None], volume: str, *, tls: bool) -> list[str]:
+    """Describe where Gluster's use of TLS differs from ``tls``; nodes that do not answer are skipped."""
+    active_states = {name: state for name, state in sorted(states.items()) if state is not None and state.glusterd == "active"}
+    descriptions = {True: "with TLS only", False: "without TLS"}
+    problems = [
+        f"{name}: glusterd talks to the others {descriptions[state.management]}"
+        for name, state in active_states.items()
+        if state.management != tls
     ]
-    first = next((one.volume(volume) for one in known.values() if one.volume(volume) is not None), None)
-    if first is not None and encrypts(first) != tls:
-        found.append(f"the volume {volume} is served {word[encrypts(first)]}")
-    found += [f"{name}: a change to or from TLS was interrupted" for name, one in known.items() if one.moving]
-    return found
+    existing_volume = next((state.volume(volume) for state in active_states.values() if state.volume(volume) is not None), None)
+    if existing_volume is not None and encrypts(existing_volume) != tls:
+        problems.append(f"the volume {volume} is served {descriptions[encrypts(existing_volume)]}")
+    problems += [f"{name}: a change to or from TLS was interrupted" for name, state in active_states.items() if state.moving]
+    return problems

@@ -1,6 +1,6 @@
-"""By what the pool knows a node, and what may be decided where a new machine bears the old one's name.
+"""Decisions about a node's identity in the Gluster pool when a new machine takes an old one's name.
 
-glusterd knows its peers by a UUID of their own, not by their names: a new machine gets another one, and the others refuse it
+glusterd identifies peers by UUID, not by name. A new machine gets a new UUID, so the other nodes reject it
 (glusterd-handshake.c, gd_validate_mgmt_hndsk_req: "has an entry in peerinfo, but uuid does not match").
 """
 
@@ -15,126 +15,147 @@ Stores = Mapping[str, Store | None]
 
 @dataclass(frozen=True)
 class IdentityVerdict(Verdict):
-    """A decision; with ``adopt``: the identity that the others know, the version of their protocol, and who they are by UUID."""
+    """A verdict on whether a node adopts the identity of the machine that it replaces.
+
+    For the action ``adopt``, ``uuid`` is the UUID to adopt, ``operating`` is the pool's operating-version, and
+    ``peers`` holds the (name, UUID) pairs of the other nodes.
+    """
 
     uuid: str = ""
     operating: str = ""
     peers: tuple[tuple[str, str], ...] = ()
 
 
-def volume_of(name: str, stores: Stores) -> Volume | None:
-    """Return the volume ``name``, as the first node has it that knows it."""
-    return next((found for one in stores.values() if one is not None and (found := one.volume(name))), None)
+def volume_of(name: str, states: Stores) -> Volume | None:
+    """Return the volume ``name`` as reported by the first node that knows it, or None."""
+    return next((volume for state in states.values() if state is not None and (volume := state.volume(name))), None)
 
 
-def holders(volume: str, stores: Stores) -> tuple[str, ...]:
-    """Return the nodes that have a brick of ``volume``; none where nobody knows it."""
-    known = volume_of(volume, stores)
-    return known.holders if known is not None else ()
+def holders(volume: str, states: Stores) -> tuple[str, ...]:
+    """Return the nodes that have a brick of ``volume``; empty if no node knows the volume."""
+    existing_volume = volume_of(volume, states)
+    return existing_volume.holders if existing_volume is not None else ()
 
 
-def newcomers(volume: str, stores: Stores) -> list[str]:
-    """Return the nodes whose machines are still to become members of the pool that has ``volume``."""
-    there = {name: one for name, one in stores.items() if one is not None}
-    if not any(volume in one.known for one in there.values()):
+def newcomers(volume: str, states: Stores) -> list[str]:
+    """Return the nodes that have yet to join the pool in which ``volume`` exists."""
+    known_states = {name: state for name, state in states.items() if state is not None}
+    if not any(volume in state.known for state in known_states.values()):
         return []
-    return [name for name, one in there.items() if one.replacing or volume not in one.known]
+    return [name for name, state in known_states.items() if state.replacing or volume not in state.known]
 
 
 def moves(volume: Volume, names: Iterable[str], brick: str) -> dict[str, str]:
-    """Return the bricks whose node is not one of ``names``, with what takes their place; empty: every node that is left has a brick."""
-    left = list(names)
-    free = [name for name in left if name not in volume.holders]
-    lost = [one for one in volume.bricks if one.rpartition(":")[0] not in left]
-    return {one: f"{name}:{brick}" if name else "" for one, name in zip(lost, [*free, *[""] * len(lost)], strict=False)}
+    """Map each brick whose node is not in ``names`` to the brick that replaces it.
+
+    The replacement is "" if every remaining node already has a brick.
+    """
+    remaining_nodes = list(names)
+    nodes_without_brick = [name for name in remaining_nodes if name not in volume.holders]
+    lost_bricks = [old_brick for old_brick in volume.bricks if old_brick.rpartition(":")[0] not in remaining_nodes]
+    return {old_brick: f"{name}:{brick}" if name else "" for old_brick, name in zip(lost_bricks, [*nodes_without_brick, *[""] * len(lost_bricks)], strict=False)}
 
 
-def known_as(name: str, stores: Stores) -> frozenset[str]:
-    """Return the UUIDs by which the other nodes know ``name``: none where their pool does not have it, or they do not say."""
-    pools = (one.pool or () for other, one in stores.items() if other != name and one is not None)
+def known_as(name: str, states: Stores) -> frozenset[str]:
+    """Return the UUIDs under which the other nodes know the node ``name``.
+
+    The set is empty if their pools do not contain it or they do not answer.
+    """
+    pools = (state.pool or () for other, state in states.items() if other != name and state is not None)
     return frozenset(peer.uuid for pool in pools for peer in pool if name in peer.hostnames and peer.uuid)
 
 
-def replaced(name: str, stores: Stores) -> bool:
-    """Whether this node, without a volume yet, bears the name of another machine of the pool; or a run was cut off that takes it in."""
-    store = stores[name]
-    if store is None:
+def replaced(name: str, states: Stores) -> bool:
+    """Return True if the node is a new machine that uses the name of a pool member.
+
+    Such a node has no volume yet. A node whose replacement was interrupted counts too.
+    """
+    state = states[name]
+    if state is None:
         return False
-    known = known_as(name, stores)
-    return store.replacing or (bool(known) and store.uuid not in known and not store.known)
+    known_uuids = known_as(name, states)
+    return state.replacing or (bool(known_uuids) and state.uuid not in known_uuids and not state.known)
 
 
-def new_machines(stores: Stores) -> list[str]:
-    """Say which node is a new machine under the name of a member of the pool, with the command that takes it in."""
+def new_machines(states: Stores) -> list[str]:
+    """Describe each new machine that uses a pool member's name, with the command that adds it."""
     return [
         f"{name} is a new machine in the place of a member of the cluster: 'pyinfra inventory.py tasks/replace.py --data node={name}' takes it in"
-        for name in stores
-        if replaced(name, stores)
+        for name in states
+        if replaced(name, states)
     ]
 
 
-def to_adopt(name: str, stores: Stores) -> IdentityVerdict:
-    """Decide whether the node ``name`` takes the identity that the pool knows it by.
+def to_adopt(name: str, states: Stores) -> IdentityVerdict:
+    """Decide whether node ``name`` adopts the UUID under which the pool knows that name.
 
-    Refuses where the others do not agree, or do not answer, and where the node is another pool's.
+    The verdict is a refusal if the other nodes disagree or do not answer, or if the node belongs to another pool.
     """
-    own = stores[name]
-    if own is None:
+    local_state = states[name]
+    if local_state is None:
         return IdentityVerdict("refuse", f"cannot read the state of glusterd on {name}")
-    # Another new machine has nothing to say: no volume, no pool.
-    others = {other: one for other, one in stores.items() if other != name and (one is None or one.known)}
-    if silent := [other for other, one in others.items() if one is None or one.pool is None or not one.uuid]:
+    # Ignore other new machines, which have neither a volume nor a pool.
+    others = {other: state for other, state in states.items() if other != name and (state is None or state.known)}
+    if unresponsive := [other for other, state in others.items() if state is None or state.pool is None or not state.uuid]:
         return IdentityVerdict(
-            "refuse", f"glusterd on {', '.join(silent)} does not answer, so cannot tell by what the pool knows {name}"
+            "refuse", f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell by what the pool knows {name}"
         )
-    known = known_as(name, stores)
-    if not known or own.uuid in known:
+    known_uuids = known_as(name, states)
+    if not known_uuids or local_state.uuid in known_uuids:
         return IdentityVerdict("nothing", f"the pool knows {name} as it is")
-    if len(known) > 1:
-        return IdentityVerdict("refuse", f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known))})")
-    if own.known or own.pool:
+    if len(known_uuids) > 1:
+        return IdentityVerdict("refuse", f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))})")
+    if local_state.known or local_state.pool:
         return IdentityVerdict(
             "refuse", f"{name} belongs to another Gluster pool: take it out of that first (gluster peer detach)"
         )
-    there = {other: one for other, one in others.items() if one is not None}
+    known_states = {other: state for other, state in others.items() if state is not None}
     return IdentityVerdict(
         "adopt",
         f"{name} is a new machine",
-        uuid=next(iter(known)),
-        operating=next(iter(one.operating for one in there.values() if one.operating), ""),
-        peers=tuple((other, str(one.uuid)) for other, one in there.items()),
+        uuid=next(iter(known_uuids)),
+        operating=next(iter(state.operating for state in known_states.values() if state.operating), ""),
+        peers=tuple((other, str(state.uuid)) for other, state in known_states.items()),
     )
 
 
-def to_fill(name: str, volume: str, brick: str, stores: Stores) -> Verdict:
-    """Decide whether the node's brick is to be filled by the others: where it is none, or a run was cut off before that was noted."""
-    own = stores[name]
-    if own is None:
+def to_fill(name: str, volume: str, brick: str, states: Stores) -> Verdict:
+    """Decide whether a node's brick must be reset and refilled from the other bricks.
+
+    That is needed if the directory is not a brick yet, or if a run was interrupted before the brick was marked for
+    healing.
+    """
+    local_state = states[name]
+    if local_state is None:
         return refuse(f"cannot read the state of {brick} on {name}")
-    known = volume_of(volume, stores)
-    if known is None:
+    existing_volume = volume_of(volume, states)
+    if existing_volume is None:
         return refuse(f"there is no volume {volume}: run tasks/gluster.py")
-    if f"{name}:{brick}" not in known.bricks:
+    if f"{name}:{brick}" not in existing_volume.bricks:
         return Verdict("nothing", f"{name} mounts {volume} and has no brick of it")
-    if own.brick == "foreign":
+    if local_state.brick == "foreign":
         return refuse(f"{name}: {brick} has files of no volume: move them away first")
-    if own.replacing or own.brick != "used":
+    if local_state.replacing or local_state.brick != "used":
         return Verdict("fill", f"{brick} on {name} is empty")
     return Verdict("nothing", f"{brick} on {name} is a brick of {volume}")
 
 
-def owed(debts: Mapping[str, Mapping[str, int] | None], without: Iterable[str]) -> list[str]:
-    """Say which files a node lacks that is not one of ``without``; ``debts``: by node, what its brick knows others to lack (None: unknown)."""
-    left = set(without)
-    there = {name: one for name, one in debts.items() if name not in left}
-    found = [
+def owed(heals_by_source: Mapping[str, Mapping[str, int] | None], excluded: Iterable[str]) -> list[str]:
+    """Describe the pending heals between nodes, ignoring the nodes in ``excluded``.
+
+    ``heals_by_source`` maps each node to the number of files that it has pending for each other node, or to None if
+    that is unknown.
+    """
+    excluded_nodes = set(excluded)
+    included = {name: counts for name, counts in heals_by_source.items() if name not in excluded_nodes}
+    problems = [
         f"{name}: cannot tell whether its brick has files that others lack"
-        for name, one in there.items()
-        if one is None
+        for name, counts in included.items()
+        if counts is None
     ]
-    return found + [
-        f"{lacking} lacks {count} files that {name} has: wait until they are healed (gluster volume heal info)"
-        for name, one in there.items()
-        for lacking, count in sorted((one or {}).items())
-        if count and lacking not in left
+    return problems + [
+        f"{target} lacks {count} files that {name} has: wait until they are healed (gluster volume heal info)"
+        for name, counts in included.items()
+        for target, count in sorted((counts or {}).items())
+        if count and target not in excluded_nodes
     ]

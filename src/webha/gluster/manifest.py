@@ -1,4 +1,7 @@
-"""What Gluster's step puts on every node, besides the volume and the unit of its mount (whose name is the docroot's)."""
+"""The files, units and directories that the Gluster layer installs on every node.
+
+The volume is not listed here, nor is its mount unit, whose name depends on the docroot.
+"""
 
 from pathlib import PurePosixPath
 
@@ -18,7 +21,8 @@ LOGS = {"/var/log/glusterfs": "0755 root root", "/var/log/glusterfs/bricks": "07
 
 DOCROOT_MOUNT = Part(
     "the mount",
-    # The keeper brings a release to this node's disk, and notes it, for as long as it runs: all go together.
+    # As long as it runs, the docroot keeper copies releases to this node's disk and records that. It is therefore
+    # removed together with those files.
     files=(f"{NOTES}/gluster-clients", str(LOCAL), str(NOTE), str(PROGRESS)),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),
@@ -31,9 +35,9 @@ GLUSTERD = Part(
         GSYNCD_PYTHON,
         TMPFILES,
         *(
-            f"{folder}/{PurePosixPath(one).name}"
+            f"{folder}/{PurePosixPath(tls_path).name}"
             for folder in ("/etc/ssl", FORMERLY)
-            for one in (CERTIFICATE, KEY, AUTHORITIES)
+            for tls_path in (CERTIFICATE, KEY, AUTHORITIES)
         ),
         SECURE,
         IN_CLEAR,

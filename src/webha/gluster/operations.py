@@ -1,4 +1,4 @@
-"""GlusterFS under the docroot (the document's §2.4)."""
+"""Operations that set up the GlusterFS pool, volume and docroot mount (§2.4 of the how-to)."""
 
 from collections.abc import Callable, Generator, Iterable, Mapping
 
@@ -18,10 +18,22 @@ from webha.run.looks import operation, read_or_refuse
 
 @operation()
 def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds: int = 60) -> Commands:
-    """Own that this node's trusted pool is all ``nodes`` by name, connected.
+    """Add all nodes to this node's trusted pool by name, and wait until they are connected.
 
-    Run it on the first node, then on a second one, which teaches the pool the first one's name (the document's probe
-    back). Does nothing where all are known; refuses a pool with strangers in it.
+    Run it on the first node and then on a second one, which teaches the pool the first node's name (the how-to's
+    reverse probe). Does nothing if all nodes are known and connected. Fails if the pool has a member that is not in
+    ``nodes``.
+
+    + nodes: names of all nodes in the cluster
+    + aliases: each node's other names, such as its address and FQDN
+    + seconds: how long to wait for the peers to connect
+
+    Example::
+
+        peers(
+            nodes=["web1", "web2", "web3"],
+            aliases={"web1": ("192.0.2.11",), "web2": ("192.0.2.12",), "web3": ("192.0.2.13",)},
+        )
     """
     names = all_of(nodes)
     pool = host.get_fact(Pool)
@@ -40,21 +52,33 @@ def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds:
 
 @operation()
 def management(nodes: Iterable[str], brick: str, root: str, *, tls: bool) -> Commands:
-    """Own how glusterd speaks to the others on a node without a volume: as those speak that have one, else as is wished (``tls``).
+    """Enable or disable TLS for glusterd's management traffic on a node that has no volume yet.
 
-    Does nothing where the node has a volume: :func:`encrypted` then takes all nodes there at once. Restarts a glusterd that
-    speaks otherwise; it has nothing to serve.
+    The node follows the nodes that already have a volume, or ``tls`` if there are none. glusterd is restarted if
+    needed, which is safe because it serves nothing yet. On a node with a volume the operation does nothing;
+    :func:`volume_tls` switches all such nodes together.
+
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory
+    + root: path of the docroot
+    + tls: whether to use TLS if no node has a volume
+
+    Example::
+
+        management_tls(
+            nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal", tls=True
+        )
     """
-    stores = facts_of_all(Gluster, nodes, brick=brick, root=root)
-    store = stores[host.name]
-    if store is None:
+    states = facts_of_all(Gluster, nodes, brick=brick, root=root)
+    state = states[host.name]
+    if state is None:
         raise shell.RefusedError("cannot read the state of glusterd")
-    wished = encryption.management(stores, tls=tls)
-    if store.known or (store.secure == wished and (store.glusterd != "active" or store.management == wished)):
-        host.noop("TLS between the daemons is as set" if not store.known else "it has a volume")
+    use_tls = encryption.management(states, tls=tls)
+    if state.known or (state.secure == use_tls and (state.glusterd != "active" or state.management == use_tls)):
+        host.noop("TLS between the daemons is as set" if not state.known else "it has a volume")
         return
-    yield shell.script(f"umask 077; echo '# {HEADER}' > {SECURE}" if wished else f"rm -f {SECURE}")
-    if store.glusterd == "active":
+    yield shell.script(f"umask 077; echo '# {HEADER}' > {SECURE}" if use_tls else f"rm -f {SECURE}")
+    if state.glusterd == "active":
         yield shell.run("systemctl", "restart", "glusterd.service")
 
 
@@ -71,29 +95,54 @@ def encrypted(
     tls: bool,
     begun: bool = False,
 ) -> Generator[PyinfraCommand, None, None]:
-    """Own that glusterds, bricks and clients speak TLS (or in clear, without ``tls``), of a volume that serves too; one node only.
+    """Switch glusterd, bricks and clients on all nodes to TLS or back, while the volume stays in use.
 
-    ``options``: all that the volume has at the end. Does nothing where all is so; goes on where a run was cut off, and with
-    ``begun`` there alone, before what needs pool and mounts. Brick after brick, and all clients after each, with everything healed between: visitors see the virtual IP move (:mod:`webha.gluster.rolling`).
-    Refuses while a node does not answer, or a brick does not run.
+    Run it on one node only. It restarts one brick at a time, remounts all clients after each, and waits for healing in
+    between. Visitors see the virtual IP move (:mod:`webha.gluster.rolling`).
+
+    Does nothing if TLS is already as desired, and resumes an interrupted switch. Fails if a node does not answer or a
+    brick is not running.
+
+    + volume: name of the volume
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory
+    + unit: name of the docroot's systemd mount unit
+    + root: path of the docroot
+    + vip: the virtual IP, whose node is remounted last
+    + options: all options that the volume should have in the end
+    + tls: whether to use TLS
+    + begun: only resume an interrupted switch; use this before steps that need the pool and the mounts
+
+    Example::
+
+        volume_tls(
+            volume="fs_ha",
+            nodes=["web1", "web2", "web3"],
+            brick="/gluster",
+            unit="var-www-html-drupal.mount",
+            root="/var/www/html/drupal",
+            vip="192.0.2.10",
+            options={"client.ssl": "on", "server.ssl": "on", "auth.ssl-allow": "web1,web2,web3"},
+            tls=True,
+        )
     """
     names = all_of(nodes)
-    stores = facts_of_all(Gluster, names, brick=brick, root=root)
-    unknown = [name for name, one in stores.items() if one is None or one.glusterd != "active" or one.volumes is None]
-    wanting = encryption.not_yet(stores, volume, tls=tls)
-    moving = any(one.moving for one in stores.values() if one is not None)
-    if begun and not moving and None not in stores.values():
+    states = facts_of_all(Gluster, names, brick=brick, root=root)
+    unresponsive = [name for name, state in states.items() if state is None or state.glusterd != "active" or state.volumes is None]
+    mismatches = encryption.not_yet(states, volume, tls=tls)
+    is_switching = any(state.moving for state in states.values() if state is not None)
+    if begun and not is_switching and None not in states.values():
         host.noop("no change was interrupted")
-    elif unknown:
-        yield shell.refusal(f"glusterd on {', '.join(unknown)} does not answer, so cannot tell whether it uses TLS")
-    elif not wanting:
+    elif unresponsive:
+        yield shell.refusal(f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell whether it uses TLS")
+    elif not mismatches:
         host.noop("TLS of daemons, bricks and clients is as set")
     else:
-        rolling = Rolling(names, volume, brick, root, unit, vip, Nodes(), identity.holders(volume, stores))
-        known = identity.volume_of(volume, stores)
-        had = known.options.get(QUORUM, "") if known is not None else ""
+        rolling = Rolling(names, volume, brick, root, unit, vip, Nodes(), identity.holders(volume, states))
+        existing_volume = identity.volume_of(volume, states)
+        previous_quorum = existing_volume.options.get(QUORUM, "") if existing_volume is not None else ""
         yield from run_or_refuse(
-            lambda: rolling.encrypt(options, had, tls=tls, resumed=moving), _unfinished("; ".join(wanting))
+            lambda: rolling.encrypt(options, previous_quorum, tls=tls, resumed=is_switching), _unfinished("; ".join(mismatches))
         )
 
 
@@ -101,48 +150,86 @@ def encrypted(
 def keys_in_force(
     *, volume: str, nodes: Iterable[str], brick: str, unit: str, root: str, vip: str
 ) -> Generator[PyinfraCommand, None, None]:
-    """Own that what runs of Gluster was started with the keys on disk, on all nodes; one node only. Does nothing where it was.
+    """Restart the Gluster processes, on all nodes, that were started before their TLS keys changed.
 
-    Starts anew node after node, and goes on when all is healed.
+    Run it on one node only. It handles one node at a time and waits for healing before the next. Does nothing if all
+    processes use the keys on disk.
+
+    + volume: name of the volume
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory
+    + unit: name of the docroot's systemd mount unit
+    + root: path of the docroot
+    + vip: the virtual IP, which must leave a node before that node is remounted
+
+    Example::
+
+        activate_tls_keys(
+            volume="fs_ha",
+            nodes=["web1", "web2", "web3"],
+            brick="/gluster",
+            unit="var-www-html-drupal.mount",
+            root="/var/www/html/drupal",
+            vip="192.0.2.10",
+        )
     """
     names = all_of(nodes)
-    stores = facts_of_all(Gluster, names, brick=brick, root=root)
-    stale = {name: one.stale for name, one in stores.items() if one is not None and one.stale and one.management}
-    if None in stores.values():
+    states = facts_of_all(Gluster, names, brick=brick, root=root)
+    stale = {name: state.stale for name, state in states.items() if state is not None and state.stale and state.management}
+    if None in states.values():
         yield shell.refusal("cannot tell on every node which TLS keys Gluster runs with")
     elif not stale:
         host.noop("Gluster runs with the keys on disk")
     else:
-        rolling = Rolling(names, volume, brick, root, unit, vip, Nodes(), identity.holders(volume, stores))
+        rolling = Rolling(names, volume, brick, root, unit, vip, Nodes(), identity.holders(volume, states))
         yield from run_or_refuse(lambda: rolling.renew(stale), _unfinished("Gluster still runs with the old keys"))
 
 
-def _unfinished(why: str) -> Callable[[str], str]:
-    return lambda said: f"{why}. Changing that failed: {said}. Run tasks/gluster.py again: it continues from here"
+def _unfinished(problem: str) -> Callable[[str], str]:
+    return lambda error: f"{problem}. Changing that failed: {error}. Run tasks/gluster.py again: it continues from here"
 
 
 @operation()
 def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Mapping[str, str]) -> Commands:
-    """Own the replicated volume over ``brick`` on all ``nodes``, its ``options``, and that it is started; one node only.
+    """Create, configure and start the replicated volume, with a brick on every node.
 
-    Options are set before the start, so that the first mount already has them. Does nothing where all is so. Refuses
-    by :func:`webha.gluster.decisions.to_create`: other bricks, files in a brick directory, a node that does not answer.
+    Run it on one node only. The options are set before the volume starts, so that the first mount already uses them.
+    Does nothing if the volume is started and has these options.
+
+    Fails if :func:`webha.gluster.decisions.to_create` refuses: the volume has other bricks, a brick directory contains
+    files, or a node does not answer.
+
+    + volume: name of the volume
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory on each node
+    + root: path of the docroot
+    + options: volume options to set
+
+    Example::
+
+        volume(
+            volume="fs_ha",
+            nodes=["web1", "web2", "web3"],
+            brick="/gluster",
+            root="/var/www/html/drupal",
+            options={"cluster.quorum-type": "auto"},
+        )
     """
     names = all_of(nodes)
     bricks = tuple(f"{name}:{brick}" for name in names)
-    stores = facts_of_all(Gluster, names, brick=brick, root=root)
-    verdict = decisions.to_create(volume, bricks, stores)
+    states = facts_of_all(Gluster, names, brick=brick, root=root)
+    verdict = decisions.to_create(volume, bricks, states)
     if verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason)
-    mine = stores[host.name]
-    existing = mine.volume(volume) if mine is not None else None
+    local_state = states[host.name]
+    existing = local_state.volume(volume) if local_state is not None else None
     if verdict.action == "create":
-        # "force", as the document: the bricks are on the root file system.
+        # "force" is needed, as in the how-to, because the bricks are on the root file system.
         yield shell.script(
             f'{CHANGE}change_gluster volume create "$@" force', volume, "replica", str(len(names)), *bricks
         )
     changed = decisions.differing(existing, options) if existing is not None else dict(options)
-    # One that serves is taken there by :func:`encrypted`.
+    # An existing volume is switched to TLS by :func:`volume_tls`, not here.
     if existing is not None and not encryption.encrypts(existing):
         changed = {name: value for name, value in changed.items() if ".ssl" not in name}
     if changed:
@@ -159,9 +246,19 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
 
 @operation()
 def brick_directory(brick: str, root: str) -> Commands:
-    """Own that the brick directory exists, and the folders above it. Does nothing where it does, be it a mount of its own."""
-    store = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
-    if store.brick == "absent":
+    """Create the brick directory and its parents.
+
+    Does nothing if the directory exists, including as a mount point.
+
+    + brick: path of the brick directory
+    + root: path of the docroot
+
+    Example::
+
+        brick_directory(brick="/gluster", root="/var/www/html/drupal")
+    """
+    state = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
+    if state.brick == "absent":
         yield shell.script('mkdir -p -m 755 "$1"', brick)
     else:
         host.noop(f"{brick} exists")
@@ -169,14 +266,22 @@ def brick_directory(brick: str, root: str) -> Commands:
 
 @operation()
 def mountpoint_sealed(brick: str, root: str) -> Commands:
-    """Own that the directory under the mount is immutable: nothing is written beside the volume while it is not mounted.
+    """Make the docroot's mount point immutable, so that nothing is written there while unmounted.
 
-    Does nothing where it is. Refuses a directory that holds files already: they would be hidden, not replicated.
+    Does nothing if it is already immutable. Fails if the unmounted directory contains files, because the mount would
+    hide them instead of replicating them.
+
+    + brick: path of the brick directory
+    + root: path of the docroot
+
+    Example::
+
+        immutable_mountpoint(brick="/gluster", root="/var/www/html/drupal")
     """
-    store = read_or_refuse(Gluster, f"cannot read the state of {root}", brick=brick, root=root)
-    if store.sealed:
+    state = read_or_refuse(Gluster, f"cannot read the state of {root}", brick=brick, root=root)
+    if state.sealed:
         host.noop(f"the directory under {root} is immutable")
-    elif store.mounted:
+    elif state.mounted:
         yield shell.script(
             'unshare -m sh -euc \'mount --make-rprivate /; mount --bind "$1" /mnt; chattr +i "/mnt/$2"\' sh '
             '"$(dirname "$1")" "$(basename "$1")"',
@@ -192,18 +297,29 @@ def mountpoint_sealed(brick: str, root: str) -> Commands:
 
 @operation()
 def mounted(unit: str, brick: str, root: str, seconds: int = 60) -> Commands:
-    """Own that the volume is mounted at ``root`` through the client, and answers. Does nothing where it is.
+    """Mount the volume at the docroot with the GlusterFS client, and wait until it responds.
 
-    Refuses where another file system is mounted there.
+    Does nothing if the mount is already working. Fails if another type of file system is mounted there.
+
+    + unit: name of the docroot's systemd mount unit
+    + brick: path of the brick directory
+    + root: path of the docroot
+    + seconds: how long to wait for the mount
+
+    Example::
+
+        mount_volume(
+            unit="var-www-html-drupal.mount", brick="/gluster", root="/var/www/html/drupal"
+        )
     """
-    store = read_or_refuse(Gluster, f"cannot tell what is mounted at {root}", brick=brick, root=root)
-    if store.mounted not in (None, "fuse.glusterfs"):
-        yield shell.refusal(f"{root} is a mount of type {store.mounted}: unmount it first")
-    elif store.mounted and store.reachable:
+    state = read_or_refuse(Gluster, f"cannot tell what is mounted at {root}", brick=brick, root=root)
+    if state.mounted not in (None, "fuse.glusterfs"):
+        yield shell.refusal(f"{root} is a mount of type {state.mounted}: unmount it first")
+    elif state.mounted and state.reachable:
         host.noop(f"the volume is mounted at {root}")
     else:
-        dead = "" if not store.mounted else f"umount -l {root}; "
-        yield shell.script(f'{dead}{RELOAD_FOR}; systemctl reset-failed "$1" 2>/dev/null || :', unit)
+        unmount_dead = "" if not state.mounted else f"umount -l {root}; "
+        yield shell.script(f'{unmount_dead}{RELOAD_FOR}; systemctl reset-failed "$1" 2>/dev/null || :', unit)
         yield shell.until(
             f"systemctl start {unit!r} && timeout 10 stat -t {root} >/dev/null",
             seconds,

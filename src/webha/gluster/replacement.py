@@ -1,4 +1,4 @@
-"""Machines come and go: the identity of a lost one for a new one, bricks that go to another node, and their healing."""
+"""Operations for replacing and removing Gluster nodes: peer identity, brick moves and healing."""
 
 from collections.abc import Generator, Iterable, Mapping
 from dataclasses import dataclass
@@ -20,9 +20,10 @@ from webha.run.looks import operation
 from webha.run.progress import Progress
 
 _PEERS = "/var/lib/glusterd/peers"
-# In the form of glusterd's own files (glusterd-store.c, glusterd_store_peer_write): state 3 is "Peer in Cluster". What else there is to know, the
-# volumes, it learns from them when it connects; the folder of its brick has to be there then, or it finds no path of it, and does not start again
-# (glusterd-store.c, glusterd_store_retrieve_bricks). The note comes first, the identity last: what is cut off is done again.
+# Write the peer files in glusterd's own format (glusterd-store.c, glusterd_store_peer_write); state 3 is "Peer in
+# Cluster". glusterd learns the volumes from its peers when it connects. The brick directory must exist by then, or
+# glusterd cannot resolve its path and fails to start again (glusterd-store.c, glusterd_store_retrieve_bricks). The
+# marker is written first and the UUID last, so that an interrupted run is repeated.
 _ADOPT = f"""
 systemctl stop glusterd.service
 mkdir -p {REPLACING.rpartition("/")[0]} "$3"; : > {REPLACING}
@@ -31,11 +32,12 @@ while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid"
 printf 'UUID=%s\\noperating-version=%s\\n' "$1" "$2" > {IDENTITY}.new
 sync; mv {IDENTITY}.new {IDENTITY}
 """
-# reset-brick notes on the other bricks that this one lacks everything, before it starts it (glusterd-replace-brick.c): without that note
-# clients would believe an empty brick. The keeper would start it meanwhile. glusterd is started again first: of a volume that it has learned
-# from others it has no path of its own brick in memory, and takes the same one for a new one (glusterd-utils.c, glusterd_import_new_brick).
-# A disk's own lost+found would keep the top folder from ever being healed: it bears no gfid (afr-self-heal-entry.c, afr_selfheal_recreate_entry).
-# e2fsck makes it anew where it needs one.
+# Before reset-brick starts this brick, it records on the other bricks that this one needs a full heal
+# (glusterd-replace-brick.c). Without that record, clients would trust an empty brick. The docroot keeper is stopped,
+# because it would start the brick too early. glusterd is restarted first: for a volume learned from its peers it has no
+# path of its own brick in memory, and would take the same brick for a new one (glusterd-utils.c,
+# glusterd_import_new_brick). A disk's lost+found has no gfid and would keep the top directory from ever being healed
+# (afr-self-heal-entry.c, afr_selfheal_recreate_entry), so it is removed. e2fsck recreates it when needed.
 _FILL = f"""{CHANGE}
 mkdir -p {REPLACING.rpartition("/")[0]} "$3"; : > {REPLACING}
 if systemctl is-active -q {KEEPER_TIMER}; then
@@ -52,9 +54,10 @@ change_gluster volume heal "$1" || : # now, not when the daemon looks again (clu
 """
 
 
-# $1: the volume, $2: the lost brick, $3: the new one, or how many are left. Prints "committed" if this call did the move.
-# Gluster commits on this node first and never rolls back, and only the new node marks its brick as lacking everything
-# (glusterd-mgmt.c, glusterd_mgmt_v3_commit). So a brick can be in the volume although the command has failed.
+# $1 is the volume, $2 the lost brick, and $3 the new brick or the remaining replica count. Prints "committed" if this
+# call did the move. Gluster commits on this node first and never rolls back, and only the new node marks its brick as
+# needing a full heal (glusterd-mgmt.c, glusterd_mgmt_v3_commit). A brick can therefore be in the volume although the
+# command failed.
 _MOVE = f"""
 moved() {{ there=$({CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: //p' | grep -qxF -- "$2"; }}
 move() {{
@@ -65,13 +68,13 @@ move() {{
 }}
 {shell.waiting('moved "$@" || move "$@"', 180, "another node to take the brick of the one that left", f"{CLI} peer status")}
 """
-# While the marker exists, brick_filled marks the brick again and the keeper does not start it.
+# While the marker exists, reset_empty_brick marks the brick for healing again and the docroot keeper does not start it.
 _PREPARE_BRICK = f"""
 mkdir -p {REPLACING.rpartition("/")[0]} "$1"; : > {REPLACING}; sync {REPLACING}
 [ ! -d "$1/lost+found" ] || rmdir "$1/lost+found"
 """
-# A probed node imports the volume in the background (glusterd-utils.c, glusterd_compare_friend_data). Until it has,
-# each attempt to move the brick fails, and slows that node down.
+# A probed node imports the volume in the background (glusterd-utils.c, glusterd_compare_friend_data). Until it has
+# finished, each attempt to move the brick fails and slows that node down.
 _KNOWS_VOLUME = shell.waiting(f'{CLI} volume info "$1" >/dev/null 2>&1', 300, "glusterd to learn of the volume")
 # A detach reaches only the peers that are connected at that moment (glusterd-sm.c), so each node is checked.
 _DETACH = f"""{CHANGE}
@@ -83,7 +86,7 @@ forgotten "$1" || change_gluster peer detach "$1" force || :
 
 @dataclass(frozen=True)
 class _PoolEditor:
-    """Changes the pool and the volume from the node ``own``."""
+    """A helper that changes the pool and the volume by running commands from the node ``own``."""
 
     nodes: Nodes
     own: str
@@ -94,28 +97,28 @@ class _PoolEditor:
         return self.nodes.run(name, shell.script(text, *arguments), CHANGE_TIMEOUT)
 
     def set_options(self, options: Mapping[str, str]) -> None:
-        words = (word for pair in sorted(options.items()) for word in pair)
-        self.run(self.own, f'{CHANGE}change_gluster volume set "$@"', self.volume, *words)
+        arguments = (word for pair in sorted(options.items()) for word in pair)
+        self.run(self.own, f'{CHANGE}change_gluster volume set "$@"', self.volume, *arguments)
 
-    def move_bricks(self, moves: Mapping[str, str], count: int) -> bool:
-        """Replace each lost brick, or remove it if no node is free. Returns whether all new ones are marked for healing.
+    def move_bricks(self, moves: Mapping[str, str], brick_count: int) -> bool:
+        """Replace or remove each lost brick; return True if all new bricks are marked for healing.
 
-        ``count``: how many bricks the volume has now.
+        A brick is removed if no node is free to take it. ``brick_count`` is the volume's current number of bricks.
         """
         all_marked = True
-        for old, new in moves.items():
-            taker = new.partition(":")[0]
-            if not taker:
-                count -= 1
-                self.run(self.own, _MOVE, self.volume, old, str(count))
+        for old_brick, new_brick in moves.items():
+            new_node = new_brick.partition(":")[0]
+            if not new_node:
+                brick_count -= 1
+                self.run(self.own, _MOVE, self.volume, old_brick, str(brick_count))
                 continue
-            Progress.how_far = f"waiting for {taker} to join the pool"
-            self.run(taker, _PREPARE_BRICK, self.brick)
-            self.run(self.own, f'{CHANGE}[ "$1" = "$2" ] || change_gluster peer probe "$1"', taker, self.own)
-            self.run(taker, _KNOWS_VOLUME, self.volume)
-            Progress.how_far = f"waiting for {taker} to start its brick"
-            if "committed" in self.run(self.own, _MOVE, self.volume, old, new).split():
-                self.run(taker, f"rm {REPLACING}")
+            Progress.how_far = f"waiting for {new_node} to join the pool"
+            self.run(new_node, _PREPARE_BRICK, self.brick)
+            self.run(self.own, f'{CHANGE}[ "$1" = "$2" ] || change_gluster peer probe "$1"', new_node, self.own)
+            self.run(new_node, _KNOWS_VOLUME, self.volume)
+            Progress.how_far = f"waiting for {new_node} to start its brick"
+            if "committed" in self.run(self.own, _MOVE, self.volume, old_brick, new_brick).split():
+                self.run(new_node, f"rm {REPLACING}")
             else:
                 all_marked = False
         return all_marked
@@ -136,52 +139,81 @@ def former_left(
     root: str,
     options: Mapping[str, str],
 ) -> Generator[PyinfraCommand, None, None]:
-    """Own that the pool has no members but the ``nodes``, and the volume no brick elsewhere; one node only.
+    """Remove the peers that are no longer in the cluster from the pool, and their bricks from the volume.
 
-    The brick of a node that left goes to one that has none; where all have one, the volume has a copy less. ``options``: the volume's, by which it
-    lets new nodes in. Does nothing where nobody left.
+    Run it on one node only. The brick of a departed node moves to a node that has none. If every node already has one,
+    the replica count is reduced. Does nothing if no node has left.
+
+    + volume: name of the volume
+    + nodes: names of all nodes that stay in the cluster
+    + aliases: each node's other names, such as its address and FQDN
+    + brick: path of the brick directory
+    + root: path of the docroot
+    + options: volume options that admit the new nodes, set first if the volume uses TLS
+
+    Example::
+
+        remove_departed_peers(
+            volume="fs_ha",
+            nodes=["web1", "web2", "web4"],
+            aliases={"web1": ("192.0.2.11",), "web2": ("192.0.2.12",), "web4": ("192.0.2.14",)},
+            brick="/gluster",
+            root="/var/www/html/drupal",
+            options={"auth.ssl-allow": "web1,web2,web4"},
+        )
     """
-    names, own = all_of(nodes), host.name
-    stores = facts_of_all(Gluster, names, brick=brick, root=root)
-    mine, known = stores[own], identity.volume_of(volume, stores)
-    if mine is None or mine.pool is None:
-        raise shell.RefusedError(f"glusterd on {own} does not answer, so its pool cannot be read")
-    pools = {name: store.pool for name, store in stores.items() if store is not None and store.pool is not None}
-    # Of the others' pools only members count: a new machine may have a pool of its own, which a later step refuses.
-    members = [name for name in pools if name == own or volume in (stores[name] or mine).known]
-    gone = list(dict.fromkeys(peer for name in members for peer in strangers(names, aliases, pools[name])))
-    moves = identity.moves(known, names, brick) if known is not None else {}
-    if not gone and not moves:
+    names, local_name = all_of(nodes), host.name
+    states = facts_of_all(Gluster, names, brick=brick, root=root)
+    local_state, existing_volume = states[local_name], identity.volume_of(volume, states)
+    if local_state is None or local_state.pool is None:
+        raise shell.RefusedError(f"glusterd on {local_name} does not answer, so its pool cannot be read")
+    pools = {name: state.pool for name, state in states.items() if state is not None and state.pool is not None}
+    # Consider only the pools of nodes that have the volume. A new machine may have a pool of its own, which a later
+    # step rejects.
+    members = [name for name in pools if name == local_name or volume in (states[name] or local_state).known]
+    departed = list(dict.fromkeys(peer for name in members for peer in strangers(names, aliases, pools[name])))
+    moves = identity.moves(existing_volume, names, brick) if existing_volume is not None else {}
+    if not departed and not moves:
         host.noop("the pool has no other members")
         return
-    pool = _PoolEditor(Nodes(), own, volume, brick)
+    editor = _PoolEditor(Nodes(), local_name, volume, brick)
 
-    def leave() -> None:
-        # Until the lost node is detached it counts, so the quorum would depend on the new machine: if that failed, both
-        # good bricks would be stopped (glusterd-server-quorum.c). The clients' quorum still protects writes.
-        lifts_quorum = any(moves.values()) and known is not None and known.options.get(QUORUM) == "server"
-        if lifts_quorum:
-            pool.set_options({QUORUM: "none"})
+    def move_bricks_and_detach_peers() -> None:
+        # The lost node counts for server quorum until it is detached, so quorum would depend on the new machine. If
+        # that machine failed, both good bricks would be stopped (glusterd-server-quorum.c). Client quorum still
+        # protects writes.
+        suspends_quorum = any(moves.values()) and existing_volume is not None and existing_volume.options.get(QUORUM) == "server"
+        if suspends_quorum:
+            editor.set_options({QUORUM: "none"})
         all_marked = True
-        if moves and known is not None:
-            if options and encryption.encrypts(known):
-                pool.set_options(options)
-            all_marked = pool.move_bricks(moves, len(known.bricks))
-        for peer in gone:
-            pool.detach_peer(peer, pools)
-        # This may start bricks. With an unmarked one, or after an interruption, the operation gluster.volume does it later.
-        if lifts_quorum and all_marked:
-            pool.set_options({QUORUM: "server"})
+        if moves and existing_volume is not None:
+            if options and encryption.encrypts(existing_volume):
+                editor.set_options(options)
+            all_marked = editor.move_bricks(moves, len(existing_volume.bricks))
+        for peer in departed:
+            editor.detach_peer(peer, pools)
+        # Restoring server quorum may start bricks. If a brick is not yet marked for healing, or the run is interrupted,
+        # the gluster.volume operation restores it later.
+        if suspends_quorum and all_marked:
+            editor.set_options({QUORUM: "server"})
 
-    yield from run_or_refuse(leave, "{}: run this again".format)
+    yield from run_or_refuse(move_bricks_and_detach_peers, "{}: run this again".format)
 
 
 @operation()
 def identity_taken(nodes: Iterable[str], brick: str, root: str) -> Commands:
-    """Own that this node, a new machine, has the identity by which the pool knows the one whose name it bears.
+    """Give this replacement machine the Gluster UUID of the lost node whose name it has taken.
 
-    Leaves glusterd stopped where it changed something. Does nothing where the pool knows the node as it is; refuses by
-    :func:`webha.gluster.identity.to_adopt`.
+    glusterd is left stopped if anything was changed. Does nothing if the pool already knows the node's UUID. Fails if
+    :func:`webha.gluster.identity.to_adopt` refuses.
+
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory
+    + root: path of the docroot
+
+    Example::
+
+        adopt_peer_uuid(nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
     verdict = identity.to_adopt(host.name, facts_of_all(Gluster, nodes, brick=brick, root=root))
     if is_due(verdict):
@@ -191,9 +223,21 @@ def identity_taken(nodes: Iterable[str], brick: str, root: str) -> Commands:
 
 @operation()
 def brick_filled(volume: str, nodes: Iterable[str], brick: str, root: str) -> Commands:
-    """Own that this node's brick belongs to the volume; where it is empty, the others begin to fill it.
+    """Reset this node's brick if it is empty, so that the other bricks start to heal it.
 
-    Does nothing where it does; refuses a folder with files of no volume.
+    Does nothing if the brick already belongs to the volume. Fails if the directory contains files that belong to no
+    volume.
+
+    + volume: name of the volume
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory
+    + root: path of the docroot
+
+    Example::
+
+        reset_empty_brick(
+            volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal"
+        )
     """
     verdict = identity.to_fill(host.name, volume, brick, facts_of_all(Gluster, nodes, brick=brick, root=root))
     if is_due(verdict):
@@ -202,19 +246,31 @@ def brick_filled(volume: str, nodes: Iterable[str], brick: str, root: str) -> Co
 
 @operation()
 def healed(volume: str, nodes: Iterable[str], brick: str, seconds: int = 24 * 3600) -> Commands:
-    """Own that no brick lacks anything that another one has; waits for it, on one node. Does nothing where that is so."""
+    """Wait until no brick of the volume has pending heals.
+
+    Run it on one node only. Does nothing if no heals are pending.
+
+    + volume: name of the volume
+    + nodes: names of all nodes in the cluster
+    + brick: path of the brick directory
+    + seconds: how long to wait
+
+    Example::
+
+        wait_for_heal(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster")
+    """
     names = all_of(nodes)
     if all(
-        one is not None and not any(one.values())
-        for one in facts_of_all(Debts, names, volume=volume, brick=brick).values()
+        counts is not None and not any(counts.values())
+        for counts in facts_of_all(Debts, names, volume=volume, brick=brick).values()
     ):
         host.noop("no brick lacks anything")
         return
-    heal = f'gluster --mode=script volume heal "{volume}"'
+    heal_command = f'gluster --mode=script volume heal "{volume}"'
     yield shell.until(
-        f"said=$(timeout 60 {heal} statistics heal-count 2>/dev/null) && bricks=$(printf '%s\\n' \"$said\" | grep -c '^Brick ') && "
+        f"said=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && bricks=$(printf '%s\\n' \"$said\" | grep -c '^Brick ') && "
         '[ "$(printf \'%s\\n\' "$said" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
         seconds,
         "all files to heal",
-        f"{heal} info summary",
+        f"{heal_command} info summary",
     )

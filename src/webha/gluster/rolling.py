@@ -1,8 +1,9 @@
-"""A volume that serves, from clear to TLS, or to other keys, node after node: what is run where, and in which order.
+"""Rolling restarts that switch a volume in use to TLS, back to plain connections, or to new keys.
 
-A client connects to each brick by itself, and how is said in its volfile, brick by brick. So a filter of glusterd's volfiles (it runs
-what lies in its folder "filter" over each that it writes) names the bricks that still speak in clear, one brick after the
-other is started anew, and all clients after each: they see two bricks at any time. Before the next one all is healed.
+A client connects to each brick separately, and its volfile says for each brick whether to use TLS. glusterd runs the
+scripts in its "filter" directory on every volfile that it writes, so a filter can mark the bricks that do not use TLS.
+The bricks are restarted one at a time, and all clients are remounted after each, so that they always reach two bricks.
+All pending heals finish before the next brick is restarted.
 """
 
 import re
@@ -18,10 +19,12 @@ from webha.ground import shell
 from webha.ground.manifest import ARCHIVE, HEADER, NOTES, program
 from webha.run import across
 
-TIMER = "webha-docroot.timer webha-docroot.service"  # they would start anew what is being started anew
+TIMER = "webha-docroot.timer webha-docroot.service"  # these would restart the processes that are being restarted here
 QUORUM = "cluster.server-quorum-type"
 
-# IN_CLEAR: nodes whose bricks speak in clear, and in a second line the server quorum that the volume had. In a volfile the kind comes before the brick's node, so a section is held until its end.
+# The file at PLAINTEXT_BRICKS_PATH lists the nodes whose bricks do not use TLS. Its second line holds the volume's
+# original server quorum type. In a volfile the TLS option comes before the brick's host, so awk buffers each section
+# until its end.
 _FILTER = rf"""#!/bin/sh
 # {HEADER} (tasks/gluster.py): runs while the volume is on its way between clear and TLS.
 case $1 in */vols/@VOLUME@/*) ;; *) exit 0;; esac
@@ -46,7 +49,8 @@ for there in /usr/lib/*/glusterfs/*/xlator; do
   mkdir -p "${{there%/xlator}}/filter"; cp -p {FILTER} "${{there%/xlator}}/filter/webha"
 done
 """
-# Only what a client or the self-heal daemon reads: a brick that runs keeps its kind until it is started anew.
+# Filter only the volfiles of clients and the self-heal daemon. A running brick keeps its TLS mode until it is
+# restarted.
 _REREAD = f"""
 for file in "/var/lib/glusterd/vols/$1/trusted-$1.tcp-fuse.vol" "/var/lib/glusterd/vols/$1/$1-shd.vol"; do
   [ ! -e "$file" ] || {FILTER} "$file"
@@ -102,43 +106,46 @@ pid=$(pgrep -n -f "^/usr/sbin/glusterfs .* $1\\$") || exit 1
 
 @dataclass(frozen=True)
 class Rolling:
-    """A volume and its nodes. Each step raises PyinfraError with the node's words where it fails."""
+    """The steps of a rolling restart of one Gluster volume across its nodes.
+
+    A step that fails raises PyinfraError with the node's error output.
+    """
 
     names: Sequence[str]
     volume: str
     brick: str
     root: str
-    unit: str  # the mount's
+    unit: str  # name of the docroot's mount unit
     vip: str
     nodes: across.Nodes
-    holders: Sequence[str] = ()  # those that have a brick; empty: all
+    holders: Sequence[str] = ()  # the nodes that have a brick; empty means all nodes
 
     @property
     def bricks(self) -> Sequence[str]:
-        """The nodes that have a brick."""
+        """The names of the nodes that have a brick."""
         return self.holders or self.names
 
     def on(
-        self, name: str, text: str, *arguments: str, stdin: str | None = None, seconds: float = CHANGE_TIMEOUT
+        self, name: str, script: str, *arguments: str, stdin: str | None = None, seconds: float = CHANGE_TIMEOUT
     ) -> str:
-        """Run the shell ``text`` on one node and return what it printed."""
-        return self.nodes.run(name, shell.script(text, *arguments, stdin=stdin), seconds)
+        """Run a shell script on one node and return its output."""
+        return self.nodes.run(name, shell.script(script, *arguments, stdin=stdin), seconds)
 
     def everywhere(
-        self, text: str, *arguments: str, stdin: str | None = None, names: Iterable[str] | None = None
+        self, script: str, *arguments: str, stdin: str | None = None, names: Iterable[str] | None = None
     ) -> dict[str, str]:
-        """Run the shell ``text`` on all nodes, or those ``names``, at the same time."""
+        """Run a shell script in parallel on all nodes, or on ``names``, and return each node's output."""
         return across.together(
-            {name: partial(self.on, name, text, *arguments, stdin=stdin) for name in names or self.names}
+            {name: partial(self.on, name, script, *arguments, stdin=stdin) for name in names or self.names}
         )
 
     def give(self, options: Mapping[str, str]) -> None:
-        """Give the volume ``options``; glusterd then writes all volfiles anew."""
-        words = [word for pair in sorted(options.items()) for word in pair]
-        self.on(self.names[0], f'{CHANGE}change_gluster volume set "$@"', self.volume, *words)
+        """Set options on the volume, which makes glusterd rewrite all volfiles."""
+        arguments = [word for pair in sorted(options.items()) for word in pair]
+        self.on(self.names[0], f'{CHANGE}change_gluster volume set "$@"', self.volume, *arguments)
 
     def start(self, name: str) -> None:
-        """Start what of the volume does not run on the node."""
+        """Start the volume's processes that are not running on the node (``volume start force``)."""
         self.on(name, f'{CHANGE}change_gluster volume start "$1" force', self.volume)
 
     def peers_settled(self) -> None:
@@ -146,98 +153,110 @@ class Rolling:
         self.everywhere(shell.waiting(settled(len(self.names) - 1), 60, "its glusterd to connect to all others"))
 
     def healed(self) -> None:
-        """Wait until every mount is connected to every brick, and no brick owes another anything."""
+        """Wait until every mount is connected to every brick and no heals are pending."""
         self.everywhere(
             f"connected() {{ {_CONNECTED} }}\n"
             + shell.waiting('( connected "$@" )', 60, "its mount to connect to all bricks"),
             self.root,
             str(len(self.bricks)),
         )
-        # The total: a file that is being healed right now is neither "in heal pending" nor "in split-brain" (glfs-heal.c).
-        count = 'timeout 120 gluster --mode=script volume heal "$1" info summary 2>/dev/null | grep -c "^Total Number of entries: 0$"'
+        # Use the total, because a file that is being healed right now is neither "in heal pending" nor "in split-brain"
+        # (glfs-heal.c).
+        count_healed_bricks = 'timeout 120 gluster --mode=script volume heal "$1" info summary 2>/dev/null | grep -c "^Total Number of entries: 0$"'
         self.on(
             self.names[0],
-            shell.waiting(f'[ "$({count})" = {len(self.bricks)} ]', 1800, "all files to heal"),
+            shell.waiting(f'[ "$({count_healed_bricks})" = {len(self.bricks)} ]', 1800, "all files to heal"),
             self.volume,
             seconds=1900,
         )
 
     def clients_anew(self, names: Iterable[str] | None = None) -> None:
-        """Mount anew on all nodes, the holder of the virtual IP last, after it has left; then the self-heal daemons."""
-        chosen = list(names or self.names)
-        held = self.everywhere('ip -4 -o address show | grep -cF " $1/" || :', self.vip, names=chosen)
-        order = sorted(chosen, key=lambda name: held[name].strip() != "0")
+        """Remount the volume on all nodes, or on ``names``, and then restart the self-heal daemons.
+
+        The active node is remounted last, after the virtual IP has moved away from it.
+        """
+        selected = list(names or self.names)
+        vip_counts = self.everywhere('ip -4 -o address show | grep -cF " $1/" || :', self.vip, names=selected)
+        order = sorted(selected, key=lambda name: vip_counts[name].strip() != "0")
         for name in order:
             self.on(name, _CLIENT, self.unit, self.root, self.vip)
-        self.everywhere(_HEALER, names=chosen)
-        for name in chosen:
+        self.everywhere(_HEALER, names=selected)
+        for name in selected:
             self.start(name)
 
     def kinds(self) -> dict[str, str]:
-        """Return how each brick speaks: ``on`` (TLS), ``off``, or ``down``."""
-        said = self.everywhere(_KIND, re.escape(self.brick), names=self.bricks)
-        return {name: one.strip() for name, one in said.items()}
+        """Return each brick's TLS mode by node: ``on``, ``off``, ``down`` or ``unknown``."""
+        outputs = self.everywhere(_KIND, re.escape(self.brick), names=self.bricks)
+        return {name: output.strip() for name, output in outputs.items()}
 
     def brick_anew(self, name: str) -> None:
         self.on(name, _BRICK, re.escape(self.brick))
         self.start(name)
 
-    def encrypt(self, wished: Mapping[str, str], quorum: str, *, tls: bool, resumed: bool) -> None:
-        """Take the volume from clear to TLS, or back, while it serves; ``wished``: the options that it has at the end.
+    def encrypt(self, final_options: Mapping[str, str], quorum: str, *, tls: bool, resumed: bool) -> None:
+        """Switch the volume to TLS, or back, while it stays in use.
 
-        ``quorum``: its server quorum, empty where it has none. ``resumed``: a run was cut off on its way, and whom the clients reach is not known.
+        ``final_options`` are the options that the volume has in the end. ``quorum`` is its server quorum type, or "" if
+        it has none. ``resumed`` means that an earlier run was interrupted, so it is unknown which bricks the clients
+        can reach.
         """
-        kind = "on" if tls else "off"
+        tls_mode = "on" if tls else "off"
         if resumed:
-            said = self.everywhere(f"sed -n 2p {IN_CLEAR} 2>/dev/null || :")
-            quorum = next((one.strip() for one in said.values() if one.strip()), "")
+            outputs = self.everywhere(f"sed -n 2p {IN_CLEAR} 2>/dev/null || :")
+            quorum = next((output.strip() for output in outputs.values() if output.strip()), "")
         with self.undisturbed():
             if not resumed:
                 self._filtered(self._clear(), quorum)
-            # A glusterd that sees no majority of the others would end its brick, and all are started anew.
+            # All glusterds are about to restart, and one that sees no majority would stop its brick.
             with suppress(PyinfraError) if resumed else nullcontext():
                 self.give({QUORUM: "none"})
-            self.everywhere(_MANAGEMENT, kind)
+            self.everywhere(_MANAGEMENT, tls_mode)
             self.peers_settled()
             for name in self.names if resumed else ():
                 self.start(name)
-            clear = self._clear()
-            self._filtered(clear, quorum)
+            plaintext_nodes = self._clear()
+            self._filtered(plaintext_nodes, quorum)
             self.give(
-                {name: value for name, value in wished.items() if ".ssl" in name}
-                or dict.fromkeys(("client.ssl", "server.ssl"), kind)
+                {name: value for name, value in final_options.items() if ".ssl" in name}
+                or dict.fromkeys(("client.ssl", "server.ssl"), tls_mode)
             )
-            # A client that speaks to glusterd in the other way cannot ask it for a brick any more.
+            # A client whose TLS mode differs from glusterd's can no longer ask it for a brick.
             if resumed or not tls:
                 self.clients_anew()
             self.healed()
             for name in self.bricks:
-                if (name in clear) == tls:
+                if (name in plaintext_nodes) == tls:
                     self.brick_anew(name)
-                    clear = [one for one in (*clear, name) if one != name or not tls]
-                    self._filtered(clear, quorum)
+                    plaintext_nodes = [node for node in (*plaintext_nodes, name) if node != name or not tls]
+                    self._filtered(plaintext_nodes, quorum)
                     self.clients_anew()
                     self.healed()
             self.everywhere(FILTER_GONE)
-            self.give({**({QUORUM: quorum} if quorum else {}), **wished})
+            self.give({**({QUORUM: quorum} if quorum else {}), **final_options})
             self.everywhere(f"rm -f {IN_CLEAR}")
 
     def renew(self, stale: Mapping[str, Iterable[str]]) -> None:
-        """Start anew, node after node, what was started before the keys on disk; ``stale``: node to ``glusterd``, ``brick``, ``client``."""
+        """Restart, one node at a time, the processes that were started before the TLS keys changed.
+
+        ``stale`` maps each node to its affected processes: ``glusterd``, ``brick`` or ``client``.
+        """
         with self.undisturbed():
             self.healed()
-            for name, found in stale.items():
-                if "glusterd" in found:
+            for name, processes in stale.items():
+                if "glusterd" in processes:
                     self.on(name, "systemctl restart glusterd.service")
                     self.peers_settled()
-                if "brick" in found:
+                if "brick" in processes:
                     self.brick_anew(name)
                 self.clients_anew([name])
                 self.healed()
 
     @contextmanager
     def undisturbed(self) -> Iterator[None]:
-        """Keep what looks after mounts and bricks away meanwhile, and let it come back whatever happened."""
+        """Stop the docroot keeper on all nodes for the ``with`` block, and always start it again.
+
+        The keeper would otherwise restart mounts and bricks on its own.
+        """
         self.everywhere(f"systemctl stop {TIMER}")
         try:
             yield
@@ -245,15 +264,15 @@ class Rolling:
             self.everywhere("systemctl start webha-docroot.timer 2>/dev/null || :")
 
     def _clear(self) -> list[str]:
-        """Return whose bricks speak in clear, asked of them."""
-        kinds = self.kinds()
-        if unsure := [name for name, said in kinds.items() if said not in ("on", "off")]:
+        """Probe the bricks and return the nodes whose brick does not use TLS."""
+        tls_modes = self.kinds()
+        if undetermined := [name for name, tls_mode in tls_modes.items() if tls_mode not in ("on", "off")]:
             raise PyinfraError(
-                f"the brick on {', '.join(unsure)} is not running, or cannot tell whether it uses TLS: gluster volume start {self.volume} force"
+                f"the brick on {', '.join(undetermined)} is not running, or cannot tell whether it uses TLS: gluster volume start {self.volume} force"
             )
-        return [name for name, said in kinds.items() if said == "off"]
+        return [name for name, tls_mode in tls_modes.items() if tls_mode == "off"]
 
-    def _filtered(self, clear: Sequence[str], quorum: str) -> None:
-        filter_ = _FILTER.replace("@VOLUME@", self.volume)
-        self.everywhere(_PLACED, IN_CLEAR, " ".join(clear), quorum, stdin=filter_)
+    def _filtered(self, plaintext_nodes: Sequence[str], quorum: str) -> None:
+        filter_script = _FILTER.replace("@VOLUME@", self.volume)
+        self.everywhere(_PLACED, IN_CLEAR, " ".join(plaintext_nodes), quorum, stdin=filter_script)
         self.everywhere(_REREAD, self.volume)

@@ -1,4 +1,4 @@
-"""GlusterFS: the trusted pool, the volume and the mount, as a node says."""
+"""Data classes and parsers for the Gluster pool, volume and mount state that a node reports."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -8,12 +8,12 @@ from webha.ground.forms import AsJson
 from webha.ground.probe import ProbeError
 from webha.secrets.certificates import Certificate
 
-CONNECTED = "3"  # glusterd's "Peer in Cluster"
+CONNECTED = "3"  # glusterd's peer state "Peer in Cluster"
 
 
 @dataclass(frozen=True)
 class PoolMember(AsJson):
-    """Another node of the trusted pool, under all the names that glusterd knows it by; ``uuid``: its identity there."""
+    """Another node of the trusted pool, with its UUID and all host names that glusterd has for it."""
 
     hostnames: tuple[str, ...]
     connected: bool
@@ -22,13 +22,13 @@ class PoolMember(AsJson):
 
     @property
     def settled(self) -> bool:
-        """Whether it is connected and a full member."""
+        """True if the peer is connected and is a full member of the pool."""
         return self.connected and self.state == CONNECTED
 
 
 @dataclass(frozen=True)
 class Volume:
-    """A volume as ``gluster volume info`` describes it. ``status``: Created, Started, Stopped."""
+    """A volume as reported by ``gluster volume info``; ``status`` is Created, Started or Stopped."""
 
     name: str
     status: str
@@ -38,44 +38,44 @@ class Volume:
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """The nodes that have a brick."""
+        """The names of the nodes that have a brick of this volume."""
         return tuple(brick.rpartition(":")[0] for brick in self.bricks)
 
 
 @dataclass(frozen=True)
 class Store(AsJson):
-    """One node's part."""
+    """The GlusterFS state of one node: glusterd, brick directory, docroot mount and TLS."""
 
     installed: bool
     glusterd: str
-    pool: tuple[PoolMember, ...] | None = None  # None: glusterd does not answer, which is not "none"
-    volumes: tuple[Volume, ...] | None = None  # the same
-    brick: str = "absent"  # absent, empty, used (it has a volume's id) or foreign (files without one, or no directory)
-    brick_id: str | None = None  # the volume's that it carries
-    brick_holds: tuple[str, ...] = ()  # some names of what is in it
-    brick_site: frozenset[str] = frozenset()  # of ours: release, unpack (cut off), settings; own-settings: somebody's
-    known: Mapping[str, str] = field(default_factory=dict)  # volume to id, from glusterd's own files
-    under: tuple[str, ...] = ()  # some names of what lies at the docroot while nothing is mounted
-    mounted: str | None = None  # the file system's type at the docroot; None: nothing is
-    source: str | None = None  # what is mounted there
-    reachable: bool = False  # the docroot answers
-    sealed: bool | None = None  # the directory under the mount cannot be written; None: could not be seen
-    management: bool = False  # glusterd was started to speak TLS with others
-    secure: bool = False  # it will be at its next start
-    moving: bool = False  # the volume is on its way between clear and TLS
-    stale: tuple[str, ...] = ()  # glusterd, brick, client: runs with older keys than those on disk
-    certificates: tuple[Certificate, ...] | None = ()  # of the node's key; None: cannot be read
-    authorities: tuple[Certificate, ...] | None = ()  # of whom it takes others'; None: cannot be read
-    uuid: str | None = None  # its own in the pool; None: it has none yet
-    operating: str | None = None  # the version of the pool's protocol
-    replacing: bool = False  # it is taking the place of a machine that is lost
+    pool: tuple[PoolMember, ...] | None = None  # the other peers; None (not empty) if glusterd does not answer
+    volumes: tuple[Volume, ...] | None = None  # None (not empty) if glusterd does not answer
+    brick: str = "absent"  # One of absent, empty, used (has a volume id) or foreign (has files but no volume id, or is not a directory).
+    brick_id: str | None = None  # the volume id that the brick directory carries
+    brick_holds: tuple[str, ...] = ()  # the first few file names in the brick directory
+    brick_site: frozenset[str] = frozenset()  # Traces of a site on the brick. "release", "unpack" (interrupted) and "settings" come from this project; "own-settings" is a foreign settings file.
+    known: Mapping[str, str] = field(default_factory=dict)  # volume name to id, from glusterd's own files
+    under: tuple[str, ...] = ()  # the first few file names in the docroot while nothing is mounted there
+    mounted: str | None = None  # type of the file system mounted at the docroot; None if there is none
+    source: str | None = None  # source of the mount at the docroot
+    reachable: bool = False  # the docroot responds to stat
+    sealed: bool | None = None  # the directory underneath the mount is immutable; None if unknown
+    management: bool = False  # the running glusterd uses TLS for management traffic
+    secure: bool = False  # secure-access exists, so glusterd will use TLS from its next start
+    moving: bool = False  # a switch to or from TLS is in progress or was interrupted
+    stale: tuple[str, ...] = ()  # processes (glusterd, brick, client) started before the TLS keys changed
+    certificates: tuple[Certificate, ...] | None = ()  # the node's own certificates; None if unreadable
+    authorities: tuple[Certificate, ...] | None = ()  # the trusted CA certificates; None if unreadable
+    uuid: str | None = None  # the node's UUID in the pool; None if it has none yet
+    operating: str | None = None  # glusterd's operating-version, the version of the pool's protocol
+    replacing: bool = False  # the node is in the middle of replacing a lost machine
 
     def volume(self, name: str) -> Volume | None:
-        return next((one for one in self.volumes or () if one.name == name), None)
+        return next((volume for volume in self.volumes or () if volume.name == name), None)
 
 
 def parse_pool(text: str) -> tuple[PoolMember, ...]:
-    """Read ``gluster peer status --xml``."""
+    """Parse the output of ``gluster peer status --xml``."""
     root = _checked(text)
     return tuple(
         PoolMember(
@@ -89,7 +89,7 @@ def parse_pool(text: str) -> tuple[PoolMember, ...]:
 
 
 def parse_volumes(text: str) -> tuple[Volume, ...]:
-    """Read ``gluster volume info --xml``."""
+    """Parse the output of ``gluster volume info --xml``."""
     root = _checked(text)
     return tuple(
         Volume(
@@ -116,12 +116,12 @@ def _checked(text: str) -> ET.Element:
 def mount_unit(path: str) -> str:
     """Return the name of the systemd mount unit of ``path`` (systemd.unit(5), "String escaping")."""
 
-    def escaped(character: str, first: bool) -> str:
+    def escape_character(character: str, is_first: bool) -> str:
         if character == "/":
             return "-"
-        if character.isascii() and (character.isalnum() or character in ":_" or (character == "." and not first)):
+        if character.isascii() and (character.isalnum() or character in ":_" or (character == "." and not is_first)):
             return character
         return "".join(f"\\x{byte:02x}" for byte in character.encode())
 
-    plain = "/".join(part for part in path.split("/") if part) or "/"
-    return "".join(escaped(one, index == 0) for index, one in enumerate(plain)) + ".mount"
+    normalized_path = "/".join(part for part in path.split("/") if part) or "/"
+    return "".join(escape_character(character, index == 0) for index, character in enumerate(normalized_path)) + ".mount"
