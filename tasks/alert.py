@@ -1,4 +1,7 @@
-"""A test message from each node to whom alert_mail and alert_url name, and what was answered. See docs/monitoring.md."""
+"""Send a test alert from each node to alert_mail and alert_url, and show the responses.
+
+See docs/monitoring.md.
+"""
 
 from pyinfra import local
 
@@ -9,5 +12,5 @@ local.include("tasks/watch.py")
 
 if context.on_a_node():
     operations.tested(
-        name="Alert: test message from each node", nodes=[one.name for one in context.nodes()], _if=context.on_first
+        name="Alert: test message from each node", nodes=[node.name for node in context.nodes()], _if=context.on_first
     )

@@ -1,4 +1,7 @@
-"""§2.2 Apache and PHP: packages, the site's virtual host, and one on the loopback interface for health checks. Pacemaker starts Apache."""
+"""Install and configure Apache and PHP (§2.2 of the how-to).
+
+Sets up the site's virtual host, and a second one on the loopback interface for health checks. Pacemaker starts Apache.
+"""
 
 from typing import Any
 
@@ -54,24 +57,24 @@ if context.on_a_node():
         data.https_certificate,
         data.https_key,
     )
-    theirs = certificates.read(certificate) if certificate and data.https == "files" else []
+    custom_certificates = certificates.read(certificate) if certificate and data.https == "files" else []
     if context.on_first():
-        for warning in filter(None, (without_signer(theirs), limits.useless(data.php_settings))):
+        for warning in filter(None, (without_signer(custom_certificates), limits.useless(data.php_settings))):
             ending.say_at_end(warning)
 
-    users = context.or_stop(status_page.htpasswd, data.https) if data.status_page else ""
+    status_htpasswd = context.or_stop(status_page.htpasswd, data.https) if data.status_page else ""
 
-    settings, commands = context.or_stop(lambda: php.settings(data, debian, is_fpm=tier.is_fpm))
+    web_php_ini, cli_php_ini = context.or_stop(lambda: php.settings(data, debian, is_fpm=tier.is_fpm))
 
-    trial.taken(name="Apache: PHP accepts its settings", file=settings, trial=php_of(debian))
+    trial.taken(name="Apache: PHP accepts its settings", file=web_php_ini, trial=php_of(debian))
 
     fpm.create_state_folders(name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.on_first)
 
     node.placed(
         name="Apache: PHP settings, health page, resource agent",
         files=[
-            settings,
-            commands,
+            web_php_ini,
+            cli_php_ini,
             php.render_prepend(data, tier, sizes),
             node.File(AGENT, render("apache/agent.sh.j2"), mode="755"),
             node.File(f"{manifest.HEALTH}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)),
@@ -91,16 +94,16 @@ if context.on_a_node():
         fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
     if certificate:
-        pair = node.File(manifest.CERTIFICATE, certificate, mode="600")
+        certificate_file = node.File(manifest.CERTIFICATE, certificate, mode="600")
 
-        trial.taken(name="Apache: OpenSSL accepts the site's certificate", file=pair, trial=TLS)
+        trial.taken(name="Apache: OpenSSL accepts the site's certificate", file=certificate_file, trial=TLS)
 
-        node.placed(name="Apache: site's key and certificate", files=[pair])
+        node.placed(name="Apache: site's key and certificate", files=[certificate_file])
 
-    if users:
+    if status_htpasswd:
         node.placed(
             name="Apache: status page's password",
-            files=[node.File(manifest.STATUS_USERS, users, mode="640", owner="root:www-data")],
+            files=[node.File(manifest.STATUS_USERS, status_htpasswd, mode="640", owner="root:www-data")],
         )
 
     apache.webroot(name="Apache: web root", docroot=data.drupal_root)
@@ -111,7 +114,7 @@ if context.on_a_node():
             nodes,
             tier,
             rules=context.or_stop(own_rules, data.apache_rules),
-            redirected=theirs[0].patterns if theirs else (),
+            redirected=custom_certificates[0].patterns if custom_certificates else (),
             hsts=context.or_stop(keys.lasting, data.https, data.https_hsts),
         ),
         "protections": virtual_hosts.render_server_configuration(data, tier, sizes),
@@ -126,7 +129,7 @@ if context.on_a_node():
         "health_port": data.health_port,
     }
 
-    # Another MPM needs a restart. One node at a time leaves service for it, the active node last.
+    # Changing the MPM needs a restart, so the nodes leave service one at a time, the active node last.
     if tier.to_switch:
         peers = survey.of_all(Cluster())
 
@@ -154,7 +157,8 @@ if context.on_a_node():
 
     apache.sites(name="Apache: virtual hosts and modules", **configuration)
 
-    # The document's second error: two owners of one server. systemd's unit becomes a way to reload Pacemaker's.
+    # This fixes the how-to's second error, where both systemd and Pacemaker manage Apache. Afterwards the systemd unit
+    # only serves to reload the Apache that Pacemaker runs.
     apache.handed_over(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
 
     apache.configuration_in_force(name="Apache: current configuration is active", health_port=data.health_port)
@@ -167,6 +171,6 @@ if context.on_a_node():
         paths=(
             *((manifest.php_settings(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),
             *(() if certificate else (manifest.CERTIFICATE,)),
-            *(() if users else (manifest.STATUS_USERS,)),
+            *(() if status_htpasswd else (manifest.STATUS_USERS,)),
         ),
     )

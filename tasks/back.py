@@ -1,4 +1,8 @@
-"""A node comes back into service once it is whole again: --data node=NAME."""
+"""Return a node to service once its database and volume have caught up.
+
+Options:
+    --data node=NAME    the node to bring back (required)
+"""
 
 from webha.machine import operations as machine
 from webha.programs.values import files
@@ -7,7 +11,7 @@ from webha.upkeep import decisions, operations
 
 if context.on_a_node():
     nodes = context.nodes()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     node = context.or_stop(decisions.chosen, context.settings().node, names)
 
     machine.placed(name="Maintenance: programs on the nodes", files=files(nodes))

@@ -1,4 +1,7 @@
-"""A restore point of database and files, now; see docs/backup.md."""
+"""Create a restore point of the database and the files now.
+
+See docs/backup.md.
+"""
 
 from pyinfra import local
 
@@ -14,7 +17,7 @@ if context.on_a_node():
     operations.backup_created(
         name="Backup: new restore point",
         target=data.backup_target,
-        nodes=[one.name for one in context.nodes()],
+        nodes=[node.name for node in context.nodes()],
         where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
         _if=context.on_first,
     )

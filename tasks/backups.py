@@ -1,4 +1,7 @@
-"""What restore points need, where backup_target names a place for them: restic, the repository, and the timers. Makes none by itself."""
+"""Set up scheduled backups if backup_target is set: restic, the repository and the timers.
+
+This task does not create a restore point itself.
+"""
 
 from webha.backup import access, manifest, operations
 from webha.ground.manifest import HEADER, UNITS, program
@@ -14,7 +17,7 @@ from webha.site.state import Where
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    mark = f"# {HEADER}: pages go through here"
+    gate_content = f"# {HEADER}: pages go through here"
 
     if data.backup_target is None:
         operations.off(name="Backup: disabled", parts=manifest.PARTS, why=operations.OFF)
@@ -39,21 +42,21 @@ if context.on_a_node():
                     node.File(path, text, mode="600")
                     for path, text in context.or_stop(access.files, data.backup_target, data.backup_host_key).items()
                 ),
-                node.File(manifest.TMPFILES, render("backup/tmpfiles.conf.j2", gates=manifest.GATES, content=mark)),
-                *(node.File(path, mark) for path in manifest.GATES),
+                node.File(manifest.TMPFILES, render("backup/tmpfiles.conf.j2", gates=manifest.GATES, content=gate_content)),
+                *(node.File(path, gate_content) for path in manifest.GATES),
                 *(
                     node.File(
                         f"{UNITS}/{unit}",
                         render(
                             "backup/points.service.j2",
-                            description=words,
+                            description=description,
                             action=action,
                             program=program("backup"),
                             rights=rights.of("backup"),
                             docroot=data.drupal_root,
                         ),
                     )
-                    for unit, words, action in (
+                    for unit, description, action in (
                         (manifest.BACKUP_SERVICE, "A restore point of database and files", "attend"),
                         (manifest.DRILL_SERVICE, "The newest restore point is restored to try it", "try"),
                         *(
@@ -63,8 +66,8 @@ if context.on_a_node():
                     )
                 ),
                 *(
-                    node.File(f"{UNITS}/{unit}", render("backup/points.timer.j2", description=words, at=at))
-                    for unit, words, at in (
+                    node.File(f"{UNITS}/{unit}", render("backup/points.timer.j2", description=description, at=schedule))
+                    for unit, description, schedule in (
                         (manifest.BACKUP_TIMER, "A restore point every day", f"*-*-* {data.backup_at}"),
                         (manifest.DRILL_TIMER, "A restore point is tried every week", data.backup_drill_at),
                         *(
@@ -94,7 +97,7 @@ if context.on_a_node():
         operations.repository_initialised(
             name="Backup: repository exists",
             target=data.backup_target,
-            nodes=[one.name for one in nodes],
+            nodes=[member.name for member in nodes],
             where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
             password=where("backup_password").removeprefix("with "),
             second=context.or_stop(secret, "backup_second_password") if data.backup_second_password else "",

@@ -1,4 +1,7 @@
-"""§2.3.3 OpenStack, from the control machine: a port for the virtual IP, the nodes' address pairs, the floating IP."""
+"""Set up the virtual IP in OpenStack, from the control machine (§2.3.3 of the how-to).
+
+Manages a port for the virtual IP, the nodes' allowed address pairs and the floating IP.
+"""
 
 from webha.cloud import operations as cloud
 from webha.cloud.decisions import wanted as cloud_wanted
@@ -6,23 +9,23 @@ from webha.run import context, ending
 
 context.validate_settings()
 data = context.settings()
-name = data.openstack_cloud
+cloud_name = data.openstack_cloud
 
-if name is None:
+if cloud_name is None:
     ending.say_at_end("openstack_cloud is None: the cloud step (port, address pairs, floating IP) is skipped.")
 else:
     context.require_control()
-    wanted = cloud_wanted(data, context.described())
+    desired = cloud_wanted(data, context.described())
 
-    cloud.port(name="Cloud: port for the virtual IP", cloud_name=name, wanted=wanted)
+    cloud.port(name="Cloud: port for the virtual IP", cloud_name=cloud_name, wanted=desired)
 
-    cloud.address_pairs(name="Cloud: virtual IP allowed on every port", cloud_name=name, wanted=wanted)
+    cloud.address_pairs(name="Cloud: virtual IP allowed on every port", cloud_name=cloud_name, wanted=desired)
 
-    if wanted.security_group is not None:
-        cloud.security_group(name="Cloud: security group", cloud_name=name, wanted=wanted)
+    if desired.security_group is not None:
+        cloud.security_group(name="Cloud: security group", cloud_name=cloud_name, wanted=desired)
 
-        cloud.security_group_attached(name="Cloud: security group on every port", cloud_name=name, wanted=wanted)
+        cloud.security_group_attached(name="Cloud: security group on every port", cloud_name=cloud_name, wanted=desired)
 
-    cloud.floating_ip(name="Cloud: floating IP", cloud_name=name, wanted=wanted)
+    cloud.floating_ip(name="Cloud: floating IP", cloud_name=cloud_name, wanted=desired)
 
-    cloud.former_vip_removed(name="Cloud: former virtual IP removed", cloud_name=name, wanted=wanted)
+    cloud.former_vip_removed(name="Cloud: former virtual IP removed", cloud_name=cloud_name, wanted=desired)

@@ -1,4 +1,7 @@
-"""§2.3.2 Corosync and Pacemaker: one key, one configuration, all nodes online."""
+"""Install and configure Corosync and Pacemaker (§2.3.2 of the how-to).
+
+All nodes get the same key and the same configuration, and come online.
+"""
 
 from webha.cluster import decisions, election, safety
 from webha.cluster import operations as cluster
@@ -21,15 +24,15 @@ from webha_node import detach
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     refuse_mixed()
 
     timers = context.timers()
-    found = survey.of_all(Cluster())
+    cluster_states = survey.of_all(Cluster())
 
     configuration = render(
         "cluster/corosync.conf.j2",
-        nodes=decisions.numbers(found, nodes),
+        nodes=decisions.numbers(cluster_states, nodes),
         cluster_name=data.cluster_name,
         token=timers.corosync_token,
         token_coefficient=timers.corosync_token_coefficient,
@@ -52,7 +55,7 @@ if context.on_a_node():
 
     logs(name="Cluster: log folders", path=TMPFILES, task="cluster", folders=LOGS)
 
-    # Corosync's and Gluster's logs grow for ever without; Debian's minimal images have no logrotate.
+    # Without logrotate, the logs of Corosync and Gluster grow forever. Debian's minimal images do not include it.
     node.unit(name="Cluster: log rotation", unit="logrotate.timer", wish=True)
 
     cluster.stray_removed(name="Cluster: Debian's default cluster removed", cluster_name=data.cluster_name, nodes=names)
@@ -61,14 +64,14 @@ if context.on_a_node():
 
     cluster.key_carried(name="Cluster: Corosync key on every node", nodes=names)
 
-    ring = node.File(CONFIGURATION, configuration, shipped=True)
+    corosync_file = node.File(CONFIGURATION, configuration, shipped=True)
 
-    trial.taken(name="Cluster: Corosync accepts its configuration", file=ring, trial=COROSYNC)
+    trial.taken(name="Cluster: Corosync accepts its configuration", file=corosync_file, trial=COROSYNC)
 
     node.placed(
         name="Cluster: configuration",
         files=[
-            ring,
+            corosync_file,
             node.File(
                 COROSYNC_DROP_IN,
                 render(
@@ -96,9 +99,9 @@ if context.on_a_node():
 
     node.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
-    waits = not election.is_postponed(found.values())
+    wait_for_election = not election.is_postponed(cluster_states.values())
 
-    cluster.online(name="Cluster: all nodes online", nodes=names, _if=lambda: waits)
+    cluster.online(name="Cluster: all nodes online", nodes=names, _if=lambda: wait_for_election)
 
     node.placed(
         name="Cluster: self-isolation files",
@@ -110,7 +113,7 @@ if context.on_a_node():
 
     node.daemon(name="Cluster: self-isolation service", unit=ASIDE_UNIT, program="aside")
 
-    # Here, not in Galera's step: what the nodes say of their databases passes through Pacemaker.
+    # This belongs here rather than in tasks/galera.py because the nodes share their database state through Pacemaker.
     node.placed(
         name="Cluster: Galera recovery files",
         files=[
@@ -130,7 +133,7 @@ if context.on_a_node():
     cluster.configured(
         name="Cluster: Pacemaker properties",
         wanted=Wanted(properties=safety.properties(data.stonith_enabled, data.cluster_properties)),
-        _if=lambda: waits and context.on_first(),
+        _if=lambda: wait_for_election and context.on_first(),
     )
 
     if not data.stonith_enabled:

@@ -1,4 +1,7 @@
-"""The newest restore point is restored into a scratch database and folder, and compared with what it says of itself."""
+"""Test the newest restore point by restoring it into a scratch database and directory.
+
+The result is compared with the restore point's own record of its contents.
+"""
 
 from webha.backup import operations
 from webha.machine import operations as node
@@ -15,7 +18,7 @@ if context.on_a_node():
     operations.drilled(
         name="Drill: try the newest restore point",
         target=data.backup_target,
-        nodes=[one.name for one in nodes],
+        nodes=[member.name for member in nodes],
         where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
         _if=context.on_first,
     )

@@ -1,4 +1,7 @@
-"""§2.5 Drupal, or another application (app): database, release, settings, site, and cron on the holder of the virtual IP."""
+"""Install Drupal, or the application that the app setting names (§2.5 of the how-to).
+
+Sets up the database, the release, the settings files and the site. Cron runs on the active node.
+"""
 
 import json
 from typing import Any
@@ -26,11 +29,11 @@ from webha_node.site.state_folders import TEMPORARY
 
 if context.on_a_node():
     nodes = context.nodes()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     data = context.settings()
     root, app = data.drupal_root, APPS[data.app]
     account: dict[str, Any] = {"root": root, "database": data.drupal_db, "user": data.drupal_db_user}
-    where = Where(root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = Where(root, data.vip, data.drupal_db, data.drupal_db_user)
     password = context.or_stop(secret, "drupal_db_password")
     settings = {
         "database": data.drupal_db,
@@ -47,7 +50,7 @@ if context.on_a_node():
         "certified": data.https == "files",
     }
 
-    # Of somebody who lost the database: a new site beside the old uploads is made only where that was said.
+    # If the database was lost but the uploads remain, a new site is installed next to them only after confirmation.
     confirm = None if data.confirm == data.cluster_name or not data.drupal_install else data.cluster_name
 
     survey.preflight(
@@ -56,30 +59,30 @@ if context.on_a_node():
         **account,
     )
 
-    release, first = None, None
+    release, first_release = None, None
     if context.on_first():
-        there = host.get_fact(Drupal, **account)
+        site_state = host.get_fact(Drupal, **account)
         debian = context.debian()
-        complete = (there is not None and there.code == "complete") or context.restores()
-        packaged = app.package and not data.site_source and not complete
+        has_code = (site_state is not None and site_state.code == "complete") or context.restores()
+        uses_debian_package = app.package and not data.site_source and not has_code
         release = context.or_stop(
             fetching.chosen,
             wished(data, debian),
             debian,
             data.drupal_feed,
-            complete,
-            host.get_fact(Candidate, package=app.package) if packaged else None,
+            has_code,
+            host.get_fact(Candidate, package=app.package) if uses_debian_package else None,
         )
-        if release is not None and there is not None and not complete:
-            first = context.or_stop(wanted, release, data.site_code != "volume")
+        if release is not None and site_state is not None and not has_code:
+            first_release = context.or_stop(wanted, release, data.site_code != "volume")
 
-        if warning := open_installer(there, data.drupal_install or data.site_source is not None):
+        if warning := open_installer(site_state, data.drupal_install or data.site_source is not None):
             ending.say_at_end(warning)
 
     releases.placed(
         name="Drupal: release unpacked while a database joins",
-        wanted=first,
-        where=where,
+        wanted=first_release,
+        where=location,
         first=True,
         _if=[context.on_first, last_join.is_left_to_the_site],
     )
@@ -97,16 +100,16 @@ if context.on_a_node():
         _if=context.on_first,
     )
 
-    releases.placed(name="Drupal: release unpacked", wanted=first, where=where, first=True, _if=context.on_first)
+    releases.placed(name="Drupal: release unpacked", wanted=first_release, where=location, first=True, _if=context.on_first)
 
     releases.begun(
         name="Drupal: release active on the first node",
-        wanted=first,
+        wanted=first_release,
         nodes=names,
-        where=where,
+        where=location,
         named=release,
         version=data.drupal_version if app is DRUPAL else None,
-        wait=False,  # the others unpack it while the installer works
+        wait=False,  # the other nodes unpack the release while the installer runs
         _if=context.on_first,
     )
 
@@ -152,7 +155,7 @@ if context.on_a_node():
         _if=context.on_first,
     )
 
-    releases.followed(name="Drupal: release active on all nodes", wanted=first, nodes=names, _if=context.on_first)
+    releases.followed(name="Drupal: release active on all nodes", wanted=first_release, nodes=names, _if=context.on_first)
 
     installation.password_alone(
         name="Drupal: old database password revoked",

@@ -1,4 +1,10 @@
-"""The site's own drush, on the virtual IP's holder, as the web server: --data run="status". See docs/sites.md."""
+"""Run the site's own drush on the active node, as the web server's user.
+
+Options:
+    --data run="status"    the drush command and its arguments
+
+See docs/sites.md.
+"""
 
 from webha.machine import operations as node
 from webha.programs.values import files
@@ -16,7 +22,7 @@ if context.on_a_node():
     import_export.drush(
         name="Site: run drush",
         line=data.run and f"--uri={site_url(data.server_name, data.https)} {data.run}",
-        nodes=[one.name for one in nodes],
+        nodes=[member.name for member in nodes],
         where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
         _if=context.on_first,
     )

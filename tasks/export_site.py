@@ -1,4 +1,10 @@
-"""The site goes out: its code, database and uploads into a folder on the control machine, --data to=FOLDER. See docs/sites.md."""
+"""Export the site's code, database and uploads to the control machine.
+
+Options:
+    --data to=FOLDER    the directory to write to
+
+See docs/sites.md.
+"""
 
 from webha.machine import operations as node
 from webha.programs.values import files
@@ -16,7 +22,7 @@ if context.on_a_node():
         name="Site: export code, database and uploads",
         into=data.to,
         name_of=data.cluster_name,
-        nodes=[one.name for one in nodes],
+        nodes=[member.name for member in nodes],
         where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
         _if=context.on_first,
     )

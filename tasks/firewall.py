@@ -1,4 +1,8 @@
-"""Who reaches the nodes: the web at the virtual IP, ssh, and the nodes each other; nobody else (the document: everybody)."""
+"""Set up the firewall on the nodes.
+
+By default it allows only web traffic to the virtual IP, SSH, and traffic between the nodes. The how-to leaves all ports
+open.
+"""
 
 from webha.firewall import operations
 from webha.firewall.decisions import openings

@@ -1,4 +1,7 @@
-"""§2.1 Galera: one MariaDB cluster of all nodes, bootstrapped once, joined one by one."""
+"""Set up one MariaDB Galera cluster of all nodes (§2.1 of the how-to).
+
+The cluster is bootstrapped once, and the other nodes join one at a time.
+"""
 
 from webha.cluster.decisions import other_nodes
 from webha.cluster.facts import Cluster
@@ -23,10 +26,10 @@ from webha_node.backup.binlog import BASE
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    names = [one.name for one in nodes]
-    this = context.this(nodes)
+    names = [member.name for member in nodes]
+    local_node = context.this(nodes)
     encrypted = data.galera_tls
-    known = context.or_stop(keys.node, this, data.cluster_name) if encrypted else None
+    node_keys = context.or_stop(keys.node, local_node, data.cluster_name) if encrypted else None
 
     refuse_mixed()
 
@@ -39,9 +42,9 @@ if context.on_a_node():
                 members,
                 data.drupal_db,
                 called=data.galera_cluster_name,
-                addresses=None if context.changes_nodes() else {one.name: one.address for one in nodes},
+                addresses=None if context.changes_nodes() else {member.name: member.address for member in nodes},
             )
-            + (of_another_authority(authorities(members), known.accepted) if known else [])
+            + (of_another_authority(authorities(members), node_keys.accepted) if node_keys else [])
         ),
         Galera(),
     )
@@ -51,36 +54,36 @@ if context.on_a_node():
 
     node.packages(name="Galera: packages", names=packages.of_layers(data)["galera"])
 
-    if known:
+    if node_keys:
         node.placed(
             name="Galera: TLS key and trusted authorities",
             files=[
-                node.File(KEYS, f"# {HEADER} (tasks/galera.py)\n{known.pair}", mode="640", owner="root:mysql"),
-                node.File(AUTHORITIES, f"# {HEADER} (tasks/galera.py)\n{known.trusted}"),
+                node.File(KEYS, f"# {HEADER} (tasks/galera.py)\n{node_keys.pair}", mode="640", owner="root:mysql"),
+                node.File(AUTHORITIES, f"# {HEADER} (tasks/galera.py)\n{node_keys.trusted}"),
             ],
         )
 
         galera.keys_in_force(name="Galera: current TLS keys are active")
 
-    wished = context.or_stop(encryption.without_own, context.timers().wsrep_provider_options)
+    provider_options = context.or_stop(encryption.without_own, context.timers().wsrep_provider_options)
 
     sizes = read_sizes(data, CONFIGURATION)
 
-    between, configuration = (
+    transitional_configuration, configuration = (
         node.File(
             CONFIGURATION,
             render(
                 "galera/galera.cnf.j2",
-                node=this,
+                node=local_node,
                 nodes=nodes,
                 cluster_name=data.galera_cluster_name,
-                bind_address=data.galera_bind_address or f"127.0.0.1,{this.address}",
+                bind_address=data.galera_bind_address or f"127.0.0.1,{local_node.address}",
                 sst_method=data.wsrep_sst_method,
                 applier_threads=data.wsrep_slave_threads,
                 binlog=BASE,
                 binlog_days=data.galera_binlog_days if data.galera_binlog else 0,
                 sizes=sizes,
-                provider_options=encryption.options(mode, KEYS, AUTHORITIES, wished),
+                provider_options=encryption.options(mode, KEYS, AUTHORITIES, provider_options),
                 encryption=mode,
                 keys=KEYS,
                 authorities=AUTHORITIES,
@@ -109,7 +112,7 @@ if context.on_a_node():
         ],
     )
 
-    galera.configured(name="Galera: configuration", between=between, wished=configuration, nodes=names, tls=encrypted)
+    galera.configured(name="Galera: configuration", between=transitional_configuration, wished=configuration, nodes=names, tls=encrypted)
 
     node.unit(name="Galera: MariaDB enabled at boot", unit="mariadb.service", running=None)
 
@@ -119,29 +122,29 @@ if context.on_a_node():
 
     galera.account(name="Galera: state transfer account", **TRANSFER_ACCOUNT, _if=context.on_first)
 
-    for one, is_here in context.one_by_one(names):
+    for node_name, is_here in context.one_by_one(names):
         galera.member(
             name="Galera: nodes join one by one",
-            node=one,
+            node=node_name,
             nodes=names,
             vip=data.vip,
             wait=not last_join.site_waits(),
             _if=[is_here, last_join.all_have_joined],
         )
 
-    for one, is_here in context.one_by_one(names):
+    for node_name, is_here in context.one_by_one(names):
         galera.configuration_in_force(
             name="Galera: current configuration is active",
-            node=one,
+            node=node_name,
             nodes=names,
             _if=[is_here, last_join.all_have_joined],
         )
 
     node.placed(name="Galera: configuration with final TLS setting", files=[configuration])
 
-    for one, is_here in context.one_by_one(names):
+    for node_name, is_here in context.one_by_one(names):
         galera.configuration_in_force(
-            name="Galera: final TLS setting is active", node=one, nodes=names, _if=[is_here, last_join.all_have_joined]
+            name="Galera: final TLS setting is active", node=node_name, nodes=names, _if=[is_here, last_join.all_have_joined]
         )
 
     if not encrypted:

@@ -1,4 +1,7 @@
-"""§2.4 GlusterFS: one pool, one replicated volume, mounted at the docroot of every node through the client."""
+"""Set up a replicated GlusterFS volume on all nodes (§2.4 of the how-to).
+
+The nodes form one trusted pool. Each mounts the volume at its document root through the Gluster client.
+"""
 
 from pathlib import PurePosixPath
 from typing import Any
@@ -23,27 +26,27 @@ from webha.run import context, survey
 from webha.secrets import keys
 from webha.secrets.decisions import authorities, of_another_authority
 
-GLUSTER_10 = 12  # the Debian that has it
+DEBIAN_WITH_GLUSTER_10 = 12
 
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     refuse_mixed()
-    aliases = {one.name: (one.address, one.fqdn) for one in nodes}
+    aliases = {member.name: (member.address, member.fqdn) for member in nodes}
     brick = data.gluster_brick
     root = data.drupal_root
     mount = mount_unit(root)
 
     tls = data.gluster_tls
-    known = context.or_stop(keys.node, context.this(nodes), data.cluster_name) if tls else None
-    folders = ("/etc/ssl", FORMERLY) if context.debian() == GLUSTER_10 else ("/etc/ssl",)
+    node_keys = context.or_stop(keys.node, context.this(nodes), data.cluster_name) if tls else None
+    tls_directories = ("/etc/ssl", FORMERLY) if context.debian() == DEBIAN_WITH_GLUSTER_10 else ("/etc/ssl",)
     options = {
         **context.or_stop(encryption.without_own, context.timers().gluster_options),
         **encryption.options(keys.allowed(nodes), tls=tls),
     }
 
-    where: dict[str, Any] = {
+    volume_arguments: dict[str, Any] = {
         "volume": data.gluster_volume,
         "nodes": names,
         "brick": brick,
@@ -53,10 +56,10 @@ if context.on_a_node():
     }
 
     survey.preflight(
-        lambda stores: (
-            decisions.foreign_data(stores, data.gluster_volume, brick, root, () if context.changes_nodes() else names)
-            + (of_another_authority(authorities(stores), known.accepted) if known else [])
-            + ([] if context.changes_nodes() else identity.new_machines(stores))
+        lambda gluster_states: (
+            decisions.foreign_data(gluster_states, data.gluster_volume, brick, root, () if context.changes_nodes() else names)
+            + (of_another_authority(authorities(gluster_states), node_keys.accepted) if node_keys else [])
+            + ([] if context.changes_nodes() else identity.new_machines(gluster_states))
         ),
         Gluster(),
         brick=brick,
@@ -86,16 +89,16 @@ if context.on_a_node():
         ],
     )
 
-    if known:
+    if node_keys:
         node.placed(
             name="Gluster: TLS key and trusted authorities",
             files=[
                 node.File(f"{folder}/{PurePosixPath(path).name}", f"# {HEADER} (tasks/gluster.py)\n{text}", mode=mode)
-                for folder in folders
+                for folder in tls_directories
                 for path, text, mode in (
-                    (CERTIFICATE, known.certificate, "644"),
-                    (KEY, known.key, "600"),
-                    (AUTHORITIES, known.trusted, "644"),
+                    (CERTIFICATE, node_keys.certificate, "644"),
+                    (KEY, node_keys.key, "600"),
+                    (AUTHORITIES, node_keys.trusted, "644"),
                 )
             ],
         )
@@ -129,7 +132,7 @@ if context.on_a_node():
 
     gluster.encrypted(
         name="Gluster: resume an interrupted change to TLS",
-        **where,
+        **volume_arguments,
         options=options,
         tls=tls,
         begun=True,
@@ -207,19 +210,19 @@ if context.on_a_node():
 
     gluster.encrypted(
         name="Gluster: TLS for bricks and clients" if tls else "Gluster: no TLS for bricks and clients",
-        **where,
+        **volume_arguments,
         options=options,
         tls=tls,
         _if=context.on_first,
     )
 
     if tls:
-        gluster.keys_in_force(name="Gluster: current TLS keys are active", **where, _if=context.on_first)
+        gluster.keys_in_force(name="Gluster: current TLS keys are active", **volume_arguments, _if=context.on_first)
     else:
         node.removed(
             name="Gluster: unused TLS keys removed",
             paths=tuple(
-                f"{folder}/{PurePosixPath(path).name}" for folder in folders for path in (CERTIFICATE, KEY, AUTHORITIES)
+                f"{folder}/{PurePosixPath(path).name}" for folder in tls_directories for path in (CERTIFICATE, KEY, AUTHORITIES)
             ),
         )
 

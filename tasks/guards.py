@@ -1,4 +1,7 @@
-"""Before anything changes: are these machines fit to become the cluster (and the document's §3: is there memory)?"""
+"""Check that the machines meet the cluster's requirements, before anything changes.
+
+This includes the memory shortage that §3 of the how-to describes.
+"""
 
 from webha.apache.facts import WebConfiguration
 from webha.cluster.facts import Cluster
@@ -18,7 +21,7 @@ from webha.site.facts import Drupal
 if context.on_a_node():
     data = context.settings()
     addresses = {node.name: node.address for node in context.nodes()}
-    # The steps to come look at these before anything changes, one after the other.
+    # Prefetch the facts that the later steps would otherwise query one by one before the first change.
     ahead.facts(
         {
             Distribution(): {},
@@ -36,7 +39,7 @@ if context.on_a_node():
             ending.say_at_end(warning)
         return shortcomings(
             clocks.compared(machines, data.maximum_clock_skew), addresses, data, context.SUPPORTED_DEBIAN
-        ) + not_alike({name: one.release for name, one in machines.items() if one is not None})
+        ) + not_alike({name: machine.release for name, machine in machines.items() if machine is not None})
 
     survey.preflight(
         check_machines,
@@ -46,13 +49,13 @@ if context.on_a_node():
     )
 
     if context.changes_nodes():
-        new = context.new_machines()
+        new_nodes = context.new_machines()
         survey.preflight(
-            look.judging(new, addresses, data.gluster_volume),
+            look.judging(new_nodes, addresses, data.gluster_volume),
             Places(),
             volume=data.gluster_volume,
             brick=data.gluster_brick,
             root=data.drupal_root,
             vip=data.vip,
-            addresses=[addresses[name] for name in new],
+            addresses=[addresses[name] for name in new_nodes],
         )

@@ -1,4 +1,4 @@
-"""§2.1.2 Names: every node in every node's /etc/hosts."""
+"""Add all nodes to /etc/hosts on every node (§2.1.2 of the how-to)."""
 
 from webha.hosts import operations as hosts
 from webha.run import context

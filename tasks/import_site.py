@@ -1,4 +1,13 @@
-"""A site of your own comes in: --data database=DUMP and --data files=ARCHIVE, after deploy.py with site_source. See docs/sites.md."""
+"""Import the database and uploads of an existing site.
+
+Run deploy.py with site_source first.
+
+Options:
+    --data database=DUMP    the SQL dump to import
+    --data files=ARCHIVE    the uploads to import
+
+See docs/sites.md.
+"""
 
 from webha.machine import operations as node
 from webha.programs import values as programs
@@ -13,8 +22,8 @@ from webha_node.site.apps import APPS
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    where = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
-    dump, files = context.or_stop(moving.given_paths, data.database, data.files)
+    location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    dump_path, uploads_path = context.or_stop(moving.given_paths, data.database, data.files)
 
     preflight.same_application(data)
 
@@ -23,17 +32,17 @@ if context.on_a_node():
     import_export.brought(
         name="Site: import uploads",
         what="files",
-        path=context.or_stop(uploads, files) if files else None,
-        nodes=[one.name for one in nodes],
-        where=where,
+        path=context.or_stop(uploads, uploads_path) if uploads_path else None,
+        nodes=[member.name for member in nodes],
+        where=location,
         _if=context.on_first,
     )
 
     import_export.brought(
         name="Site: import database",
         what="database",
-        path=context.or_stop(dumps.dump, dump, CACHE) if dump else None,
-        nodes=[one.name for one in nodes],
-        where=where,
+        path=context.or_stop(dumps.dump, dump_path, CACHE) if dump_path else None,
+        nodes=[member.name for member in nodes],
+        where=location,
         _if=context.on_first,
     )

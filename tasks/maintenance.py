@@ -1,4 +1,9 @@
-"""A node is taken out of service for planned work, the virtual IP first: --data node=NAME [--data reason="new disk"]."""
+"""Take a node out of service for planned work, after moving the virtual IP away from it.
+
+Options:
+    --data node=NAME            the node to take out of service (required)
+    --data reason="new disk"    a note that the status shows
+"""
 
 from webha.machine import operations as machine
 from webha.programs.values import files
@@ -8,7 +13,7 @@ from webha.upkeep import decisions, operations
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     node = context.or_stop(decisions.chosen, data.node, names)
 
     machine.placed(name="Maintenance: programs on the nodes", files=files(nodes))

@@ -1,4 +1,7 @@
-"""Metrics for a Prometheus of your own, where metrics is True: Debian's exporters on every node."""
+"""Install Debian's Prometheus exporters on every node if metrics is True.
+
+You provide the Prometheus server.
+"""
 
 from webha.galera import operations as galera
 from webha.ground.exporters import EXPORTERS
@@ -23,17 +26,17 @@ if context.on_a_node():
 
         exporters = [
             started(
-                one,
+                exporter,
                 debian=context.debian(),
                 address=context.this(nodes).address,
                 health_port=data.health_port,
-                rights=rights.EXPORTERS[one.name],
+                rights=rights.EXPORTERS[exporter.name],
                 docroot=data.drupal_root,
             )
-            for one in EXPORTERS
+            for exporter in EXPORTERS
         ]
 
-        node.placed(name="Metrics: systemd drop-ins of the exporters", files=[one.file for one in exporters])
+        node.placed(name="Metrics: systemd drop-ins of the exporters", files=[exporter.file for exporter in exporters])
 
         operations.running(name="Metrics: exporters run with their drop-ins", exporters=exporters)
 

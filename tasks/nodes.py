@@ -1,4 +1,8 @@
-"""Add and remove nodes: new machines in inventory.py join the cluster, and nodes leave that are off and no longer in it. See docs/operations.md."""
+"""Add and remove nodes so that the cluster matches inventory.py.
+
+New machines in the inventory join the cluster. Nodes that are switched off and no longer in the inventory are removed.
+See docs/operations.md.
+"""
 
 from pyinfra import local
 
@@ -9,10 +13,10 @@ from webha.run import context, survey
 
 if context.on_a_node():
     data = context.settings()
-    names = [one.name for one in context.nodes()]
-    stores = survey.of_all(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
+    names = [node.name for node in context.nodes()]
+    gluster_states = survey.of_all(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
 
-    context.change_nodes(identity.newcomers(data.gluster_volume, stores))
+    context.change_nodes(identity.newcomers(data.gluster_volume, gluster_states))
 
 local.include("deploy.py")
 

@@ -1,4 +1,7 @@
-"""Debian's packages of all steps at once: apt and dpkg need not work once a step. Starts no daemon."""
+"""Install the Debian packages of all steps at once, without starting any daemon.
+
+This saves running apt and dpkg once for each step.
+"""
 
 from pyinfra.context import host
 
@@ -9,7 +12,7 @@ from webha.machine.repository import repository
 from webha.run import context
 
 if context.on_a_node():
-    context.nodes()  # refuses unfit settings, a node that is not reached, and another run's lock
+    context.nodes()  # stops on invalid settings, an unreachable node, or a lock held by another run
     data = context.settings()
 
     if data.mariadb_repository:

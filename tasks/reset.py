@@ -1,4 +1,9 @@
-"""Back to bare machines, whole or by layer: --data confirm=<cluster_name> [--data layer=drupal,vip]."""
+"""Erase the whole cluster, or some of its layers, from the machines.
+
+Options:
+    --data confirm=<cluster_name>    confirms that data is erased (required)
+    --data layer=drupal,vip          the layers to erase; by default all
+"""
 
 from functools import partial
 from typing import Any
@@ -47,12 +52,12 @@ if "cloud" in plan.layers:
 
 if context.on_a_node():
     nodes = context.nodes()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     root = data.drupal_root
     storage: dict[str, Any] = {"brick": data.gluster_brick, "root": root}
     site: dict[str, Any] = {"root": root, "database": data.drupal_db, "user": data.drupal_db_user}
-    server = apache.server(context.debian())
-    lists = packages.of_layers(data)
+    apache_part = apache.server(context.debian())
+    packages_by_layer = packages.of_layers(data)
 
     survey.preflight(
         partial(
@@ -71,7 +76,7 @@ if context.on_a_node():
     if "vip" in plan.layers:
         operations.unconfigured(name="Reset vip: resources and constraints", ids=vip.OBJECTS, _if=context.on_first)
 
-        # Before the handover, which waits until the address is elsewhere.
+        # This must precede stopping the handover service, which waits until the address has left the node.
         address_removed(name="Reset vip: address removed from all devices", vip=data.vip)
 
         operations.erased(name=f"Reset vip: {vip.WATCH.name}", part=vip.WATCH)
@@ -98,7 +103,7 @@ if context.on_a_node():
         operations.site_erased(
             name="Reset drupal: database and volume",
             nodes=names,
-            code="gluster" not in plan.layers,  # else the volume goes with all that is on it
+            code="gluster" not in plan.layers,  # otherwise the whole volume is erased anyway
             **site,
             _if=context.on_first,
         )
@@ -115,7 +120,7 @@ if context.on_a_node():
         operations.erased(name=f"Reset gluster: {gluster.GLUSTERD.name}", part=gluster.GLUSTERD)
 
     if "cluster" in plan.layers:
-        # Of the cluster's step, as it is placed there: a reset of Galera alone leaves it.
+        # tasks/cluster.py installs this service, so it is removed with that layer. Resetting only Galera keeps it.
         operations.erased(name=f"Reset cluster: {galera.RECOVERY.name}", part=galera.RECOVERY)
 
         operations.erased(name=f"Reset cluster: {cluster.SELF_ISOLATION.name}", part=cluster.SELF_ISOLATION)
@@ -123,7 +128,7 @@ if context.on_a_node():
         operations.erased(name=f"Reset cluster: {cluster.DAEMONS.name}", part=cluster.DAEMONS)
 
     if "apache" in plan.layers:
-        operations.erased(name=f"Reset apache: {server.name}", part=server)
+        operations.erased(name=f"Reset apache: {apache_part.name}", part=apache_part)
 
     if "galera" in plan.layers:
         operations.account_removed(
@@ -137,21 +142,21 @@ if context.on_a_node():
 
         operations.erased(name=f"Reset firewall: {firewall.FIREWALL.name}", part=firewall.FIREWALL)
 
-    # Together, for apt looks at all that is installed each time, however little goes.
-    packaged = [layer for layer in plan.layers if layer in lists]
-    if packaged:
+    # Remove all packages in one call, because apt examines every installed package each time it runs.
+    layers_with_packages = [layer for layer in plan.layers if layer in packages_by_layer]
+    if layers_with_packages:
         operations.erased(
-            name=f"Reset {', '.join(packaged)}: packages",
-            part=manifest.packaged(context.debian(), packaged),
-            packages=sorted({name for layer in packaged for name in reset.packages(lists, layer, plan.layers)}),
+            name=f"Reset {', '.join(layers_with_packages)}: packages",
+            part=manifest.packaged(context.debian(), layers_with_packages),
+            packages=sorted({name for layer in layers_with_packages for name in reset.packages(packages_by_layer, layer, plan.layers)}),
         )
 
     if "galera" in plan.layers:
-        # Those of a MariaDB that stays, for somebody needs it, stay too.
+        # If MariaDB stays installed because other software needs it, its databases stay too.
         operations.databases_erased(name="Reset galera: databases", database=data.drupal_db)
 
     if {"vip", "gluster", "cluster", "galera"} & set(plan.layers):
-        # And the programs' archive, where no unit that stays runs one of them.
+        # This also removes the archive of the node programs, unless a remaining unit runs one of them.
         node.former_removed(
             name=f"Reset {plan.layers[-1]}: leftover programs of any version", known=manifest.paths(context.debian())
         )

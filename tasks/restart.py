@@ -1,4 +1,9 @@
-"""The stack's services are restarted, one node after the other, while the site is served: [--data reboot=True] [--data dry=True]."""
+"""Restart the stack's services, one node at a time, while the site stays online.
+
+Options:
+    --data reboot=True    reboot every machine; by default only those that need it
+    --data dry=True       only show the pending work
+"""
 
 from webha.machine import operations as machine
 from webha.programs.values import files
@@ -13,7 +18,7 @@ if context.on_a_node():
 
     rolling.renewed(
         name="Restart: one node after the other",
-        nodes=[one.name for one in nodes],
+        nodes=[node.name for node in nodes],
         upgrade=False,
         restart=True,
         reboot=decisions.reboot(data.reboot),

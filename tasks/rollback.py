@@ -1,4 +1,11 @@
-"""The site's code goes back to the release before, or to --data release=NAME; its database too where the update changed it."""
+"""Roll the site's code back to an earlier release.
+
+If the update changed the database, the database is rolled back too.
+
+Options:
+    --data release=NAME              the release to activate; by default the previous one
+    --data confirm=<cluster_name>    confirms that the database is rolled back
+"""
 
 from webha.machine import operations as node
 from webha.programs.values import files
@@ -19,7 +26,7 @@ if context.on_a_node():
     operations.returned(
         name="Site: previous release active on all nodes",
         release=data.release,
-        nodes=[one.name for one in nodes],
+        nodes=[member.name for member in nodes],
         where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
         confirmed=data.confirm == data.cluster_name,
         _if=context.on_first,

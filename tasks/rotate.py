@@ -1,4 +1,11 @@
-"""New keys for old while the site is served: --data part=certificates (the nodes' and the site's), ca, corosync or database."""
+"""Replace keys, certificates or the database password while the site stays online.
+
+Options (choose one):
+    --data part=certificates    the certificates of the nodes and the site
+    --data part=ca              those certificates and the cluster's CA
+    --data part=corosync        Corosync's key
+    --data part=database        the site's database password
+"""
 
 from pyinfra import local
 
@@ -14,7 +21,7 @@ if context.on_a_node():
 
     if part == "corosync":
         cluster.key_rotated(
-            name="Rotate: new Corosync key on all nodes", nodes=[one.name for one in nodes], _if=context.on_first
+            name="Rotate: new Corosync key on all nodes", nodes=[node.name for node in nodes], _if=context.on_first
         )
     else:
         for stage in context.or_stop(rotation.stages, part, nodes, data):

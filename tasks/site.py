@@ -1,4 +1,7 @@
-"""The site's code is updated: another release runs on all nodes, its updates of the database included. See docs/sites.md."""
+"""Update the site to another release on all nodes, and run that release's database updates.
+
+See docs/sites.md.
+"""
 
 from pyinfra.context import host
 
@@ -15,7 +18,7 @@ from webha_node.site.apps import APPS
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    where = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
     debian = context.debian()
     app = APPS[data.app]
 
@@ -24,19 +27,19 @@ if context.on_a_node():
     node.placed(name="Site: programs on the nodes", files=[*files(nodes), *updater(app)])
 
     if context.on_first():
-        packaged = host.get_fact(Candidate, package=app.package) if app.package and not data.site_source else None
-        wanted = context.or_stop(
+        package_candidate = host.get_fact(Candidate, package=app.package) if app.package and not data.site_source else None
+        desired_release = context.or_stop(
             release.wanted,
-            context.or_stop(fetching.chosen, wished(data, debian), debian, data.drupal_feed, None, packaged),
+            context.or_stop(fetching.chosen, wished(data, debian), debian, data.drupal_feed, None, package_candidate),
             release.on_disk(data.site_code, host.get_fact(Releases, root=data.drupal_root, vip=data.vip)),
         )
 
-        operations.placed(name="Site: release unpacked", wanted=wanted, where=where)
+        operations.placed(name="Site: release unpacked", wanted=desired_release, where=location)
 
         operations.changed(
-            name="Site: release active on all nodes", wanted=wanted, nodes=[one.name for one in nodes], where=where
+            name="Site: release active on all nodes", wanted=desired_release, nodes=[member.name for member in nodes], where=location
         )
 
         operations.kept(
-            name="Site: old releases removed", keep=data.site_keep, nodes=[one.name for one in nodes], where=where
+            name="Site: old releases removed", keep=data.site_keep, nodes=[member.name for member in nodes], where=location
         )

@@ -1,4 +1,11 @@
-"""The whole stack on one screen; exit code 0 only where every layer is healthy. --data report=FILE: the same as JSON, html=FILE: as a page."""
+"""Show the status of the whole stack on one screen.
+
+The exit code is 0 only if every layer is healthy.
+
+Options:
+    --data report=FILE    also write the status as JSON
+    --data html=FILE      also write the status as an HTML page
+"""
 
 import time
 from pathlib import Path
@@ -16,8 +23,8 @@ from webha_node.page.markup import written
 data = context.settings()
 refuse_unwritable(data.report, data.html)
 nodes = context.described()
-turn = [one.name for one in nodes].index(host.name) if context.on_a_node() else 0
-seen = survey.look(
+node_index = [node.name for node in nodes].index(host.name) if context.on_a_node() else 0
+node_states = survey.look(
     Status(),
     SECONDS + 3,
     vip=data.vip,
@@ -29,13 +36,13 @@ seen = survey.look(
     user=data.drupal_db_user,
     backup=data.backup_target,
     https=None if data.https == "off" else data.server_name,
-    neighbour=nodes[(turn + 1) % len(nodes)].address,
-    turn=turn,
+    neighbour=nodes[(node_index + 1) % len(nodes)].address,
+    turn=node_index,
 )
 
-if seen is not None:
-    expected = Expected(tuple(one.name for one in nodes), data)
-    judged = report(seen, expected)
-    if data.html is not None:  # no secret is in it: whoever may read new files of this person's may read it
-        Path(data.html).write_text(written(page(judged, seen, expected, time.time())), encoding="utf-8")
-    show(judged, data.report)
+if node_states is not None:
+    expected = Expected(tuple(node.name for node in nodes), data)
+    status_report = report(node_states, expected)
+    if data.html is not None:  # the page contains no secrets, so the user's default file mode is safe
+        Path(data.html).write_text(written(page(status_report, node_states, expected, time.time())), encoding="utf-8")
+    show(status_report, data.report)

@@ -1,4 +1,10 @@
-"""Debian's packages are upgraded, one node after the other, while the site is served; to the next Debian by --data release=13. [--data reboot=False] [--data dry=True]."""
+"""Upgrade the Debian packages, one node at a time, while the site stays online.
+
+Options:
+    --data release=13      upgrade to the next Debian release
+    --data reboot=False    never reboot; not allowed together with release
+    --data dry=True        only show the pending work
+"""
 
 from webha.apache import php
 from webha.apache.tier import read_web_tier
@@ -16,7 +22,7 @@ from webha.upkeep import decisions, next_debian, release, rolling
 if context.on_a_node():
     nodes = context.nodes()
     data = context.settings()
-    names = [one.name for one in nodes]
+    names = [node.name for node in nodes]
 
     machine.placed(name="Upgrade: programs on the nodes", files=files(nodes))
 
@@ -31,19 +37,19 @@ if context.on_a_node():
             _if=context.on_first,
         )
     else:
-        to = context.or_stop(release.target, data.release, data.reboot)
-        number = release.NUMBERS[to]
-        where = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+        target_codename = context.or_stop(release.target, data.release, data.reboot)
+        target_version = release.NUMBERS[target_codename]
+        location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
 
         sizes = read_sizes(data, CONFIGURATION)
 
         next_debian.python_runs(name="Upgrade: Python runs on the nodes")
 
         next_debian.may_begin(
-            name=f"Upgrade: nodes can go to Debian {number}",
+            name=f"Upgrade: nodes can go to Debian {target_version}",
             nodes=names,
-            to=to,
-            where=where,
+            to=target_codename,
+            where=location,
             safe=data.backup_target is not None or data.confirm == data.cluster_name,
             cluster=data.cluster_name,
             dry=data.dry,
@@ -51,24 +57,24 @@ if context.on_a_node():
         )
 
         if not data.dry:
-            if data.backup_target is not None and would_begin(names, number):
+            if data.backup_target is not None and would_begin(names, target_version):
                 backup.backup_created(
                     name="Upgrade: restore point from before",
                     target=data.backup_target,
                     nodes=names,
-                    where=where,
+                    where=location,
                     _if=context.on_first,
                 )
 
             machine.placed(
-                name=f"Upgrade: PHP settings for Debian {number}",
-                files=context.or_stop(php.render_release_files, data, number, read_web_tier(data), sizes),
+                name=f"Upgrade: PHP settings for Debian {target_version}",
+                files=context.or_stop(php.render_release_files, data, target_version, read_web_tier(data), sizes),
             )
 
             next_debian.moved(
-                name=f"Upgrade: Debian {number}, one node after the other",
+                name=f"Upgrade: Debian {target_version}, one node after the other",
                 nodes=names,
-                to=to,
+                to=target_codename,
                 volume=data.gluster_volume,
                 brick=data.gluster_brick,
                 root=data.drupal_root,

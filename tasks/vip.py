@@ -1,4 +1,8 @@
-"""§2.3.3-2.3.4 The web server on every node, the virtual IP where it is ready, last to come and first to go; then OpenStack."""
+"""Add Apache and the virtual IP to Pacemaker (§2.3.3-2.3.4 of the how-to), then set up OpenStack.
+
+Apache runs on every node, and the virtual IP on one node that is ready to serve. The address starts after Apache and
+stops before it.
+"""
 
 from pyinfra import local
 
@@ -27,7 +31,7 @@ from webha_node.upkeep.invoked import REFUSED
 
 if context.on_a_node():
     nodes = context.nodes()
-    names = [one.name for one in nodes]
+    names = [member.name for member in nodes]
     refuse_mixed()
     data = context.settings()
     timers = context.timers()
@@ -52,7 +56,7 @@ if context.on_a_node():
             Operation("monitor", data.apache_timeouts["monitor"], timers.apache_monitor_interval),
         ),
     )
-    webs = Clone(manifest.WEBS, web.id)
+    web_clone = Clone(manifest.WEBS, web.id)
 
     cluster.online(name="VIP: all nodes online", nodes=names, wait=election.last_step_waits())
 
@@ -117,10 +121,10 @@ if context.on_a_node():
             first_properties=safety.properties(data.stonith_enabled, data.cluster_properties),
             resource_defaults=data.resource_defaults,
             primitives=(vip, web),
-            clones=(webs,),
+            clones=(web_clone,),
             constraints=(
-                Colocation("HA_VIP-with-WebServer", vip.id, webs.id),
-                Order("WebServer-before-HA_VIP", webs.id, vip.id),
+                Colocation("HA_VIP-with-WebServer", vip.id, web_clone.id),
+                Order("WebServer-before-HA_VIP", web_clone.id, vip.id),
                 Preference("HA_VIP-where-ready", vip.id, "webha-ready"),
             ),
             gone=(*manifest.FORMER, *cluster_manifest.FORMER),
@@ -146,8 +150,8 @@ if context.on_a_node():
         _if=context.on_first,
     )
 
-    from_outside = f", from outside http://{data.floating_ip}/" if data.openstack_cloud and data.floating_ip else ""
-    logged_in, over_tls = {
+    floating_ip_hint = f", from outside http://{data.floating_ip}/" if data.openstack_cloud and data.floating_ip else ""
+    login_base_url, https_hint = {
         "off": (f"http://{data.vip}", ""),
         "self-signed": (
             f"https://{data.vip}",
@@ -155,20 +159,20 @@ if context.on_a_node():
         ),
         "files": (f"https://{data.server_name}", f", https://{data.server_name}/"),
     }[data.https]
-    log_in = (
-        {"log_in": f"as {data.drupal_admin} at {logged_in}/{path}, {credentials.where('drupal_admin_password')}"}
+    login_summary = (
+        {"log_in": f"as {data.drupal_admin} at {login_base_url}/{path}, {credentials.where('drupal_admin_password')}"}
         if (path := APPS[data.app].login)
         else {}
     )
-    state = (
-        {"status": f"as {status_page.USER} at {logged_in}/webha-status/, {credentials.where(status_page.NAME)}"}
+    status_page_summary = (
+        {"status": f"as {status_page.USER} at {login_base_url}/webha-status/, {credentials.where(status_page.NAME)}"}
         if data.status_page
         else {}
     )
     ending.close_with(
-        page=f"http://{data.vip}/{over_tls}{from_outside}",
-        **log_in,
-        **state,
+        page=f"http://{data.vip}/{https_hint}{floating_ip_hint}",
+        **login_summary,
+        **status_page_summary,
         next="pyinfra inventory.py tasks/status.py; daily work: docs/operations.md; the site is down: docs/troubleshooting.md",
     )
 

@@ -1,4 +1,7 @@
-"""What each node sees of itself and of the cluster, and whom it tells of trouble. See docs/monitoring.md."""
+"""Install the monitoring service, which checks the node and the cluster and sends alerts.
+
+See docs/monitoring.md.
+"""
 
 from webha.alerts import channels as alerts
 from webha.alerts.manifest import WATCH_UNIT

@@ -1,4 +1,8 @@
-"""Write group_data/all.py from the classes of the settings, and docs/data.md from that, comments included: ``python -m tests.data_reference``."""
+"""Generator of group_data/all.py and docs/data.md: ``python -m tests.data_reference``.
+
+group_data/all.py is generated from the settings classes, including their comments. The tables in docs/data.md are then
+generated from group_data/all.py.
+"""
 
 import ast
 import re
@@ -11,42 +15,46 @@ from pathlib import Path
 from textwrap import dedent
 
 ROOT = Path(__file__).parents[1]
-CLASSES = [ROOT / f"src/webha/settings/{name}.py" for name in ("machines", "services", "site")]
-SOURCE = ROOT / "group_data/all.py"
-PAGE = ROOT / "docs/data.md"
+SETTINGS_MODULES = [ROOT / f"src/webha/settings/{name}.py" for name in ("machines", "services", "site")]
+GROUP_DATA_FILE = ROOT / "group_data/all.py"
+REFERENCE_PAGE = ROOT / "docs/data.md"
 
-_HEADER = re.compile(r"# --- (.+?) -+$")
-_HEAD = '''\
-"""Every setting with its default: the how-to's value, or a safer one with a row in docs/deviations.md.
+_SECTION_HEADER_PATTERN = re.compile(r"# --- (.+?) -+$")
+_GROUP_DATA_INTRO = '''\
+"""All settings with their defaults.
 
-The comment above a key or behind it says what it means. Set yours here. A default, its comment and its limits are changed in
-src/webha/settings, of which this file and docs/data.md are made: python -m tests.data_reference
+Each default is the how-to's value, or a safer one that is listed in docs/deviations.md. The comment above a setting
+explains it. Set your own values here.
+
+To change a default, its description or its limits, edit src/webha/settings. Then regenerate this file and
+docs/data.md: python -m tests.data_reference
 """
 
 from os import environ as _environ
 
-# Secrets are not here: webha.secrets.credentials makes them once, in secrets/ (mode 0600, ignored by git), or takes them from the
-# environment (WEBHA_DRUPAL_DB_PASSWORD, WEBHA_DRUPAL_ADMIN_PASSWORD, WEBHA_DRUPAL_HASH_SALT).
+# Secrets are not stored here. webha.secrets.credentials generates them once in secrets/ (mode 0600, ignored by git),
+# or reads them from the environment (WEBHA_DRUPAL_DB_PASSWORD, WEBHA_DRUPAL_ADMIN_PASSWORD, WEBHA_DRUPAL_HASH_SALT).
 '''
-_BEGIN = """\
+_PAGE_INTRO = """\
 # Settings
 
 ```sh
-nano group_data/all.py                  # a line `key = value`; every key that you leave out has its default
-pyinfra inventory.py deploy.py          # shows what changes, and asks
+nano group_data/all.py                  # one `key = value` line per setting; omitted settings use their default
+pyinfra inventory.py deploy.py          # shows the changes and asks for confirmation
 ```
 
-For one run use `--data key=value` (never for a secret: it would show in the process list), for one node `inventory.py`. `None`, on the command line `null`, means "none", or what the
-key's meaning says. What a change does to a running cluster: [Change a setting](#change-a-setting).
+To set a value for one run, use `--data key=value`. Never pass a secret that way, because it would show in the process
+list. To set a value for one node, use `inventory.py`. `None` (`null` on the command line) means "not set", unless the
+setting's description says otherwise. For the effect on a running cluster, see [Change a setting](#change-a-setting).
 
-The tables are made from `src/webha/settings` by `python -m tests.data_reference`; do not edit them by hand.
+The tables are generated from `src/webha/settings` by `python -m tests.data_reference`. Do not edit them by hand.
 """
-BY_HAND = "<!-- from here on written by hand -->\n"
+HANDWRITTEN_MARKER = "<!-- from here on written by hand -->\n"
 
 
 @dataclass(frozen=True)
-class Datum:
-    """A key, its default as it is written in the file, and what its comments say."""
+class Setting:
+    """A setting's name, the source text of its default, and the description from its comments."""
 
     key: str
     default: str
@@ -55,26 +63,30 @@ class Datum:
 
 @dataclass(frozen=True)
 class Section:
-    """What stands under one header of the file."""
+    """The title, introduction and settings under one header of group_data/all.py."""
 
     title: str
     text: str
-    data: tuple[Datum, ...]
+    data: tuple[Setting, ...]
 
 
-def group_data(source: str) -> str:
-    """Return the settings of a class as keys of group_data: without their types."""
+def convert_class_to_assignments(source: str) -> str:
+    """Return the fields of a settings class as top-level assignments without type annotations."""
     fields = dedent(source.partition("# fmt: off\n")[2]).replace(" environ.", " _environ.")
     return re.sub(r"^(\w+): .+? = ", r"\1 = ", fields, flags=re.MULTILINE)
 
 
-def every_key() -> str:
-    """Return group_data/all.py."""
-    return "\n".join([_HEAD, *(group_data(one.read_text()) for one in CLASSES)])
+def render_group_data() -> str:
+    """Return the text of group_data/all.py."""
+    assignments = [convert_class_to_assignments(path.read_text()) for path in SETTINGS_MODULES]
+    return "\n".join([_GROUP_DATA_INTRO, *assignments])
 
 
-def comments(source: str) -> dict[int, tuple[bool, str]]:
-    """Return each line's comment, and whether it is all of the line; without those that are for the linter."""
+def parse_comments(source: str) -> dict[int, tuple[bool, str]]:
+    """Return the comments in ``source`` by line number, without linter and formatter directives.
+
+    Each value is a pair: True if the comment has its line to itself, and the comment's text.
+    """
     return {
         token.start[0]: (not token.line[: token.start[1]].strip(), token.string.removeprefix("#").strip())
         for token in tokenize.generate_tokens(StringIO(source).readline)
@@ -82,70 +94,75 @@ def comments(source: str) -> dict[int, tuple[bool, str]]:
     }
 
 
-def block_above(line: int, said: Mapping[int, tuple[bool, str]]) -> str:
-    """Return the comment that ends right above ``line``."""
+def get_comment_above(line: int, comments: Mapping[int, tuple[bool, str]]) -> str:
+    """Return the text of the comment block that ends directly above ``line``."""
     first = line
-    while said.get(first - 1, (False, ""))[0] and not said[first - 1][1].startswith("---"):
+    while comments.get(first - 1, (False, ""))[0] and not comments[first - 1][1].startswith("---"):
         first -= 1
-    return " ".join(said[number][1] for number in range(first, line))
+    return " ".join(comments[number][1] for number in range(first, line))
 
 
-def sections(source: str) -> Iterator[Section]:
-    """Return the file's sections in its order."""
-    lines, said = source.splitlines(), comments(source)
-    keys = [one for one in ast.parse(source).body if isinstance(one, ast.Assign)]
-    headers = [(number, found[1]) for number, line in enumerate(lines, 1) if (found := _HEADER.match(line))]
+def parse_sections(source: str) -> Iterator[Section]:
+    """Yield the sections of a group_data file in order."""
+    lines, comments = source.splitlines(), parse_comments(source)
+    assignments = [node for node in ast.parse(source).body if isinstance(node, ast.Assign)]
+    headers = [
+        (number, match[1]) for number, line in enumerate(lines, 1) if (match := _SECTION_HEADER_PATTERN.match(line))
+    ]
     ends = [number for number, _ in headers[1:]] + [len(lines) + 1]
     for (begin, title), end in zip(headers, ends, strict=True):
-        own = [one for one in keys if begin < one.lineno < end]
-        # A comment right under the header is the section's if an empty line ends it, and else its first key's.
-        after = next(number for number in range(begin + 1, end + 1) if not said.get(number, (False, ""))[0])
-        text = block_above(after, said) if not lines[after - 1] else ""
-        yield Section(title, text, tuple(datum(one, source, said) for one in own))
+        in_section = [node for node in assignments if begin < node.lineno < end]
+        # A comment directly below the header introduces the section if a blank line follows it. Otherwise it
+        # describes the first setting.
+        after = next(number for number in range(begin + 1, end + 1) if not comments.get(number, (False, ""))[0])
+        text = get_comment_above(after, comments) if not lines[after - 1] else ""
+        yield Section(title, text, tuple(parse_setting(node, source, comments) for node in in_section))
 
 
-def datum(one: ast.Assign, source: str, said: Mapping[int, tuple[bool, str]]) -> Datum:
-    """Return the key of an assignment."""
-    (target,) = one.targets
-    parts = [block_above(one.lineno, said), said.get(one.lineno, (False, ""))[1]]
+def parse_setting(assignment: ast.Assign, source: str, comments: Mapping[int, tuple[bool, str]]) -> Setting:
+    """Return the setting that an assignment defines, described by the comments above it and on its line."""
+    (target,) = assignment.targets
+    parts = [get_comment_above(assignment.lineno, comments), comments.get(assignment.lineno, (False, ""))[1]]
     meaning = "; ".join(part for part in parts if part)
-    default = (ast.get_source_segment(source, one.value) or "").removeprefix("_")
-    if "\n" in default:  # whole lines: the formatter reads what is said to it in a page's blocks, too
-        default = "\n".join(source.splitlines()[one.lineno - 1 : one.end_lineno]).partition(" = ")[2]
-    return Datum(ast.unparse(target), default, meaning)
+    default = (ast.get_source_segment(source, assignment.value) or "").removeprefix("_")
+    if "\n" in default:  # keep whole lines: the formatter also obeys directives in a page's code blocks
+        default = "\n".join(source.splitlines()[assignment.lineno - 1 : assignment.end_lineno]).partition(" = ")[2]
+    return Setting(ast.unparse(target), default, meaning)
 
 
-def prose(text: str) -> str:
-    """Return a comment as Markdown, fit for a cell of a table: paths to documents are links from docs/, names are code."""
+def convert_comment_to_markdown(text: str) -> str:
+    """Return a comment as Markdown for a table cell, with docs/ paths as links and names as code."""
     text = re.sub(r"([|*<])", r"\\\1", text).removesuffix(".")
     text = re.sub(r"\bdocs/([\w./-]+\.md)", r"[\1](\1)", text)
     return re.sub(r"(?<![\w/`\[(])([a-z]+(?:_[a-z]+)+|failovers|tasks/\w+\.py)(?![\w/])", r"`\1`", text)
 
 
-def table(data: Sequence[Datum]) -> str:
-    """Return the keys' rows; a default of several lines stands below them."""
-    rows = [
-        f"| `{one.key}` | {'below' if chr(10) in one.default else f'`{one.default}`'} | {prose(one.meaning)} |"
-        for one in data
-    ]
+def render_table(settings: Sequence[Setting]) -> str:
+    """Return a Markdown table of the settings. A multi-line default is shown as "below"."""
+    rows = []
+    for setting in settings:
+        default = "below" if "\n" in setting.default else f"`{setting.default}`"
+        rows.append(f"| `{setting.key}` | {default} | {convert_comment_to_markdown(setting.meaning)} |")
     return "\n".join(["| key | default | meaning |", "|---|---|---|", *rows]) + "\n"
 
 
-def page(source: str) -> str:
-    """Return docs/data.md up to ``BY_HAND``."""
-    parts = [_BEGIN]
-    for section in sections(source):
+def render_reference_page(source: str) -> str:
+    """Return the generated part of docs/data.md, which ends before ``HANDWRITTEN_MARKER``."""
+    parts = [_PAGE_INTRO]
+    for section in parse_sections(source):
         parts.append(f"## {section.title[0].upper()}{section.title[1:]}\n")
-        parts += [f"{prose(section.text)}.\n"] if section.text else []
-        parts.append(table(section.data))
-        parts += [f"```python\n{one.key} = {one.default}\n```\n" for one in section.data if "\n" in one.default]
+        parts += [f"{convert_comment_to_markdown(section.text)}.\n"] if section.text else []
+        parts.append(render_table(section.data))
+        multi_line = [setting for setting in section.data if "\n" in setting.default]
+        parts += [f"```python\n{setting.key} = {setting.default}\n```\n" for setting in multi_line]
     return "\n".join(parts)
 
 
 def main() -> int:
-    """Write the file and the page."""
-    SOURCE.write_text(every_key())
-    PAGE.write_text(page(SOURCE.read_text()) + "\n" + "".join(PAGE.read_text().partition(BY_HAND)[1:]))
+    """Regenerate group_data/all.py and docs/data.md, keeping the page's handwritten part."""
+    GROUP_DATA_FILE.write_text(render_group_data())
+    handwritten = "".join(REFERENCE_PAGE.read_text().partition(HANDWRITTEN_MARKER)[1:])
+    REFERENCE_PAGE.write_text(render_reference_page(GROUP_DATA_FILE.read_text()) + "\n" + handwritten)
     return 0
 
 

@@ -1,10 +1,19 @@
-"""group_data/all.py is made from the settings' classes, docs/data.md from that; both are what that makes."""
+"""Tests of the settings reference generator, and that its two generated files are up to date."""
 
 import runpy
 
 import pytest
 
-from tests.data_reference import BY_HAND, PAGE, SOURCE, Datum, every_key, page, prose, sections
+from tests.data_reference import (
+    GROUP_DATA_FILE,
+    HANDWRITTEN_MARKER,
+    REFERENCE_PAGE,
+    Setting,
+    convert_comment_to_markdown,
+    parse_sections,
+    render_group_data,
+    render_reference_page,
+)
 
 SAMPLE = '''\
 """A file of data."""
@@ -33,38 +42,39 @@ e = [
 '''
 
 
-def test_the_file_is_what_the_settings_make_now():
-    assert SOURCE.read_text() == every_key(), "run: python -m tests.data_reference"
+def test_group_data_is_up_to_date():
+    assert GROUP_DATA_FILE.read_text() == render_group_data(), "run: python -m tests.data_reference"
 
 
-def test_the_page_is_what_the_data_make_now():
-    assert PAGE.read_text().partition(BY_HAND)[0] == page(SOURCE.read_text()) + "\n", (
-        "run: python -m tests.data_reference"
-    )
+def test_reference_page_is_up_to_date():
+    generated = REFERENCE_PAGE.read_text().partition(HANDWRITTEN_MARKER)[0]
+    expected = render_reference_page(GROUP_DATA_FILE.read_text()) + "\n"
+    assert generated == expected, "run: python -m tests.data_reference"
 
 
-def test_every_key_is_there_in_the_files_order_and_says_what_it_means():
-    data = [one for section in sections(SOURCE.read_text()) for one in section.data]
-    assert [one.key for one in data] == [key for key in runpy.run_path(str(SOURCE)) if not key.startswith("_")]
-    assert [one.key for one in data if not one.meaning] == []
+def test_every_setting_is_listed_in_order_with_a_description():
+    data = [setting for section in parse_sections(GROUP_DATA_FILE.read_text()) for setting in section.data]
+    keys = [key for key in runpy.run_path(str(GROUP_DATA_FILE)) if not key.startswith("_")]
+    assert [setting.key for setting in data] == keys
+    assert [setting.key for setting in data if not setting.meaning] == []
 
 
-def test_a_key_means_what_stands_above_it_and_behind_it():
-    first, second = sections(SAMPLE)
+def test_description_joins_the_comment_above_and_the_trailing_comment():
+    first, second = parse_sections(SAMPLE)
     assert (first.title, first.text) == ("the first", "Of all of them, in two lines.")
     assert first.data == (
-        Datum("a", "1", "of a"),
-        Datum("b", '"x#y"', "Above b, twice."),
-        Datum("c", 'environ.get("C")', ""),
+        Setting("a", "1", "of a"),
+        Setting("b", '"x#y"', "Above b, twice."),
+        Setting("c", 'environ.get("C")', ""),
     )
     assert (second.title, second.text) == ("the second", "")
-    assert [(one.key, one.meaning) for one in second.data] == [("d", "Above d.; behind d"), ("e", "")]
+    assert [(setting.key, setting.meaning) for setting in second.data] == [("d", "Above d.; behind d"), ("e", "")]
 
 
-def test_a_default_of_several_lines_stands_below_the_table_with_its_comments():
-    made = page(SAMPLE)
-    assert "| `d` | below | Above d.; behind d |" in made
-    assert '```python\nd = {  # behind d\n    # inside\n    "e": 1,\n}\n```' in made
+def test_multi_line_default_is_shown_below_the_table_with_its_comments():
+    page = render_reference_page(SAMPLE)
+    assert "| `d` | below | Above d.; behind d |" in page
+    assert '```python\nd = {  # behind d\n    # inside\n    "e": 1,\n}\n```' in page
 
 
 @pytest.mark.parametrize(
@@ -76,5 +86,5 @@ def test_a_default_of_several_lines_stands_below_the_table_with_its_comments():
         ("in secrets/drupal_admin_password", "in secrets/drupal_admin_password"),
     ],
 )
-def test_a_comment_is_fit_for_the_table(comment, text):
-    assert prose(comment) == text
+def test_comment_is_converted_to_markdown(comment, text):
+    assert convert_comment_to_markdown(comment) == text

@@ -1,1 +1,1 @@
-"""Back to bare machines, whole or by layer: its typed state and its decisions, which know nothing of pyinfra."""
+"""Removal of the whole stack, or of single layers, from the nodes."""

@@ -1,4 +1,4 @@
-"""Bringing nodes back to bare, whole or by layer: what goes, and what is somebody else's and therefore stays."""
+"""Rules for what a reset erases, and which foreign data it must leave alone."""
 
 import re
 from collections.abc import Collection, Mapping
@@ -15,19 +15,20 @@ from webha.ground.manifest import HEADER
 from webha.site.decisions import not_ours
 from webha.site.state import Site
 
-# In the order of taking down: what stands on another layer goes first.
+# The layers in teardown order: each comes before the layers that it depends on.
 LAYERS = ("cloud", "vip", "metrics", "backup", "drupal", "gluster", "cluster", "apache", "galera", "firewall", "hosts")
-# How every apt-get of ours that installed something stands in apt's own history.
+# Matches the command lines that this project's package installations leave in apt's history log.
 _OUR_APT = re.compile(
     re.escape("-o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold ")
     + r"(--no-remove )?install --no-install-recommends "
 )
-# The shell's judgement of a path: ours by its folder, or because the file says so.
+# Defines the shell function `ours`, which succeeds if a path is managed: it is in a known location, or the file starts
+# with this project's header.
 OURS = (
     'ours() { case $1 in /usr/local/lib/webha/*|/run/webha/*|/run/webha-*.lock|/run/webha-watch|/run/webha-watch/*|/run/webha-php|/var/lib/webha/php-switch|/var/lib/webha/site|/var/lib/webha/backup|/var/lib/webha/alerts|/var/lib/webha/failovers|/var/lib/webha/upgrades-wait|/usr/lib/ocf/resource.d/webha/*|/var/cache/webha-*) [ -e "$1" ];; '
     '*) [ -f "$1" ] && head -n 5 "$1" | grep -qaF \'{header}\';; esac; }'
 ).replace("{header}", HEADER)
-# Packages that nobody needs, by apt's own judgement; a mere suggestion is no need.
+# Lists the packages that apt would autoremove. A package that is only suggested by another counts as unneeded.
 SUPERFLUOUS = (
     "said=$(apt-get -s -o APT::AutoRemove::SuggestsImportant=false autoremove) && printf '%s\\n' \"$said\" | "
     "sed -n 's/^\\(Remv\\|Purg\\) \\([^ ]*\\).*/\\2/p' | sort"
@@ -36,20 +37,20 @@ SUPERFLUOUS = (
 
 @dataclass(frozen=True)
 class Plan:
-    """Which layers go, in order; ``refusal`` says why none does."""
+    """The layers to erase, in order. If the reset is refused, ``refusal`` holds the reason."""
 
     layers: tuple[str, ...]
     refusal: str | None = None
 
     @property
     def whole(self) -> bool:
-        """Whether nothing of ours stays: the journal of the runs goes, too, and the lock that this one holds."""
+        """True if all layers are erased, in which case the run journal and this run's lock are removed too."""
         return self.layers == LAYERS
 
 
 @dataclass(frozen=True)
 class Remains(AsJson):
-    """What is left of a layer: packages that we installed, and files."""
+    """The managed packages and paths of a layer that are still on a node."""
 
     packages: tuple[str, ...]
     paths: tuple[str, ...]
@@ -57,7 +58,7 @@ class Remains(AsJson):
 
 @dataclass(frozen=True)
 class Belongings(AsJson):
-    """What a reset would erase on one node, layer by layer. None: could not be read."""
+    """The state of each layer that holds data on one node. A layer that could not be read is None."""
 
     galera: Member | None
     cluster: Peer | None
@@ -66,10 +67,10 @@ class Belongings(AsJson):
 
 
 def plan(layer: str | None, confirm: str | None, cluster_name: str) -> Plan:
-    """Decide what to take down: everything, or one ``layer`` (comma-separated for several), only when confirmed by name.
+    """Return the layers to erase: those in the comma-separated ``layer``, or all if it is None.
 
-    Erasing a database and a file system is nothing to fall into: without ``confirm`` equal to the cluster's name
-    nothing is touched.
+    A reset erases a database and a file system, which must not happen by accident. The plan is therefore a refusal
+    unless ``confirm`` equals the cluster's name. An unknown layer is refused too.
     """
     if confirm != cluster_name:
         return Plan(
@@ -79,39 +80,40 @@ def plan(layer: str | None, confirm: str | None, cluster_name: str) -> Plan:
         )
     if layer is None:
         return Plan(LAYERS)
-    wanted = {name.strip() for name in str(layer).split(",")}
-    unknown = sorted(wanted - set(LAYERS))
+    requested = {name.strip() for name in str(layer).split(",")}
+    unknown = sorted(requested - set(LAYERS))
     if unknown:
         return Plan((), f"no layer {', '.join(unknown)}: choose from {', '.join(LAYERS)}")
-    return Plan(tuple(name for name in LAYERS if name in wanted))
+    return Plan(tuple(name for name in LAYERS if name in requested))
 
 
 def ours(record: Collection[str], history: str) -> frozenset[str]:
-    """Return the packages that we installed, from our record on the node and apt's own history, oldest first.
+    """Return the packages that this project installed, based on its own record and apt's history.
 
-    The history has the last word on what it mentions: who installed a package last, and whether it was removed since. What
-    apt brought along counts as automatic there and goes when nobody needs it.
+    ``history`` is apt's history log, oldest entry first. For every package that it mentions, it overrides ``record``,
+    because it shows who installed the package last and whether it was removed since. Dependencies that apt installed
+    automatically are not included: they are removed once nothing needs them.
     """
-    last: dict[str, bool] = {}
-    by_us = False
+    managed_by_package: dict[str, bool] = {}
+    is_managed_install = False
     for line in history.splitlines():
         kind, _, rest = line.partition(": ")
         if kind == "Start-Date":
-            by_us = False
+            is_managed_install = False
         elif kind == "Commandline":
-            by_us = bool(_OUR_APT.search(rest))
+            is_managed_install = bool(_OUR_APT.search(rest))
         elif kind in ("Install", "Remove", "Purge"):
-            for name, how in re.findall(r"([^\s,:()]+):\w+ \(([^)]*)\)", rest):
-                last[name] = kind == "Install" and by_us and not how.endswith("automatic")
+            for name, details in re.findall(r"([^\s,:()]+):\w+ \(([^)]*)\)", rest):
+                managed_by_package[name] = kind == "Install" and is_managed_install and not details.endswith("automatic")
     return frozenset(
-        {name for name in record if name not in last} | {name for name, is_ours in last.items() if is_ours}
+        {name for name in record if name not in managed_by_package} | {name for name, is_managed in managed_by_package.items() if is_managed}
     )
 
 
-def packages(lists: Mapping[str, Collection[str]], layer: str, going: Collection[str]) -> tuple[str, ...]:
-    """Return the packages of ``layer`` that no layer needs which stays; ``lists``: layer to packages."""
-    staying = {name for other, names in lists.items() if other not in going for name in names}
-    return tuple(name for name in lists[layer] if name not in staying)
+def packages(packages_by_layer: Mapping[str, Collection[str]], layer: str, erased_layers: Collection[str]) -> tuple[str, ...]:
+    """Return the packages of ``layer`` that none of the remaining layers needs."""
+    still_needed = {name for other, names in packages_by_layer.items() if other not in erased_layers for name in names}
+    return tuple(name for name in packages_by_layer[layer] if name not in still_needed)
 
 
 def foreign_data(
@@ -124,24 +126,25 @@ def foreign_data(
     root: str,
     cluster_name: str,
 ) -> list[str]:
-    """Say what in ``layers`` is not proved to be ours: a sentence each, with node, place and the way out.
+    """Return a message for everything in ``layers`` that cannot be proven to be managed by this project.
 
-    ``database`` is the site's: ours by its mark, or because the volume (or a brick) carries our release with our settings.
+    Each message names the node, the location and a remedy. ``database`` is the site's database. It counts as managed if
+    it carries the project's marker, or if the volume or a brick holds a managed release with managed settings.
     """
-    found = [f"{name}: cannot read what there is to erase" for name, one in nodes.items() if one is None]
-    known = {name: one for name, one in nodes.items() if one is not None}
-    sites = [one.drupal for one in known.values() if one.drupal is not None]
-    bricks = [one.gluster.brick_site for one in known.values() if one.gluster is not None]
-    site = any(one.ours for one in sites) or any({"release", "settings"} <= one for one in bricks)
-    marked = any(one.release is not None for one in sites) or any("release" in one for one in bricks)
-    volumes = gluster.volume_ids((one.gluster for one in known.values()), volume)
-    for name, one in known.items():
+    problems = [f"{name}: cannot read what there is to erase" for name, state in nodes.items() if state is None]
+    readable = {name: state for name, state in nodes.items() if state is not None}
+    sites = [state.drupal for state in readable.values() if state.drupal is not None]
+    bricks = [state.gluster.brick_site for state in readable.values() if state.gluster is not None]
+    is_managed_site = any(entry.ours for entry in sites) or any({"release", "settings"} <= entry for entry in bricks)
+    has_release_marker = any(entry.release is not None for entry in sites) or any("release" in entry for entry in bricks)
+    volumes = gluster.volume_ids((state.gluster for state in readable.values()), volume)
+    for name, state in readable.items():
         if "drupal" in layers:
-            found += not_ours(name, one.drupal, database, root, site)
+            problems += not_ours(name, state.drupal, database, root, is_managed_site)
         if "gluster" in layers:
-            found += gluster.not_ours(name, one.gluster, volumes, volume=volume, brick=brick, marked=marked)
+            problems += gluster.not_ours(name, state.gluster, volumes, volume=volume, brick=brick, marked=has_release_marker)
         if "cluster" in layers:
-            found += cluster.foreign_data({name: one.cluster}, cluster_name)
+            problems += cluster.foreign_data({name: state.cluster}, cluster_name)
         if "galera" in layers:
-            found += galera.not_ours(name, one.galera, {database} if site else set())
-    return found
+            problems += galera.not_ours(name, state.galera, {database} if is_managed_site else set())
+    return problems

@@ -1,4 +1,4 @@
-"""What is left of a layer on a node, and whose it is."""
+"""Facts about the packages, files and data that a reset would remove from a node."""
 
 import re
 from shlex import quote
@@ -15,44 +15,72 @@ from webha.machine.state import dpkg_lines
 from webha.reset import decisions
 from webha.site.facts import Drupal
 
-SECONDS = 45  # for all parts together; gluster's CLI is given 20 for each of two
-_KNOWN = re.compile(r"[hirp][^n ].? ")  # dpkg's abbreviated state of anything that is neither purged nor unknown
+SECONDS = 45  # for all layers together; two gluster commands may take 20 s each
+_KNOWN = re.compile(r"[hirp][^n ].? ")  # dpkg's abbreviated status of a package that is neither purged nor unknown
 
 
 class Remains(Probe[decisions.Remains]):
-    """The packages of one layer that we installed and that are still on the node, and its files; empty where it is bare."""
+    """The managed packages and paths of one layer that are still on the node.
+
+    Both lists are empty once the layer is fully removed.
+
+    + packages: names of the packages to look for
+    + paths: absolute paths to look for
+
+    Example::
+
+        host.get_fact(LayerLeftovers, packages=("nftables",), paths=("/etc/systemd/system/webha-firewall.service",))
+        # Leftovers(packages=("nftables",), paths=("/etc/systemd/system/webha-firewall.service",))
+    """
 
     statuses: ClassVar = {"packages": (1,), "superfluous": ANY}
 
     def command(self, packages: str | tuple[str, ...], paths: str | tuple[str, ...]) -> str:
-        """Ask dpkg (configuration files count), our own record, apt's history for what was before the record, the file system."""
-        asked = {
+        """Return the script that queries dpkg, the record of installed packages, apt and the file system.
+
+        A package counts even if only its configuration files remain. Apt's history covers the time before the record
+        existed.
+        """
+        package_queries = {
             "packages": f"dpkg-query -W -f='${{db:Status-Abbrev}} ${{Package}}\\n' {' '.join(map(quote, all_of(packages)))}",
             "record": f"[ ! -e {INSTALLED} ] || cat {INSTALLED}",
             "history": "for f in $(ls -rv /var/log/apt/history.log* 2>/dev/null); do zcat -f $f; done | grep -E '^(Start-Date|Commandline|Install|Remove|Purge): '; true",
-            # One that was given back to apt (brought along by others) and that somebody needs is no longer ours.
+            # A package that is marked as automatic and that other software needs no longer counts as managed.
             "manual": "apt-mark showmanual",
             "superfluous": decisions.SUPERFLUOUS,
         }
-        there = "".join(f"ours {quote(path)} && echo {quote(path)}; " for path in all_of(paths))
-        return probe.script((asked if all_of(packages) else {}) | {"paths": f"{decisions.OURS}\n{there}true"})
+        path_checks = "".join(f"ours {quote(path)} && echo {quote(path)}; " for path in all_of(paths))
+        return probe.script((package_queries if all_of(packages) else {}) | {"paths": f"{decisions.OURS}\n{path_checks}true"})
 
     def answer(self, answers: probe.Answers) -> decisions.Remains:
-        """Count everything of ours but what dpkg never installed or purged."""
+        """Return the managed paths, and the managed packages that are installed or not yet purged."""
         paths = tuple(answers["paths"].lines)
         if "packages" not in answers:
             return decisions.Remains((), paths)
-        ours = decisions.ours(answers["record"].lines, answers["history"].text)
-        free = {*answers["manual"].lines, *answers["superfluous"].lines}
-        if not answers["superfluous"].ok:  # a purge that was cut off: what it was about is still ours to end
-            free |= ours
-        here = [line.split() for line in dpkg_lines(answers["packages"]) if _KNOWN.match(line)]
-        left = [words[-1] for words in here if words[-1] in ours and (words[-1] in free or words[0][1] != "i")]
-        return decisions.Remains(tuple(left), paths)
+        managed = decisions.ours(answers["record"].lines, answers["history"].text)
+        removable = {*answers["manual"].lines, *answers["superfluous"].lines}
+        if not answers["superfluous"].ok:  # a purge was interrupted, so its packages must still be removed
+            removable |= managed
+        present = [line.split() for line in dpkg_lines(answers["packages"]) if _KNOWN.match(line)]
+        remaining = [fields[-1] for fields in present if fields[-1] in managed and (fields[-1] in removable or fields[0][1] != "i")]
+        return decisions.Remains(tuple(remaining), paths)
 
 
 class Belongings(Together[decisions.Belongings]):
-    """What a reset would erase on a node; a part that did not answer is None in it. Needs root."""
+    """The state of the Galera, Pacemaker, Gluster and site layers, which a reset would erase.
+
+    A layer that does not respond is None. Requires root.
+
+    + brick: path of the node's Gluster brick
+    + root: mount point of the volume
+    + database: name of the site's database
+    + user: name of the site's database user
+
+    Example::
+
+        host.get_fact(ErasableLayers, brick="/gluster", root="/var/www/html/drupal", database="drupal", user="drupal")
+        # NodeLayers(galera=..., cluster=..., gluster=..., drupal=...)
+    """
 
     def command(self, brick: str, root: str, database: str, user: str) -> str:
         return probe.together(

@@ -1,4 +1,4 @@
-"""All that is ours on a node, from every layer's manifest."""
+"""The managed files and units of all layers, collected from each layer's manifest."""
 
 from collections.abc import Iterable
 
@@ -16,7 +16,7 @@ from webha.vip import manifest as vip
 
 
 def by_layer(debian: int) -> dict[str, tuple[Part, ...]]:
-    """Return each layer's parts on this Debian release, from the top down."""
+    """Return each layer's parts on the given Debian release, top layer first."""
     return {
         "vip": (*vip.PARTS, *alerts.PARTS),
         "metrics": metrics.PARTS,
@@ -36,12 +36,15 @@ def parts(debian: int) -> tuple[Part, ...]:
 
 
 def packaged(debian: int, layers: Iterable[str]) -> Part:
-    """Return what goes with the packages of these layers: folders that are empty then."""
-    known = by_layer(debian)
-    folders = (folder for layer in layers for part in known[layer] for folder in part.folders)
+    """Return a part with the directories to remove, if empty, after purging these layers' packages."""
+    parts_by_layer = by_layer(debian)
+    folders = (folder for layer in layers for part in parts_by_layer[layer] for folder in part.folders)
     return Part("packages", stop=galera.PURGING, folders=tuple(folders))
 
 
 def paths(debian: int) -> tuple[str, ...]:
-    """Return the paths of all that is ours by name, but the programs' archive and its values: those are every layer's."""
+    """Return the managed paths of all layers.
+
+    The archive of the node programs and its values file are not included, because all layers share them.
+    """
     return tuple(path for part in parts(debian) for path in part.paths)

@@ -1,4 +1,7 @@
-"""Taking a layer off a node (tasks/reset.py asks for the cluster's name before any of these runs)."""
+"""Operations that remove a layer from a node.
+
+tasks/reset.py requires the cluster's name as confirmation before it runs any of them.
+"""
 
 from collections.abc import Iterable
 
@@ -26,9 +29,10 @@ from webha.site.decisions import not_ours
 from webha.site.facts import Drupal
 from webha.site.state import MARKER
 
-# "Nobody needs it" is apt's own judgement: what we installed is marked as brought along by others, and what that alone makes
-# superfluous goes; a package that somebody installed since keeps what it needs. What was superfluous before stays.
-# Of the folders only those go that are empty now and no package's: a file that somebody put there stays with its folder.
+# Apt decides which packages are unneeded: the managed packages are marked as automatic, and only what becomes
+# autoremovable through that is purged. Packages installed by others keep their dependencies, and packages that were
+# autoremovable before stay. A directory is removed only if it is empty and belongs to no package, so a foreign file
+# keeps its directory.
 _ERASE = (
     """
 prepare=$1 packages=$2 empty=$3; shift 3
@@ -80,19 +84,26 @@ systemctl daemon-reload; systemctl reset-failed
 
 @operation()
 def erased(part: Part, packages: Iterable[str] = ()) -> Commands:
-    """Own that the node has nothing of ``part``, and none of ``packages`` that we installed.
+    """Remove the files and units of one part of a layer, and purge the given managed packages.
 
-    A package that was there before us, or that one of somebody's needs, stays, and so does a folder with anything in it. Does
-    nothing where nothing of them is left.
+    A package stays if it was installed before this project or if other software needs it. A directory stays unless it
+    is empty. Does nothing if none of the files and packages is left.
+
+    + part: the files, units and directories to remove, from a layer's manifest
+    + packages: packages to purge if this project installed them
+
+    Example::
+
+        remove_part(part=Part("firewall", units=("webha-firewall.service",)), packages=["nftables"])
     """
-    remains = read_or_refuse(
+    leftovers = read_or_refuse(
         Remains, "cannot read what is left of this layer", packages=all_of(packages), paths=part.paths
     )
-    if not remains.packages and not remains.paths:
+    if not leftovers.packages and not leftovers.paths:
         host.noop("nothing is left of it")
     else:
-        listed = " ".join(remains.packages), " ".join(part.folders)
-        yield shell.script(_ERASE, part.stopping, *listed, *part.paths)
+        packages_and_folders = " ".join(leftovers.packages), " ".join(part.folders)
+        yield shell.script(_ERASE, part.stopping, *packages_and_folders, *part.paths)
 
 
 _UNMOUNT = """
@@ -111,23 +122,32 @@ fi
 
 @operation()
 def unmounted(unit: str, volume: str, brick: str, root: str) -> Commands:
-    """Own that ``volume`` is not mounted at ``root``, that glusterd and its bricks stand still, and that our mount unit is gone.
+    """Unmount the Gluster volume, remove its mount unit, and stop glusterd and its bricks.
 
-    The directory under the mount goes where it is the immutable one that we made, and empty. Does nothing where all is so;
-    another mount, somebody's unit and somebody's folder stay.
+    The mount point is removed if it is the empty, immutable directory that this project created. Foreign mounts, units
+    and directories stay. Does nothing if all of this is already done.
+
+    + unit: name of the systemd mount unit
+    + volume: name of the volume
+    + brick: path of the node's brick
+    + root: mount point of the volume
+
+    Example::
+
+        unmount_volume(unit="var-www-html-drupal.mount", volume="fs_ha", brick="/gluster", root="/var/www/html/drupal")
     """
-    store = host.get_fact(Gluster, brick=brick, root=root)
-    files = host.get_fact(Remains, packages=(), paths=(f"/etc/systemd/system/{unit}",))
-    if store is None or files is None:
+    state = host.get_fact(Gluster, brick=brick, root=root)
+    unit_leftovers = host.get_fact(Remains, packages=(), paths=(f"/etc/systemd/system/{unit}",))
+    if state is None or unit_leftovers is None:
         yield shell.refusal(f"cannot tell what is mounted at {root}")
-    elif store.glusterd == "inactive" and not store.mounted and not store.sealed and not files.paths:
+    elif state.glusterd == "inactive" and not state.mounted and not state.sealed and not unit_leftovers.paths:
         host.noop(f"nothing is mounted at {root}")
     else:
         yield shell.script(_UNMOUNT, unit, root, f"localhost:/{volume}")
 
 
-# What proves the brick ours goes last, the id after all: a run that is cut off leaves a directory that the next one still knows.
-# A mount of its own stays, empty.
+# The markers that prove the brick is managed are removed last, and the volume ID last of all, so that the next run
+# still recognizes the directory after an interruption. If the brick is a mount point, it stays as an empty directory.
 _ERASE_BRICK = """
 if [ "$3" = used ]; then
   cd "$1"
@@ -151,25 +171,35 @@ rm -rf "/var/lib/glusterd/vols/$4" /var/lib/glusterd/peers/*
 
 @operation()
 def brick_erased(volume: str, nodes: Iterable[str], brick: str, root: str) -> Commands:
-    """Own that this node's brick of ``volume`` is gone with all that is on it, known by the volume's id; glusterd is stopped.
+    """Erase this node's brick with all its files, and glusterd's records of the volume and its peers.
 
-    Glusterd's own knowledge of the volume and of its peers goes with it. Does nothing where there is neither. Refuses a directory
-    without that id.
+    Glusterd must already be stopped. Refuses to erase a directory that does not carry the volume's ID. Does nothing if
+    neither the brick nor the records exist.
+
+    + volume: name of the volume
+    + nodes: names of all nodes in the cluster, which are queried for the volume's ID
+    + brick: path of the node's brick
+    + root: mount point of the volume
+
+    Example::
+
+        erase_brick(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
-    store = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
-    gone = store.brick in ("absent", "empty")
-    if gone and volume not in store.known:
-        host.noop(f"{brick} is {store.brick}")
-    elif not gone and store.brick_id not in volume_ids(
+    state = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
+    is_erased = state.brick in ("absent", "empty")
+    if is_erased and volume not in state.known:
+        host.noop(f"{brick} is {state.brick}")
+    elif not is_erased and state.brick_id not in volume_ids(
         facts_of_all(Gluster, nodes, brick=brick, root=root).values(), volume
     ):
         yield shell.refusal(f"{brick} does not belong to the volume {volume}, so it was not erased")
     else:
-        yield shell.script(_ERASE_BRICK, brick, str(store.brick_id), store.brick, volume)
+        yield shell.script(_ERASE_BRICK, brick, str(state.brick_id), state.brick, volume)
 
 
-# Without Galera's state a MariaDB that stays is a plain one again, and no member of a cluster that is gone. The note goes with what
-# it speaks of: it must not be there when somebody installs a MariaDB of his own.
+# If MariaDB stays installed, removing Galera's state files turns it into a standalone server instead of a member of a
+# cluster that no longer exists. The marker for a purged MariaDB is removed with the data: it must not be there when the
+# administrator later installs MariaDB for another purpose.
 _ERASE_DATA = f"""
 if [ "$1" = all ]; then
   cd {PLACE}; find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {{}} +
@@ -184,50 +214,65 @@ rm -f {PURGED}; rmdir $(dirname {PURGED}) 2>/dev/null || :
 
 @operation()
 def databases_erased(database: str) -> Commands:
-    """Own that MariaDB's data directory is gone, in which are no databases but those we made and ``database``; MariaDB is stopped.
+    """Erase MariaDB's data directory if it contains only managed databases.
 
-    Ours is what was a member of a cluster, or what a MariaDB left that we had installed. Does nothing where that is gone. Where
-    MariaDB stays, because it was here before us or somebody needs it, its data stay too, without Galera's state. Refuses
-    where something of somebody's is in it.
+    MariaDB must already be stopped. The directory counts as managed if it belonged to a cluster member, or was left by
+    a MariaDB that this project installed. If MariaDB stays installed, because it was there before or other software
+    needs it, only Galera's state files are removed. Refuses if the directory contains foreign data. Does nothing if no
+    managed data is left.
+
+    + database: name of the site's database, which counts as managed
+
+    Example::
+
+        erase_databases(database="drupal")
     """
     member = host.get_fact(Galera)
-    wrong = galera.not_ours(host.name, member, {database})
-    if member is None or wrong:
-        raise shell.RefusedError("; ".join(wrong))
-    what = "all" if member.here and (member.was_member or member.purged) else "note"
+    problems = galera.not_ours(host.name, member, {database})
+    if member is None or problems:
+        raise shell.RefusedError("; ".join(problems))
+    scope = "all" if member.here and (member.was_member or member.purged) else "note"
     if member.installed:
-        what = "state" if member.grastate is not None else "note"
-    if what == "note" and not member.purged:
+        scope = "state" if member.grastate is not None else "note"
+    if scope == "note" and not member.purged:
         host.noop("MariaDB and its data stay" if member.installed else f"nothing of ours is in {PLACE}")
     else:
-        yield shell.script(_ERASE_DATA, what)
+        yield shell.script(_ERASE_DATA, scope)
 
 
 @operation()
 def unconfigured(ids: Iterable[str], seconds: int = 120) -> Commands:
-    """Own that the cluster has none of the objects ``ids``: resources are stopped and their constraints go with them.
+    """Stop the given Pacemaker resources and remove them from the CIB, together with their constraints.
 
-    So do the names of these in somebody's tags and sets, and what is then empty. Does nothing where Pacemaker does not run (its
-    configuration goes with the layer ``cluster``) or has none of them. Refuses where something of somebody's would be another thing
-    without them: a group or bundle around one, a resource that takes its values.
+    References to them in foreign tags and sets are removed too, as are tags and sets that become empty. Refuses if a
+    foreign object depends on one of them: a group or bundle that contains it, or a resource that refers to its
+    attributes. Does nothing if none of them is configured, or if Pacemaker is not running; its configuration is then
+    removed with the ``cluster`` layer.
+
+    + ids: IDs of the CIB objects to remove
+    + seconds: timeout for the resources to stop
+
+    Example::
+
+        remove_pacemaker_objects(ids=["HA_VIP", "WebServer", "WebServer-clone"], seconds=120)
     """
     peer = read_or_refuse(Cluster, "cannot read the state of the cluster")
     if not peer.installed or peer.pacemaker != "active":
         host.noop("pacemaker does not run here")
         return
-    live = read_or_refuse(LiveCib, "Pacemaker does not answer, so its configuration cannot be read")
+    live_cib = read_or_refuse(LiveCib, "Pacemaker does not answer, so its configuration cannot be read")
     names = all_of(ids)
-    configuration, removed = cib.without(live, names)
+    configuration, removed = cib.without(live_cib, names)
     if not removed:
         host.noop("none of them is configured")
         return
-    if holding := conflicts.holding(live, names):
-        raise shell.RefusedError("; ".join(holding))
-    yield replace_configuration(live, configuration)
+    if problems := conflicts.holding(live_cib, names):
+        raise shell.RefusedError("; ".join(problems))
+    yield replace_configuration(live_cib, configuration)
     yield shell.run("crm_resource", "--wait", "--timeout", f"{seconds}s")
 
 
-# The marker goes last: a run that is cut off leaves a volume that the next one still knows as ours.
+# The marker is removed last, so that the next run still recognizes the volume as managed after an interruption.
 _ERASE_CODE = f"""
 cd "$1"
 find . -mindepth 1 -maxdepth 1 ! -name {MARKER} ! -name lost+found -exec rm -rf --one-file-system {{}} +
@@ -237,10 +282,21 @@ rm -f {MARKER}; find . -mindepth 1 -maxdepth 1 -name '.webha-*' -exec rm -rf {{}
 
 @operation()
 def site_erased(nodes: Iterable[str], root: str, database: str, user: str, code: bool = True) -> Commands:
-    """Own that the site's database and account, and with ``code`` all that is on the volume, are gone; for one node only.
+    """Drop the site's database and database user, and optionally erase all files on the volume.
 
-    Does nothing where a layer below is gone already (its data went with it). Refuses while the node is in no primary
-    component although MariaDB runs (the drop would stay on this node alone), and what is not proved ours.
+    Run this on one node only. Does nothing if the underlying layers, and their data with them, are already gone.
+    Refuses to erase anything that cannot be proven to be managed. Also refuses if MariaDB is running outside a primary
+    component, because the drop would not be replicated.
+
+    + nodes: names of all nodes in the cluster
+    + root: mount point of the volume
+    + database: name of the site's database
+    + user: name of the site's database user
+    + code: whether to erase the files on the volume too
+
+    Example::
+
+        erase_site(nodes=["web1", "web2", "web3"], root="/var/www/html/drupal", database="drupal", user="drupal")
     """
     site = host.get_fact(Drupal, root=root, database=database, user=user)
     member = host.get_fact(Galera)
@@ -249,15 +305,15 @@ def site_erased(nodes: Iterable[str], root: str, database: str, user: str, code:
     if member.runs and not member.synced:
         raise shell.RefusedError("the database is not in a reachable primary component")
     sites = facts_of_all(Drupal, nodes, root=root, database=database, user=user)
-    ours = any(one is not None and one.ours for one in sites.values())
+    is_managed = any(state is not None and state.ours for state in sites.values())
     erase_database = member.synced and site.database
     erase_code = code and site.mounted and site.code != "none"
     if not erase_database and not erase_code:
         host.noop("no site is left")
         return
-    wrong = not_ours(host.name, site, database, root, ours)
-    if wrong:
-        raise shell.RefusedError("; ".join(wrong))
+    problems = not_ours(host.name, site, database, root, is_managed)
+    if problems:
+        raise shell.RefusedError("; ".join(problems))
     if erase_database:
         yield shell.script(f"{SQL} \"DROP USER IF EXISTS '$2'@localhost; DROP DATABASE IF EXISTS $1\"", database, user)
     if erase_code:
@@ -266,22 +322,30 @@ def site_erased(nodes: Iterable[str], root: str, database: str, user: str, code:
 
 @operation()
 def account_removed(account_name: str, grants: str) -> Commands:
-    """Own that MariaDB has no local account ``account_name`` as we make it, with ``grants`` and no more; for one node only.
+    """Drop a local MariaDB account if it has exactly the given privileges.
 
-    Does nothing where there is none, where it may do anything else (then it is somebody's, or MariaDB's own), and where this node is
-    no Synced member: the account goes with the data, or stays with them.
+    Run this on one node only. An account with other privileges is foreign or MariaDB's own, and stays. Does nothing if
+    the account does not exist, or if this node is not a Synced member; the account is then erased or kept along with
+    the data directory.
+
+    + account_name: name of the account at localhost
+    + grants: comma-separated privileges that this project gave the account
+
+    Example::
+
+        remove_database_account(account_name="www-data", grants="USAGE")
     """
     member = host.get_fact(Galera)
     if member is None or not member.synced:
         host.noop("MariaDB is no Synced member here: its accounts are left to its data")
         return
-    known = read_or_refuse(
+    current_grants = read_or_refuse(
         Account, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
     )
-    if known != {grant.strip().upper() for grant in grants.split(",")}:
+    if current_grants != {grant.strip().upper() for grant in grants.split(",")}:
         host.noop(
             f"account {account_name} "
-            + ("has other grants than pyinfra-webha gives it, so it stays" if known else "is not there")
+            + ("has other grants than pyinfra-webha gives it, so it stays" if current_grants else "is not there")
         )
     else:
         yield shell.script(f"{SQL} \"DROP USER IF EXISTS '$1'@localhost\"", account_name)

@@ -1,1 +1,1 @@
-"""What a person may set: the inventory and the data, each with what is allowed, and the folder that they stand in."""
+"""The user's settings with their defaults and validation, and the project folder that holds them."""

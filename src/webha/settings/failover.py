@@ -1,4 +1,4 @@
-"""The setting ``failover``: which column of timers is in force, and what a person set beside it."""
+"""Failover timers, computed from the profile that ``failover`` selects and the user's overrides."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -7,13 +7,13 @@ from typing import Annotated, Any
 from webha.settings.types import Options, ProviderOptions, Time
 from webha.settings.validators import Validator, number, validators
 
-TOKEN_COEFFICIENT = 650  # milliseconds that corosync adds for each node beyond the second (corosync.conf(5))
-CONSENSUS = 1.2  # of the token, corosync's own
+TOKEN_COEFFICIENT = 650  # Corosync adds this for each node beyond the second (corosync.conf(5))
+CONSENSUS = 1.2  # Corosync's default consensus timeout, as a multiple of the token timeout
 
 
 @dataclass(frozen=True)
 class Column:
-    """One column of the setting ``failovers``; group_data/all.py says what each timer does."""
+    """One timer profile of the ``failovers`` setting. Each timer is explained in group_data/all.py."""
 
     corosync_token: Annotated[int, number(100, 600_000)]  # milliseconds
     corosync_token_coefficient: Annotated[int, number(0, 60_000)] | None  # milliseconds
@@ -23,15 +23,15 @@ class Column:
     wsrep_provider_options: ProviderOptions
     gluster_options: Options
     ready_interval: Annotated[float, number(0.1, 3600, whole=False)]  # seconds
-    ready_patience: Annotated[float, number(0.1, 3600, whole=False)]  # seconds
-    guard_patience: Annotated[float, number(0.1, 3600, whole=False)]  # seconds
+    ready_patience: Annotated[float, number(0.1, 3600, whole=False)]  # readiness check timeout, in seconds
+    guard_patience: Annotated[float, number(0.1, 3600, whole=False)]  # seconds without a response from a quorate Corosync until the node releases the virtual IP
 
 
 @dataclass(frozen=True)
 class Timers(Column):
-    """A column, fitted to the cluster."""
+    """A failover profile adjusted to the cluster's token timeout and number of nodes."""
 
-    detection: float  # the seconds after which the others have a membership without a silent node
+    detection: float  # seconds until the other nodes form a new membership without an unresponsive node
 
 
 _COLUMN = validators(Column)
@@ -39,8 +39,8 @@ _COLUMN = validators(Column)
 
 def _are_columns(value: Any) -> bool:
     return isinstance(value, Mapping) and all(
-        isinstance(one, Mapping) and set(one) == set(_COLUMN) and all(_COLUMN[key].fits(one[key]) for key in one)
-        for one in value.values()
+        isinstance(profile, Mapping) and set(profile) == set(_COLUMN) and all(_COLUMN[key].fits(profile[key]) for key in profile)
+        for profile in value.values()
     )
 
 
@@ -56,34 +56,36 @@ def timers(
     overrides: Mapping[str, Any],
     options: Mapping[str, Mapping[str, Any] | None],
 ) -> dict[str, Any]:
-    """Return the timers of ``name``; an override that is not None wins, and ``options`` are merged into mappings.
+    """Return the timers of the profile ``name`` in ``table``, with the user's settings applied.
 
-    Raises ValueError for a name that the table does not have.
+    An override that is not None replaces the profile's value. ``options`` are merged into the values that are mappings.
+    Raises ValueError if the profile does not exist.
     """
     if name not in table:
         raise ValueError(f"failover is {name!r}, but must be one of {', '.join(sorted(table))}")
-    found = {**table[name], **{key: value for key, value in overrides.items() if value is not None}}
+    profile = {**table[name], **{key: value for key, value in overrides.items() if value is not None}}
     return {
         key: {**value, **(options.get(key) or {})} if isinstance(value, Mapping) else value
-        for key, value in found.items()
+        for key, value in profile.items()
     }
 
 
-def matched(found: Mapping[str, Any], nodes: int) -> dict[str, Any]:
-    """Return the timers with what hangs on the token fitted to it, for somebody's own token beside the table's column.
+def matched(profile: Mapping[str, Any], nodes: int) -> dict[str, Any]:
+    """Return the timers adjusted to Corosync's token timeout, which the user may have overridden.
 
-    The guard lets go before the others take the address, readiness outlasts what all nodes wait for at once, and knet
-    gives up a link after the token is lost, not before: its pings come four to a token. ``detection`` comes beside them:
-    the seconds after which the others have a membership without a silent node.
+    The guard must release the virtual IP before the other nodes take it. The readiness timeout must outlast the stall
+    that all nodes share when one is lost. Knet must give up a link only after the token is lost; it sends four pings
+    per token timeout. The result also contains ``detection``, the seconds until the other nodes form a new membership
+    without an unresponsive node.
     """
-    coefficient = found["corosync_token_coefficient"]
-    # Milliseconds that corosync waits for a token: the configured ones and the coefficient's.
-    token = found["corosync_token"] + max(0, nodes - 2) * (TOKEN_COEFFICIENT if coefficient is None else coefficient)
-    known = token * (1 + CONSENSUS) / 1000
+    coefficient = profile["corosync_token_coefficient"]
+    # The effective token timeout in milliseconds: the configured value plus the coefficient for each extra node.
+    token = profile["corosync_token"] + max(0, nodes - 2) * (TOKEN_COEFFICIENT if coefficient is None else coefficient)
+    detection_seconds = token * (1 + CONSENSUS) / 1000
     return {
-        **found,
-        "detection": known,
-        "knet_ping_timeout": max(found["knet_ping_timeout"], 2 * token),
-        "guard_patience": min(found["guard_patience"], round(0.75 * known, 2)),
-        "ready_patience": max(found["ready_patience"], round(2 * known, 2)),
+        **profile,
+        "detection": detection_seconds,
+        "knet_ping_timeout": max(profile["knet_ping_timeout"], 2 * token),
+        "guard_patience": min(profile["guard_patience"], round(0.75 * detection_seconds, 2)),
+        "ready_patience": max(profile["ready_patience"], round(2 * detection_seconds, 2)),
     }

@@ -1,4 +1,7 @@
-"""A folder of one's own (``webha init``): thin files that run the package's tasks, the settings that only its owner can decide, and the manual."""
+"""The project folder that ``webha init`` creates.
+
+It contains wrappers that run the package's tasks, the settings that the user has to choose, and the manual.
+"""
 
 import ast
 import json
@@ -8,7 +11,8 @@ from pathlib import Path
 from webha.ground.shipped import MANUAL, MONITORING, ROOT, TASKS
 from webha.settings.schema import Settings
 
-# What nobody can decide but who owns the machines. Everything else has the package's default, and may be set here too.
+# The settings that only the owner of the machines can choose. All others use the package's default, and can be set in
+# the same file.
 DECIDE = (
     "cluster_name",
     "domain",
@@ -22,7 +26,7 @@ DECIDE = (
     "floating_ip",
 )
 _COPIED = ("inventory.py", "config.py", "deploy.py")
-# The pages of the manual for who runs a cluster.
+# The manual pages for cluster operators.
 PAGES = (
     "install.md",
     "sites.md",
@@ -38,24 +42,24 @@ PAGES = (
     "failover.md",
     "failures.md",
     "performance.md",
-    "gaps.svg",  # in failover.md
+    "gaps.svg",  # used by failover.md
 )
 _LINK = re.compile(r"\[([^\]]+)\]\(([^)\s#]*)([^)\s]*)\)")
-# Links in brackets, such as "([why](decisions/…))": without them nothing is left to read.
+# Matches parentheses that contain only links, such as "([why](decisions/…))". Their text is useless without the links.
 _ASIDE = re.compile(rf" \({_LINK.pattern}(?:, {_LINK.pattern})*\)")
 _IGNORED = "/secrets/\n/.venv/\n__pycache__/\npyinfra-debug.log\n"
 
 
 def contents() -> dict[str, str]:
-    """Return the files of a new folder: path to text."""
+    """Return the files of a new project folder, as a mapping from path to text."""
     files = {name: (ROOT / name).read_text() for name in _COPIED}
     for path in sorted(TASKS.glob("*.py")):
-        words = ast.get_docstring(ast.parse(path.read_text())) or path.stem
-        files[f"tasks/{path.name}"] = f'"""{words}"""\n\nfrom webha.run.folder import task\n\ntask("{path.stem}")\n'
-    chosen = "".join(f"{key} = {_written(getattr(Settings, key))}\n" for key in DECIDE)
+        usage = ast.get_docstring(ast.parse(path.read_text())) or path.stem
+        files[f"tasks/{path.name}"] = f'"""{usage}"""\n\nfrom webha.run.folder import task\n\ntask("{path.stem}")\n'
+    assignments = "".join(f"{key} = {_written(getattr(Settings, key))}\n" for key in DECIDE)
     files["group_data/all.py"] = (
         '"""What only you can decide. Every other key has the package\'s default (docs/data.md); one that is set here wins."""\n\n'
-        f"{chosen}"
+        f"{assignments}"
     )
     files |= {f"docs/{name}": _alone((MANUAL / name).read_text()) for name in PAGES}
     files |= {f"monitoring/{path.name}": path.read_text() for path in sorted(MONITORING.iterdir())}
@@ -64,7 +68,7 @@ def contents() -> dict[str, str]:
 
 
 def _alone(page: str) -> str:
-    """Return a page of the manual without its links to what is not in the folder."""
+    """Return a manual page without its links to files that are not in the project folder."""
     page = _ASIDE.sub(lambda aside: aside[0] if any(map(_stays, _LINK.finditer(aside[0]))) else "", page)
     return _LINK.sub(lambda link: link[0] if _stays(link) else link[1], page)
 
@@ -78,11 +82,14 @@ def _written(value: str | int | None) -> str:
 
 
 def make(directory: Path) -> list[str]:
-    """Write a new folder; return its files. Raises FileExistsError, and writes nothing, where one of them is there."""
+    """Write a new project folder and return the paths of its files.
+
+    Raises FileExistsError, without writing anything, if one of the files already exists.
+    """
     files = contents()
-    there = [name for name in files if (directory / name).exists()]
-    if there:
-        raise FileExistsError(f"{directory} has {', '.join(there)} already: nothing was written. Name a new folder")
+    existing = [name for name in files if (directory / name).exists()]
+    if existing:
+        raise FileExistsError(f"{directory} has {', '.join(existing)} already: nothing was written. Name a new folder")
     for name, text in files.items():
         path = directory / name
         path.parent.mkdir(parents=True, exist_ok=True)

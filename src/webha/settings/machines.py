@@ -1,4 +1,7 @@
-"""Settings of the inventory, failover, the cluster, and who reaches its nodes. group_data/all.py and docs/data.md are made of this: python -m tests.data_reference"""
+"""Settings for the inventory, failover, machine requirements, alerts, firewall and metrics.
+
+After editing this file, regenerate group_data/all.py and docs/data.md: python -m tests.data_reference
+"""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -9,50 +12,59 @@ from webha.settings.validators import number
 
 
 class Machines:
-    """The inventory, failover, the cluster, and who reaches its nodes."""
+    """Defaults and types of the settings that apply to the machines and the cluster as a whole."""
 
     # fmt: off
-    # --- the inventory ------------------------------------------------------------------------------------------------
-    nodes_group: types.Word = "nodes"  # the inventory's group with the cluster's machines
-    control_group: types.Word = "control"  # the inventory's group with the control machine, @local; the OpenStack step needs it
+    # --- Inventory ----------------------------------------------------------------------------------------------------
 
-    # --- failover -----------------------------------------------------------------------------------------------------
-    # How soon a silent node counts as lost. "document": after 8.0 s, with the how-to's timers, for clouds whose machines stand still
-    # for seconds (live migration, busy hosts). "fast": after 2.2 s, for machines of your own. Both compared: docs/failover.md; what
-    # visitors notice: docs/failures.md.
+    # The inventory group that contains the cluster's machines.
+    nodes_group: types.Word = "nodes"
+
+    # The inventory group that contains the control machine, @local. The OpenStack step needs it.
+    control_group: types.Word = "control"
+
+    # --- Failover -----------------------------------------------------------------------------------------------------
+
+    # The timer profile, which determines how soon an unresponsive node counts as lost. "document": after 8.0 s, with
+    # the how-to's timers; for clouds whose machines can pause for seconds (live migration, busy hosts). "fast": after
+    # 2.2 s; for your own hardware. See docs/failover.md for a comparison, and docs/failures.md for the effect on
+    # visitors.
     failover: types.Word = "document"
-    # The timers of both. A setting of the same name that is not None wins, and so does a key of gluster_options or
-    # wsrep_provider_options; knet_ping_timeout, ready_interval, ready_patience and guard_patience can be set here only.
+
+    # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
+    # gluster_options or wsrep_provider_options. The timers knet_ping_timeout, ready_interval, ready_patience and
+    # guard_patience can only be set here.
     failovers: Columns = {
         "document": {
-            "corosync_token": 3000,  # milliseconds, the how-to's
-            "corosync_token_coefficient": None,  # corosync adds 650 ms for the third node: a lost node is known after 8.0 s
-            # Milliseconds. A ring of one link gains nothing by declaring it down, as knet does after two lost pings: all that
-            # is sent meanwhile is lost, and a network that loses one packet in twenty ends the membership again and again.
+            "corosync_token": 3000,  # milliseconds, as in the how-to
+            "corosync_token_coefficient": None,  # Corosync's default, 650 ms: a lost node is detected after 8.0 s
+            # In milliseconds. Knet declares a link down after two lost pings, which does not help with a single link:
+            # everything sent meanwhile is dropped, and 5% packet loss then breaks the membership repeatedly.
             "knet_ping_timeout": 10000,
-            "vip_monitor_interval": "20s",  # the how-to's
+            "vip_monitor_interval": "20s",  # as in the how-to
             "apache_monitor_interval": "10s",
-            # A node that was away joins by IST, not by a full copy, up to this much of missed writes.
+            # A node that missed up to this amount of writes rejoins by IST instead of a full copy.
             "wsrep_provider_options": {"gcache.size": "256M"},
             "gluster_options": {
-                "network.ping-timeout": "10",  # Gluster's own: 42, a freeze of up to 80 s when a node loses power
+                "network.ping-timeout": "10",  # Gluster's default of 42 freezes I/O for up to 80 s on a power loss
                 "client.tcp-user-timeout": "6",
                 "server.tcp-user-timeout": "6",
             },
-            # Readiness: seconds between two looks, and how long an answer may take. Longer than what all nodes wait for at
-            # once when one of them is lost: moving the VIP helps nobody then.
+            # The interval and the timeout of the readiness check, in seconds. The timeout outlasts the stall that all
+            # nodes share when one is lost, because moving the virtual IP would not help then.
             "ready_interval": 2,
             "ready_patience": 20,
-            # Without an answer of a quorate corosync for so long a node lets go of the VIP: before the others take it (8.0 s).
+            # A node releases the virtual IP after this many seconds without a response from a quorate Corosync.
+            # That must happen before the other nodes take the address (8.0 s).
             "guard_patience": 6.0,
         },
         "fast": {
             "corosync_token": 1000,
-            "corosync_token_coefficient": 0,  # a lost node is known after 2.2 s
+            "corosync_token_coefficient": 0,  # a lost node is detected after 2.2 s
             "knet_ping_timeout": 5000,
             "vip_monitor_interval": "5s",
             "apache_monitor_interval": "5s",
-            # In proportion to the token: a write waits 2-3 s for a database that was lost, 5-6 s with Galera's own timers.
+            # Scaled to the token timeout: writes stall for 2-3 s when a node is lost, or 5-6 s with Galera's defaults.
             "wsrep_provider_options": {
                 "gcache.size": "256M",
                 "evs.keepalive_period": "PT0.5S",
@@ -60,7 +72,7 @@ class Machines:
                 "evs.suspect_timeout": "PT2S",
                 "evs.inactive_timeout": "PT5S",
                 "evs.install_timeout": "PT5S",
-                # Below suspect_timeout: the third node relays before a broken link is taken for a dead node.
+                # Below suspect_timeout, so that the third node relays before a broken link is taken for a dead node.
                 "gmcast.peer_timeout": "PT1S",
             },
             "gluster_options": {
@@ -74,40 +86,79 @@ class Machines:
         },
     }
 
-    # --- the cluster --------------------------------------------------------------------------------------------------
-    cluster_name: types.Word = "hacloud"  # the cluster's name in Corosync (§2.3.2); you confirm a reset with it
-    domain: types.HostName = "gonzalonazareno.com"  # a node's full name is NODE.domain (§2.1.2)
-    vip: types.Address = "10.0.0.250"  # the virtual IP, inside the nodes' subnet (§2.3.3)
-    vip_netmask: types.PrefixLength = 24  # the length of that subnet's prefix (§2.3.3: cidr_netmask)
+    # --- Cluster ------------------------------------------------------------------------------------------------------
 
-    # --- what a machine needs -----------------------------------------------------------------------------------------
-    # tasks/guards.py refuses a machine with less (the how-to's §3: "no había RAM suficiente").
+    # The cluster's name in Corosync (§2.3.2). You also type it to confirm a reset.
+    cluster_name: types.Word = "hacloud"
 
-    minimum_ram_mb: Annotated[int, number(0, 10**9)] | None = None  # the least memory of a machine; None: 1200, or 900 in an existing cluster
-    minimum_disk_mb: Annotated[int, number(0, 10**9)] = 3000  # the least free disk
-    maximum_clock_skew: Annotated[float, number(0, 3600, whole=False)] = 1.0  # seconds by which two nodes' clocks may differ
+    # The DNS domain. A node's fully qualified name is NODE.domain (§2.1.2).
+    domain: types.HostName = "gonzalonazareno.com"
 
-    # --- who is told of trouble ---------------------------------------------------------------------------------------
-    # Without the first two nobody is told when a node fails: docs/monitoring.md. tasks/alert.py sends a test message.
-    alert_mail: types.MailAddress | None = None  # who gets a mail, by the server site_mail_relay
-    alert_url: types.WebUrl | None = None  # a webhook, which gets the same as JSON; it may hold a secret
-    # An address that the node with the virtual IP asks every minute: a monitor elsewhere that misses it tells you that all nodes are off.
+    # The virtual IP, which must be in the nodes' subnet (§2.3.3).
+    vip: types.Address = "10.0.0.250"
+
+    # The prefix length of the nodes' subnet (§2.3.3: cidr_netmask).
+    vip_netmask: types.PrefixLength = 24
+
+    # --- Machine requirements -----------------------------------------------------------------------------------------
+    # tasks/guards.py refuses machines that do not meet these limits. The how-to ran out of memory (§3: "no había RAM
+    # suficiente").
+
+    # The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
+    minimum_ram_mb: Annotated[int, number(0, 10**9)] | None = None
+
+    # The minimum free disk space, in MB.
+    minimum_disk_mb: Annotated[int, number(0, 10**9)] = 3000
+
+    # The maximum difference between the clocks of two nodes, in seconds.
+    maximum_clock_skew: Annotated[float, number(0, 3600, whole=False)] = 1.0
+
+    # --- Alerts -------------------------------------------------------------------------------------------------------
+    # Without alert_mail or alert_url, nobody is alerted when a node fails. Run tasks/alert.py to send a test message.
+    # See docs/monitoring.md.
+
+    # The address that receives alerts by mail, through the server in site_mail_relay.
+    alert_mail: types.MailAddress | None = None
+
+    # A webhook that receives the same alerts as JSON. The URL may contain a secret.
+    alert_url: types.WebUrl | None = None
+
+    # A URL that the active node requests every minute. An external monitor can then alert you when the requests stop
+    # because all nodes are down.
     alert_alive_url: types.WebUrl | None = None
-    # True: a page with the cluster's state at https://VIP/webha-status/, for who has its password: docs/monitoring.md.
+
+    # True: serve a password-protected page with the cluster's status at https://VIP/webha-status/. See
+    # docs/monitoring.md.
     status_page: bool = False
 
-    # --- who reaches the nodes ----------------------------------------------------------------------------------------
-    # True: SSH and the site at the virtual IP are open to everybody, the cluster's ports to the nodes, nothing else. False: everything is
-    # open, as in the how-to, and every run says what that means. Rules of others (fail2ban, Docker) are never touched.
+    # --- Firewall -----------------------------------------------------------------------------------------------------
+
+    # True: SSH and the site at the virtual IP are open to everyone, the cluster's ports are open to the nodes, and all
+    # other ports are closed. False: all ports are open, as in the how-to, and every run warns about it. Rules of other
+    # software (fail2ban, Docker) are never changed.
     firewall: bool = True
-    firewall_packages: types.Packages = ["nftables"]  # Debian's
-    # Who may use SSH: addresses and networks, IPv4 and IPv6. Rules that would shut you out are taken back.
+
+    # The Debian packages for the firewall.
+    firewall_packages: types.Packages = ["nftables"]
+
+    # The IPv4 and IPv6 addresses and networks that may use SSH. Rules that would lock you out are rolled back.
     ssh_sources: types.Networks = ["0.0.0.0/0", "::/0"]
-    web_sources: Sequence[types.Network] = []  # who may ask a node's own address for the site, beside the nodes: a load balancer, a monitor
-    database_sources: Sequence[types.Network] = []  # who may reach MariaDB's port 3306; the site needs nobody here
-    # Other open ports: "tcp 9100", "udp 60000-61000 from 10.0.0.0/8"; or a protocol without ports: "vrrp from 10.0.0.0/24" for keepalived, "esp" for IPsec.
+
+    # The addresses and networks, besides the nodes, that may request the site at a node's own address, such as a load
+    # balancer or a monitor.
+    web_sources: Sequence[types.Network] = []
+
+    # The addresses and networks that may reach MariaDB on port 3306. The site itself needs no entry here.
+    database_sources: Sequence[types.Network] = []
+
+    # Additional ports to open, such as "tcp 9100" or "udp 60000-61000 from 10.0.0.0/8". Protocols without ports work
+    # too: "vrrp from 10.0.0.0/24" for keepalived, or "esp" for IPsec.
     firewall_open: Sequence[types.Opening] = []
 
-    # --- metrics for Prometheus (tasks/metrics.py) --------------------------------------------------------------------
-    metrics: bool = False  # True: every node has Debian's exporters for the machine, MariaDB, Apache and Pacemaker
-    metrics_sources: Sequence[types.Network] = []  # who may read them: your Prometheus' address
+    # --- Metrics for Prometheus (tasks/metrics.py) --------------------------------------------------------------------
+
+    # True: every node runs Debian's Prometheus exporters for the machine, MariaDB, Apache and Pacemaker.
+    metrics: bool = False
+
+    # The addresses and networks that may read the metrics, usually your Prometheus server.
+    metrics_sources: Sequence[types.Network] = []

@@ -1,4 +1,4 @@
-"""All settings as one typed object; which keys nobody knows, and which values are not allowed, each in a sentence."""
+"""The typed ``Settings`` object, and checks for unknown keys and invalid values."""
 
 from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
@@ -11,14 +11,14 @@ from webha.settings.validators import ANYTHING, huge, one_of, text, validators
 
 
 class Verbs:
-    """What the command line may give to a verb (``--data``); none has a default in group_data/all.py."""
+    """Options that tasks take on the command line (``--data``). They are not in group_data/all.py."""
 
     layer: Any = None
     confirm: Any = None
     report: Any = None
     html: Any = None
     takeover: bool = False
-    # What tasks/rotate.py makes anew, then what tasks/restore.py brings back; "database" is either's.
+    # The first values are for tasks/rotate.py, the last for tasks/restore.py. Both accept "database".
     part: Annotated[str | None, one_of("certificates", "ca", "corosync", "database", "all", "files", "settings")] = None
     release: Any = None
     database: Any = None
@@ -33,7 +33,8 @@ class Verbs:
         text(r"\d{4}-\d\d-\d\d [0-2]\d:[0-5]\d(:[0-5]\d)?", "a time by the nodes' clocks such as 2026-11-25 12:00:00"),
     ] = None
     before: bool = True
-    # Of planned work, and of a replacement: which node, and why; whether machines are restarted; whether it is only said what there is to do.
+    # Options for maintenance and node replacement: the node, the reason, whether to reboot machines, and whether to
+    # only report the pending work.
     node: Annotated[str | None, text()] = None
     reason: Annotated[str, text(r"[^\x00-\x1f\x7f]{0,200}", "a text of one line, 200 characters at most")] = ""
     reboot: bool | Literal["needed"] = "needed"
@@ -41,80 +42,85 @@ class Verbs:
 
 
 class Settings(Verbs, Site, Services, Machines):
-    """What is set for one host; never changed."""
+    """The immutable settings of one host."""
 
-    def __init__(self, data: Mapping[str, Any], typed: Mapping[str, str] | None = None) -> None:
-        """Take what ``data`` have; what they do not have is the default. Checks nothing: :func:`unfit` does.
+    def __init__(self, data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> None:
+        """Read the settings from ``data``, using the default for each missing key.
 
-        ``typed``: as they stand on the command line. ``php_settings`` are merged over theirs, and one that is None is left to PHP.
+        Nothing is validated here; see :func:`find_invalid_value_problems`. ``raw_values`` holds the command-line text
+        of each value. The user's ``php_settings`` are merged over the defaults; an entry that is None is left to PHP.
         """
         vars(self).update(
-            {key: kind.read(as_typed(key, data[key], typed or {})) for key, kind in _ALL.items() if key in data}
+            {key: key_validator.read(as_typed(key, data[key], raw_values or {})) for key, key_validator in _ALL.items() if key in data}
         )
-        if isinstance(own := data.get("php_settings"), Mapping):
-            merged = {**Services.php_settings, **own}
+        if isinstance(user_php_settings := data.get("php_settings"), Mapping):
+            merged = {**Services.php_settings, **user_php_settings}
             vars(self)["php_settings"] = {key: value for key, value in merged.items() if value is not None}
 
     def __setattr__(self, name: str, value: object) -> NoReturn:
-        """Refuse to change anything."""
+        """Raise AttributeError, because settings are read-only."""
         raise AttributeError(f"{name} is set in group_data or with --data")
 
 
-HIDDEN = ("alert_url", "alert_alive_url")  # they may hold a secret
+HIDDEN = ("alert_url", "alert_alive_url")  # may contain a secret, so messages do not show their values
 VALIDATORS = validators(Machines, Services, Site)
 _VERBS = validators(Verbs)
 VERBS = tuple(_VERBS)
 _ALL = {**VALIDATORS, **_VERBS}
 
 
-def as_typed(key: str, value: Any, typed: Mapping[str, str]) -> Any:
-    """Return a value as it was typed where its setting takes a text.
+def as_typed(key: str, value: Any, raw_values: Mapping[str, str]) -> Any:
+    """Return the raw command-line text instead of the parsed value if the setting expects a string.
 
-    pyinfra reads 01234567 as 1234567, 1234e567 as infinite, and true as True (pyinfra_cli/util.py, parse_cli_arg).
+    pyinfra parses 01234567 as 1234567, 1234e567 as infinity, and true as True (pyinfra_cli/util.py, parse_cli_arg).
     """
-    if key not in typed or isinstance(value, str):
+    if key not in raw_values or isinstance(value, str):
         return value
-    if _ALL[key] is ANYTHING:  # a name or path for a verb
-        return typed[key] if isinstance(value, (int, float)) else value
-    return typed[key] if not _ALL[key].fits(value) and _ALL[key].fits(typed[key]) else value
+    if _ALL[key] is ANYTHING:  # a task option that holds a name or a path
+        return raw_values[key] if isinstance(value, (int, float)) else value
+    return raw_values[key] if not _ALL[key].fits(value) and _ALL[key].fits(raw_values[key]) else value
 
 
-def unknown(given: Iterable[str], theirs: Iterable[str] = ()) -> list[str]:
-    """Say which keys nobody knows.
+def unknown(command_line_keys: Iterable[str], inventory_keys: Iterable[str] = ()) -> list[str]:
+    """Return a message for each key that is not a known setting.
 
-    ``given``: on the command line, where a key is one of ours or of ``theirs``, the data of a person's own inventory and
-    group_data. Of these only one that is spelt almost like one of ours which they do not have is said.
+    A command-line key must be a setting, a task option, an SSH option or one of ``inventory_keys``, the keys in the
+    user's inventory and group_data. Users may keep data of their own there, so such a key is reported only if it is
+    spelled almost like a setting that they have not set.
     """
-    from pyinfra.connectors.ssh import ConnectorData  # noqa: PLC0415  # the layers' decisions know the settings, and nothing of pyinfra
+    from pyinfra.connectors.ssh import ConnectorData  # noqa: PLC0415  # imported late: the decision modules import the settings and must not depend on pyinfra
 
-    own = set(theirs)
-    known = {*VALIDATORS, *VERBS, "address", *ConnectorData.__annotations__, *own}
-    found = []
-    for key in given:
+    user_keys = set(inventory_keys)
+    known = {*VALIDATORS, *VERBS, "address", *ConnectorData.__annotations__, *user_keys}
+    problems = []
+    for key in command_line_keys:
         if key not in known and not key.startswith("_"):
-            near = get_close_matches(key, (*VALIDATORS, *VERBS), 1)
-            found.append(
-                f"{key}: no such setting" + (f", did you mean {near[0]}?" if near else "; docs/data.md names them all")
+            suggestions = get_close_matches(key, (*VALIDATORS, *VERBS), 1)
+            problems.append(
+                f"{key}: no such setting" + (f", did you mean {suggestions[0]}?" if suggestions else "; docs/data.md names them all")
             )
-    for key in sorted(own - set(VALIDATORS) - set(VERBS)):
-        near = get_close_matches(key, VALIDATORS, 1, 0.85)
-        if near and near[0] not in own:
-            found.append(f"{key}: no such setting, did you mean {near[0]}?")
-    return found
+    for key in sorted(user_keys - set(VALIDATORS) - set(VERBS)):
+        suggestions = get_close_matches(key, VALIDATORS, 1, 0.85)
+        if suggestions and suggestions[0] not in user_keys:
+            problems.append(f"{key}: no such setting, did you mean {suggestions[0]}?")
+    return problems
 
 
-def unfit(data: Mapping[str, Any], typed: Mapping[str, str] | None = None) -> list[str]:
-    """Say which of the data are of another type or outside of what is allowed; ``typed``: as they stand on the command line."""
-    found = []
+def unfit(data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> list[str]:
+    """Return a message for each value in ``data`` that has the wrong type or is out of range.
+
+    ``raw_values`` holds the command-line text of each value.
+    """
+    problems = []
     for key, validator in _ALL.items():
-        if key not in data or validator is ANYTHING:  # a long run= for drush, or a person's own data of that name
+        if key not in data or validator is ANYTHING:  # such as a long run= for drush, or the user's own data
             continue
-        value = as_typed(key, data[key], typed or {})
-        if much := huge(value):
-            found.append(f"{key} holds {much}")
+        value = as_typed(key, data[key], raw_values or {})
+        if size_problem := huge(value):
+            problems.append(f"{key} holds {size_problem}")
         elif not validator.fits(value):
             is_number = isinstance(value, (int, float)) and not isinstance(value, bool)
-            quoted = f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
+            quoting_hint = f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
             shown = "not shown here" if key in HIDDEN and isinstance(value, str) else repr(value)
-            found.append(f"{key} is {shown}: allowed is {validator.allowed}{quoted}")
-    return found
+            problems.append(f"{key} is {shown}: allowed is {validator.allowed}{quoting_hint}")
+    return problems

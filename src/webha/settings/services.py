@@ -1,4 +1,7 @@
-"""Settings of Galera, Apache, Corosync and Pacemaker, GlusterFS. group_data/all.py and docs/data.md are made of this: python -m tests.data_reference"""
+"""Settings for Galera, Apache, Corosync, Pacemaker and GlusterFS.
+
+After editing this file, regenerate group_data/all.py and docs/data.md: python -m tests.data_reference
+"""
 
 from collections.abc import Sequence
 from typing import Annotated, Literal
@@ -8,64 +11,121 @@ from webha.settings.validators import number
 
 
 class Services:
-    """Galera, Apache, Corosync and Pacemaker, GlusterFS."""
+    """Defaults and types of the settings for Galera, Apache, Corosync, Pacemaker and GlusterFS."""
 
     # fmt: off
     # --- §2.1 Galera --------------------------------------------------------------------------------------------------
-    # Debian's packages.
+
+    # The Debian packages for MariaDB and Galera.
     galera_packages: types.Packages = ["mariadb-server", "galera-4", "mariadb-backup", "rsync", "socat"]
-    # None: Debian's own packages; or another repository, e.g. "https://deb.mariadb.org/11.8/debian".
+
+    # An apt repository for MariaDB, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
     mariadb_repository: types.PackageSource = None
-    mariadb_repository_key: str | types.FilePath | None = None  # its signing key, a file on the control machine
-    mariadb_repository_fingerprint: types.Fingerprint | None = None  # the key's fingerprint, as the repository's owner publishes it
-    galera_cluster_name: types.Word = "warner"  # the cluster's name in Galera
-    # Where MariaDB listens for clients. None: on the node itself and at its address in the cluster. The how-to: "0.0.0.0", everywhere.
+
+    # The repository's signing key, as a file on the control machine.
+    mariadb_repository_key: str | types.FilePath | None = None
+
+    # The signing key's fingerprint, as published by the repository's owner.
+    mariadb_repository_fingerprint: types.Fingerprint | None = None
+
+    # The cluster's name in Galera.
+    galera_cluster_name: types.Word = "warner"
+
+    # The addresses on which MariaDB listens for clients. None: localhost and the node's cluster address. The how-to
+    # uses "0.0.0.0", which means all addresses.
     galera_bind_address: types.BindAddress | None = None
-    # True: replication, full copies and connections over the network are encrypted, by certificates of the cluster's own authority. False:
-    # all in clear, as in the how-to.
+
+    # True: encrypt replication, state transfers and client connections over the network, with certificates from the
+    # cluster's own CA. False: no encryption, as in the how-to.
     galera_tls: bool = True
-    wsrep_sst_method: Literal["mariabackup", "rsync"] = "mariabackup"  # how a node gets a full copy; the how-to: rsync, which blocks the donor
-    # True: every node keeps binary logs, so that you can restore to a given second (tasks/restore.py, until=). It costs another write to the
-    # disk for each commit, and room for galera_binlog_days of writes.
+
+    # The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
+    # donor.
+    wsrep_sst_method: Literal["mariabackup", "rsync"] = "mariabackup"
+
+    # True: every node keeps binary logs, so that you can restore to a given second with until= in tasks/restore.py.
+    # This costs one more disk write per commit, and disk space for galera_binlog_days of writes.
     galera_binlog: bool = False
-    galera_binlog_days: Annotated[int, number(1, 90)] = 3  # for how many days the binary logs are kept
-    wsrep_slave_threads: Annotated[int, number(1, 512)] = 4  # threads that apply the other nodes' writes
-    # Memory for MariaDB's tables, such as "512M". "auto": derived from the node's memory. None: "auto" for a new database; an existing one keeps its size.
+
+    # The number of days for which binary logs are kept.
+    galera_binlog_days: Annotated[int, number(1, 90)] = 3
+
+    # The number of threads that apply the writes of other nodes.
+    wsrep_slave_threads: Annotated[int, number(1, 512)] = 4
+
+    # The memory for caching MariaDB's tables, such as "512M". "auto": derived from the node's memory. None: "auto" for
+    # a new database, while an existing one keeps its size.
     innodb_buffer_pool_size: types.Size | Literal["auto"] | None = None
-    # MariaDB's max_connections. "auto": enough for the node's PHP workers. None: "auto" for a new database; an existing one keeps its limit.
+
+    # MariaDB's max_connections. "auto": enough for the node's PHP workers. None: "auto" for a new database, while an
+    # existing one keeps its limit.
     galera_max_connections: Annotated[int, number(40, 100_000)] | Literal["auto"] | None = None
-    # Galera's options, beside those of failovers. gcache.size: a node that missed less than this gets the missed writes, not a full copy.
+
+    # Galera options, merged over those in failovers. For example, a node that missed less than gcache.size receives
+    # only the missed writes instead of a full copy.
     wsrep_provider_options: types.ProviderOptions = {}
 
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
-    # Debian's packages: Apache, PHP with what Drupal needs, curl, openssl, msmtp for mail. The package for php_handler is added.
+
+    # The Debian packages for Apache, PHP with the extensions that Drupal needs, curl, openssl, and msmtp for mail. The
+    # package for php_handler is added automatically.
     apache_packages: types.Packages = [
         "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
         "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
     ]  # fmt: skip
-    apache_modules: Sequence[types.ModuleName] = ["rewrite", "headers", "expires", "status"]  # Apache's modules, beside Debian's own and PHP's
-    # "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": as in the how-to. None: "fpm" for a new cluster; an existing one stays as it is.
+
+    # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
+    apache_modules: Sequence[types.ModuleName] = ["rewrite", "headers", "expires", "status"]
+
+    # The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": as in the how-to. None: "fpm"
+    # for a new cluster, while an existing one keeps its handler.
     php_handler: Literal["fpm", "mod_php"] | None = None
-    php_workers: Annotated[int, number(1, 200)] | None = None  # PHP requests that a node runs at once; None: derived from its memory and cores
-    apache_threads: Annotated[int, number(256, 4096)] | None = None  # with "fpm", rounded up to a multiple of 256; None: derived from the cores
-    # Seconds for which pages are cached for anonymous visitors; 0: no cache. Needs "fpm". None: 5 for a new cluster; an existing one stays as it is.
+
+    # The number of PHP requests that a node runs at the same time. None: derived from its memory and CPU cores.
+    php_workers: Annotated[int, number(1, 200)] | None = None
+
+    # The number of Apache threads with "fpm", rounded up to a multiple of 256. None: derived from the CPU cores.
+    apache_threads: Annotated[int, number(256, 4096)] | None = None
+
+    # The number of seconds for which pages are cached for anonymous visitors; 0 disables the cache. Requires "fpm".
+    # None: 5 for a new cluster, while an existing one keeps its value.
     page_cache_seconds: Annotated[int, number(0, 50)] | None = None
-    server_name: types.HostName = "www.gonzalonazareno.com"  # the site's host name
-    # The site at port 443, beside 80. "self-signed": with a certificate of the cluster's own authority (secrets/ca.crt). "files": with your
-    # own, and visitors of port 80 are redirected. "off": port 80 alone.
+
+    # The site's host name.
+    server_name: types.HostName = "www.gonzalonazareno.com"
+
+    # HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
+    # (secrets/ca.crt). "files": use your own certificate, and redirect visitors from port 80. "off": serve port 80
+    # only.
     https: Literal["off", "self-signed", "files"] = "self-signed"
-    https_certificate: str | None = None  # with "files": the certificate and those that sign it, in PEM; a file on the control machine
-    https_key: str | None = None  # with "files": its key, in PEM, without a password; a file on the control machine
-    # With "files": for how many seconds browsers use HTTPS only (Strict-Transport-Security). None: they are not told to.
+
+    # With "files": the certificate and its chain, as a PEM file on the control machine.
+    https_certificate: str | None = None
+
+    # With "files": the certificate's private key, as a PEM file without a passphrase on the control machine.
+    https_key: str | None = None
+
+    # With "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). None: the
+    # header is not sent.
     https_hsts: Annotated[int, number(0, 10**9)] | None = None
-    # Addresses and networks of proxies in front of the site that end TLS. Access rules, logs and PHP use the visitor's address from their X-Forwarded-For.
+
+    # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
+    # visitor's address from their X-Forwarded-For header.
     trusted_proxies: Sequence[types.Network] = []
-    # The mail server that takes the site's mail from the nodes without a password, "mail.example.org" or "mail.example.org:587"; None: no mail leaves.
+
+    # The mail server that accepts the site's mail from the nodes without a password, such as "mail.example.org" or
+    # "mail.example.org:587". None: no mail is sent.
     site_mail_relay: types.MailRelay | None = None
-    # Apache's lines of your own for the site, in a file on the control machine: redirects, a second application, a password. None: none.
+
+    # A file on the control machine with your own Apache directives for the site, such as redirects, a second
+    # application or password protection. None: no extra directives.
     apache_rules: str | None = None
-    health_port: types.Port = 8081  # on 127.0.0.1 only: server-status and the health page
-    php_settings: types.PhpSettings = {  # lines of php.ini; yours are merged over these, and None removes one
+
+    # The port for server-status and the health page, on 127.0.0.1 only.
+    health_port: types.Port = 8081
+
+    # Settings for php.ini. Yours are merged over these defaults, and a value of None removes one.
+    php_settings: types.PhpSettings = {
         "memory_limit": "256M",
         "upload_max_filesize": "32M",
         "post_max_size": "32M",
@@ -76,7 +136,9 @@ class Services:
     }
 
     # --- §2.3 Corosync and Pacemaker ----------------------------------------------------------------------------------
-    cluster_packages: types.Packages = [  # Debian's
+
+    # The Debian packages for Corosync and Pacemaker.
+    cluster_packages: types.Packages = [
         "corosync",
         "pacemaker",
         "pacemaker-cli-utils",
@@ -84,61 +146,101 @@ class Services:
         "resource-agents",
         "iproute2",
         "iputils-arping",
-        "python3",  # of the programs on the nodes
-        "logrotate",  # of all layers' logs
+        "python3",  # for the node programs
+        "logrotate",  # for the logs of all layers
     ]
-    # Milliseconds without an answer until a node is suspected. None: as failover says, 3000 or 1000.
+
+    # The milliseconds without a response after which a node is suspected to have failed. None: 3000 or 1000, depending
+    # on the failover profile.
     corosync_token: Annotated[int, number(100, 600_000)] | None = None
-    corosync_token_coefficient: Annotated[int, number(0, 60_000)] | None = None  # milliseconds more for the third node; None: as failover says, 650 or 0
-    corosync_crypto_cipher: Literal["none", "aes128", "aes192", "aes256"] = "aes256"  # how Corosync encrypts; the how-to: none
-    corosync_crypto_hash: Literal["none", "md5", "sha1", "sha256", "sha384", "sha512"] = "sha256"  # how Corosync authenticates; the how-to: none
-    corosync_port: types.Port = 5405  # UDP, the how-to's mcastport
-    # Fencing. False, as in the how-to: every run says what that costs. True: only with a fencing device that you configured.
+
+    # The milliseconds added to the token timeout for each node beyond the second. None: 650 or 0, depending on the
+    # failover profile.
+    corosync_token_coefficient: Annotated[int, number(0, 60_000)] | None = None
+
+    # The cipher that encrypts Corosync's traffic. The how-to uses none.
+    corosync_crypto_cipher: Literal["none", "aes128", "aes192", "aes256"] = "aes256"
+
+    # The hash that authenticates Corosync's traffic. The how-to uses none.
+    corosync_crypto_hash: Literal["none", "md5", "sha1", "sha256", "sha384", "sha512"] = "sha256"
+
+    # Corosync's UDP port (mcastport in the how-to).
+    corosync_port: types.Port = 5405
+
+    # Fencing. False: disabled, as in the how-to, and every run warns about the risk. Set it to True only if you have
+    # configured a fencing device.
     stonith_enabled: bool = False
 
-    # --- §2.3.3-2.3.4 the resources -----------------------------------------------------------------------------------
-    vip_monitor_interval: types.Time | None = None  # how often Pacemaker looks at the virtual IP; None: as failover says, "20s" or "5s"
-    apache_monitor_interval: types.Time | None = None  # how often Pacemaker looks at Apache; None: as failover says, "10s" or "5s"
-    # How long Apache's start, stop and monitor may take. Pacemaker's 20 s default is less than the agent's own patience: one
-    # slow download would fail a planned stop, and a failed stop without fencing blocks the resource for good.
+    # --- §2.3.3-2.3.4 Pacemaker resources -----------------------------------------------------------------------------
+
+    # The interval at which Pacemaker checks the virtual IP. None: "20s" or "5s", depending on the failover profile.
+    vip_monitor_interval: types.Time | None = None
+
+    # The interval at which Pacemaker checks Apache. None: "10s" or "5s", depending on the failover profile.
+    apache_monitor_interval: types.Time | None = None
+
+    # The timeouts for starting, stopping and monitoring Apache. Pacemaker's default of 20 s is shorter than the
+    # resource agent's own timeout, so one slow download would make a planned stop fail. Without fencing, a failed stop
+    # blocks the resource permanently.
     apache_timeouts: types.Timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
-    vip_timeouts: types.Timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}  # the same for the virtual IP
-    # For every resource: it stays where it is, three failures keep it from a node, and a failure is forgiven after a minute, so that
-    # nobody has to clean up after a short trouble.
-    resource_defaults: types.Options = {"resource-stickiness": "100", "migration-threshold": "3", "failure-timeout": "60s"}
-    cluster_properties: types.Options = {  # Pacemaker's
+
+    # The timeouts for starting, stopping and monitoring the virtual IP.
+    vip_timeouts: types.Timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
+
+    # Pacemaker's defaults for all resources. A resource stays on its current node, and three failures ban it from a
+    # node. Failures expire after a minute, so a brief problem needs no manual cleanup.
+    resource_defaults: types.Options = {
+        "resource-stickiness": "100",
+        "migration-threshold": "3",
+        "failure-timeout": "60s",
+    }
+
+    # Pacemaker's cluster properties.
+    cluster_properties: types.Options = {
         "no-quorum-policy": "stop",
-        # A start that fails counts like any other failure, instead of banning the node until somebody cleans up.
+        # Count a failed start like any other failure, instead of banning the node until a manual cleanup.
         "start-failure-is-fatal": "false",
         "cluster-recheck-interval": "60s",
     }
 
     # --- §2.4 GlusterFS -----------------------------------------------------------------------------------------------
-    gluster_packages: types.Packages = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]  # Debian's
-    gluster_volume: types.Word = "fs_ha"  # the volume's name
-    gluster_brick: types.FolderPath = "/gluster"  # the folder on each node with its copy of the files
-    gluster_options: types.Options = {  # options of the volume, beside the time-outs of failovers
+
+    # The Debian packages for GlusterFS.
+    gluster_packages: types.Packages = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]
+
+    # The volume's name.
+    gluster_volume: types.Word = "fs_ha"
+
+    # The directory on each node that holds its copy of the files (the brick).
+    gluster_brick: types.FolderPath = "/gluster"
+
+    # The volume's options, merged over the timeouts in failovers.
+    gluster_options: types.Options = {
         "server.keepalive-time": "10",
         "server.keepalive-interval": "2",
         "server.keepalive-count": "5",
         "cluster.quorum-type": "auto",
         "cluster.server-quorum-type": "server",
         "cluster.favorite-child-policy": "none",
-        "cluster.shd-max-threads": "4",  # files healed at once; Gluster's own: 1
-        "cluster.heal-timeout": "30",  # seconds until what could not be healed is tried again; Gluster's own: 600
-        # All threads that a brick has: with fewer the others spin while files heal (iot_worker in io-threads.c); Gluster's own: 1.
+        "cluster.shd-max-threads": "4",  # files healed in parallel; Gluster's default is 1
+        "cluster.heal-timeout": "30",  # seconds until a failed heal is retried; Gluster's default is 600
+        # Allow all of a brick's threads. With fewer, the remaining threads spin while files heal (iot_worker in
+        # io-threads.c). Gluster's default is 1.
         "performance.least-prio-threads": "16",
         "features.cache-invalidation": "on",
         "features.cache-invalidation-timeout": "600",
         "performance.cache-invalidation": "on",
         "performance.md-cache-timeout": "600",
         "performance.stat-prefetch": "on",
-        "performance.nl-cache": "off",  # on, a node may not find a file that it has just written
+        "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
         "performance.parallel-readdir": "on",
         "network.inode-lru-limit": "200000",
         "storage.reserve": "1",
     }
-    # True: everything between the nodes is encrypted, by certificates of the cluster's own authority, and only they can mount the volume.
-    # False: all in clear, as in the how-to.
+
+    # True: encrypt all Gluster traffic between the nodes with certificates from the cluster's own CA, and allow only
+    # the nodes to mount the volume. False: no encryption, as in the how-to.
     gluster_tls: bool = True
-    gluster_mount_options: types.MountOptions = "defaults,_netdev"  # options of the mount at the docroot
+
+    # The options for mounting the volume at the document root.
+    gluster_mount_options: types.MountOptions = "defaults,_netdev"

@@ -1,4 +1,4 @@
-"""The types of the settings: each says what Python gets, and with which words a value is refused."""
+"""Annotated types for the settings, each pairing a Python type with its validator."""
 
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -35,56 +35,62 @@ _BYTE = r"(25[0-5]|2[0-4]\d|1?\d?\d)"
 
 
 def _folder(path: str) -> str:
-    """Return a path without the / that a shell's completion puts behind a folder."""
+    """Return a path without the trailing slash that shell completion adds to a directory."""
     return path.rstrip("/") or path
 
 
 def _host(name: str) -> str:
-    """Return a host's name as DNS has it; one that Python's older rules (IDNA 2003) would change stays, and is refused."""
+    """Return a host name in the ASCII form that DNS uses.
+
+    A name that Python's older rules (IDNA 2003) would alter is returned unchanged, and then fails validation.
+    """
     try:
-        found = name.encode("idna").decode()
-        return found if name.isascii() or found.encode().decode("idna") == normalize("NFC", name).lower() else name
+        encoded = name.encode("idna").decode()
+        return encoded if name.isascii() or encoded.encode().decode("idna") == normalize("NFC", name).lower() else name
     except UnicodeError:
         return name
 
 
 def _host_key(text: str) -> str:
-    """Return kind and key of a public key, as ssh-keyscan prints it (with the host before it) or its file has it (with a comment behind)."""
+    """Return only the type and the key of an SSH public key.
+
+    Accepts the output of ssh-keyscan, which starts with the host, and a .pub file, which ends with a comment.
+    """
     lines = [line.split() for line in text.splitlines() if line.strip() and not line.startswith("#")]
     if len(lines) != 1:
         return text
-    at = next((at for at, word in enumerate(lines[0][:2]) if re.fullmatch(_KEY_KIND, word)), 0)
-    return " ".join(lines[0][at : at + 2])
+    index = next((index for index, word in enumerate(lines[0][:2]) if re.fullmatch(_KEY_KIND, word)), 0)
+    return " ".join(lines[0][index : index + 2])
 
 
-def _reads(read: Callable[[str], object]) -> Callable[[Any], bool]:
-    """Return whether ``read`` takes a text."""
+def _reads(parse: Callable[[str], object]) -> Callable[[Any], bool]:
+    """Return a predicate that is true for ASCII strings that ``parse`` accepts without a ValueError."""
 
-    def fits(value: Any) -> bool:
+    def can_parse(value: Any) -> bool:
         try:
-            read(value)
+            parse(value)
         except ValueError:
             return False
         return True
 
-    return lambda value: isinstance(value, str) and value.isascii() and fits(value)
+    return lambda value: isinstance(value, str) and value.isascii() and can_parse(value)
 
 
 def _network(address: str) -> None:
-    if "%" in address:  # an interface, which Python takes and nft does not
+    if "%" in address:  # an interface suffix, which Python accepts but nft does not
         raise ValueError(address)
     ip_network(address, strict=False)
 
 
 def _is_pattern(value: Any) -> bool:
-    """Whether Drupal, which puts it between braces, can use it."""
+    """Return True if ``value`` is a regular expression that Drupal can use with braces as delimiters."""
     if not text().fits(value):
         return False
     try:
         re.compile(value)
     except (re.error, OverflowError, RecursionError):
         return False
-    depths = list(accumulate({"{": 1, "}": -1}.get(one, 0) for one in re.sub(r"\\.", "", value)))
+    depths = list(accumulate({"{": 1, "}": -1}.get(character, 0) for character in re.sub(r"\\.", "", value)))
     return not depths or (min(depths) >= 0 and depths[-1] == 0)
 
 
@@ -93,11 +99,11 @@ def _are_releases(value: Any) -> bool:
         isinstance(value, Mapping)
         and {"12", "13"} <= set(value)
         and all(
-            isinstance(one, (list, tuple))
-            and len(one) in (2, 3)
-            and all(map(text().fits, one))
-            and all(map(_reads(date.fromisoformat), one[2:]))
-            for one in value.values()
+            isinstance(entry, (list, tuple))
+            and len(entry) in (2, 3)
+            and all(map(text().fits, entry))
+            and all(map(_reads(date.fromisoformat), entry[2:]))
+            for entry in value.values()
         )
     )
 
@@ -105,13 +111,13 @@ def _are_releases(value: Any) -> bool:
 _ADDRESS = text(rf"{_BYTE}(\.{_BYTE}){{3}}", "an IPv4 address")
 _TIME = text(r"\d+(ms|s|m|min|h)?", "a time such as 20s")
 _NUMBER = Validator("a number, True or False", lambda value: isinstance(value, (int, float)) and isfinite(value))
-# Compared with what a daemon says, which is text.
+# Option values must be strings, because they are compared with a daemon's text output.
 _QUOTED = text(f"[^{NO_TEXT}]*", "a text (a number in quotes)")
-# They stand in one line, in quotes, with ; between.
+# Galera's provider options are written on one quoted line, separated by semicolons.
 _PROVIDER = any_of(text(r"[A-Za-z0-9_.:/?=@,+*%!-]*", "a text of letters, digits and _.:/?=@,+*%!-"), _NUMBER)
-# php.ini has no escape for '.
+# php.ini has no way to escape a single quote.
 _PHP = any_of(text(f"[^'{NO_TEXT}]*", "a text of one line without '"), _NUMBER)
-# With a - behind it apt removes the package.
+# A trailing "-" is rejected because it would make apt remove the package.
 _PACKAGE = text(r"[a-z0-9][a-z0-9.+-]*[a-z0-9.+]", "a Debian package's name")
 
 Address = Annotated[str, _ADDRESS]

@@ -1,4 +1,4 @@
-"""What a value may be, in words for a person and as a question: the pieces that the settings' types are made of."""
+"""Validators from which the settings' types are built, each with a check and a description."""
 
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from types import NoneType
 from typing import Annotated, Any, Literal, get_args, get_origin
 
-_LONGEST, _MOST, _LARGEST = 4096, 1000, 10**18  # of a text, of a list, of a number
+_LONGEST, _MOST, _LARGEST = 4096, 1000, 10**18
 
 
 def _unchanged(value: Any) -> Any:
@@ -15,14 +15,18 @@ def _unchanged(value: Any) -> Any:
 
 @dataclass(frozen=True)
 class Validator:
-    """What is allowed, for a person, and whether a value is that. ``read`` returns a value that fits as all others see it."""
+    """A check for a setting's value.
+
+    ``allowed`` describes the valid values for error messages. ``fits`` returns True for a valid value. ``read``
+    converts a valid value to the normalized form that the rest of the code uses.
+    """
 
     allowed: str
     fits: Callable[[Any], bool]
     read: Callable[[Any], Any] = _unchanged
 
 
-# What no line and no XML can hold, and bytes of the command line that are no text.
+# Characters that cannot appear in a single line or in XML, and surrogates for undecodable command-line bytes.
 NO_TEXT = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029\\ud800-\\udfff\\ufffe\\uffff"
 
 FLAG = Validator("True or False", lambda value: isinstance(value, bool))
@@ -30,70 +34,80 @@ ANYTHING = Validator("anything", lambda _: True)
 
 
 def text(pattern: str = f"[^{NO_TEXT}]+", allowed: str = "a text of one line") -> Validator:
-    """A text that is like ``pattern`` from end to end."""
+    """Return a validator for strings that fully match ``pattern``."""
     return Validator(
         allowed, lambda value: isinstance(value, str) and re.fullmatch(pattern, value, re.ASCII) is not None
     )
 
 
-def number(least: float, most: float, whole: bool = True) -> Validator:
-    """A number from ``least`` to ``most``; True and False are none."""
-    kinds = (int,) if whole else (int, float)
+def number(minimum: float, maximum: float, whole: bool = True) -> Validator:
+    """Return a validator for numbers from ``minimum`` to ``maximum``. Booleans are rejected."""
+    number_types = (int,) if whole else (int, float)
     return Validator(
-        f"{'a whole number' if whole else 'a number'} from {least:g} to {most:g}",
-        lambda value: isinstance(value, kinds) and not isinstance(value, bool) and least <= value <= most,
+        f"{'a whole number' if whole else 'a number'} from {minimum:g} to {maximum:g}",
+        lambda value: isinstance(value, number_types) and not isinstance(value, bool) and minimum <= value <= maximum,
     )
 
 
-def read_by(read: Callable[[str], str], kind: Validator) -> Validator:
-    """What is of that kind once ``read`` has made the usual form of it."""
+def read_by(normalize: Callable[[str], str], inner: Validator) -> Validator:
+    """Return a validator that applies ``normalize`` to a string before ``inner`` checks it."""
 
-    def usual(value: Any) -> Any:
-        return read(value) if isinstance(value, str) else value
+    def normalize_if_string(value: Any) -> Any:
+        return normalize(value) if isinstance(value, str) else value
 
-    return Validator(kind.allowed, lambda value: kind.fits(usual(value)), usual)
+    return Validator(inner.allowed, lambda value: inner.fits(normalize_if_string(value)), normalize_if_string)
 
 
-def none_or(kind: Validator, empty: bool = False) -> Validator:
-    """None, or one of that kind. ``empty``: an empty text is none, too."""
+def none_or(inner: Validator, empty: bool = False) -> Validator:
+    """Return a validator that accepts None as well as the values that ``inner`` accepts.
+
+    With ``empty``, an empty string is accepted too.
+    """
     return Validator(
-        f"None (on the command line: null) or {kind.allowed}",
-        lambda value: value is None or (empty and value == "") or (value != "None" and kind.fits(value)),
-        kind.read,
+        f"None (on the command line: null) or {inner.allowed}",
+        lambda value: value is None or (empty and value == "") or (value != "None" and inner.fits(value)),
+        inner.read,
     )
 
 
-def all_of(kind: Validator, least: int = 0) -> Validator:
-    """A list of ``least`` or more of that kind."""
+def all_of(item_validator: Validator, least: int = 0) -> Validator:
+    """Return a validator for lists of at least ``min_length`` items that all pass ``item_validator``."""
     return Validator(
-        f"a list, each {kind.allowed}",
-        lambda value: isinstance(value, (list, tuple)) and len(value) >= least and all(map(kind.fits, value)),
+        f"a list, each {item_validator.allowed}",
+        lambda value: isinstance(value, (list, tuple)) and len(value) >= least and all(map(item_validator.fits, value)),
     )
 
 
-def pairs(value_kind: Validator, keys: Iterable[str] = ()) -> Validator:
-    """Names with a value each, for these ``keys`` where some are given. A name stands at the beginning of a line, or in an XML id."""
-    wanted = set(keys)
+def pairs(value_validator: Validator, keys: Iterable[str] = ()) -> Validator:
+    """Return a validator for mappings from option names to values that pass ``value_validator``.
+
+    If ``keys`` are given, the mapping must have exactly those. Names are limited to characters that are safe at the
+    start of a configuration line and in an XML ID.
+    """
+    required_keys = set(keys)
     return Validator(
         "names of letters, digits, ., - and _ with a value each, "
-        + value_kind.allowed
-        + (f", for {', '.join(sorted(wanted))}" if wanted else ""),
+        + value_validator.allowed
+        + (f", for {', '.join(sorted(required_keys))}" if required_keys else ""),
         lambda value: (
             isinstance(value, Mapping)
             and all(isinstance(key, str) and re.fullmatch(r"[A-Za-z_][A-Za-z0-9_.-]*", key) for key in value)
-            and all(map(value_kind.fits, value.values()))
-            and (not wanted or set(value) == wanted)
+            and all(map(value_validator.fits, value.values()))
+            and (not required_keys or set(value) == required_keys)
         ),
     )
 
 
-def any_of(*kinds: Validator) -> Validator:
-    """One of these kinds."""
-    return Validator(" or ".join(kind.allowed for kind in kinds), lambda value: any(kind.fits(value) for kind in kinds))
+def any_of(*alternatives: Validator) -> Validator:
+    """Return a validator for values that pass at least one of ``alternatives``."""
+    return Validator(" or ".join(alternative.allowed for alternative in alternatives), lambda value: any(alternative.fits(value) for alternative in alternatives))
 
 
 def huge(value: Any) -> str:
-    """Say what is too much in a value for anybody to have meant it, and for a command line to take; empty where nothing is."""
+    """Return a message if ``value`` is too large to be intended or to fit on a command line.
+
+    Lists and mappings are checked recursively. Returns an empty string if the size is acceptable.
+    """
     if isinstance(value, str) and len(value) > _LONGEST:
         return f"a text of {len(value)} characters, and {_LONGEST} are taken"
     if isinstance(value, int) and abs(value) >= _LARGEST:
@@ -106,28 +120,31 @@ def huge(value: Any) -> str:
     return next(filter(None, map(huge, inner)), "")
 
 
-def one_of(*words: str) -> Validator:
-    """One of these texts."""
-    return text("|".join(map(re.escape, words)), " or ".join(filter(None, (", ".join(words[:-1]), words[-1]))))
+def one_of(*choices: str) -> Validator:
+    """Return a validator that accepts only the given strings."""
+    return text("|".join(map(re.escape, choices)), " or ".join(filter(None, (", ".join(choices[:-1]), choices[-1]))))
 
 
 def validator(hint: Any) -> Validator:
-    """Return what judges the value of a field that is annotated with ``hint``: what ``Annotated`` names, else what the type says."""
+    """Return the validator for the type annotation ``hint``.
+
+    An ``Annotated`` type carries its validator. For other types it is derived from the type itself.
+    """
     inner = get_args(hint)
     if get_origin(hint) is Annotated:
-        found: Validator = hint.__metadata__[0]
-        return found
+        attached: Validator = hint.__metadata__[0]
+        return attached
     if get_origin(hint) is Literal:
         return one_of(*inner)
     if get_origin(hint) is Sequence:
         return all_of(validator(inner[0]))
-    if inner:  # A | B
-        kinds = [validator(one) for one in inner if one is not NoneType]
-        several = any_of(*kinds) if len(kinds) > 1 else kinds[0]
-        return none_or(several) if NoneType in inner else several
+    if inner:  # a union type, A | B
+        alternatives = [validator(member) for member in inner if member is not NoneType]
+        combined = any_of(*alternatives) if len(alternatives) > 1 else alternatives[0]
+        return none_or(combined) if NoneType in inner else combined
     return {bool: FLAG, str: text(), Any: ANYTHING}[hint]
 
 
 def validators(*classes: type) -> dict[str, Validator]:
-    """Return what judges each field of these classes, by its name."""
-    return {name: validator(hint) for one in classes for name, hint in one.__annotations__.items()}
+    """Return the validator of each field of the given classes, by field name."""
+    return {name: validator(hint) for settings_class in classes for name, hint in settings_class.__annotations__.items()}

@@ -1,1 +1,1 @@
-"""Planned work while the site is served: a node out of service and back, restarts and upgrades one node after the other."""
+"""Planned maintenance while the site stays online: node standby, rolling restarts and upgrades."""

@@ -1,4 +1,4 @@
-"""Which node planned work is about, and whether it may begin."""
+"""Rules for when a node may leave or return to service, and in which order nodes are updated."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -8,77 +8,84 @@ from webha.vip.manifest import ADDRESS
 
 
 def chosen(node: str | None, names: Sequence[str]) -> str:
-    """Return the node that a person named. Raises ValueError where that is none of the cluster's."""
+    """Return the node name that the user gave. Raise ValueError if it is missing or not in ``names``."""
     if node is None or node not in names:
-        said = "say which node" if node is None else f"{node} is not in the inventory"
-        raise ValueError(f"{said}: --data node=NAME, one of {', '.join(names)}")
+        problem = "say which node" if node is None else f"{node} is not in the inventory"
+        raise ValueError(f"{problem}: --data node=NAME, one of {', '.join(names)}")
     return node
 
 
 def may_leave(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
-    """Decide whether ``node`` may be taken out of service: not where another one is, or where that is unknown."""
-    status = next((one.status for one in peers.values() if one is not None and one.status is not None), None)
+    """Decide whether ``node`` may be taken out of service.
+
+    Refuses if another node is already out of service, or if Pacemaker does not respond on any node.
+    """
+    status = next((peer.status for peer in peers.values() if peer is not None and peer.status is not None), None)
     if status is None:
         return refuse("Pacemaker does not answer on any node; run tasks/status.py")
-    out = [one.name for one in status.nodes if one.standby]
-    if node in out:
+    standby_nodes = [member.name for member in status.nodes if member.standby]
+    if node in standby_nodes:
         return Verdict("nothing", f"{node} is out of service")
-    if out:
+    if standby_nodes:
         return refuse(
-            f"{out[0]} is out of service: bring it back first (tasks/back.py --data node={out[0]}), one node at a time"
+            f"{standby_nodes[0]} is out of service: bring it back first (tasks/back.py --data node={standby_nodes[0]}), one node at a time"
         )
     return Verdict("leave", f"{node} is in service")
 
 
 def may_come_back(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
-    """Decide whether there is anything to do for ``node`` to be in service."""
-    seen = [one for one in peers.values() if one is not None]
-    noted = any(node in one.notes for one in seen)
-    status = next((one.status for one in seen if one.status is not None), None)
+    """Decide whether ``node`` needs to be returned to service or is in service already."""
+    readable_peers = [peer for peer in peers.values() if peer is not None]
+    has_maintenance_note = any(node in peer.notes for peer in readable_peers)
+    status = next((peer.status for peer in readable_peers if peer.status is not None), None)
     if status is None:
         return Verdict("back", "Pacemaker does not answer")
-    there = any(one.name == node and one.online and not one.standby for one in status.nodes)
-    if there and not noted:
+    is_serving = any(member.name == node and member.online and not member.standby for member in status.nodes)
+    if is_serving and not has_maintenance_note:
         return Verdict("nothing", f"{node} is in service")
     return Verdict("back", f"{node} is out of service")
 
 
-def order(names: Sequence[str], out: Iterable[str], holders: Iterable[str], absent: Iterable[str] = ()) -> list[str]:
-    """Return the nodes in the order of their turns: those left out of service, those ``absent`` from Pacemaker, the active node last.
+def order(names: Sequence[str], standby_nodes: Iterable[str], active_nodes: Iterable[str], absent: Iterable[str] = ()) -> list[str]:
+    """Return the node names in the order in which a rolling change visits them.
 
-    Every turn waits until the other nodes are in service, so no node can come before one that is out.
+    Nodes that are out of service come first, then those ``absent`` from Pacemaker. The active node comes last. Each
+    step waits until all other nodes are in service, so no node can precede one that is out of service.
     """
-    first, second, last = set(out), set(absent), set(holders)
+    first, second, last = set(standby_nodes), set(absent), set(active_nodes)
     return sorted(names, key=lambda name: (name not in first, name not in second, name in last))
 
 
 def holders(peers: Mapping[str, Peer | None]) -> set[str]:
-    """Return the nodes that have the virtual IP, by any node's word."""
-    return {node for one in peers.values() if one and one.status for node in one.status.places(ADDRESS)}
+    """Return the nodes that any peer reports as holding the virtual IP."""
+    return {node for peer in peers.values() if peer and peer.status for node in peer.status.places(ADDRESS)}
 
 
 def out_of_service(peers: Mapping[str, Peer | None]) -> list[str]:
-    """Return the nodes that are out of service, by any node's word."""
-    seen = [one for one in peers.values() if one is not None]
-    standby = {node.name for one in seen if one.status is not None for node in one.status.nodes if node.standby}
-    return [name for name in peers if name in standby | {noted for one in seen for noted in one.notes}]
+    """Return the nodes that any peer reports as in standby or under maintenance."""
+    readable_peers = [peer for peer in peers.values() if peer is not None]
+    standby = {node.name for peer in readable_peers if peer.status is not None for node in peer.status.nodes if node.standby}
+    return [name for name in peers if name in standby | {noted for peer in readable_peers for noted in peer.notes}]
 
 
-def stopped(name: str, order: Sequence[str], why: str) -> str:
-    """Say where a rolling change has stopped, what is done, and how it goes on."""
-    place = order.index(name)
-    done, rest = ", ".join(order[:place]), ", ".join(order[place + 1 :])
-    parts = [f"stopped at {why}", f"done: {done}" if done else "", f"not begun: {rest}" if rest else ""]
+def stopped(name: str, order: Sequence[str], reason: str) -> str:
+    """Return a message on where a rolling change stopped, which nodes are done, and how to resume."""
+    position = order.index(name)
+    done, rest = ", ".join(order[:position]), ", ".join(order[position + 1 :])
+    parts = [f"stopped at {reason}", f"done: {done}" if done else "", f"not begun: {rest}" if rest else ""]
     return "; ".join(filter(None, parts)) + ". The others serve the site; correct this, then run the same again"
 
 
-def reboot(asked: str | bool) -> str:
-    """Return the setting ``reboot`` as the nodes' program has it."""
-    return asked if isinstance(asked, str) else "always" if asked else "never"
+def reboot(option: str | bool) -> str:
+    """Convert the ``reboot`` option to the value that the node program takes: always, never or needed."""
+    return option if isinstance(option, str) else "always" if option else "never"
 
 
 def apart(peers: Mapping[str, Peer | None]) -> list[str]:
-    """Return the nodes that Pacemaker lacks, by the word of one that has a quorum: it does not run there, or is older than the coordinator's."""
-    status = next((one.status for one in peers.values() if one and one.status and one.status.quorate), None)
-    online = {one.name for one in status.nodes if one.online} if status else {*peers}
+    """Return the nodes that are not online in Pacemaker, according to a node that has quorum.
+
+    On such a node, Pacemaker is either not running or older than the version on the Designated Controller.
+    """
+    status = next((peer.status for peer in peers.values() if peer and peer.status and peer.status.quorate), None)
+    online = {member.name for member in status.nodes if member.online} if status else {*peers}
     return [name for name in peers if name not in online]

@@ -1,4 +1,4 @@
-"""What there is to upgrade and to restart on a node."""
+"""Facts about the upgrades and restarts that are pending on a node."""
 
 import json
 from dataclasses import dataclass
@@ -13,7 +13,11 @@ from webha_node.upkeep.boot_loader import describe_missing_disks
 
 @dataclass(frozen=True)
 class Pending:
-    """Newer ``packages``; ``units`` that run replaced code; ``machine``: why it has to be started anew, empty where it has not."""
+    """The upgrades and restarts that are pending on one node.
+
+    ``packages`` have a newer version available. ``units`` still run code that has been replaced on disk. ``machine`` is
+    the reason why the machine needs a reboot, or empty if it needs none.
+    """
 
     packages: tuple[str, ...]
     units: tuple[str, ...]
@@ -28,18 +32,31 @@ class Pending:
         return "; ".join(filter(None, parts)) or "nothing to do"
 
 
-def _question(do: str, **asked: object) -> str:
-    """Return the command by which the node's program ``upkeep`` answers; the answer has the name ``do``."""
-    return probe.script({do: f"printf %s '{json.dumps({'do': do, **asked})}' | {program('upkeep')}"})
+def _question(action: str, **arguments: object) -> str:
+    """Return a script that sends ``action`` to the node's ``upkeep`` program.
+
+    The response is stored under the action's name.
+    """
+    return probe.script({action: f"printf %s '{json.dumps({'do': action, **arguments})}' | {program('upkeep')}"})
 
 
 def _read(answer: probe.Answer) -> dict[str, Any]:
-    found: dict[str, Any] = json.loads(answer.lines[-1].removeprefix("done "))
-    return found
+    response: dict[str, Any] = json.loads(answer.lines[-1].removeprefix("done "))
+    return response
 
 
 class Work(Probe[Pending]):
-    """One :class:`Pending`. Fetches apt's lists first where they are older than an hour."""
+    """The package upgrades, service restarts and reboot that are pending on the node.
+
+    With ``upgrade``, apt's package lists are refreshed first if they are more than an hour old.
+
+    + upgrade: whether to look for newer packages
+
+    Example::
+
+        host.get_fact(PendingUpdates, upgrade=True)
+        # PendingWork(packages=("libssl3", "openssl"), units=("mariadb.service",), machine="")
+    """
 
     lasting: ClassVar = False
 
@@ -47,15 +64,21 @@ class Work(Probe[Pending]):
         return _question("plan", upgrade=upgrade)
 
     def answer(self, answers: probe.Answers) -> Pending:
-        found = _read(answers["plan"])
-        return Pending(tuple(found["packages"]), tuple(found["units"]), str(found["machine"]))
+        response = _read(answers["plan"])
+        return Pending(tuple(response["packages"]), tuple(response["units"]), str(response["machine"]))
 
 
 PYTHON = "python3 -c 'import json, subprocess' 2>/dev/null"
 
 
 class Python(Probe[bool]):
-    """Whether Python runs: not where an upgrade was cut off half-way through its packages."""
+    """True if Python runs on the node. An interrupted package upgrade can leave it broken.
+
+    Example::
+
+        host.get_fact(PythonWorks)
+        # True
+    """
 
     statuses: ClassVar = {"python": ANY}
 
@@ -67,7 +90,17 @@ class Python(Probe[bool]):
 
 
 class Ready(Probe[Standing]):
-    """One :class:`webha.upkeep.release.Standing`. Fetches apt's lists first where they are older than an hour."""
+    """The node's release, free space and package state, as checked before a Debian release upgrade.
+
+    Apt's package lists are refreshed first if they are more than an hour old.
+
+    + to: codename of the target release
+
+    Example::
+
+        host.get_fact(ReleaseUpgradeReadiness, to="trixie")
+        # NodeUpgradeState(release="bookworm", begun=False, free=14200, held=(), newer=(), ...)
+    """
 
     lasting: ClassVar = False
 
@@ -75,8 +108,8 @@ class Ready(Probe[Standing]):
         return _question("examine", to=to)
 
     def answer(self, answers: probe.Answers) -> Standing:
-        found = _read(answers["examine"]).items()
-        values: dict[str, Any] = {key: tuple(one) if isinstance(one, list) else one for key, one in found}
-        if disks := values.pop("no_disks", ()):  # from the program of 0.3.0, which a dry run does not replace
+        fields = _read(answers["examine"]).items()
+        values: dict[str, Any] = {key: tuple(value) if isinstance(value, list) else value for key, value in fields}
+        if disks := values.pop("no_disks", ()):  # sent by the node program of 0.3.0, which a dry run does not replace
             values["boot_loader"] = describe_missing_disks(disks)
         return Standing(**values)

@@ -1,4 +1,4 @@
-"""All nodes from one Debian release to the next, one after the other, while the site is served."""
+"""Rolling upgrade of all nodes to the next Debian release while the site stays online."""
 
 import sys
 from collections.abc import Iterable
@@ -22,7 +22,7 @@ from webha.upkeep.facts import PYTHON, Python, Ready
 from webha.upkeep.operations import wait_until_whole
 from webha.upkeep.rolling import HEAL, in_turn
 
-# What keeps services from starting meanwhile was left by the upgrade, too.
+# No services start during this repair, because the interrupted upgrade also left its policy-rc.d in place.
 _MEND = f"""
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 dpkg --configure -a --force-confdef --force-confold || :
@@ -33,7 +33,14 @@ apt-get -q -y -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o D
 
 @operation()
 def python_runs() -> Commands:
-    """Own that Python runs on this node, of which our programs are. Finishes what an upgrade that was cut off has left; does nothing where it runs."""
+    """Finish an interrupted package upgrade if it left Python broken on this node.
+
+    The node programs need Python. Does nothing if Python runs.
+
+    Example::
+
+        repair_python()
+    """
     if host.get_fact(Python):
         host.noop("Python runs")
     else:
@@ -42,16 +49,33 @@ def python_runs() -> Commands:
 
 @operation()
 def may_begin(nodes: Iterable[str], to: str, where: Where, *, safe: bool, cluster: str, dry: bool = False) -> Commands:
-    """Assert that the nodes may go to the Debian release ``to``; never changes anything. For one node only.
+    """Fail unless all nodes can be upgraded to the given Debian release.
 
-    ``safe``: there will be a restore point, or a person knows that there is none. With ``dry`` it says what there is to do.
+    Run this on one node only. It never changes anything.
+
+    + nodes: names of all nodes in the cluster
+    + to: codename of the target release
+    + where: the site's location, used to read its Drupal version
+    + safe: whether a restore point will be made, or the user has confirmed going without one
+    + cluster: name of the cluster, shown in the message that asks for that confirmation
+    + dry: whether to list the nodes that need the upgrade at the end of the run
+
+    Example::
+
+        assert_ready_for_upgrade(
+            nodes=["web1", "web2", "web3"],
+            to="trixie",
+            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            safe=True,
+            cluster="hacloud",
+        )
     """
     names = all_of(nodes)
     sites = facts_of_all(Drupal, names, root=where.root, database=where.database, user=where.user)
     verdict = release.to_move(
         facts_of_all(Ready, names, to=to),
         to,
-        drupal=[one.version for one in sites.values() if one is not None],
+        drupal=[site.version for site in sites.values() if site is not None],
         safe=safe,
         cluster=cluster,
     )
@@ -59,36 +83,56 @@ def may_begin(nodes: Iterable[str], to: str, where: Where, *, safe: bool, cluste
         yield shell.refusal(verdict.reason)
         return
     if dry or "--dry" in sys.argv:
-        going = "nothing to do: " if verdict.action == "nothing" else f"go to Debian {release.NUMBERS[to]}: "
-        ending.say_at_end(f"{going}{verdict.reason}")
+        prefix = "nothing to do: " if verdict.action == "nothing" else f"go to Debian {release.NUMBERS[to]}: "
+        ending.say_at_end(f"{prefix}{verdict.reason}")
     host.noop(verdict.reason)
 
 
 @operation()
 def moved(nodes: Iterable[str], to: str, *, volume: str, brick: str, root: str, vip: str, quorum: str) -> Commands:
-    """Own that every node runs the Debian release ``to``; for one node only.
+    """Upgrade all nodes to the given Debian release, one node at a time.
 
-    One node after the other leaves service, gets all packages of that release, restarts, and is whole again before the next one begins. The
-    holder of the virtual IP comes last. What has to be the same everywhere waits for the last node: the database's system tables, and
-    Gluster's op-version. Stops at the first node that does not come back; the next run begins with that one.
-    ``quorum``: the volume's server quorum.
+    Run this on one node only. Each node leaves service, installs the new release's packages, reboots, and must be
+    healthy again before the next one starts. The active node comes last. MariaDB's system tables and Gluster's
+    op-version must be the same on all nodes, so they are upgraded after the last node. The run stops at the first node
+    that does not come back, and the next run starts with that node.
+
+    + nodes: names of all nodes in the cluster
+    + to: codename of the target release
+    + volume: name of the Gluster volume
+    + brick: path of the brick on each node
+    + root: mount point of the volume
+    + vip: the virtual IP address
+    + quorum: configured value of the volume's ``cluster.server-quorum-type``
+
+    Example::
+
+        upgrade_debian_release(
+            nodes=["web1", "web2", "web3"],
+            to="trixie",
+            volume="fs_ha",
+            brick="/gluster",
+            root="/var/www/html/drupal",
+            vip="10.0.0.250",
+            quorum="server",
+        )
     """
     names = all_of(nodes)
     if not is_due(release.to_move(facts_of_all(Ready, names, to=to), to)):
         return
     peers = facts_of_all(Cluster, names)
-    out, apart = decisions.out_of_service(peers), decisions.apart(peers)
-    order = decisions.order(names, out, decisions.holders(peers), apart)
+    standby_nodes, offline_nodes = decisions.out_of_service(peers), decisions.apart(peers)
+    order = decisions.order(names, standby_nodes, decisions.holders(peers), offline_nodes)
     all_nodes = Nodes()
 
-    def roll() -> None:
+    def upgrade_all_nodes() -> None:
         all_nodes.call_all(names, "upkeep", {"do": "begin", "to": to})
         next_release.forget(Rolling(names, volume, brick, root, mount_unit(root), vip, all_nodes), quorum)
-        in_turn(all_nodes, order, (*out, *apart), {"do": "move", "to": to}, apart)
+        in_turn(all_nodes, order, (*standby_nodes, *offline_nodes), {"do": "move", "to": to}, offline_nodes)
         for name in order:
             print(f"    {name}: what had to wait until all nodes have Debian {release.NUMBERS[to]}", file=sys.stderr)
             work.do(all_nodes, name, {"do": "settle"})
         wait_until_whole(all_nodes, names, seconds=HEAL)
         ending.say_at_end(f"all nodes run Debian {release.NUMBERS[to]}. Next: pyinfra inventory.py deploy.py")
 
-    yield from run_or_refuse(roll)
+    yield from run_or_refuse(upgrade_all_nodes)

@@ -1,4 +1,4 @@
-"""A node leaves service, and comes back."""
+"""Operations that take a node out of service and return it to service."""
 
 import json
 import re
@@ -15,14 +15,23 @@ from webha.run.across import Nodes, facts_of_all, is_due, run_or_refuse
 from webha.run.looks import operation
 from webha.upkeep import decisions, work
 
-PATIENCE = 60.0  # seconds: a file that is being written looks like one to heal
+PATIENCE = 60.0  # allows for files being written, which briefly look like pending heals
 
 
 @operation()
 def out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Commands:
-    """Own that ``node`` serves nobody: the virtual IP has left it, Apache is stopped, Pacemaker starts nothing there; for one node only.
+    """Take a node out of service: move the virtual IP away, stop Apache and put the node in standby.
 
-    Does nothing where that is so. Refuses where another node is out of service, or what is left could not go on serving.
+    Run this on one node only. Does nothing if the node is already out of service. Refuses if another node is out of
+    service, or if the remaining nodes could not serve the site.
+
+    + node: name of the node to take out of service
+    + nodes: names of all nodes in the cluster
+    + reason: a note that the status shows while the node is out of service
+
+    Example::
+
+        take_out_of_service(node="web2", nodes=["web1", "web2", "web3"], reason="new disk")
     """
     names = all_of(nodes)
     verdict = decisions.may_leave(node, facts_of_all(Cluster, names))
@@ -30,19 +39,30 @@ def out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Command
         return
     all_nodes = Nodes()
 
-    def leave() -> None:
+    def leave_service() -> None:
         try:
             wait_until_whole(all_nodes, names, [node])
         except PyinfraError as error:
             raise PyinfraError(f"{node} stays in service, the others could not stand in for it: {error}") from error
         work.do(all_nodes, node, {"do": "leave", "reason": reason})
 
-    yield from run_or_refuse(leave)
+    yield from run_or_refuse(leave_service)
 
 
 @operation()
 def in_service(node: str, nodes: Iterable[str]) -> Commands:
-    """Own that ``node`` serves with the others: what is stopped there is started, and it has caught up before Pacemaker may use it; for one node only."""
+    """Return a node to service.
+
+    Run this on one node only. Starts the node's stopped services, and waits until the node has caught up before
+    Pacemaker may use it again.
+
+    + node: name of the node to return to service
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        return_to_service(node="web2", nodes=["web1", "web2", "web3"])
+    """
     if is_due(decisions.may_come_back(node, facts_of_all(Cluster, all_of(nodes)))):
         all_nodes = Nodes()
         yield from run_or_refuse(lambda: work.do(all_nodes, node, {"do": "back"}), "{}; run this again".format)
@@ -53,24 +73,25 @@ def wait_until_whole(
     names: Iterable[str],
     without: Collection[str] = (),
     seconds: float = PATIENCE,
-    apart: Collection[str] = (),
+    offline_nodes: Collection[str] = (),
 ) -> None:
-    """Return once every node sees a whole cluster, but for the nodes ``without``; raise PyinfraError with what is wrong after so many ``seconds``.
+    """Wait until every node reports a healthy cluster, ignoring the nodes in ``without``.
 
-    ``apart``: nodes that Pacemaker lacks, and whose database and brick count all the same.
+    ``offline_nodes`` are missing from Pacemaker, but their database and brick must still be healthy. Raises
+    PyinfraError with the remaining problems after ``seconds``.
     """
-    asked = [name for name in names if name not in {*without, *apart}]
-    end, shown = time.monotonic() + seconds, ""
+    queried_nodes = [name for name in names if name not in {*without, *offline_nodes}]
+    deadline, last_shown = time.monotonic() + seconds, ""
     while True:
         started = time.monotonic()
-        said = all_nodes.call_all(asked, "upkeep", {"do": "look", "without": list(without), "apart": list(apart)})
-        found = [line for name, text in said.items() for line in json.loads(work.result(name, text.splitlines()))]
-        if not found:
+        outputs = all_nodes.call_all(queried_nodes, "upkeep", {"do": "look", "without": list(without), "apart": list(offline_nodes)})
+        problems = [line for name, text in outputs.items() for line in json.loads(work.result(name, text.splitlines()))]
+        if not problems:
             return
-        reasons = "; ".join(dict.fromkeys(found))
-        if time.monotonic() > end:
+        reasons = "; ".join(dict.fromkeys(problems))
+        if time.monotonic() > deadline:
             raise PyinfraError(reasons)
-        if (words := re.sub(r"\d+ files", "files", reasons)) != shown:
+        if (summary := re.sub(r"\d+ files", "files", reasons)) != last_shown:
             print(f"    waiting: {reasons}", file=sys.stderr, flush=True)
-            shown = words
+            last_shown = summary
         work.pause_after_poll(started, 2)

@@ -1,4 +1,4 @@
-"""Whether a cluster may go from one Debian release to the next."""
+"""Checks that decide whether a cluster can be upgraded to the next Debian release."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -8,37 +8,40 @@ from webha.site.feed import NEEDS, version
 from webha_node.upkeep.sources import BEFORE
 
 NUMBERS = {"bookworm": 12, "trixie": 13}
-ROOM = 3000  # megabytes: packages as they are fetched, and what is unpacked beside the old
-BOOT = 300  # megabytes on /boot for the next kernel (Debian's release notes for trixie)
-# The oldest Drupal that supports the PHP of a Debian: later ones do, too.
+ROOM = 3000  # for the downloaded packages, and for files unpacked next to the old ones
+BOOT = 300  # on /boot, for the next kernel (Debian's release notes for trixie)
+# The oldest Drupal version that supports each Debian release's PHP. Later versions support it too.
 DRUPAL = {"trixie": (10, 4)}
 
 
 @dataclass(frozen=True)
 class Standing:
-    """What a node says of itself before it may go to the next release."""
+    """The state that a node reports before a Debian release upgrade."""
 
-    release: str  # the name of its Debian
-    begun: bool  # an upgrade of the cluster is recorded there
-    free: int  # megabytes on the fullest of the system's disks
-    held: tuple[str, ...]  # packages that a person keeps from being upgraded
-    newer: tuple[str, ...]  # packages of its own release that it lacks
-    hour: int  # bytes that the cluster writes to the database in an hour, on average
-    kept: int | None  # bytes of writes that Galera keeps for a node that was away; None: not told
-    boot: int = BOOT  # megabytes on /boot
-    boot_loader: str = ""  # why an upgrade of GRUB would fail
+    release: str  # codename of the node's Debian release
+    begun: bool  # the node has a record that a cluster upgrade is in progress
+    free: int  # free megabytes on the fullest system disk
+    held: tuple[str, ...]  # packages on hold (apt-mark hold)
+    newer: tuple[str, ...]  # packages with a pending upgrade within the current release
+    hour: int  # average bytes per hour that the cluster writes to the database
+    kept: int | None  # size of Galera's write-set cache (gcache.size) in bytes; None if unknown
+    boot: int = BOOT  # free megabytes on /boot
+    boot_loader: str = ""  # the reason why a GRUB upgrade would fail; empty if there is none
 
 
-def target(asked: object, reboot: object = None) -> str:
-    """Return the release that a person named, by its name or number. Raises ValueError for one that there is no way to, and where nothing may ``reboot``."""
-    wanted = str(asked)
-    found = next((name for name in BEFORE if wanted in (name, str(NUMBERS[name]))), None)
-    if found is None:
-        known = ", ".join(f"{name} (Debian {NUMBERS[name]})" for name in BEFORE)
-        raise ValueError(f"release={wanted}: there is a way to {known} only")
+def target(release_option: object, reboot: object = None) -> str:
+    """Return the codename of the Debian release that the user gave by codename or version number.
+
+    Raises ValueError if upgrading to that release is not supported, or if ``reboot`` is False.
+    """
+    requested = str(release_option)
+    codename = next((name for name in BEFORE if requested in (name, str(NUMBERS[name]))), None)
+    if codename is None:
+        supported = ", ".join(f"{name} (Debian {NUMBERS[name]})" for name in BEFORE)
+        raise ValueError(f"release={requested}: there is a way to {supported} only")
     if reboot is False:
         raise ValueError("reboot=False does not go with release: each machine starts anew into the new Debian")
-    return found
+    return codename
 
 
 def to_move(
@@ -49,18 +52,19 @@ def to_move(
     safe: bool = True,
     cluster: str = "",
 ) -> Verdict:
-    """Decide whether the nodes may go ``to`` a release, or go on with that.
+    """Decide whether the nodes can start or resume the upgrade to the Debian release ``to``.
 
-    ``drupal``: the site's version, as far as known; ``safe``: there will be a restore point, or a person knows that there is none.
+    ``drupal`` holds the Drupal versions that the nodes report, as far as known. ``safe`` is true if a restore point
+    will be made, or the user has confirmed going without one.
     """
-    known = {name: one for name, one in nodes.items() if one is not None}
-    if unknown := [name for name in nodes if name not in known]:
+    readable = {name: state for name, state in nodes.items() if state is not None}
+    if unknown := [name for name in nodes if name not in readable]:
         return refuse(f"{', '.join(unknown)}: cannot tell what it runs: apt-get update there, or deploy first")
-    begun = any(one.begun for one in known.values())
-    older = {name: one for name, one in known.items() if one.release != to}
+    begun = any(state.begun for state in readable.values())
+    older = {name: state for name, state in readable.items() if state.release != to}
     if not older and not begun:
         return Verdict("nothing", f"all nodes run Debian {NUMBERS[to]}")
-    reasons = [line for name, one in older.items() for line in _of_one(name, one, to, begun=begun)]
+    reasons = [line for name, state in older.items() for line in _of_one(name, state, to, begun=begun)]
     if not begun:
         reasons += _of_site(drupal, to)
         if not safe:
@@ -71,40 +75,40 @@ def to_move(
     return refuse("; ".join(reasons)) if reasons else Verdict("move", ", ".join(older) or "all nodes have it")
 
 
-def _of_one(name: str, one: Standing, to: str, *, begun: bool) -> list[str]:
-    if one.release != BEFORE[to]:
+def _of_one(name: str, state: Standing, to: str, *, begun: bool) -> list[str]:
+    if state.release != BEFORE[to]:
         return [
-            f"{name} runs {one.release or 'an unknown release'}: only Debian {NUMBERS[BEFORE[to]]} goes to {NUMBERS[to]}"
+            f"{name} runs {state.release or 'an unknown release'}: only Debian {NUMBERS[BEFORE[to]]} goes to {NUMBERS[to]}"
         ]
-    found = []
-    if one.free < ROOM and not begun:  # it may have fetched the packages, and asks apt for its room
-        found.append(f"{name} has {one.free} MB of free disk, {ROOM} MB are needed")
-    if one.boot < BOOT and not begun:
-        found.append(
-            f"{name} has {one.boot} MB free on /boot, {BOOT} MB are needed for the next kernel: apt-get autoremove --purge there removes old ones"
+    problems = []
+    if state.free < ROOM and not begun:  # on resume, packages may be downloaded already; apt checks the space
+        problems.append(f"{name} has {state.free} MB of free disk, {ROOM} MB are needed")
+    if state.boot < BOOT and not begun:
+        problems.append(
+            f"{name} has {state.boot} MB free on /boot, {BOOT} MB are needed for the next kernel: apt-get autoremove --purge there removes old ones"
         )
-    if one.boot_loader:
-        found.append(f"{name} {one.boot_loader}")
-    if one.held:
-        found.append(f"{name} holds packages back: apt-mark unhold {' '.join(one.held)}")
-    if one.newer:
-        found.append(
-            f"{name} lacks {len(one.newer)} newer packages of its own release: run tasks/upgrade.py without release first"
+    if state.boot_loader:
+        problems.append(f"{name} {state.boot_loader}")
+    if state.held:
+        problems.append(f"{name} holds packages back: apt-mark unhold {' '.join(state.held)}")
+    if state.newer:
+        problems.append(
+            f"{name} lacks {len(state.newer)} newer packages of its own release: run tasks/upgrade.py without release first"
         )
-    if one.kept is None and not begun:
-        found.append(f"{name}: MariaDB does not answer: tasks/status.py says more")
-    elif one.kept is not None and one.kept <= one.hour and not begun:
-        found.append(
-            f"{name}: Galera keeps {one.kept >> 20} MB of writes for a node that is away, and {one.hour >> 20} MB are written in an hour; a full copy "
-            f'from another version may fail: set wsrep_provider_options = {{"gcache.size": "{max(1, 2 * one.hour >> 30)}G"}} and run tasks/galera.py'
+    if state.kept is None and not begun:
+        problems.append(f"{name}: MariaDB does not answer: tasks/status.py says more")
+    elif state.kept is not None and state.kept <= state.hour and not begun:
+        problems.append(
+            f"{name}: Galera keeps {state.kept >> 20} MB of writes for a node that is away, and {state.hour >> 20} MB are written in an hour; a full copy "
+            f'from another version may fail: set wsrep_provider_options = {{"gcache.size": "{max(1, 2 * state.hour >> 30)}G"}} and run tasks/galera.py'
         )
-    return found
+    return problems
 
 
 def _of_site(drupal: Iterable[str | None], to: str) -> list[str]:
-    seen = {number for text in drupal if text and (number := version(text))}
+    versions = {number for text in drupal if text and (number := version(text))}
     return [
         f"Drupal {number} does not support the PHP of Debian {NUMBERS[to]}: update the site first (tasks/site.py)"
-        for number in sorted(seen)
+        for number in sorted(versions)
         if number.major in NEEDS and number[:2] < DRUPAL[to]
     ]

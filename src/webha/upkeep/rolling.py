@@ -1,4 +1,4 @@
-"""All nodes restarted or upgraded, one after the other, while the site is served."""
+"""Rolling restart or package upgrade of all nodes while the site stays online."""
 
 import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -19,51 +19,61 @@ from webha.upkeep.facts import Pending, Work
 from webha.upkeep.operations import wait_until_whole
 
 ALWAYS = "always"
-HEAL = 3600.0  # seconds for the files that a node has missed
+HEAL = 3600.0  # for Gluster to heal the files that a node missed
 
 
 @operation()
 def renewed(nodes: Iterable[str], *, upgrade: bool, restart: bool, reboot: str, dry: bool = False) -> Commands:
-    """Own that every node runs what is installed; for one node only. ``upgrade``: with the newest packages of its Debian first.
+    """Upgrade packages and restart outdated services on all nodes, one node at a time.
 
-    One node after the other leaves service, is changed, and is whole again before the next one begins; the virtual IP's holder comes last. A
-    node that has nothing to do stays in service. ``restart``: all services of the stack, whatever they run. ``reboot``: ``needed``,
-    ``always`` or ``never``. With ``dry`` it only says what there is to do. Stops at the first node that does not come back; the next run
-    begins with that one.
+    Run this on one node only. Each node leaves service, is updated, and must be healthy again before the next one
+    starts. The active node comes last, and a node with nothing to do stays in service. The run stops at the first node
+    that does not come back, and the next run starts with that node.
+
+    + nodes: names of all nodes in the cluster
+    + upgrade: whether to install the newest packages of the node's Debian release first
+    + restart: whether to restart all services of the stack, even those that run current code
+    + reboot: when to reboot a machine: ``needed``, ``always`` or ``never``
+    + dry: whether to only report the pending work
+
+    Example::
+
+        upgrade_or_restart_nodes(nodes=["web1", "web2", "web3"], upgrade=True, restart=False, reboot="needed")
     """
     names = all_of(nodes)
-    found: Mapping[str, Pending | None] = facts_of_all(Work, names, upgrade=upgrade)
+    pending_by_node: Mapping[str, Pending | None] = facts_of_all(Work, names, upgrade=upgrade)
     if dry or "--dry" in sys.argv:
-        for name, one in found.items():
-            ending.say_at_end(f"{name}: {_unknown(name) if one is None else one.sentence()}")
+        for name, pending in pending_by_node.items():
+            ending.say_at_end(f"{name}: {_unknown(name) if pending is None else pending.sentence()}")
         host.noop("only said what there is to do")
         return
-    if unknown := [name for name, one in found.items() if one is None]:
+    if unknown := [name for name, pending in pending_by_node.items() if pending is None]:
         raise shell.RefusedError("; ".join(map(_unknown, unknown)))
     peers = facts_of_all(Cluster, names)
-    out = decisions.out_of_service(peers)
-    idle = Pending((), (), "")
-    if not (restart or reboot == ALWAYS or out or any(one != idle for one in found.values())):
+    standby_nodes = decisions.out_of_service(peers)
+    nothing_pending = Pending((), (), "")
+    if not (restart or reboot == ALWAYS or standby_nodes or any(pending != nothing_pending for pending in pending_by_node.values())):
         host.noop("nothing to do on any node")
         return
-    order = decisions.order(names, out, decisions.holders(peers))
+    order = decisions.order(names, standby_nodes, decisions.holders(peers))
     all_nodes = Nodes()
-    asked = {"do": "renew", "upgrade": upgrade, "restart": restart, "reboot": reboot}
+    request = {"do": "renew", "upgrade": upgrade, "restart": restart, "reboot": reboot}
 
-    yield from run_or_refuse(lambda: in_turn(all_nodes, order, out, asked))
+    yield from run_or_refuse(lambda: in_turn(all_nodes, order, standby_nodes, request))
 
 
 def in_turn(
-    nodes: Nodes, order: Sequence[str], out: Collection[str], asked: Mapping[str, Any], apart: Collection[str] = ()
+    nodes: Nodes, order: Sequence[str], standby_nodes: Collection[str], request: Mapping[str, Any], offline_nodes: Collection[str] = ()
 ) -> None:
-    """Have one node after the other do what is ``asked``, each once all the others are whole; ``out``: those that are out of service.
+    """Run ``request`` on one node at a time, each time after waiting until all other nodes are healthy.
 
-    ``apart``: those that Pacemaker lacks, and that may come to it only by their turn. Raises PyinfraError where a node does not come back.
+    ``standby_nodes`` are already out of service. ``offline_nodes`` are missing from Pacemaker and may not be able to
+    rejoin it before their turn. Raises PyinfraError if a node does not come back.
     """
-    for place, name in enumerate(order):
+    for position, name in enumerate(order):
         try:
-            wait_until_whole(nodes, order, [name] if name in out else [], HEAL, {*apart} & {*order[place:]} - {name})
-            if work.do(nodes, name, asked) == "reboot":
+            wait_until_whole(nodes, order, [name] if name in standby_nodes else [], HEAL, {*offline_nodes} & {*order[position:]} - {name})
+            if work.do(nodes, name, request) == "reboot":
                 work.restart_machine(nodes, name)
                 work.do(nodes, name, {"do": "rebooted"})
         except PyinfraError as error:
