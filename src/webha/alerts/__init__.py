@@ -1,4 +1,4 @@
-"""The nodes' own look at themselves, and whom they tell."""
+"""Deployment of the nodes' self-monitoring and alerting."""
 
 from webha.deploys import of_task
 

@@ -1,4 +1,4 @@
-"""What the step of the watch puts on every node."""
+"""The files and units that the monitoring step (tasks/watch.py) installs on every node."""
 
 from webha.ground.manifest import Part
 from webha_node import readiness

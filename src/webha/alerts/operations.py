@@ -1,4 +1,4 @@
-"""Operations of the nodes' messages to people."""
+"""Operations for testing alert delivery."""
 
 import json
 from collections.abc import Iterable
@@ -10,24 +10,30 @@ from webha.run.across import Nodes, run_or_refuse
 from webha.run.ending import say_at_end
 from webha.run.looks import operation
 
-PATIENCE = 120  # seconds for a mail server and a webhook that hang
+PATIENCE = 120  # allows for a mail server and a webhook that both hang
 
 
 @operation()
 def tested(nodes: Iterable[str]) -> Commands:
-    """Send a test message from each node, by mail and to the webhook, and say what was answered; for one node only.
+    """Send a test message from each node, by mail and to the webhook, and report the responses.
 
-    Refuses with the answers of those that did not take it.
+    Run this on one node only. It fails with the servers' responses if a message is not accepted.
+
+    + nodes: names of the nodes that send a message
+
+    Example::
+
+        send_test_alert(nodes=["web1", "web2", "web3"])
     """
     names, all_nodes = tuple(nodes), Nodes(PATIENCE)
 
-    def work() -> None:
-        refused = []
-        for node, text in all_nodes.call_all(names, "alert", {}).items():
-            for channel, (arrived, words) in json.loads(text).items():
-                line = f"{node}, {'alert_mail' if channel == 'mail' else 'alert_url'}: {words}"
-                say_at_end(line) if arrived else refused.append(line)
-        if refused:
-            raise PyinfraError("; ".join(refused))
+    def send_from_all_nodes() -> None:
+        failures = []
+        for node, output in all_nodes.call_all(names, "alert", {}).items():
+            for channel, (delivered, response) in json.loads(output).items():
+                line = f"{node}, {'alert_mail' if channel == 'mail' else 'alert_url'}: {response}"
+                say_at_end(line) if delivered else failures.append(line)
+        if failures:
+            raise PyinfraError("; ".join(failures))
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(send_from_all_nodes)

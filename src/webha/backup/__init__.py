@@ -1,4 +1,7 @@
-"""Restore points of database and files: typed state and decisions, which know nothing of pyinfra."""
+"""Deployment of backups: restore points of the database and the files.
+
+The state and decisions modules do not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
 

@@ -1,4 +1,4 @@
-"""What opens a target that is not a folder: secrets of the control machine, for the nodes alone."""
+"""Credentials for remote backup targets, kept on the control machine and given only to the nodes."""
 
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
@@ -15,39 +15,49 @@ _S3 = {"AWS_ACCESS_KEY_ID": "backup_s3_id", "AWS_SECRET_ACCESS_KEY": "backup_s3_
 
 
 def variables(target: str) -> dict[str, str]:
-    """Return what restic's environment has beside the password. Raises ValueError where a secret is missing that only the target's owner gives."""
-    machine = sftp(target)
-    if machine is not None:
-        return {SFTP: machine.command}
+    """Return the environment variables that restic needs for ``target``, apart from the password.
+
+    Raises ValueError if an S3 credential is missing, which only the target's owner can supply.
+    """
+    server = sftp(target)
+    if server is not None:
+        return {SFTP: server.command}
     return {variable: _given(name, target) for variable, name in _S3.items()} if s3(target) else {}
 
 
 def _given(name: str, target: str) -> str:
     path = SECRETS / name
-    found = of_environment(name) or (path.read_text().strip() if path.exists() else "")
-    if not found or "\n" in found:
+    credential = of_environment(name) or (path.read_text().strip() if path.exists() else "")
+    if not credential or "\n" in credential:
         raise ValueError(f"{target} asks for an access key: write it into {path}, one line (or WEBHA_{name.upper()})")
-    return found
+    return credential
 
 
 def files(target: str, host_key: str | None) -> dict[str, str]:
-    """Return the files by which a machine is reached by ssh: the cluster's key, made once, whose public half is beside it, and the machine's. Raises ValueError."""
-    machine = sftp(target)
-    if machine is None:
+    """Return the private key and known-hosts files for an SFTP target, as a map of path to content.
+
+    The cluster's key is generated once, and its public half is stored next to it in the secrets directory. Other
+    targets need no files. Raises ValueError if ``host_key`` is missing.
+    """
+    server = sftp(target)
+    if server is None:
         return {}
     if host_key is None:
         raise ValueError(
-            f"backup_host_key is None, so any machine that answers as {machine.host} would be trusted. Set it to that machine's public key: "
-            f"ssh-keyscan -t ed25519 {machine.host} shows one, compare it with the machine's own (/etc/ssh/ssh_host_ed25519_key.pub)"
+            f"backup_host_key is None, so any machine that answers as {server.host} would be trusted. Set it to that machine's public key: "
+            f"ssh-keyscan -t ed25519 {server.host} shows one, compare it with the machine's own (/etc/ssh/ssh_host_ed25519_key.pub)"
         )
-    private = kept(KEY, _new) + "\n"
-    public = load_pem_private_key(private.encode(), None).public_key()
-    line = public.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
+    private_key = kept(KEY, _new) + "\n"
+    public_key = load_pem_private_key(private_key.encode(), None).public_key()
+    line = public_key.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
     replace(f"{KEY}.pub", f"{line} webha-backup\n")
-    ours = f"# {HEADER} (tasks/backups.py)\n"
-    return {SSH_KEY: ours + private, HOST_KEYS: f"{ours}{machine.known(host_key)}\n"}
+    header = f"# {HEADER} (tasks/backups.py)\n"
+    return {SSH_KEY: header + private_key, HOST_KEYS: f"{header}{server.known(host_key)}\n"}
 
 
 def _new() -> str:
-    """Return a key in the form that ssh(1) takes with a line of ours before it, which OpenSSH's own is not."""
+    """Generate a private key in PEM format.
+
+    ssh(1) accepts PEM with our header line in front of it, which it does not for OpenSSH's own format.
+    """
     return in_pem(ec.generate_private_key(ec.SECP256R1()))

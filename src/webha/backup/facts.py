@@ -1,4 +1,4 @@
-"""The restore points, seen from one node."""
+"""The fact that reports the backup state as seen from one node."""
 
 import json
 from shlex import quote
@@ -15,50 +15,62 @@ from webha_node.backup.record import STATE
 
 
 class RestorePoints(Probe[Points]):
-    """One :class:`webha.backup.state.Points`; needs root. The repository itself is not asked: that takes its password, and time."""
+    """The backup history and the state of the backup target, as seen from this node.
+
+    Returns a :class:`webha.backup.state.Points` and needs root. The repository itself is not opened, because that needs
+    its password and takes time.
+
+    + root: the docroot, where the volume is mounted
+    + target: the location of the repository (``backup_target``)
+
+    Example::
+
+        host.get_fact(RestorePoints, root="/var/www/html/drupal", target="/mnt/backup/webha")
+        # BackupState(last=LastBackup(point="4f2a9c1b", ...), failed=None, target="repository", full=12, ...)
+    """
 
     statuses: ClassVar = {"writable": (1,), "installed": (1,)}
 
     def command(self, root: str, target: str) -> str:
-        r, t = quote(root), quote(target)
-        there = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {r} && timeout 10 ls -d . >/dev/null || exit 1"
-        look = (
-            f"timeout 5 test -d {t}; there=$?; [ $there -le 1 ] || exit 1; if [ $there = 1 ]; then echo absent; elif timeout 5 test -e {t}/config; then echo repository; "
-            f"elif [ -z \"$(timeout 5 ls -A {t} | grep -vx 'lost+found')\" ]; then echo empty; else echo filled; fi"
+        quoted_root, quoted_target = quote(root), quote(target)
+        enter_volume = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . >/dev/null || exit 1"
+        classify_target = (
+            f"timeout 5 test -d {quoted_target}; there=$?; [ $there -le 1 ] || exit 1; if [ $there = 1 ]; then echo absent; elif timeout 5 test -e {quoted_target}/config; then echo repository; "
+            f"elif [ -z \"$(timeout 5 ls -A {quoted_target} | grep -vx 'lost+found')\" ]; then echo empty; else echo filled; fi"
         )
-        state = f"{there}; [ ! -e {FOLDER}/{STATE} ] || cat {FOLDER}/{STATE}"
+        state = f"{enter_volume}; [ ! -e {FOLDER}/{STATE} ] || cat {FOLDER}/{STATE}"
         installed = f"[ -e {UNITS}/{BACKUP_TIMER} ]"
-        if remote(target):  # asking it takes its secrets, and a network that may hang
+        if remote(target):  # querying it would need its credentials and a network that may hang
             return probe.script(
                 {"state": state, "target": "echo remote", "full": "true", "writable": "true", "installed": installed}
             )
         return probe.script(
             {
                 "state": state,
-                "target": look,
-                "full": f"[ ! -d {t} ] || timeout 5 df -P {t} | awk 'NR > 1 {{ print $5 }}'",
-                "writable": f"timeout 5 test -w {t}",
+                "target": classify_target,
+                "full": f"[ ! -d {quoted_target} ] || timeout 5 df -P {quoted_target} | awk 'NR > 1 {{ print $5 }}'",
+                "writable": f"timeout 5 test -w {quoted_target}",
                 "installed": installed,
             }
         )
 
     def answer(self, answers: probe.Answers) -> Points:
-        """Raises where what is remembered is none of ours."""
-        known = json.loads(answers["state"].text or "{}")
+        """Parse the probe's output. Raises an exception if the state file has an unexpected format."""
+        stored_state = json.loads(answers["state"].text or "{}")
         full = answers["full"].text.strip().rstrip("%")
         return Points(
-            last=_of(Made, known.get("last")),
-            failed=_of(Failure, known.get("failed")),
-            drill=_of(Drill, known.get("drill")),
+            last=_of(Made, stored_state.get("last")),
+            failed=_of(Failure, stored_state.get("failed")),
+            drill=_of(Drill, stored_state.get("drill")),
             target=answers["target"].lines[-1],
             full=int(full) if full else None,
             writable=answers["writable"].ok,
             installed=answers["installed"].ok,
-            logs={name: _of(Logs, one) for name, one in known.get("logs", {}).items()},
-            begun=str(known.get("begun", "")),
-            second=str(known.get("second", "")),
+            logs={name: _of(Logs, entry) for name, entry in stored_state.get("logs", {}).items()},
+            begun=str(stored_state.get("begun", "")),
+            second=str(stored_state.get("second", "")),
         )
 
 
-def _of(kind: Any, found: dict[str, Any] | None) -> Any:
-    return None if found is None else kind(**{name: found[name] for name in kind.__dataclass_fields__ if name in found})
+def _of(cls: Any, values: dict[str, Any] | None) -> Any:
+    return None if values is None else cls(**{name: values[name] for name in cls.__dataclass_fields__ if name in values})

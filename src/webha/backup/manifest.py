@@ -1,4 +1,7 @@
-"""What the restore points' step puts on every node; the repository is elsewhere, and its password in ``secrets/`` as well."""
+"""The files and units that the backup step installs on every node.
+
+The repository is not among them, and its password is also kept in ``secrets/``.
+"""
 
 from webha.galera.datadir import PLACE as DATA
 from webha.ground.manifest import Part
@@ -9,7 +12,7 @@ from webha_node.backup.gather import PLACE
 from webha_node.backup.repository import ENVIRONMENT as _ENVIRONMENT
 
 ENVIRONMENT = str(_ENVIRONMENT)
-SSH_KEY, HOST_KEYS = "/etc/webha/backup.key", "/etc/webha/backup.known"  # of a target that is reached by ssh
+SSH_KEY, HOST_KEYS = "/etc/webha/backup.key", "/etc/webha/backup.known"  # for an SFTP target
 TMPFILES = "/etc/tmpfiles.d/webha-backup.conf"
 GATES = (str(GATE), str(INSIDE))
 BACKUP_SERVICE, BACKUP_TIMER = "webha-backup.service", "webha-backup.timer"
@@ -23,7 +26,7 @@ POINTS = Part(
     companions=(BACKUP_SERVICE, DRILL_SERVICE),
     stop=f"systemctl stop {BACKUP_SERVICE} {DRILL_SERVICE} || :",
 )
-# Of ours, by their name, and only where MariaDB itself says that it writes none.
+# Delete the binary logs that have our base name, but only if MariaDB itself reports that logging is off.
 _UNWRITTEN = f'[ "$(mariadb -N -B -e "SELECT @@log_bin" 2>/dev/null)" != 0 ] || rm -f -- {DATA}/{BASE}.*'
 LOGS = Part(
     "binary logs",

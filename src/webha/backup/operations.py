@@ -1,4 +1,4 @@
-"""Restore points: the repository is begun, points are made, and come back."""
+"""Operations that set up the backup repository and create, test and restore backups."""
 
 import json
 import time
@@ -28,12 +28,12 @@ from webha_node.backup.moment import FOLDER
 from webha_node.backup.record import ASKED, STATE, fingerprint
 from webha_node.backup.restoring import BEFORE
 
-PATIENCE = 24 * 3600  # seconds
-# A file server's clients may remember for half a minute that there was none.
+PATIENCE = 24 * 3600
+# Retry, because a file server's clients may cache for half a minute that a file does not exist.
 _SEEN = 'for i in 1 2 3 4 5 6 7 8; do [ ! -e "$1/config" ] || exit 0; ls "$1" > /dev/null; sleep 5; done; echo no'
 _UNDONE = 'rm -rf -- "$1"/config "$1"/data "$1"/index "$1"/keys "$1"/locks "$1"/snapshots'
-_LOOK = 1.0  # seconds between two looks at what is being made
-_ENDED = 2  # looks at which nobody works any more: a moment between the end and what is remembered
+_LOOK = 1.0  # interval between checks on a running backup
+_ENDED = 2  # polls to allow with no service running: the recorded result may become visible slightly later
 OFF = "backup_target is None: no restore points are made"
 OPENS = (
     "the restore points are encrypted: they can be opened only with {where}. "
@@ -43,19 +43,30 @@ OPENS = (
 
 @operation()
 def off(parts: Iterable[Part], why: str) -> Commands:
-    """Own that nothing of these ``parts`` works on this node; what was saved stays in its repository, copies on the node go, and binary logs that MariaDB no longer writes. Does nothing where that is so, and says ``why``."""
-    there = []
+    """Stop and remove backup timers and their files on this node.
+
+    The repository is left untouched. Staged copies on the node are deleted, and so are the binary logs if MariaDB no
+    longer writes any. Nothing happens if the parts are not installed.
+
+    + parts: the parts of the backup manifest to remove
+    + why: the message to show if there is nothing to remove
+
+    Example::
+
+        disable_backups(parts=manifest.PARTS, why="backups are turned off")
+    """
+    installed_parts = []
     for part in parts:
         states = read_or_refuse(
             Files,
             "cannot read whether backup timers are installed",
-            paths=tuple(f"{UNITS}/{one}" for one in part.units),
+            paths=tuple(f"{UNITS}/{unit}" for unit in part.units),
         )
-        there += [part] if any(one.exists and one.ours for one in states.values()) else []
-    for part in there:
-        failed = f"systemctl reset-failed {' '.join((*part.units, *part.companions))} 2>/dev/null || :"
-        yield shell.script(f'{part.stopping}\nrm -rf -- "$@"; systemctl daemon-reload; {failed}', *part.paths)
-    if not there:
+        installed_parts += [part] if any(file.exists and file.ours for file in states.values()) else []
+    for part in installed_parts:
+        reset_failed = f"systemctl reset-failed {' '.join((*part.units, *part.companions))} 2>/dev/null || :"
+        yield shell.script(f'{part.stopping}\nrm -rf -- "$@"; systemctl daemon-reload; {reset_failed}', *part.paths)
+    if not installed_parts:
         host.noop(why)
 
 
@@ -63,59 +74,90 @@ def off(parts: Iterable[Part], why: str) -> Commands:
 def repository_initialised(
     target: str, nodes: Iterable[str], where: Where, password: str, second: str = ""
 ) -> Commands:
-    """Own that a repository is in ``target``, which all ``nodes`` see, and that the password ``second`` opens it too; for one node only.
+    """Ensure that a restic repository exists in ``target`` and that all nodes can see it.
 
-    Does nothing where it is, and where there is no site yet. Refuses a folder that is not there or holds something else, one that not all see,
-    and a second repository where one was before. ``password``: where a person finds it, said once.
+    Run this on one node only. Nothing happens if the repository exists or if there is no site yet. The operation
+    refuses a directory that is missing, contains other files or is not shared by all nodes. It also refuses to create a
+    new repository where an earlier one has disappeared.
+
+    + target: the location of the repository (``backup_target``)
+    + nodes: names of all nodes in the cluster
+    + where: the site's docroot, virtual IP, database and database user
+    + password: where the user can find the repository's password (not the password itself); shown once
+    + second: an additional password that must also open the repository, or empty for none
+
+    Example::
+
+        restic_repository(
+            target="/mnt/backup/webha",
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            password="secrets/backup_password",
+        )
     """
     states = facts_of_all(RestorePoints, nodes, root=where.root, target=target)
     verdict = decisions.to_begin(states, target, _site(where))
     if verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason)
-    there = all(one is not None and (one.target == "repository" or one.begun == target) for one in states.values())
-    lacks = (
-        there and bool(second) and any(one is not None and one.second != fingerprint(second) for one in states.values())
+    initialized = all(state is not None and (state.target == "repository" or state.begun == target) for state in states.values())
+    needs_second_password = (
+        initialized and bool(second) and any(state is not None and state.second != fingerprint(second) for state in states.values())
     )
-    if verdict.action == "nothing" and not lacks:
+    if verdict.action == "nothing" and not needs_second_password:
         host.noop(verdict.reason)
         return
     others = [name for name in states if name != host.name]
     all_nodes = Nodes()
 
-    def work() -> None:
-        made = "made" in all_nodes.call(host.name, "backup", {"do": "begin", "second": second}).split()
-        if blind := _blind(target, others, all_nodes):
-            if made and not remote(target):  # else it was there before, with whatever is in it
+    def initialize_and_verify() -> None:
+        created = "made" in all_nodes.call(host.name, "backup", {"do": "begin", "second": second}).split()
+        if nodes_without_access := _blind(target, others, all_nodes):
+            if created and not remote(target):  # never remove a repository that existed before
                 all_nodes.run(host.name, shell.script(_UNDONE, target), 60)
             raise PyinfraError(
-                f"{target} is not the same folder on all nodes: {', '.join(blind)} do not see what {host.name} writes there. "
+                f"{target} is not the same folder on all nodes: {', '.join(nodes_without_access)} do not see what {host.name} writes there. "
                 "All nodes must mount the same disk or share"
             )
         say_at_end(OPENS.format(where=password))
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(initialize_and_verify)
 
 
 def _blind(target: str, others: Iterable[str], all_nodes: Nodes) -> list[str]:
-    """Return which nodes do not see the repository. Raises PyinfraError where one cannot ask."""
+    """Return the nodes that cannot see the repository. Raises PyinfraError if a check cannot run."""
     if remote(target):
-        seen = all_nodes.call_all(others, "backup", {"do": "look"})
+        outputs = all_nodes.call_all(others, "backup", {"do": "look"})
     else:
-        seen = all_nodes.run_on_all(others, shell.script(_SEEN, target))
-    return [name for name, said in seen.items() if "no" in said.split()]
+        outputs = all_nodes.run_on_all(others, shell.script(_SEEN, target))
+    return [name for name, output in outputs.items() if "no" in output.split()]
 
 
 @operation()
 def backup_created(target: str | None, nodes: Iterable[str], where: Where) -> Commands:
-    """Make a restore point now, on whichever node is best for it; for one node only."""
+    """Create a restore point now, on whichever node is best suited.
+
+    Run this on one node only.
+
+    + target: the location of the repository (``backup_target``); the operation fails if it is None
+    + nodes: names of all nodes in the cluster
+    + where: the site's docroot, virtual IP, database and database user
+
+    Example::
+
+        create_backup(
+            target="/mnt/backup/webha",
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+        )
+    """
     names = list(nodes)
     if target is None:
         raise shell.RefusedError(f"{OFF}: set it to a folder that all nodes share, in group_data/all.py")
     all_nodes = Nodes()
 
-    def work() -> None:
-        told = _taken(names, where, all_nodes)
-        last = told["last"]
+    def back_up_and_report() -> None:
+        backup_state = _taken(names, where, all_nodes)
+        last = backup_state["last"]
         say_at_end(
             f"restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: {last['files']} files, {last['rows']} rows, "
             f"{last['size'] / 1e6:.0f} MB, of which {(last['added'] or 0) / 1e6:.1f} MB were new in {target}"
@@ -123,39 +165,39 @@ def backup_created(target: str | None, nodes: Iterable[str], where: Where) -> Co
         if last["why"]:
             say_at_end(f"its database and files are from different moments: {last['why']}")
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(back_up_and_report)
 
 
 def _taken(names: list[str], where: Where, all_nodes: Nodes) -> dict[str, Any]:
-    """Start what makes points everywhere; return what the volume remembers when one of them has made it."""
+    """Start the backup service on all nodes and return the backup state once one of them has finished."""
     folder = f"{where.root}/{FOLDER}"
-    start = f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
-    state = f'cat "$1"/{STATE} 2>/dev/null || echo "{{}}"'
-    begin = (
-        f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{ASKED}; mv "$1"/.{ASKED} "$1"/{ASKED}; cat "$1"/{ASKED}; {state}'
+    start_script = f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
+    read_state_script = f'cat "$1"/{STATE} 2>/dev/null || echo "{{}}"'
+    request_script = (
+        f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{ASKED}; mv "$1"/.{ASKED} "$1"/{ASKED}; cat "$1"/{ASKED}; {read_state_script}'
     )
-    time_of_it, known = all_nodes.run(host.name, shell.script(begin, folder), 60).strip().split("\n", 1)
-    asked, before = float(time_of_it), json.loads(known).get("last", {}).get("point")
-    all_nodes.run_on_all(names, shell.script(start))
-    look = shell.script(f"systemctl is-active {BACKUP_SERVICE} || :; {state}", folder)
-    end, idle, there = time.monotonic() + PATIENCE, 0, names
-    while time.monotonic() < end:
+    time_text, state_json = all_nodes.run(host.name, shell.script(request_script, folder), 60).strip().split("\n", 1)
+    request_time, previous_point = float(time_text), json.loads(state_json).get("last", {}).get("point")
+    all_nodes.run_on_all(names, shell.script(start_script))
+    poll_command = shell.script(f"systemctl is-active {BACKUP_SERVICE} || :; {read_state_script}", folder)
+    deadline, idle_polls, responding_nodes = time.monotonic() + PATIENCE, 0, names
+    while time.monotonic() < deadline:
         gevent.sleep(_LOOK)
-        answers = _answers(there, look, all_nodes)
-        there = list(answers)
-        told: dict[str, Any] = max(
-            (json.loads(one[-1]) for one in answers.values()), key=lambda one: float(one.get("last", {}).get("when", 0))
+        answers = _answers(responding_nodes, poll_command, all_nodes)
+        responding_nodes = list(answers)
+        backup_state: dict[str, Any] = max(
+            (json.loads(lines[-1]) for lines in answers.values()), key=lambda lines: float(lines.get("last", {}).get("when", 0))
         )
-        last = told.get("last", {})
-        # One that was there may be of a clock that was ahead.
-        if last.get("when", 0) > asked and last["point"] != before:
-            return told
-        failed = told.get("failed", {})
-        # Of its own trouble: another one goes on.
-        if failed.get("at", 0) > asked and (idle > _ENDED or not failed.get("own")):
+        last = backup_state.get("last", {})
+        # Compare the IDs too: the previous restore point may be dated in the future by a wrong clock.
+        if last.get("when", 0) > request_time and last["point"] != previous_point:
+            return backup_state
+        failed = backup_state.get("failed", {})
+        # After a failure that is local to one node, keep waiting while another node takes over.
+        if failed.get("at", 0) > request_time and (idle_polls > _ENDED or not failed.get("own")):
             raise PyinfraError(f"{failed['node']}: {failed['why']}")
-        idle = 0 if any(one[0] in ("active", "activating", "deactivating") for one in answers.values()) else idle + 1
-        if idle > _ENDED + 1:
+        idle_polls = 0 if any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values()) else idle_polls + 1
+        if idle_polls > _ENDED + 1:
             raise PyinfraError(f"no node made a restore point: journalctl -u {BACKUP_SERVICE} on the nodes says why")
     raise PyinfraError(f"no restore point was made within {PATIENCE / 3600:.0f} hours")
 
@@ -172,18 +214,41 @@ def restored(
     cluster: str,
     binlog: bool = False,
 ) -> Commands:
-    """Bring a restore point back, or a part of it (``webha_node.backup.restoring.Wish``); for one node only, the work is the holder's.
+    """Restore all or part of a restore point.
 
-    Where a site is, it becomes a restore point first (not without ``before``), and ``confirmed`` says that it is meant. Without it the points are listed. ``binlog``: the nodes keep binary logs, which are saved first.
+    Run this on one node only; the active node does the work. Replacing an existing site requires ``confirmed``. Without
+    it, the operation lists the available restore points and fails.
+
+    + wish: what to restore, with the optional keys ``point``, ``part``, ``table``, ``path`` and ``until`` (see
+      ``webha_node.backup.restoring.Wish``)
+    + target: the location of the repository (``backup_target``); the operation fails if it is None
+    + nodes: names of all nodes in the cluster
+    + where: the site's docroot, virtual IP, database and database user
+    + confirmed: whether the user has confirmed that an existing site may be replaced
+    + before: whether to save an existing site as a restore point first
+    + cluster: the cluster's name, shown in the request for confirmation
+    + binlog: whether the nodes keep binary logs, which are then saved before a restore with ``until``
+
+    Example::
+
+        restore_backup(
+            wish={"point": "latest", "part": "database"},
+            target="/mnt/backup/webha",
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            confirmed=True,
+            before=True,
+            cluster="hacloud",
+        )
     """
     if target is None:
         raise shell.RefusedError(
             f"{OFF}, and none can be restored: set backup_target to the repository in group_data/all.py"
         )
-    harmless = wish.get("part") == "settings"  # they are laid out to be read
+    settings_only = wish.get("part") == "settings"  # settings are only extracted for reference, never applied
     verdict = decisions.to_restore(
         _site(where),
-        confirmed or harmless,
+        confirmed or settings_only,
         cluster,
         target,
         host.get_fact(RestorePoints, root=where.root, target=target),
@@ -193,60 +258,91 @@ def restored(
         yield from run_or_refuse(lambda: _list(all_nodes))
         raise shell.RefusedError(verdict.reason)
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    holder = _holder(volumes)
+    active_node = _holder(volumes)
 
-    def work() -> None:
+    def save_and_restore() -> None:
         if "until" in wish and binlog:
             for line in together({name: partial(_logged, name, all_nodes) for name in volumes}).values():
                 say_at_end(line) if line else None
-        if verdict.action == "replace" and before and not harmless:
-            made = all_nodes.call(holder, "backup", {"do": "make", "tags": [BEFORE]}).split()
-            say_at_end(f"the previous state is saved as the restore point {made[-1]}")
-        for line in all_nodes.call(holder, "backup", {"do": "restore", **wish}).splitlines():
+        if verdict.action == "replace" and before and not settings_only:
+            output_words = all_nodes.call(active_node, "backup", {"do": "make", "tags": [BEFORE]}).split()
+            say_at_end(f"the previous state is saved as the restore point {output_words[-1]}")
+        for line in all_nodes.call(active_node, "backup", {"do": "restore", **wish}).splitlines():
             say_at_end(line)
         all_nodes.call_all(volumes, "site", {"do": "follow"})
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(save_and_restore)
 
 
 @operation()
 def settled(nodes: Iterable[str], where: Where) -> Commands:
-    """Have the site forget what it cached, after its settings are this cluster's; for one node only."""
+    """Clear the site's caches after a restore, once the site has this cluster's settings.
+
+    Run this on one node only; the active node does the work.
+
+    + nodes: names of all nodes in the cluster
+    + where: the site's docroot, virtual IP, database and database user
+
+    Example::
+
+        clear_site_caches(
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+        )
+    """
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    holder = _holder(volumes)
+    active_node = _holder(volumes)
     all_nodes = Nodes()
-    yield from run_or_refuse(lambda: all_nodes.call(holder, "site", {"do": "rebuild"}))
+    yield from run_or_refuse(lambda: all_nodes.call(active_node, "site", {"do": "rebuild"}))
 
 
 @operation()
 def drilled(target: str | None, nodes: Iterable[str], where: Where) -> Commands:
-    """Restore the newest point into a scratch database and folder, on a node that does not serve; for one node only."""
+    """Test the newest restore point by restoring it into a scratch database and directory.
+
+    Run this on one node only. The drill takes place on a node other than the active one, if there is one.
+
+    + target: the location of the repository (``backup_target``); the operation fails if it is None
+    + nodes: names of all nodes in the cluster
+    + where: the site's docroot, virtual IP, database and database user
+
+    Example::
+
+        run_restore_drill(
+            target="/mnt/backup/webha",
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+        )
+    """
     if target is None:
         raise shell.RefusedError(OFF)
     volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    free = [name for name, one in volumes.items() if one is not None and one.mounted and not one.holds]
+    passive_nodes = [name for name, volume in volumes.items() if volume is not None and volume.mounted and not volume.holds]
     all_nodes = Nodes()
 
-    def work() -> None:
-        for line in all_nodes.call(next(iter(free), host.name), "backup", {"do": "drill"}).splitlines():
+    def run_drill_and_report() -> None:
+        for line in all_nodes.call(next(iter(passive_nodes), host.name), "backup", {"do": "drill"}).splitlines():
             say_at_end(line)
 
-    yield from run_or_refuse(work)
+    yield from run_or_refuse(run_drill_and_report)
 
 
-def _logged(name: str, all_nodes: Nodes) -> str:
-    """Have a node save its binary logs as they are now; return why it did not: what was saved before may do."""
+def _logged(node: str, all_nodes: Nodes) -> str:
+    """Make a node save its current binary logs; return a warning if that fails, otherwise "".
+
+    A failure is not fatal, because the logs that were saved earlier may be enough.
+    """
     try:
-        return all_nodes.call(name, "backup", {"do": "logs"}) and ""
+        return all_nodes.call(node, "backup", {"do": "logs"}) and ""
     except PyinfraError as error:
         return f"binary logs of the last minutes could not be saved: {error}"
 
 
 def _list(all_nodes: Nodes) -> None:
-    found = json.loads(all_nodes.call(host.name, "backup", {"do": "points"}) or "[]")
-    for one in found:
-        say_at_end(decisions.listed(one, time.time()))
-    if not found:
+    points = json.loads(all_nodes.call(host.name, "backup", {"do": "points"}) or "[]")
+    for point in points:
+        say_at_end(decisions.listed(point, time.time()))
+    if not points:
         say_at_end("the repository has no restore points of this cluster yet")
 
 
@@ -255,7 +351,10 @@ def _site(where: Where) -> Any:
 
 
 def _answers(names: Iterable[str], command: StringCommand, all_nodes: Nodes) -> dict[str, list[str]]:
-    """Return the lines that each node says to the command; without those that are lost meanwhile, whose work another one takes over."""
+    """Run ``command`` on each node and return its output lines by node name.
+
+    A node that no longer answers is left out, because another node takes over its work.
+    """
     jobs = {
         name: gevent.spawn(run_or_none, inventory.get_host(name), command, 120, all_nodes.privileges) for name in names
     }
@@ -269,8 +368,8 @@ def _answers(names: Iterable[str], command: StringCommand, all_nodes: Nodes) -> 
 
 
 def _holder(volumes: Mapping[str, Volume | None]) -> str:
-    """Return the node that has the virtual IP; where none has it this one."""
-    return next((name for name, one in volumes.items() if one is not None and one.holds), str(host.name))
+    """Return the node that has the virtual IP, or the current host if no node has it."""
+    return next((name for name, volume in volumes.items() if volume is not None and volume.holds), str(host.name))
 
 
-begun, taken = repository_initialised, backup_created  # their former names
+begun, taken = repository_initialised, backup_created  # deprecated aliases

@@ -1,4 +1,4 @@
-"""What a node says of the restore points."""
+"""The backup state that a node reports."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -8,7 +8,19 @@ from webha.ground.forms import AsJson
 
 @dataclass(frozen=True)
 class Made(AsJson):
-    """The last point: ``at`` it was done, ``when`` it is of (seconds of the epoch); ``why`` it is not of one moment; what it holds, and what it added to the repository (bytes)."""
+    """The summary of the latest restore point.
+
+    + point: the restore point's ID
+    + node: the node that created it
+    + at: when the backup finished, in seconds since the epoch
+    + when: when the snapshot was taken, in seconds since the epoch
+    + why: why database and files are from different moments; empty if they are consistent
+    + seconds: the duration of the backup
+    + added: the bytes that it added to the repository
+    + files: the number of files in it
+    + rows: the number of database rows in it
+    + size: the size of its files and dump in bytes
+    """
 
     point: str
     node: str
@@ -24,7 +36,7 @@ class Made(AsJson):
 
 @dataclass(frozen=True)
 class Failure(AsJson):
-    """The last attempt that came to nothing, since the last point."""
+    """The latest failed backup since the last successful one: its time, node and reason."""
 
     at: float
     node: str
@@ -33,7 +45,7 @@ class Failure(AsJson):
 
 @dataclass(frozen=True)
 class Drill(AsJson):
-    """The last drill; ``why`` it failed, empty: it did not."""
+    """The result of the latest restore drill. ``why`` is the reason it failed, or empty on success."""
 
     at: float
     node: str
@@ -44,7 +56,11 @@ class Drill(AsJson):
 
 @dataclass(frozen=True)
 class Logs(AsJson):
-    """A node's binary logs as they were saved last: all that was committed ``at`` that second; ``why`` the next attempt came to nothing, empty: it did not."""
+    """The state of one node's binary log backup.
+
+    + at: the saved logs contain everything committed up to this time (seconds since the epoch)
+    + why: why the latest attempt failed; empty if it succeeded
+    """
 
     at: float
     why: str
@@ -52,15 +68,15 @@ class Logs(AsJson):
 
 @dataclass(frozen=True)
 class Points(AsJson):
-    """What the volume remembers of restore points, and how the target is seen from this node."""
+    """The backup history stored on the volume, and the state of the target as this node sees it."""
 
     last: Made | None
     failed: Failure | None
     drill: Drill | None
-    target: str  # repository, empty, filled (with something else), absent or remote (elsewhere, not asked)
-    full: int | None  # per cent
-    writable: bool  # root may write there
-    installed: bool  # this node's timer is there
+    target: str  # "repository", "empty", "filled" (with other files), "absent" or "remote" (not queried)
+    full: int | None  # disk usage of the target in per cent
+    writable: bool  # root can write to the target
+    installed: bool  # the backup timer is installed on this node
     logs: Mapping[str, Logs] = field(default_factory=dict)
-    begun: str = ""  # where the cluster made, or found, its repository last
-    second: str = ""  # which second password opens it: a part of its SHA-256
+    begun: str = ""  # the target in which the cluster last created or found its repository
+    second: str = ""  # fingerprint of the repository's second password (part of its SHA-256)

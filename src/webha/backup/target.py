@@ -1,4 +1,4 @@
-"""Where the repository is: a folder that all nodes share, another machine by ssh, or S3."""
+"""Parsing of the backup target: a directory shared by all nodes, an SFTP server, or S3."""
 
 import re
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ SSH_PORT = 22
 
 @dataclass(frozen=True)
 class Sftp:
-    """Another machine, and who logs in there."""
+    """An SFTP backup server and the account that logs in to it."""
 
     user: str
     host: str
@@ -19,7 +19,10 @@ class Sftp:
 
     @property
     def command(self) -> str:
-        """Return the command by which restic reaches it: with the cluster's key, and to the machine that has ``backup_host_key`` alone."""
+        """The ssh command with which restic connects to the server.
+
+        It logs in with the cluster's key and accepts only the host key in ``backup_host_key``.
+        """
         options = {
             "BatchMode": "yes",
             "StrictHostKeyChecking": "yes",
@@ -28,25 +31,25 @@ class Sftp:
             "ConnectTimeout": "20",
             "ServerAliveInterval": "20",
         }
-        words = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
+        option_args = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
         return join(
-            ["ssh", "-F", "none", *words, "-i", SSH_KEY, "-p", str(self.port), f"{self.user}@{self.host}", "-s", "sftp"]
+            ["ssh", "-F", "none", *option_args, "-i", SSH_KEY, "-p", str(self.port), f"{self.user}@{self.host}", "-s", "sftp"]
         )
 
     def known(self, key: str) -> str:
-        """Return the line by which ssh(1) knows the machine."""
+        """Return the server's line for an ssh(1) known_hosts file."""
         return f"[{self.host}]:{self.port} {key}" if self.port != SSH_PORT else f"{self.host} {key}"
 
 
 def remote(target: str) -> bool:
-    """Whether it is not a folder of the nodes' own."""
+    """Return True if the target is not a directory on the nodes."""
     return not target.startswith("/")
 
 
 def sftp(target: str) -> Sftp | None:
-    """Return the machine that is reached by ssh, None where it is none."""
-    found = re.fullmatch(r"sftp://([^@]+)@([^:/]+)(?::(\d+))?//.*", target)
-    return Sftp(found[1], found[2], int(found[3] or SSH_PORT)) if found else None
+    """Return the server of an ``sftp://`` target, or None for any other target."""
+    match = re.fullmatch(r"sftp://([^@]+)@([^:/]+)(?::(\d+))?//.*", target)
+    return Sftp(match[1], match[2], int(match[3] or SSH_PORT)) if match else None
 
 
 def s3(target: str) -> bool:

@@ -1,4 +1,7 @@
-"""Metrics for a Prometheus of one's own: typed state and decisions, which know nothing of pyinfra."""
+"""Deployment of exporters for your own Prometheus server.
+
+The state and decisions modules do not depend on pyinfra.
+"""
 
 from webha.deploys import of_task
 

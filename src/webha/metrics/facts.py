@@ -1,4 +1,4 @@
-"""The exporters of a node."""
+"""The fact that reports the state of a node's Prometheus exporters."""
 
 from shlex import quote
 
@@ -9,24 +9,34 @@ from webha.metrics.state import MARK, ExporterState
 
 
 class Exporters(Probe[dict[str, ExporterState]]):
-    """State of the exporters' ``units``, each with what its process was started with. Needs root."""
+    """The systemd state of each exporter and the digest of the drop-in that it was started with.
+
+    Needs root.
+
+    + units: the name of an exporter's systemd unit, or a tuple of such names
+
+    Example::
+
+        host.get_fact(Exporters, units="prometheus-node-exporter.service")
+        # {"prometheus-node-exporter.service": ExporterState(active="active", enabled="enabled", started_with="9f2c...")}
+    """
 
     def command(self, units: str | tuple[str, ...]) -> str:
-        """Ask systemd, and the environment of each process."""
-        listed = " ".join(map(quote, all_of(units)))
+        """Return the script that queries systemd and reads each exporter process's environment."""
+        quoted_units = " ".join(map(quote, all_of(units)))
         return probe.script(
             {
-                "units": f"systemctl show -p Id,ActiveState,UnitFileState,MainPID -- {listed}",
-                "marks": f"for p in $(systemctl show -p MainPID --value -- {listed}); do "
+                "units": f"systemctl show -p Id,ActiveState,UnitFileState,MainPID -- {quoted_units}",
+                "marks": f"for p in $(systemctl show -p MainPID --value -- {quoted_units}); do "
                 f"[ ! -r /proc/$p/environ ] || tr '\\0' '\\n' < /proc/$p/environ | sed -n \"s/^{MARK}=/$p /p\"; done",
             }
         )
 
     def answer(self, answers: probe.Answers) -> dict[str, ExporterState]:
-        """Take the blocks apart, one a unit."""
-        marks = dict(line.split() for line in answers["marks"].lines)
-        blocks = [dict(line.split("=", 1) for line in one.split("\n")) for one in answers["units"].text.split("\n\n")]
+        """Parse the output of ``systemctl show``, which has one block per unit."""
+        digests_by_pid = dict(line.split() for line in answers["marks"].lines)
+        blocks = [dict(line.split("=", 1) for line in block.split("\n")) for block in answers["units"].text.split("\n\n")]
         return {
-            one["Id"]: ExporterState(one["ActiveState"], one["UnitFileState"], marks.get(one["MainPID"], ""))
-            for one in blocks
+            block["Id"]: ExporterState(block["ActiveState"], block["UnitFileState"], digests_by_pid.get(block["MainPID"], ""))
+            for block in blocks
         }

@@ -1,4 +1,4 @@
-"""Debian's exporters run as the settings say, or not at all."""
+"""Operations that run or disable Debian's Prometheus exporters."""
 
 from collections.abc import Iterable
 
@@ -15,7 +15,7 @@ from webha.metrics.manifest import ACCOUNT, DROP_INS, METRICS
 from webha.metrics.units import Started
 from webha.run.looks import operation, read_or_refuse
 
-# One that cannot listen is started again and again, and never long at work.
+# Check again after a pause: an exporter that cannot bind its port restarts in a loop and is active only briefly.
 _START = """
 systemctl daemon-reload; systemctl -q enable "$@"; systemctl reset-failed "$@" 2>/dev/null || :; systemctl restart "$@"; sleep 2
 for unit do systemctl is-active -q "$unit" || { journalctl -q -n 15 --no-pager -o cat -u "$unit" >&2; exit 1; }; done
@@ -24,24 +24,41 @@ for unit do systemctl is-active -q "$unit" || { journalctl -q -n 15 --no-pager -
 
 @operation()
 def running(exporters: Iterable[Started]) -> Commands:
-    """Own that these exporters are enabled and run as their drop-ins on disk say; others are restarted. Leaves one that an administrator masked."""
-    wanted = {one.unit: one.digest for one in exporters}
-    states = read_or_refuse(Exporters, "cannot read the state of the exporters from systemd", units=tuple(wanted))
-    left = [unit for unit in to_start(states, wanted) if not masked(states[unit].enabled)]
-    if left:
-        yield shell.script(_START, *left)
+    """Ensure that the exporters are enabled and running with their current drop-ins.
+
+    An exporter that is stopped, disabled or outdated is restarted. One that an administrator has masked is left alone.
+
+    + exporters: the desired exporters, as returned by ``webha.metrics.units.started``; their drop-ins must be in place
+
+    Example::
+
+        exporter = build_exporter_unit(
+            NODE, debian=13, address="10.0.0.1", health_port=8081, rights=UnitRights(), docroot="/var/www/html/drupal"
+        )
+        exporter_services(exporters=[exporter])
+    """
+    desired_digests = {exporter.unit: exporter.digest for exporter in exporters}
+    states = read_or_refuse(Exporters, "cannot read the state of the exporters from systemd", units=tuple(desired_digests))
+    outdated_units = [unit for unit in to_start(states, desired_digests) if not masked(states[unit].enabled)]
+    if outdated_units:
+        yield shell.script(_START, *outdated_units)
     else:
         host.noop("the exporters run as their drop-ins say")
 
 
 @operation()
 def off() -> Commands:
-    """Own that nothing of the metrics' step is on this node: neither its drop-ins nor its account in the database. Does nothing where no drop-in is.
+    """Remove the exporters' drop-ins and their database account from this node.
 
-    An exporter that we installed is stopped and stays installed; one that was there before goes on as its owner set it up.
+    An exporter that this project installed is stopped but stays installed. One that was installed before keeps running
+    with its own configuration. Nothing happens if there are no managed drop-ins.
+
+    Example::
+
+        disable_exporters()
     """
     states = read_or_refuse(Files, "cannot read whether exporters are set up", paths=DROP_INS)
-    if not any(one.exists and one.ours for one in states.values()):
+    if not any(file.exists and file.ours for file in states.values()):
         host.noop("metrics is False: no exporters are set up")
         return
     yield shell.script(
@@ -49,6 +66,6 @@ def off() -> Commands:
     )
     member = host.get_fact(Galera)
     name = ACCOUNT["account_name"]
-    # With other grants it is somebody's. The statement goes to all nodes.
+    # An account with other grants is not managed by us. Galera replicates the statement to all nodes.
     if member is not None and member.synced and host.get_fact(Account, account=name) == {ACCOUNT["grants"]}:
         yield shell.script(f"{SQL} \"DROP USER IF EXISTS '$1'@localhost\"", name)

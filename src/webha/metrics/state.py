@@ -1,16 +1,21 @@
-"""How an exporter of Debian's that runs on a node was started."""
+"""The state of a Prometheus exporter on a node."""
 
 from dataclasses import dataclass
 
 from webha.ground.forms import AsJson
 
-USER = "prometheus"  # Debian's, of all exporters
-MARK = "WEBHA_CONFIGURATION"  # in a process's environment: the digest of the drop-in that it was started with
+USER = "prometheus"  # the user that Debian runs all exporters as
+MARK = "WEBHA_CONFIGURATION"  # environment variable with the digest of the drop-in that a process was started with
 
 
 @dataclass(frozen=True)
 class ExporterState(AsJson):
-    """A unit's ActiveState and UnitFileState, and the digest of the drop-in that its process was started with, empty where it has none."""
+    """The systemd state of one exporter.
+
+    + active: the unit's ActiveState
+    + enabled: the unit's UnitFileState
+    + started_with: the digest of the drop-in that the process was started with; empty if there is none
+    """
 
     active: str
     enabled: str

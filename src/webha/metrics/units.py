@@ -1,4 +1,4 @@
-"""The drop-ins that make Debian's units of the exporters ours."""
+"""The systemd drop-ins that configure Debian's exporter units."""
 
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -14,15 +14,21 @@ from webha.metrics.state import MARK
 
 @dataclass(frozen=True)
 class Started:
-    """An exporter's ``unit`` as it should run: ``digest`` of its drop-in, which its process carries."""
+    """The desired configuration of an exporter: its unit name, drop-in file and the drop-in's digest.
+
+    The running process has the digest in its environment.
+    """
 
     unit: str
-    digest: str = field(repr=False)  # as a file's content is
+    digest: str = field(repr=False)  # hidden from output, like a file's content
     file: File
 
 
 def started(exporter: Exporter, *, debian: int, address: str, health_port: int, rights: Any, docroot: str) -> Started:
-    """Return the exporter that listens at ``address``, with these ``rights`` (``webha.programs.rights``)."""
+    """Render the drop-in for an exporter that listens on ``address``.
+
+    ``rights`` are the unit's sandbox settings (see ``webha.programs.rights``).
+    """
     text = render.render(
         "metrics/exporter.service.conf.j2",
         exporter=exporter,

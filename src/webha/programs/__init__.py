@@ -1,1 +1,1 @@
-"""What of our own programs lands on a node: the archive of ``webha_node``, and the values that they read there."""
+"""Deployment of this project's node programs: the ``webha_node`` archive and its settings file."""

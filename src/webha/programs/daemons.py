@@ -1,4 +1,4 @@
-"""The unit of a daemon of ours."""
+"""The systemd unit file for one of this project's daemons."""
 
 from webha.ground import render
 from webha.ground.manifest import UNITS, program
@@ -17,10 +17,11 @@ def daemon(
     docroot: str = "",
     watchdog: int = 0,
 ) -> File:
-    """Return the unit file of ``unit``, which runs our program ``name``.
+    """Return the unit file for ``unit``, which runs the node program ``name``.
 
-    ``urgent``: it must run when nothing else does. ``docroot``: which it has to see, wherever it is. ``watchdog``: seconds after which it is
-    started anew if it has not said that it goes on; 0: it never says so.
+    + urgent: whether the daemon must run even on an overloaded node (high CPU priority, spared by the OOM killer)
+    + docroot: the docroot, which the sandbox must not hide, wherever it is
+    + watchdog: seconds without a keep-alive after which systemd restarts the daemon; 0 if it sends none
     """
     return File(
         f"{UNITS}/{unit}",

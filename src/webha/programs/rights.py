@@ -1,49 +1,54 @@
-"""What the units of ours that run as root on a node may do of all that root may: systemd.exec(5), capabilities(7)."""
+"""Sandbox settings that limit the privileges of this project's systemd units.
+
+See systemd.exec(5) and capabilities(7).
+"""
 
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
 _SOCKETS = ("AF_UNIX", "AF_INET", "AF_INET6")
 _DATABASE = "/etc/mysql"
-# Keys of ours and of the daemons, which none of the programs reads for itself.
+# Paths with our keys and those of the daemons. They are hidden from a program unless it lists them in ``reads``.
 _KEYS = ("/etc/ssl/private", "/etc/ssl/glusterfs.key", "/etc/apache2", "/etc/corosync", "/var/lib/glusterd", _DATABASE)
-# What a tree of mounts of its own takes away, and where from.
+# Directives that need a private mount namespace, and the paths that each one hides or makes read-only.
 _TREE = {
     "ProtectHome=yes": ("/home", "/root", "/run/user"),
-    "PrivateTmp=yes": ("/tmp", "/var/tmp"),  # noqa: S108 (folders that are hidden, not used)
-    # Not "strict", for which systemd touches every mount: a docroot that hangs would keep the daemon from starting.
+    "PrivateTmp=yes": ("/tmp", "/var/tmp"),  # noqa: S108  # these directories are hidden, not used
+    # Not "strict", for which systemd touches every mount: a hanging docroot would keep the daemon from starting.
     "ProtectSystem=full": ("/usr", "/boot", "/efi", "/etc"),
 }
 
 
 @dataclass(frozen=True)
 class Rights:
-    """What a unit may do, as systemd names it."""
+    """The privileges of one unit, in systemd's terms."""
 
     capabilities: tuple[str, ...] = ()
     families: tuple[str, ...] = _SOCKETS
-    calls: tuple[str, ...] = ()  # those needed beside @system-service
-    # It lives in the machine's own tree of mounts, for what it mounts is meant for all, or it runs when a tree of its own cannot be made; the machine's files are then not taken from it.
+    calls: tuple[str, ...] = ()  # system calls needed in addition to @system-service
+    # True if the unit runs in the host's mount namespace, because its mounts must be visible to all processes or
+    # because it runs when no private namespace can be created. No paths are hidden from such a unit.
     shared: bool = False
-    reads: tuple[str, ...] = ()  # what of the folders of keys it needs
+    reads: tuple[str, ...] = ()  # the secret paths that the unit needs to read
 
     @property
     def hidden(self) -> tuple[str, ...]:
-        """Paths that are not in its own tree of mounts, as far as they are there when it starts."""
+        """The paths that are hidden from the unit, provided that they exist when it starts."""
         return tuple(path for path in _KEYS if path not in self.reads)
 
     def tree(self, docroot: str) -> tuple[str, ...]:
-        """Return the settings of its tree of mounts, without what would hide a ``docroot``, or make it read-only."""
-        above = {str(one) for one in PurePosixPath(docroot).parents}
-        return tuple(one for one, taken in _TREE.items() if not above & set(taken))
+        """Return the mount protection directives, except those that would hide or write-protect the docroot."""
+        docroot_parents = {str(parent) for parent in PurePosixPath(docroot).parents}
+        return tuple(directive for directive, protected_paths in _TREE.items() if not docroot_parents & set(protected_paths))
 
 
-# Pacemaker gives even root a channel that is its own account's, so who writes an attribute there overrides modes
-# (DAC_OVERRIDE); who only reads its configuration does not (DAC_READ_SEARCH). SETUID, SETGID are runuser's, by which MariaDB is
-# asked where it shuts root out, and a data directory's position is read. To start and stop units needs root and no capability.
+# Pacemaker's IPC channel belongs to Pacemaker's own account even when the client is root. A program that writes an
+# attribute therefore needs DAC_OVERRIDE, while one that only reads the configuration needs just DAC_READ_SEARCH. SETUID
+# and SETGID are for runuser, which is used to query a MariaDB that locks root out and to read a data directory's
+# position. Starting and stopping units needs root but no capability.
 _OF = {
     "aside": Rights(("CAP_DAC_READ_SEARCH",)),
-    # Copies what others own, as they own it; gives way (nice, ionice).
+    # Copies other users' files with their ownership, and lowers its own priority (nice, ionice).
     "backup": Rights(
         ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_FSETID", "CAP_MKNOD", "CAP_SETGID", "CAP_SETUID"),
         calls=("@resources",),
@@ -61,21 +66,22 @@ _OF = {
     "guard": Rights(("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN", "CAP_NET_RAW"), (*_SOCKETS, "AF_NETLINK", "AF_PACKET")),
     "handover": Rights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
     "ready": Rights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
-    # Sees whose the sockets are, and loads rules of nft.
+    # Finds out which process owns each socket, and loads nft rules.
     "ssh-ports": Rights(("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_SOCKETS, "AF_NETLINK"), shared=True),
-    # Asks by ARP who answers for the virtual IP.
+    # Uses ARP to find out who answers for the virtual IP.
     "watch": Rights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), (*_SOCKETS, "AF_NETLINK", "AF_PACKET")),
 }
-# Debian's exporters of metrics, which are no root's. The machine's measures its own mounts, and asks how well the clock is kept.
+# Debian's Prometheus exporters, which do not run as root. The node exporter measures the host's mounts and queries the
+# clock's synchronisation.
 EXPORTERS = {
     "node": Rights(families=(*_SOCKETS, "AF_NETLINK"), calls=("adjtimex", "clock_adjtime"), shared=True),
     "database": Rights(),
     "web": Rights(),
     "cluster": Rights(),
 }
-RULES = Rights(("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True)  # of nft, which loads the firewall's
+RULES = Rights(("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True)  # for nft, which loads the firewall rules
 
 
 def of(program: str) -> Rights:
-    """Return what our ``program`` may do. Raises KeyError for one that has no unit of its own."""
+    """Return the privileges of a node program. Raises KeyError if it has no unit of its own."""
     return _OF[program]

@@ -1,4 +1,4 @@
-"""What the programs of this node read: every program's values, from the data of this run."""
+"""The settings file that the programs on a node read, generated from the settings of this run."""
 
 import json
 from collections.abc import Iterable
@@ -20,52 +20,61 @@ from webha_node.values import checked
 
 
 def files(nodes: Iterable[Node]) -> list[File]:
-    """Return the archive and this node's values. Every step that brings a program places both, whole: each stands alone."""
-    written: dict[str, Any] = {"": f"{HEADER}: the values of its programs on this node"}
-    known = _known({one.name: one.address for one in nodes})
+    """Return the files that the node programs need: the zipapp and this node's settings file.
+
+    Every step that installs a program uploads both files in full, so that each step can run on its own.
+    """
+    content: dict[str, Any] = {"": f"{HEADER}: the values of its programs on this node"}
+    all_values = _known({node.name: node.address for node in nodes})
     for program, module in PROGRAMS.items():
         if program != "backup" or context.settings().backup_target is not None:
-            kind = import_module(module).Values
-            found = {one.name: known.get(f"{program} {one.name}", known.get(one.name)) for one in fields(kind)}
-            written[program] = vars(context.or_stop(checked, kind, found, f"the nodes' values: {program}"))
-    text = json.dumps(written, indent=1, ensure_ascii=True)
+            values_class = import_module(module).Values
+            program_values = {field.name: all_values.get(f"{program} {field.name}", all_values.get(field.name)) for field in fields(values_class)}
+            content[program] = vars(context.or_stop(checked, values_class, program_values, f"the nodes' values: {program}"))
+    text = json.dumps(content, indent=1, ensure_ascii=True)
     return [File(VALUES, f"{text}\n"), File(ARCHIVE, archive())]
 
 
 def _known(addresses: dict[str, str]) -> dict[str, Any]:
-    """Return all values by the names that they have in the programs' own ``Values``; of two that share a name one has its program's before it."""
-    data, timers = context.settings(), context.timers()
-    root = str(data.drupal_root)
+    """Return all settings, keyed by their field names in the programs' ``Values`` classes.
+
+    If two programs use the same field name for different values, the key is prefixed with the program's name.
+    """
+    settings, timers = context.settings(), context.timers()
+    root = str(settings.drupal_root)
     return {
         "name": host.name,
         "nodes": addresses,
         "ready nodes": len(addresses),
-        "cluster": data.cluster_name,
-        "vip": str(data.vip),
-        "volume": data.gluster_volume,
-        "brick": data.gluster_brick,
+        "cluster": settings.cluster_name,
+        "vip": str(settings.vip),
+        "volume": settings.gluster_volume,
+        "brick": settings.gluster_brick,
         "root": root,
         "unit": mount_unit(root),
-        "site": data.server_name,
-        "https": int(data.https != "off"),
-        "page": int(data.status_page),
-        "health_port": int(data.health_port),
+        "site": settings.server_name,
+        "https": int(settings.https != "off"),
+        "page": int(settings.status_page),
+        "health_port": int(settings.health_port),
         "rules": RULES,
-        "database": data.drupal_db,
-        "user": data.drupal_db_user,
+        "database": settings.drupal_db,
+        "user": settings.drupal_db_user,
         "detection": timers.detection,
         "window": max(10.0, 3 * timers.detection),
         "confirm": _confirm(len(addresses), timers.corosync_token),
         "guard patience": timers.guard_patience,
         "ready patience": timers.ready_patience,
         "interval": timers.ready_interval,
-        "point_age": data.backup_max_age if data.backup_target is not None else 0,
-        "limit": data.backup_limit,
-        "log_days": data.galera_binlog_days if data.galera_binlog else 0,
-        "keep": {period: str(number) for period, number in data.backup_keep.items()},
+        "point_age": settings.backup_max_age if settings.backup_target is not None else 0,
+        "limit": settings.backup_limit,
+        "log_days": settings.galera_binlog_days if settings.galera_binlog else 0,
+        "keep": {period: str(number) for period, number in settings.backup_keep.items()},
     }
 
 
-def _confirm(nodes: int, token: int) -> float:
-    """Seconds that a loss must last (``webha_node.reaper``): a minority of three is one node, which waits for nobody's token."""
-    return 0.15 if nodes <= 3 else round(0.3 * token / 1000, 2)  # noqa: PLR2004 (the smallest cluster)
+def _confirm(node_count: int, token_ms: int) -> float:
+    """Return how many seconds a node must stay lost before ``webha_node.reaper`` reports it.
+
+    In a cluster of three, the minority is a single node, which does not wait for another node's Corosync token.
+    """
+    return 0.15 if node_count <= 3 else round(0.3 * token_ms / 1000, 2)  # noqa: PLR2004  # the smallest cluster

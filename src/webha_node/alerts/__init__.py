@@ -1,1 +1,1 @@
-"""Whom the nodes tell of trouble: what is one event, who speaks, what is said, and how it gets there."""
+"""Alerting on the nodes: grouping problems, choosing the sender, and writing and delivering alerts."""

@@ -1,6 +1,6 @@
-"""The ways out: a mail server, a webhook, and the address that is told that the cluster lives. Standard library only.
+"""Delivery channels for alerts: mail, a webhook and a heartbeat URL (standard library only).
 
-The addresses may hold secrets: they are in a file for root alone, and in no sentence of ours.
+The URLs may contain secrets, so they are stored in a file that only root can read and never appear in messages.
 """
 
 import http.client
@@ -21,27 +21,32 @@ from urllib.parse import urlsplit
 from webha_node.alerts.message import Message, as_json, as_mail, one_line
 
 FILE = Path("/etc/webha/alerts.json")
-TIMEOUT = 20.0  # seconds for each answer
-TAKES = 600.0  # seconds for a mail server to take a mail: who gives up before gets it twice (RFC 5321, 4.5.3.2.6)
-MUCH = 1000  # bytes of an answer
-REFUSED = 400  # RFC 5321: from here on not now, or never
+TIMEOUT = 20.0
+TAKES = 600.0  # a client that gives up earlier may deliver the mail twice (RFC 5321, 4.5.3.2.6)
+MUCH = 1000
+REFUSED = 400  # RFC 5321: codes from here on are temporary or permanent failures
 PORTS = {"smtp": 25, "http": 80, "https": 443}
-SUBMISSION = 587  # the port at which mail servers take TLS from clients
+SUBMISSION = 587  # mail servers accept TLS from clients on this port
 
 
 class SendError(Exception):
-    """Why a message did not arrive; ``answered``: the other side was there, and refused this one."""
+    """A failed delivery. ``answered`` is True if the server was reachable but rejected this message."""
 
-    def __init__(self, words: str, *, answered: bool) -> None:
-        """Keep the words on one line."""
-        super().__init__(one_line(words))
+    def __init__(self, reason: str, *, answered: bool) -> None:
+        """Store the reason as a single line."""
+        super().__init__(one_line(reason))
         self.answered = answered
 
 
 @dataclass(frozen=True)
 class Channels:
-    """``mail``: who gets it, from ``sender`` by the server ``relay`` (HOST or HOST:PORT); ``url``: the webhook; ``alive``: the address that
-    is asked every minute. Empty: there is none.
+    """The configured alert destinations. An empty value disables its channel.
+
+    + mail: the recipient's address
+    + sender: the sender's address
+    + relay: the mail server, as HOST or HOST:PORT
+    + url: the webhook
+    + alive: the heartbeat URL, which is requested every minute
     """
 
     cluster: str = ""
@@ -53,48 +58,51 @@ class Channels:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The channels that messages go to."""
+        """The names of the configured channels for alerts: "mail", "url" or both."""
         return tuple(name for name in ("mail", "url") if getattr(self, name))
 
     def send(self, channel: str, message: Message) -> str:
-        """Send ``message``; return what the other side answered. Raises SendError."""
+        """Send ``message`` through one channel and return the server's response. Raises SendError."""
         now = time.time()
         if channel == "mail":
             return _mail(as_mail(message, _address(self.sender), _address(self.mail), now), self.relay)
         body = json.dumps(as_json(message, now)).encode()
-        return _http(urllib.request.Request(self.url, body, {"Content-Type": "application/json"}), self.url)  # noqa: S310 (http or https: checked below)
+        return _http(urllib.request.Request(self.url, body, {"Content-Type": "application/json"}), self.url)  # noqa: S310  # _send_http_request allows only http and https
 
     def knock(self, channel: str) -> None:
-        """Connect, and send nothing. Raises SendError where there is no way."""
+        """Connect to a channel's server without sending anything. Raises SendError if it is unreachable."""
         try:
-            there = urlsplit(f"smtp://{self.relay}" if channel == "mail" else self.url)
-            socket.create_connection((there.hostname, there.port or PORTS.get(there.scheme, 0)), TIMEOUT).close()
+            url_parts = urlsplit(f"smtp://{self.relay}" if channel == "mail" else self.url)
+            socket.create_connection((url_parts.hostname, url_parts.port or PORTS.get(url_parts.scheme, 0)), TIMEOUT).close()
         except (OSError, ValueError) as error:
             raise SendError(_without(f"cannot be reached: {_reason(error)}", self.url), answered=False) from None
 
     def live(self) -> str:
-        """Tell the address ``alive`` that the cluster lives. Raises SendError."""
-        return _http(urllib.request.Request(self.alive), self.alive)  # noqa: S310 (as above)
+        """Request the heartbeat URL to signal that the cluster is alive. Raises SendError."""
+        return _http(urllib.request.Request(self.alive), self.alive)  # noqa: S310  # _send_http_request allows only http and https
 
 
 def read() -> Channels:
-    """Return what is set on this node; nothing where there is no such file, or another one. Raises OSError where it cannot be read."""
+    """Return the channels configured on this node, or no channels if the file does not exist.
+
+    Raises OSError if the file is unreadable or malformed.
+    """
     try:
-        found = json.loads(FILE.read_text(encoding="utf-8"))
-        return Channels(**{name: str(found.get(name) or "") for name in Channels.__dataclass_fields__})
+        config = json.loads(FILE.read_text(encoding="utf-8"))
+        return Channels(**{name: str(config.get(name) or "") for name in Channels.__dataclass_fields__})
     except FileNotFoundError:
         return Channels()
     except (ValueError, AttributeError) as error:
         raise OSError(f"{FILE} is not as a deploy writes it: deploy again") from error
 
 
-def _address(mail: str) -> str:
-    """Return the address with its domain as name servers know it. Raises SendError."""
-    name, _, domain = mail.rpartition("@")
+def _address(address: str) -> str:
+    """Return a mail address with its domain in IDNA encoding. Raises SendError for an invalid domain."""
+    name, _, domain = address.rpartition("@")
     try:
         return f"{name}@{domain.encode('idna').decode()}"
     except UnicodeError as error:
-        raise SendError(f"{mail} has no domain that can exist: {error}", answered=True) from None
+        raise SendError(f"{address} has no domain that can exist: {error}", answered=True) from None
 
 
 def _mail(mail: EmailMessage, relay: str) -> str:
@@ -105,35 +113,38 @@ def _mail(mail: EmailMessage, relay: str) -> str:
             if int(port or PORTS["smtp"]) == SUBMISSION:
                 server.starttls(context=ssl.create_default_context())
                 server.ehlo()
-            sender, to = str(mail["From"]), str(mail["To"])
-            plain = (sender + to).isascii()
-            if not plain and not server.has_extn("smtputf8"):
+            sender, recipient = str(mail["From"]), str(mail["To"])
+            is_ascii = (sender + recipient).isascii()
+            if not is_ascii and not server.has_extn("smtputf8"):
                 raise SendError(
-                    f"the mail server takes no address such as {to}: use one of plain letters", answered=True
+                    f"the mail server takes no address such as {recipient}: use one of plain letters", answered=True
                 )
-            code, words = server.mail(sender, () if plain else ("SMTPUTF8",))  # RFC 6531
+            code, reply = server.mail(sender, () if is_ascii else ("SMTPUTF8",))  # RFC 6531
             if code < REFUSED:
-                code, words = server.rcpt(to)
+                code, reply = server.rcpt(recipient)
             if code < REFUSED:
                 if server.sock is not None:
                     server.sock.settimeout(TAKES)
-                code, words = server.data(mail.as_bytes(policy=SMTP if plain else SMTPUTF8))
+                code, reply = server.data(mail.as_bytes(policy=SMTP if is_ascii else SMTPUTF8))
             if code >= REFUSED:
-                raise SendError(f"the mail server answered {code} {_text(words)}", answered=True)
+                raise SendError(f"the mail server answered {code} {_text(reply)}", answered=True)
     except smtplib.SMTPResponseException as error:
         raise SendError(
             f"the mail server answered {error.smtp_code} {_text(error.smtp_error)}", answered=True
         ) from error
     except (smtplib.SMTPException, OSError, ValueError) as error:
         raise SendError(f"the mail server {relay} cannot be used: {_reason(error)}", answered=False) from error
-    return f"the mail server answered {code} {_text(words)}"
+    return f"the mail server answered {code} {_text(reply)}"
 
 
 class _Stay(urllib.request.HTTPRedirectHandler):
-    """What moved is said, not followed: a POST would arrive as a GET, or somewhere else."""
+    """A handler that reports redirects as errors instead of following them.
+
+    A redirected POST would arrive as a GET, or at another server.
+    """
 
     def redirect_request(self, *_: Any) -> None:
-        """Follow nothing."""
+        """Refuse to follow the redirect."""
 
 
 _OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}), _Stay)
@@ -144,37 +155,37 @@ def _http(request: urllib.request.Request, url: str) -> str:
         raise SendError("the address must begin with http:// or https://", answered=False)
     request.add_header("User-Agent", "pyinfra-webha")
     try:
-        with _OPENER.open(request, timeout=TIMEOUT) as answer:
-            return f"answered {answer.status} {_body(answer, url)}".rstrip()
+        with _OPENER.open(request, timeout=TIMEOUT) as response:
+            return f"answered {response.status} {_body(response, url)}".rstrip()
     except urllib.error.HTTPError as error:
         with error:
-            words = f"answered {error.code} {error.reason} {_body(error, url)}"
-        raise SendError(_without(words, url), answered=True) from None  # its words may hold the address
+            reason = f"answered {error.code} {error.reason} {_body(error, url)}"
+        raise SendError(_without(reason, url), answered=True) from None  # the original error may contain the URL
     except (OSError, http.client.HTTPException, ValueError) as error:
         raise SendError(_without(f"cannot be reached: {_reason(error)}", url), answered=False) from None
 
 
-def _body(answer: IO[bytes], url: str) -> str:
+def _body(response: IO[bytes], url: str) -> str:
     try:
-        return one_line(_without(_text(answer.read(MUCH)), url))
+        return one_line(_without(_text(response.read(MUCH)), url))
     except (OSError, http.client.HTTPException):
         return ""
 
 
-def _without(words: str, url: str) -> str:
-    """Return ``words`` without the address and what may be secret of it."""
+def _without(text: str, url: str) -> str:
+    """Return ``text`` with the URL and its possibly secret parts replaced by an ellipsis."""
     parts = urlsplit(url)
     secrets = [url, f"{parts.path}?{parts.query}", parts.query, parts.path, *parts.path.split("/")]
-    for secret in sorted((one for one in secrets if len(one) >= 6), key=len, reverse=True):  # noqa: PLR2004 (shorter ones are words)
-        words = words.replace(secret, "…")
-    return words
+    for secret in sorted((candidate for candidate in secrets if len(candidate) >= 6), key=len, reverse=True):  # noqa: PLR2004  # shorter parts are ordinary words
+        text = text.replace(secret, "…")
+    return text
 
 
-def _text(words: bytes | str) -> str:
-    return one_line(words.decode("utf-8", "replace") if isinstance(words, bytes) else words)
+def _text(reply: bytes | str) -> str:
+    return one_line(reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply)
 
 
 def _reason(error: Exception) -> str:
-    """Return the system's own words, without their number and what urllib puts around them."""
+    """Return the operating system's error text, without the error number or urllib's wrapping."""
     inner = getattr(error, "reason", error)
     return getattr(inner, "strerror", None) or str(inner)

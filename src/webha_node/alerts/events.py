@@ -1,8 +1,11 @@
-"""What is worth a message, and when. Pure.
+"""Rules that decide which problems cause an alert, and when (pure functions).
 
-The nodes share one memory of what people were told (``Marks``), so any of them goes on where another one stopped. A matter is a node
-that does not serve, whatever else is wrong with it; the site as a whole; or any other problem by itself. Of each one message is sent when it
-begins and one when it is over.
+Problems are grouped by topic (``matter`` in the dataclass fields). A topic is the site as a whole, a node that cannot
+serve (together with all its other problems), or any other single problem. One alert is sent when a topic opens and one
+when it is resolved.
+
+The nodes share a record of the alerts that were sent (``AlertMarks``), so any node can continue where another one
+stopped.
 """
 
 from collections.abc import Iterable, Mapping
@@ -11,59 +14,67 @@ from typing import Any
 
 from webha_node.watch.state import Failover, Problem
 
-SITE = "site"  # the matter of a site that is not served
-# Matter to how often anything was said of it, and whether it is open. The higher number is the newer one.
+SITE = "site"  # the topic for a site that is not served
+# Maps each topic to the number of alerts sent about it and whether it is open. The mark with the higher number is
+# newer.
 Marks = Mapping[str, tuple[int, bool]]
 
 HOUR = 3600.0
-GATHER = 6.0  # seconds in which the consequences of one event come together
-TURN = 45.0  # seconds that each node leaves to the one before it
-CALM = 15.0  # seconds without the problem before it is over, longer for one that comes and goes
-COMES_AND_GOES = 8  # times longer for each end within the last hour
-TOGETHER = 120.0  # seconds that an end waits for that of the others
+GATHER = 6.0  # time to collect the consequences of one event into one alert
+TURN = 45.0  # time that each node gives the previous node to send the alert
+CALM = 15.0  # a problem must be absent this long to count as resolved; longer if it is flapping
+COMES_AND_GOES = 8  # multiplies that time for each resolution within the last hour
+TOGETHER = 120.0  # a recovery message waits this long for other topics to be resolved too
 
-# The codes by which a node does not serve, or the site does not, to the seconds that they must last; and while something is wrong already,
-# when most of what comes is its consequence and passes.
+# Problem codes that mean that the site, or a node, is not serving. Each maps to the seconds that the problem must last
+# before an alert: first normally, then while a node or the site is already reported down. In that case most new
+# problems are consequences that pass.
 OF_THE_SITE = {"no-quorum": (25.0, 25.0), "site-down": (20.0, 20.0)}
 OF_A_NODE = {
     "node-away": (8.0, 8.0),
-    "node-left": (600.0, 600.0),  # in order: a reboot, for example
+    "node-left": (600.0, 600.0),  # a clean shutdown, such as a reboot
     "database-disk": (10.0, 10.0),
     "database": (30.0, 120.0),
     "volume": (30.0, 120.0),
     "web-server": (30.0, 120.0),
     "readiness": (120.0, 300.0),
 }
-AWAY = ("node-away", "node-left")  # codes that are about another node than the one that tells
-OWN_VIEW = (*AWAY, *OF_THE_SITE)  # problems that each node sees for itself
+AWAY = ("node-away", "node-left")  # problems of a node other than the one that reports them
+OWN_VIEW = (*AWAY, *OF_THE_SITE)  # problems that each node determines for itself
 OTHERS = {
     "disk-full": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "brick-away": (60.0, 300.0),
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR, HOUR),
-    "gluster-heal": (1800.0, 1800.0),  # seconds of a cluster that is whole
+    "gluster-heal": (1800.0, 1800.0),  # counted only while the cluster is otherwise healthy
     "node-silent": (300.0, 900.0),
     "address-restless": (25.0, 25.0),
-    "address-shared": (45.0, 120.0),  # two looks: one may see the address move
-    "maintenance": (25.0, 25.0),  # after webha_node.alerts.work.FORGOTTEN
+    "address-shared": (45.0, 120.0),  # two checks, because one may see the address while it moves
+    "maintenance": (25.0, 25.0),  # starts after the limit for maintenance mode in the silence module
     "backup-none": (86400.0, 86400.0),
 }
 ORDINARY = (600.0, 600.0)
 PATIENCE = {**OF_THE_SITE, **OF_A_NODE, **OTHERS}
-# Whoever sees them.
+# Problems of the whole cluster: each is one topic, whichever node reports it.
 OF_ALL = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
     *("node-silent", "address-restless", "address-shared", "maintenance"),
 )
-SEEN_BY_EACH = ("brick-away",)  # one matter, too; but on a node that does not serve it is a part of that
+SEEN_BY_EACH = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 
 
 @dataclass(frozen=True)
 class Report:
-    """What one node says of itself to the others: its ``problems``; whether it ``holds`` the virtual IP and is ``ready`` to serve, None: unknown; ``work``:
-    why nobody is to be called for it, empty for no reason; ``marks``: what it knows people were told; ``failovers``: the last that it knows of;
-    ``beat``: another number each minute.
+    """The status that one node publishes to the other nodes.
+
+    + problems: the node's current problems
+    + holds: whether the node has the virtual IP
+    + ready: whether the node is ready to serve; None if unknown
+    + work: the reason why alerts about this node are suppressed, or empty
+    + marks: the alerts that the node knows to have been sent
+    + failovers: the latest failovers that the node knows of
+    + beat: a counter that changes every minute
     """
 
     problems: tuple[Problem, ...] = ()
@@ -77,10 +88,14 @@ class Report:
 
 @dataclass(frozen=True)
 class View:
-    """The cluster as the node ``name`` sees it; ``nodes``: all there are, in order; ``reports``: of those that are members, its own among them.
+    """The cluster as one node sees it.
 
-    ``resting``: nodes in standby; ``work``: why nobody is to be called at all; ``outside``: this node is in no majority, and the site is
-    served by others.
+    + name: the name of that node
+    + nodes: the names of all nodes, in order
+    + reports: the reports of the current members, including the node's own
+    + resting: the nodes in standby
+    + work: the reason why all alerts are suppressed, or empty
+    + outside: whether this node has no quorum while other nodes serve the site
     """
 
     name: str
@@ -92,19 +107,19 @@ class View:
 
     @property
     def holder(self) -> str | None:
-        """The node that has the virtual IP, as far as is known."""
+        """The node that has the virtual IP, or None if no report says so."""
         return next((name for name in self.nodes if name in self.reports and self.reports[name].holds), None)
 
     @property
     def turn(self) -> int:
-        """How many nodes speak before this one: the holder does first."""
-        row = sorted((name for name in self.nodes if name in self.reports), key=lambda name: name != self.holder)
-        return row.index(self.name)
+        """The number of nodes that get to send an alert before this one. The active node goes first."""
+        sender_order = sorted((name for name in self.nodes if name in self.reports), key=lambda name: name != self.holder)
+        return sender_order.index(self.name)
 
 
 @dataclass(frozen=True)
 class Trouble:
-    """A ``problem`` of the ``matter``, as ``node`` told it."""
+    """A problem, together with its topic (``matter``) and the node that reported it."""
 
     matter: str
     node: str
@@ -113,7 +128,13 @@ class Trouble:
 
 @dataclass(frozen=True)
 class News:
-    """What is to be said: matters that ``begin`` and ``end``; ``troubles``: of those that begin or were told; ``marks``: what is told once this is."""
+    """The content of the next alert.
+
+    + begin: the topics that have opened
+    + end: the topics that have been resolved
+    + troubles: the issues of the new topics and of those that are still open
+    + marks: the alert marks that take effect once the alert is sent
+    """
 
     begin: tuple[str, ...]
     end: tuple[str, ...]
@@ -121,36 +142,39 @@ class News:
     marks: Marks
 
 
-def marks_of(told: Mapping[str, Iterable[Any]]) -> dict[str, tuple[int, bool]]:
-    """Read marks from JSON. Raises ValueError, TypeError, AttributeError for anything else."""
-    return {str(matter): (int(number), bool(is_open)) for matter, (number, is_open) in told.items()}
+def marks_of(raw_marks: Mapping[str, Iterable[Any]]) -> dict[str, tuple[int, bool]]:
+    """Convert alert marks read from JSON. Raises ValueError, TypeError or AttributeError if invalid."""
+    return {str(topic): (int(number), bool(is_open)) for topic, (number, is_open) in raw_marks.items()}
 
 
 def merged(*all_marks: Marks) -> dict[str, tuple[int, bool]]:
-    """Return the newest of each matter."""
-    found: dict[str, tuple[int, bool]] = {}
+    """Merge several sets of alert marks, keeping the newest mark for each topic."""
+    newest: dict[str, tuple[int, bool]] = {}
     for marks in all_marks:
-        for matter, mark in marks.items():
-            found[matter] = max(found.get(matter, (0, False)), mark)
-    return found
+        for topic, mark in marks.items():
+            newest[topic] = max(newest.get(topic, (0, False)), mark)
+    return newest
 
 
-def covered(marks: Marks, by: Marks) -> bool:
-    """Whether people were told all of ``marks`` already, or something newer."""
-    return all(by.get(matter, (0, False)) >= mark for matter, mark in marks.items())
+def covered(marks: Marks, sent_marks: Marks) -> bool:
+    """Return True if ``sent_marks`` has an equal or newer mark for every topic in ``marks``."""
+    return all(sent_marks.get(topic, (0, False)) >= mark for topic, mark in marks.items())
 
 
 def troubles(view: View) -> list[Trouble]:
-    """Return what is wrong, by matter. Who is away, and whether there is a majority, each node sees for itself."""
-    found: dict[tuple[str, str, str], Trouble] = {}
+    """Return the cluster's current problems, each with its topic and without duplicates.
+
+    For missing nodes, quorum and the site's availability, only this node's own report counts.
+    """
+    issues: dict[tuple[str, str, str], Trouble] = {}
     for node, report in view.reports.items():
-        for one in report.problems:
-            matter = _matter(node, one)
-            own = one.code in OWN_VIEW
-            if (own and node != view.name) or (matter in view.resting) or (matter == node and report.work):
+        for problem in report.problems:
+            topic = _matter(node, problem)
+            is_local_view = problem.code in OWN_VIEW
+            if (is_local_view and node != view.name) or (topic in view.resting) or (topic == node and report.work):
                 continue
-            found.setdefault((matter, one.code, one.about), Trouble(matter, node, one))
-    return list(found.values())
+            issues.setdefault((topic, problem.code, problem.about), Trouble(topic, node, problem))
+    return list(issues.values())
 
 
 def _matter(node: str, problem: Problem) -> str:
@@ -160,92 +184,100 @@ def _matter(node: str, problem: Problem) -> str:
         return problem.about
     if problem.code in OF_A_NODE:
         return node
-    where = "" if problem.code in (*OF_ALL, *SEEN_BY_EACH) else node
-    return " ".join(filter(None, (problem.code, problem.about, where)))
+    node_suffix = "" if problem.code in (*OF_ALL, *SEEN_BY_EACH) else node
+    return " ".join(filter(None, (problem.code, problem.about, node_suffix)))
 
 
 class Editor:
-    """What one node would say."""
+    """The state with which one node decides when to send an alert and what to include."""
 
     def __init__(self) -> None:
-        """Nothing was seen yet."""
-        # Until when nobody was to be called; the site's state explained what a node lacked; the cluster was not whole.
+        """Start with no problems seen."""
+        # The last time at which alerts were suppressed, a site outage explained the nodes' problems, and the cluster
+        # was degraded, respectively.
         self._quiet = self._explained = self._restless = float("-inf")
-        self._calm: dict[str, float] = {}  # matter that is open to since when it has no trouble
-        self._ends: dict[str, list[float]] = {}  # when people were told that it is over, by any node
-        self._done: dict[str, float] = {}  # matter that was over for long enough to since when it is
-        self._due: dict[str, float] = {}  # matter to since when the first node would have told of it
-        self._seen: dict[Problem, float] = {}  # since when, by this node's clock: another one's may be wrong
+        self._calm: dict[str, float] = {}  # open topic to the time since which it has had no problem
+        self._ends: dict[str, list[float]] = {}  # topic to the times at which any node announced its resolution
+        self._done: dict[str, float] = {}  # topic to the time since which it has counted as resolved
+        self._due: dict[str, float] = {}  # topic to the time at which the first node should have sent its alert
+        self._seen: dict[Problem, float] = {}  # by this node's clock, because another node's may be wrong
         self._before: Marks = {}
 
     def news(self, view: View, marks: Marks, now: float) -> News | None:
-        """Return what is to be said now, None: nothing; ``marks``: what people were told."""
-        found = troubles(view)
-        self._seen = {one.problem: self._seen.get(one.problem, now) for one in found}
-        large = {SITE, *view.nodes}
-        serving = {one.matter for one in found if one.matter in large}
-        open_ = {matter for matter, (_, is_open) in marks.items() if is_open}
-        for matter, mark in marks.items():
-            if not mark[1] and mark > self._before.get(matter, mark):
-                self._ends.setdefault(matter, []).append(now)
+        """Return the alert that this node should send now, or None.
+
+        ``marks`` records the alerts that have been sent so far.
+        """
+        issues = troubles(view)
+        self._seen = {issue.problem: self._seen.get(issue.problem, now) for issue in issues}
+        major_topics = {SITE, *view.nodes}
+        outage_topics = {issue.matter for issue in issues if issue.matter in major_topics}
+        open_topics = {topic for topic, (_, is_open) in marks.items() if is_open}
+        for topic, mark in marks.items():
+            if not mark[1] and mark > self._before.get(topic, mark):
+                self._ends.setdefault(topic, []).append(now)
         self._before = dict(marks)
         if view.work or view.outside:
             self._quiet, self._calm, self._due = now, {}, {}
             return None
-        if serving or open_ & large or len(view.reports) < len(view.nodes):
+        if outage_topics or open_topics & major_topics or len(view.reports) < len(view.nodes):
             self._restless = now
-        begin = self._begin(view, found, open_, now)
-        if SITE in open_ or any(one.problem.code == "no-quorum" for one in found):
-            self._explained = now  # whatever a node lacks then is a part of it, and of the recovery
-        end = self._end(view, found, open_, now)
-        # The turns count from here: what was held back is due on all nodes at the same moment, however old it is.
-        self._due = {matter: self._due.get(matter, now) for matter in (*begin, *end)}
+        opened = self._begin(view, issues, open_topics, now)
+        if SITE in open_topics or any(issue.problem.code == "no-quorum" for issue in issues):
+            self._explained = now  # a node's problems are then part of the outage or of the recovery
+        resolved = self._end(view, issues, open_topics, now)
+        # Turns are counted from here, so that an alert that was held back becomes due on all nodes at the same moment,
+        # however old its problem is.
+        self._due = {topic: self._due.get(topic, now) for topic in (*opened, *resolved)}
         if not self._due or now < min(self._due.values()) + TURN * view.turn:
             return None
-        if begin:  # what is seen of nodes by now stands in the message, so it is told
-            begin = (*begin, *sorted(serving - open_ - set(begin)))
-        marked = {matter: (marks.get(matter, (0, False))[0] + 1, matter not in end) for matter in (*begin, *end)}
-        shown = {*begin, *open_} - {*end}  # what is too young to be told may pass
-        return News(begin, end, tuple(one for one in found if one.matter in shown), marked)
+        if opened:  # the message lists all current node outages, so mark them as sent too
+            opened = (*opened, *sorted(outage_topics - open_topics - set(opened)))
+        new_marks = {topic: (marks.get(topic, (0, False))[0] + 1, topic not in resolved) for topic in (*opened, *resolved)}
+        shown_topics = {*opened, *open_topics} - {*resolved}  # omit problems too recent for an alert; they may pass
+        return News(opened, resolved, tuple(issue for issue in issues if issue.matter in shown_topics), new_marks)
 
-    def _begin(self, view: View, found: Iterable[Trouble], open_: set[str], now: float) -> tuple[str, ...]:
-        """Return the matters that begin, once the first of them has waited for the others."""
-        large = {SITE, *view.nodes}
-        busy = bool(open_ & large)
-        covers = {one.matter for one in found if one.matter in large} | (open_ & large)
-        ripe: dict[str, float] = {}
-        for one in found:
-            code, a_part = one.problem.code, one.matter not in large and one.problem.code not in OF_ALL
-            if one.matter in open_ or (a_part and one.node in covers) or (SITE in open_ and code not in OF_THE_SITE):
+    def _begin(self, view: View, issues: Iterable[Trouble], open_topics: set[str], now: float) -> tuple[str, ...]:
+        """Return the topics that are due for an alert, once the first has waited for related ones."""
+        major_topics = {SITE, *view.nodes}
+        outage_open = bool(open_topics & major_topics)
+        outage_topics = {issue.matter for issue in issues if issue.matter in major_topics} | (open_topics & major_topics)
+        due_times: dict[str, float] = {}
+        for issue in issues:
+            code, belongs_to_node = issue.problem.code, issue.matter not in major_topics and issue.problem.code not in OF_ALL
+            if issue.matter in open_topics or (belongs_to_node and issue.node in outage_topics) or (SITE in open_topics and code not in OF_THE_SITE):
                 continue
-            since = max(self._seen[one.problem], self._quiet)
+            since = max(self._seen[issue.problem], self._quiet)
             if code not in OF_THE_SITE:
                 since = max(since, self._restless if code == "gluster-heal" else self._explained)
-            at = since + PATIENCE.get(code, ORDINARY)[busy]
-            ripe[one.matter] = min(ripe.get(one.matter, float("inf")), at)
-        if not ripe or min(ripe.values()) + GATHER > now:
+            due_at = since + PATIENCE.get(code, ORDINARY)[outage_open]
+            due_times[issue.matter] = min(due_times.get(issue.matter, float("inf")), due_at)
+        if not due_times or min(due_times.values()) + GATHER > now:
             return ()
-        return tuple(matter for matter, at in ripe.items() if at <= now)
+        return tuple(topic for topic, due_at in due_times.items() if due_at <= now)
 
-    def _end(self, view: View, found: Iterable[Trouble], open_: set[str], now: float) -> tuple[str, ...]:
-        """Return the matters that are over: of nodes and the site all at once, or those that have waited for the others long enough."""
-        troubled = {one.matter for one in found}
-        # A node that has just started is not well before it says so itself.
+    def _end(self, view: View, issues: Iterable[Trouble], open_topics: set[str], now: float) -> tuple[str, ...]:
+        """Return the topics to announce as resolved.
+
+        Node and site topics are announced together, unless a resolved topic has waited too long for the others.
+        """
+        troubled = {issue.matter for issue in issues}
+        # A node that has just started counts as healthy only once it reports that it is ready.
         troubled |= {name for name in view.nodes if name not in view.reports or not view.reports[name].ready}
-        # Nor is what it had besides, only because it says nothing.
+        # A node's other problems are not resolved merely because the node has stopped reporting.
         troubled |= {
-            one for one in open_ if one.rpartition(" ")[2] in view.nodes and one.rpartition(" ")[2] not in view.reports
+            topic for topic in open_topics if topic.rpartition(" ")[2] in view.nodes and topic.rpartition(" ")[2] not in view.reports
         }
-        self._calm = {matter: self._calm.get(matter, now) for matter in open_ - troubled}
-        over = {matter for matter, since in self._calm.items() if now - since >= self._patience(matter, now)}
-        self._done = {matter: self._done.get(matter, now) for matter in over}
-        longest = max((now - since for since in self._done.values()), default=0.0) + CALM
-        waits = open_ & {SITE, *view.nodes} - over
-        if not over or longest < (TOGETHER if waits else CALM):
+        self._calm = {topic: self._calm.get(topic, now) for topic in open_topics - troubled}
+        resolved = {topic for topic, since in self._calm.items() if now - since >= self._patience(topic, now)}
+        self._done = {topic: self._done.get(topic, now) for topic in resolved}
+        longest_wait = max((now - since for since in self._done.values()), default=0.0) + CALM
+        unresolved_outages = open_topics & {SITE, *view.nodes} - resolved
+        if not resolved or longest_wait < (TOGETHER if unresolved_outages else CALM):
             return ()
-        return tuple(sorted(over))
+        return tuple(sorted(resolved))
 
-    def _patience(self, matter: str, now: float) -> float:
-        """Return how long a matter must be over: longer for one that comes and goes."""
-        ends = self._ends[matter] = [one for one in self._ends.get(matter, []) if now - one < HOUR]
-        return min(HOUR / 2, CALM * float(COMES_AND_GOES ** len(ends)))
+    def _patience(self, topic: str, now: float) -> float:
+        """Return how many seconds a topic must be clear to count as resolved; more if it is flapping."""
+        recent_resolutions = self._ends[topic] = [resolved_at for resolved_at in self._ends.get(topic, []) if now - resolved_at < HOUR]
+        return min(HOUR / 2, CALM * float(COMES_AND_GOES ** len(recent_resolutions)))

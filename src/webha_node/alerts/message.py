@@ -1,4 +1,7 @@
-"""What a message says: for a person, and as JSON. Pure. Whatever text comes in stays text."""
+"""Formatting of alert messages as text, JSON and mail (pure functions).
+
+Text from outside is always treated as plain text.
+"""
 
 import time
 from collections.abc import Iterable, Mapping
@@ -11,15 +14,20 @@ from typing import Any
 from webha_node.alerts.events import AWAY, OF_A_NODE, SITE, Marks, News, Trouble, View
 
 FORMAT = 1
-LATE = 120.0  # seconds after which a message says that it comes late
-LONGEST = 300  # characters of one text
+LATE = 120.0  # a message sent later than this says that it was delayed
+LONGEST = 300  # limit for a single line of text
 
 
 @dataclass(frozen=True)
 class Message:
-    """``kind``: problem, over or test; ``at``: when it was so, seconds of the epoch; ``node``: who says it; ``marks``: what is told with it.
+    """An alert that is ready to be sent.
 
-    ``alone``: it was written without a majority, and how often people had been told of this node by then; None: with one.
+    + kind: "problem", "over" or "test"
+    + at: when the described state was observed, in seconds since the epoch
+    + node: the node that sends the alert
+    + marks: the alert marks that take effect once the message is delivered
+    + alone: None if the node had quorum when it wrote the message; otherwise the number of alerts that had been sent
+      about this node by then
     """
 
     id: str
@@ -35,20 +43,20 @@ class Message:
 
 
 def one_line(text: str) -> str:
-    """Return ``text`` on one line that ends somewhere, without characters that control anything."""
-    plain = " ".join("".join(one if one.isprintable() else " " for one in text).split())
+    """Return ``text`` as a single line of limited length, without control characters."""
+    plain = " ".join("".join(char if char.isprintable() else " " for char in text).split())
     return plain if len(plain) <= LONGEST else f"{plain[: LONGEST - 1]}…"
 
 
 def survives(view: View) -> bool:
-    """Whether the site survives the loss of another node."""
-    fit = [name for name, one in view.reports.items() if one.ready and name not in view.resting]
-    return len(fit) > 2 and len(view.reports) - 1 > len(view.nodes) / 2  # noqa: PLR2004 (of two databases none outlives the other)
+    """Return True if the site would survive the loss of one more node."""
+    ready_nodes = [name for name, report in view.reports.items() if report.ready and name not in view.resting]
+    return len(ready_nodes) > 2 and len(view.reports) - 1 > len(view.nodes) / 2  # noqa: PLR2004  # with two Galera nodes, neither survives the loss of the other
 
 
-def outlook(view: View, troubles: Iterable[Trouble]) -> str:
-    """Say what the state means for the site."""
-    codes = {one.problem.code for one in troubles if one.matter == SITE}
+def outlook(view: View, issues: Iterable[Trouble]) -> str:
+    """Describe whether the site is served and whether it would survive another failure."""
+    codes = {issue.problem.code for issue in issues if issue.matter == SITE}
     if "no-quorum" in codes:
         return (
             f"The site is not served. So it looks from {view.name}, which has lost the majority. "
@@ -56,72 +64,75 @@ def outlook(view: View, troubles: Iterable[Trouble]) -> str:
         )
     if codes:
         return "The site is not served."
-    by = f" by {view.holder}" if view.holder else ""
-    return f"The site is served{by}. " + (
+    served_by = f" by {view.holder}" if view.holder else ""
+    return f"The site is served{served_by}. " + (
         "It survives the loss of another node." if survives(view) else "One more failure ends it."
     )
 
 
 def written(
-    news: News, view: View, cluster: str, now: float, *, before: Mapping[str, str], alone: int | None = None
+    update: News, view: View, cluster: str, now: float, *, before: Mapping[str, str], alone: int | None = None
 ) -> Message:
-    """Put ``news`` into words; ``before``: what was wrong with the matters that are over; ``alone``: as in :class:`Message`."""
-    begins = [_headline(matter, news.troubles) for matter in _weighty(news.begin)]
-    ends = [_ended(matter, view, before) for matter in _weighty(news.end)]
-    means = outlook(view, news.troubles)
-    left = [one for one in news.troubles if one.matter not in news.begin]
-    heads = begins + ends
-    lines = [*(heads if len(heads) > 1 else []), "", means]  # one is the subject
-    for title, listed in (("", [one for one in news.troubles if one.matter in news.begin]), ("Still so:", left)):
-        if listed:
+    """Build the alert message for ``update``.
+
+    ``previous_texts`` maps each resolved topic to the text of its last problem. For ``alone``, see :class:`Message`.
+    """
+    opened_lines = [_headline(topic, update.troubles) for topic in _weighty(update.begin)]
+    resolved_lines = [_ended(topic, view, before) for topic in _weighty(update.end)]
+    impact = outlook(view, update.troubles)
+    ongoing = [issue for issue in update.troubles if issue.matter not in update.begin]
+    headlines = opened_lines + resolved_lines
+    lines = [*(headlines if len(headlines) > 1 else []), "", impact]  # a single headline appears only in the subject
+    for title, issues in (("", [issue for issue in update.troubles if issue.matter in update.begin]), ("Still so:", ongoing)):
+        if issues:
             lines += ["", title] if title else [""]
-            lines += [line for one in listed for line in _described(one)]
+            lines += [line for issue in issues for line in _described(issue)]
     lines += ["", f"{view.name}, {_when(now)}. More: pyinfra inventory.py tasks/status.py"]
     return Message(
         id=f"{view.name}-{now:.0f}",
-        kind="problem" if news.begin else "over",
+        kind="problem" if update.begin else "over",
         at=now,
         cluster=cluster,
         node=view.name,
-        summary=one_line("; ".join(heads)),
+        summary=one_line("; ".join(headlines)),
         text="\n".join(lines).strip(),
-        problems=tuple({"node": one.node, **asdict(one.problem)} for one in news.troubles),
-        marks=news.marks,
+        problems=tuple({"node": issue.node, **asdict(issue.problem)} for issue in update.troubles),
+        marks=update.marks,
         alone=alone,
     )
 
 
-def _weighty(matters: Iterable[str]) -> list[str]:
-    return sorted(matters, key=lambda matter: (matter != SITE, matter))
+def _weighty(topics: Iterable[str]) -> list[str]:
+    return sorted(topics, key=lambda topic: (topic != SITE, topic))
 
 
-def _headline(matter: str, troubles: Iterable[Trouble]) -> str:
-    own = [one for one in troubles if one.matter == matter]
-    if matter == SITE:
+def _headline(topic: str, issues: Iterable[Trouble]) -> str:
+    topic_issues = [issue for issue in issues if issue.matter == topic]
+    if topic == SITE:
         return "the site is not served"
-    if any(one.problem.code in AWAY for one in own):
-        return f"{matter} is off or not reached"
-    if any(one.problem.code in OF_A_NODE for one in own):
-        first = min(own, key=lambda one: one.problem.since)  # the full disk, not the database that it has stopped
-        return f"{matter} does not serve ({one_line(first.problem.text)})"
-    return one_line(f"{own[0].node}: {own[0].problem.text}")
+    if any(issue.problem.code in AWAY for issue in topic_issues):
+        return f"{topic} is off or not reached"
+    if any(issue.problem.code in OF_A_NODE for issue in topic_issues):
+        first = min(topic_issues, key=lambda issue: issue.problem.since)  # name the cause: the full disk, not the database that it stopped
+        return f"{topic} does not serve ({one_line(first.problem.text)})"
+    return one_line(f"{topic_issues[0].node}: {topic_issues[0].problem.text}")
 
 
-def _ended(matter: str, view: View, before: Mapping[str, str]) -> str:
-    if matter == SITE:
+def _ended(topic: str, view: View, previous_texts: Mapping[str, str]) -> str:
+    if topic == SITE:
         return "the site is served again"
-    return f"{matter} is well again" if matter in view.nodes else f"over: {before.get(matter, matter)}"
+    return f"{topic} is well again" if topic in view.nodes else f"over: {previous_texts.get(topic, topic)}"
 
 
-def _described(one: Trouble) -> list[str]:
+def _described(issue: Trouble) -> list[str]:
     return [
-        one_line(f"- {one.node}: {one.problem.text}, since {_when(one.problem.since)}"),
-        f"  {one_line(one.problem.help)}",
+        one_line(f"- {issue.node}: {issue.problem.text}, since {_when(issue.problem.since)}"),
+        f"  {one_line(issue.problem.help)}",
     ]
 
 
-def _when(moment: float) -> str:
-    return time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(moment))
+def _when(timestamp: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(timestamp))
 
 
 def _late(message: Message, now: float) -> str:
@@ -131,7 +142,7 @@ def _late(message: Message, now: float) -> str:
 
 
 def as_json(message: Message, now: float) -> dict[str, Any]:
-    """Return what a webhook gets; ``text`` is all of it for a person."""
+    """Return the JSON payload for a webhook. Its ``text`` field holds the full readable message."""
     return {
         "format": FORMAT,
         "id": message.id,
@@ -145,13 +156,13 @@ def as_json(message: Message, now: float) -> dict[str, Any]:
     }
 
 
-def as_mail(message: Message, sender: str, to: str, now: float) -> EmailMessage:
-    """Return the same as a mail."""
+def as_mail(message: Message, sender: str, recipient: str, now: float) -> EmailMessage:
+    """Return the message as an email."""
     mail = EmailMessage()
     mail["Subject"] = one_line(f"[{message.cluster}] {message.summary}")
-    mail["From"], mail["To"] = sender, to
+    mail["From"], mail["To"] = sender, recipient
     mail["Date"] = format_datetime(datetime.fromtimestamp(message.at, UTC))
     mail["Message-ID"] = f"<{message.id}@{message.cluster}.webha>"
-    mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: nobody's "out of office" answers
-    mail.set_content(_late(message, now) + message.text + "\n", cte="quoted-printable")  # not every server takes 8 bits
+    mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: prevents out-of-office replies
+    mail.set_content(_late(message, now) + message.text + "\n", cte="quoted-printable")  # not every server accepts 8-bit mail
     return mail

@@ -1,4 +1,7 @@
-"""Messages on their way. What cannot be sent waits, on disk too, and is sent later with the time at which it was true."""
+"""The queue of outgoing alerts.
+
+A message that cannot be delivered is kept, also on disk, and is sent later with its original time.
+"""
 
 import json
 import threading
@@ -13,14 +16,18 @@ from webha_node.alerts.events import Marks, covered, marks_of, merged
 from webha_node.alerts.message import Message
 
 FILE = Path("/var/lib/webha/alerts")
-MOST = 100  # messages that wait; then the oldest goes
-AGAIN = (15.0, 30.0, 60.0, 120.0, 300.0)  # seconds between two attempts
-DAY = 86400.0  # seconds for which a channel gets what another one has taken
+MOST = 100  # beyond this, the oldest message is dropped
+AGAIN = (15.0, 30.0, 60.0, 120.0, 300.0)
+DAY = 86400.0  # a channel stops retrying after this time if another one has delivered the message
 
 
 @dataclass(frozen=True)
 class Waiting:
-    """A message, and the channels ``to`` which it has not gone; ``arrived``: by another one it has."""
+    """A message in the outbox.
+
+    + to: the channels that have not delivered the message yet
+    + arrived: whether another channel has already delivered it
+    """
 
     message: Message
     to: tuple[str, ...]
@@ -28,131 +35,137 @@ class Waiting:
 
 
 class Outbox:
-    """``send`` (channel, message) returns what was answered, or raises SendError; ``hear`` returns what the nodes know people were told.
+    """A persistent queue that delivers alerts and retries on failure.
 
-    ``known``: what people were told, by any node, also before this one's last boot.
+    ``send(channel, message)`` returns the server's response or raises SendError. ``read_peer_marks()`` returns the
+    alerts that the nodes know to have been sent. The attribute ``sent_marks`` records the alerts sent by any node, and
+    survives a reboot.
     """
 
-    def __init__(self, name: str, send: Callable[[str, Message], str], hear: Callable[[], Marks]) -> None:
-        """Take up what a program before this one left."""
-        self.name, self.send, self.hear = name, send, hear
+    def __init__(self, name: str, send: Callable[[str, Message], str], read_peer_marks: Callable[[], Marks]) -> None:
+        """Load the queue that the previous process left on disk."""
+        self.name, self.send, self.hear = name, send, read_peer_marks
         self.known, self._waiting = _kept()
         self._lock = threading.RLock()
         self._news: dict[str, threading.Event] = {}
 
     def start(self, channels: Iterable[str]) -> None:
-        """Send in a thread for each channel: one that hangs delays no other."""
+        """Start one sender thread per channel, so that a hanging channel does not delay the others."""
         for channel in channels:
             self._news[channel] = threading.Event()
             threading.Thread(target=self._work, args=(channel,), daemon=True).start()
 
     def put(self, message: Message, channels: Iterable[str]) -> None:
-        """Take a message."""
+        """Queue a message for the given channels and wake up the sender threads."""
         with self._lock:
             self._waiting.append(Waiting(message, tuple(channels)))
             for dropped in self._waiting[:-MOST]:
                 print(f"dropped, as {MOST} newer ones wait: {dropped.message.summary}", flush=True)
             self._waiting = self._waiting[-MOST:]
             self._keep()
-        for news in self._news.values():
-            news.set()
+        for wakeup in self._news.values():
+            wakeup.set()
 
     def learn(self, marks: Marks) -> None:
-        """Take in what people were told."""
+        """Add ``marks`` to the record of the alerts that have been sent."""
         with self._lock:
-            if (new := merged(self.known, marks)) != self.known:
-                self.known = new
+            if (combined := merged(self.known, marks)) != self.known:
+                self.known = combined
                 self._keep()
 
     def marks(self) -> Marks:
-        """Return what people will have been told once all has arrived."""
+        """Return the alert marks as they will be once all queued messages are delivered."""
         with self._lock:
-            # What a node without a majority could not say is none of it, once the others have told of that node.
-            on_their_way = (one for one in self._waiting if one.arrived or not self._outdated(one.message))
-            return merged(self.known, *(one.message.marks for one in on_their_way))
+            # Skip a message written without quorum once the other nodes have sent an alert about this node.
+            pending = (queued for queued in self._waiting if queued.arrived or not self._outdated(queued.message))
+            return merged(self.known, *(queued.message.marks for queued in pending))
 
     def attempt(self, channel: str) -> bool:
-        """Send what waits for ``channel``, the oldest first; return whether nothing waits any more."""
+        """Send the messages queued for ``channel``, oldest first, and return True if none remain."""
         with self._lock:
-            listed = [one.message.id for one in self._waiting if channel in one.to]
-        for identity in listed:
-            if not self._attempt(channel, identity):
+            message_ids = [queued.message.id for queued in self._waiting if channel in queued.to]
+        for message_id in message_ids:
+            if not self._attempt(channel, message_id):
                 break
         with self._lock:
-            return not any(channel in one.to for one in self._waiting)
+            return not any(channel in queued.to for queued in self._waiting)
 
-    def _attempt(self, channel: str, identity: str) -> bool:
-        """Return whether the channel is there for the next one."""
-        heard = self.hear()
-        with self._lock:  # the other channel may have sent it just now
-            self.learn(heard)
-            one = next((one for one in self._waiting if one.message.id == identity), None)
-            if one is None or channel not in one.to:
+    def _attempt(self, channel: str, message_id: str) -> bool:
+        """Try to deliver one queued message, and return False if the channel is unreachable."""
+        peer_marks = self.hear()
+        with self._lock:  # the other channel may have just delivered it
+            self.learn(peer_marks)
+            queued = next((queued for queued in self._waiting if queued.message.id == message_id), None)
+            if queued is None or channel not in queued.to:
                 return True
-            if not one.arrived and self._outdated(one.message):
-                self._change(identity, None)
+            if not queued.arrived and self._outdated(queued.message):
+                self._change(message_id, None)
                 return True
         try:
-            said = self.send(channel, one.message)
+            response = self.send(channel, queued.message)
         except SendError as error:
-            print(f"not sent by {channel}: {error}: {one.message.summary}", flush=True)
-            if one.arrived and time.time() - one.message.at > DAY:
-                self._change(identity, channel)
+            print(f"not sent by {channel}: {error}: {queued.message.summary}", flush=True)
+            if queued.arrived and time.time() - queued.message.at > DAY:
+                self._change(message_id, channel)
             return error.answered
-        print(f"sent by {channel} ({said}): {one.message.summary}", flush=True)
+        print(f"sent by {channel} ({response}): {queued.message.summary}", flush=True)
         with self._lock:
-            self._change(identity, channel)
-            self.learn(one.message.marks)
+            self._change(message_id, channel)
+            self.learn(queued.message.marks)
         return True
 
     def _outdated(self, message: Message) -> bool:
-        """Whether another node has told it; or this node was alone then, and the others had the majority and told of it."""
-        seen = self.known.get(self.name, (0, False))[0]
+        """Return True if another node's alert has made the message unnecessary.
+
+        Either the same alert was already sent, or this node wrote the message without quorum and the other nodes have
+        since sent an alert about this node.
+        """
+        alerts_about_node = self.known.get(self.name, (0, False))[0]
         return bool(message.marks) and (
-            covered(message.marks, self.known) or (message.alone is not None and seen > message.alone)
+            covered(message.marks, self.known) or (message.alone is not None and alerts_about_node > message.alone)
         )
 
-    def _change(self, identity: str, channel: str | None) -> None:
-        """Note that a message went to ``channel``; with None it goes nowhere any more."""
+    def _change(self, message_id: str, channel: str | None) -> None:
+        """Mark a message as delivered through ``channel``, or drop it entirely if ``channel`` is None."""
         with self._lock:
-            left = []
-            for one in self._waiting:
-                if one.message.id != identity:
-                    left.append(one)
-                elif channel is not None and (to := tuple(other for other in one.to if other != channel)):
-                    left.append(replace(one, to=to, arrived=True))
-            self._waiting = left
+            remaining = []
+            for queued in self._waiting:
+                if queued.message.id != message_id:
+                    remaining.append(queued)
+                elif channel is not None and (open_channels := tuple(other for other in queued.to if other != channel)):
+                    remaining.append(replace(queued, to=open_channels, arrived=True))
+            self._waiting = remaining
             self._keep()
 
     def _work(self, channel: str) -> None:
-        failures, news = 0, self._news[channel]
+        failures, wakeup = 0, self._news[channel]
         while True:
             failures = 0 if self.attempt(channel) else failures + 1
-            news.wait(AGAIN[min(failures, len(AGAIN)) - 1] if failures else None)
-            news.clear()
+            wakeup.wait(AGAIN[min(failures, len(AGAIN)) - 1] if failures else None)
+            wakeup.clear()
 
     def _keep(self) -> None:
-        """Write down what waits; a node whose disk is full goes on without."""
+        """Write the queue and the sent marks to disk. If the disk is full, log that and carry on."""
         try:
             FILE.parent.mkdir(parents=True, exist_ok=True)
-            content = {"told": self.known, "waiting": [asdict(one) for one in self._waiting]}
+            content = {"told": self.known, "waiting": [asdict(queued) for queued in self._waiting]}
             files.replace(FILE, json.dumps(content), 0o600)
         except OSError as error:
             print(f"what waits to be sent is not on disk: {error}", flush=True)
 
 
 def _kept() -> tuple[Marks, list[Waiting]]:
-    """Return what was written down: all of it, or nothing where it is not as we write it."""
+    """Return the sent marks and the queue from disk, both empty if the file is missing or malformed."""
     try:
-        found = json.loads(FILE.read_text())
-        waiting = [
+        content = json.loads(FILE.read_text())
+        queue = [
             Waiting(
-                Message(**{**one["message"], "marks": marks_of(one["message"]["marks"])}),
-                tuple(one["to"]),
-                bool(one["arrived"]),
+                Message(**{**entry["message"], "marks": marks_of(entry["message"]["marks"])}),
+                tuple(entry["to"]),
+                bool(entry["arrived"]),
             )
-            for one in found["waiting"]
+            for entry in content["waiting"]
         ]
-        return marks_of(found["told"]), waiting
+        return marks_of(content["told"]), queue
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return {}, []

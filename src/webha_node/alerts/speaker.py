@@ -1,4 +1,4 @@
-"""One node's part in telling people: it hears the others, decides, and hands messages on."""
+"""One node's part in alerting: reading the other nodes' reports, selecting alerts and queuing them."""
 
 import threading
 import time
@@ -14,30 +14,36 @@ from webha_node.alerts.peers import Peers
 from webha_node.reach import connects
 from webha_node.watch.state import Problem
 
-ALIVE = 60.0  # seconds between two signs of life
+ALIVE = 60.0
 
 
 class Speaker:
-    """The speaker of the node ``name`` among ``nodes``, name to address; ``vip``: where the site is."""
+    """The alert sender of the node ``name``.
+
+    ``nodes`` maps all node names to their addresses, and ``vip`` is the site's virtual IP.
+    """
 
     def __init__(self, name: str, nodes: Mapping[str, str], vip: str) -> None:
-        """Nothing was heard yet."""
+        """Start with no reports received and no channels configured."""
         self.name, self.nodes, self.vip = name, nodes, vip
         self.peers, self.editor, self.channels = Peers(), Editor(), Channels()
-        self.reports: dict[str, Report] = {}  # of the other members
-        self._words: dict[str, str] = {}  # matter to what was wrong
-        self._unread = ""  # why the addresses could not be read
-        self._among_others = False  # in a majority, and knows what it has told
+        self.reports: dict[str, Report] = {}  # reports of the other members
+        self._words: dict[str, str] = {}  # topic to the text of its last problem
+        self._unread = ""  # why the channel configuration could not be read
+        self._among_others = False  # this node has quorum and knows which alerts the others sent
         self.outbox = Outbox(name, self._send, self._told)
 
     def start(self) -> None:
-        """Begin to send what waits, and signs of life."""
+        """Start the threads that send queued alerts and heartbeats."""
         self._read_channels()
         self.outbox.start(("mail", "url"))
         threading.Thread(target=self._live, daemon=True).start()
 
     def _read_channels(self) -> None:
-        """Take what is set now, which a deploy may have changed; what was set before where that cannot be read."""
+        """Reload the channel configuration, which a deploy may have changed.
+
+        If the file is unreadable, the previous configuration stays in effect.
+        """
         try:
             self.channels, self._unread = channels.read(), ""
         except OSError as error:
@@ -47,79 +53,85 @@ class Speaker:
 
     def _send(self, channel: str, message: Message) -> str:
         if message.alone is not None and not self._among_others and not address.held(self.vip):
-            # A network that returns is there before the cluster, and before the news that the others have told of this node.
+            # After an outage, the network is back before the cluster is, and so before this node can learn that the
+            # others have already sent an alert about it.
             self.channels.knock(channel)
-            if self._others_serve() or self._others_serve():  # the first may meet the kernel's last failed ARP
+            if self._others_serve() or self._others_serve():  # the first try may hit the kernel's cached ARP failure
                 raise SendError("others serve, and may have told it", answered=True)
-        return self.channels.send(channel, message)  # those of now
+        return self.channels.send(channel, message)  # uses the current configuration
 
     def _told(self) -> Marks:
-        return merged(*(one.marks for one in self.peers.hear().values()))
+        return merged(*(report.marks for report in self.peers.hear().values()))
 
     def hear(self, members: Iterable[str]) -> dict[str, Report]:
-        """Return what the other members say of themselves."""
-        heard, there = self.peers.hear(), {*members} - {self.name}
-        self.outbox.learn(merged(*(one.marks for one in heard.values())))
-        self.reports = {name: one for name, one in heard.items() if name in there}
+        """Read and return the other members' reports, and note which alerts have been sent."""
+        all_reports, other_members = self.peers.hear(), {*members} - {self.name}
+        self.outbox.learn(merged(*(report.marks for report in all_reports.values())))
+        self.reports = {name: report for name, report in all_reports.items() if name in other_members}
         return self.reports
 
     def speak(
-        self, problems: Iterable[Problem], own: Report, *, quorate: bool, now: float, resting: Iterable[str] = ()
+        self, problems: Iterable[Problem], own_report: Report, *, quorate: bool, now: float, resting: Iterable[str] = ()
     ) -> View:
-        """Tell the others of this node, whose ``own`` state has no problems yet, and people what is news. Return the cluster as it is seen.
+        """Publish this node's report, queue any alert that is due, and return the view of the cluster.
 
-        ``resting``: nodes that are out of service.
+        ``own_report`` is this node's state without its problems, which are passed in ``problems``. ``resting`` names
+        the nodes in standby.
         """
         self._among_others = quorate and bool(self.reports)
-        listed = tuple(problems)
-        maintained = next((now - one.since for one in listed if one.code == "maintenance"), 0.0)
-        why = work.reason(maintained)
+        current_problems = tuple(problems)
+        maintenance_seconds = next((now - problem.since for problem in current_problems if problem.code == "maintenance"), 0.0)
+        silence_reason = work.reason(maintenance_seconds)
         marks = self.outbox.known
-        others = tuple(one for one in listed if one.code not in OWN_VIEW)
-        self.peers.tell(Report(others, own.holds, own.ready, why, marks, own.failovers))
+        shared_problems = tuple(problem for problem in current_problems if problem.code not in OWN_VIEW)
+        self.peers.tell(Report(shared_problems, own_report.holds, own_report.ready, silence_reason, marks, own_report.failovers))
         self._read_channels()
         view = View(
             name=self.name,
             nodes=tuple(self.nodes),
-            reports={**self.reports, self.name: Report(listed, own.holds, own.ready, "", marks)},
+            reports={**self.reports, self.name: Report(current_problems, own_report.holds, own_report.ready, "", marks)},
             resting=frozenset(resting),
-            work=why,
-            outside=not quorate and not own.holds and self._others_serve(),
+            work=silence_reason,
+            outside=not quorate and not own_report.holds and self._others_serve(),
         )
         if not self.channels.names:
             return view
-        news = self.editor.news(view, self.outbox.marks(), now)
-        if news is not None:
+        update = self.editor.news(view, self.outbox.marks(), now)
+        if update is not None:
             alone = None if quorate else marks.get(self.name, (0, False))[0]
             self.outbox.put(
-                written(news, view, self.channels.cluster, now, before=self._words, alone=alone), self.channels.names
+                written(update, view, self.channels.cluster, now, before=self._words, alone=alone), self.channels.names
             )
-        for one in troubles(view):
-            self._words[one.matter] = one_line(f"{one.node}: {one.problem.text}")
+        for issue in troubles(view):
+            self._words[issue.matter] = one_line(f"{issue.node}: {issue.problem.text}")
         return view
 
     def _others_serve(self) -> bool:
-        """Whether there is a majority without this node, which then speaks: the site answers, or only the link to its holder is broken.
+        """Return True if the other nodes have quorum without this node, and will therefore send the alerts.
 
-        Galera passes messages on over a third node. So one that gives no answer here, and is in the database's component, lives.
+        That is so if the site answers, or if only the link to the active node is broken. Galera relays messages through
+        a third node, so a node that is unreachable from here but still in the Galera component is alive.
         """
         if connects(self.vip, 80, 2):
             return True
         findings = readiness.noted()
         if findings is None or findings.galera.get("wsrep_cluster_size") != str(len(self.nodes)):
             return False
-        return {connects(there, 80, 2) for name, there in self.nodes.items() if name != self.name} == {True, None}
+        return {connects(node_address, 80, 2) for name, node_address in self.nodes.items() if name != self.name} == {True, None}
 
     def _live(self) -> None:
-        """Say every minute that the cluster lives, as long as the virtual IP is here: silence tells of what no node can tell."""
-        quiet = False
+        """Send a heartbeat every minute while this node has the virtual IP.
+
+        A missing heartbeat reveals the failures that no node can report.
+        """
+        error_logged = False
         while True:
             if self.channels.alive and address.held(self.vip):
                 try:
                     self.channels.live()
-                    quiet = False
+                    error_logged = False
                 except SendError as error:
-                    if not quiet:
+                    if not error_logged:
                         print(f"no sign of life was sent: alert_alive_url {error}", flush=True)
-                    quiet = True
+                    error_logged = True
             time.sleep(ALIVE)

@@ -1,4 +1,7 @@
-"""A test message from this node by every way that is set: ``node.pyz alert``. Prints JSON: channel to whether it arrived, and what was answered."""
+"""The program ``node.pyz alert``, which sends a test message through every configured channel.
+
+It prints JSON that maps each channel to whether the message was delivered and to the server's response.
+"""
 
 import json
 import sys
@@ -12,34 +15,34 @@ from webha_node.alerts.message import Message
 
 @dataclass(frozen=True)
 class Values:
-    """This node's name."""
+    """The program's only setting: this node's name."""
 
     name: str
 
 
 def main(values: Values) -> None:
-    """Send it. Ends with 1 and a sentence where this node does not know whom to tell."""
+    """Send the test message. Exit with status 1 and an error if this node has no channel configured."""
     try:
-        found = channels.read()
+        configured = channels.read()
     except OSError as error:
         sys.exit(f"refused: {error}")
-    if not found.names:
+    if not configured.names:
         sys.exit("refused: no mail address and no webhook is set on this node: run tasks/watch.py")
     now = time.time()
     message = Message(
         id=f"{values.name}-{now:.0f}-test",
         kind="test",
         at=now,
-        cluster=found.cluster,
+        cluster=configured.cluster,
         node=values.name,
         summary=f"test message from {values.name}",
         text=f"Nothing is wrong. {values.name} can tell you when something is.",
     )
-    print(json.dumps({name: _sent(found, name, message) for name in found.names}))
+    print(json.dumps({name: _sent(configured, name, message) for name in configured.names}))
 
 
-def _sent(found: channels.Channels, name: str, message: Message) -> tuple[bool, str]:
+def _sent(configured: channels.Channels, channel: str, message: Message) -> tuple[bool, str]:
     try:
-        return True, found.send(name, message)
+        return True, configured.send(channel, message)
     except SendError as error:
         return False, str(error)

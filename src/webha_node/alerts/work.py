@@ -1,22 +1,25 @@
-"""Why nobody is to be called now: a person is at work on the cluster, or this node has just begun."""
+"""Suppression of alerts while an administrator works on the cluster or this node has just booted."""
 
 import time
 
 from webha_node import lock, maintenance
 from webha_node.backup.watch import up
 
-LONGEST = 3600.0  # seconds for a run; the lock of one that was killed stays, and must not silence anybody for ever
-FORGOTTEN = 4 * 3600.0  # the same for maintenance mode
-BEGUN = 120.0  # seconds after a boot in which services start
+LONGEST = 3600.0  # a killed pyinfra run leaves its lock behind, which must not silence alerts forever
+FORGOTTEN = 4 * 3600.0  # maintenance mode may have been left on by mistake
+BEGUN = 120.0  # time for services to start after a boot
 
 
-def reason(maintained: float = 0.0) -> str:
-    """Return it, empty for none; ``maintained``: for how many seconds maintenance mode is on."""
-    if maintained < FORGOTTEN and maintenance.on():
+def reason(maintenance_seconds: float = 0.0) -> str:
+    """Return the reason why alerts are suppressed now, or "" if they are not.
+
+    ``maintenance_seconds`` is how long maintenance mode has been on.
+    """
+    if maintenance_seconds < FORGOTTEN and maintenance.on():
         return "maintenance mode"
     if up() < BEGUN:
         return "this node has just started"
     try:
         return "a run" if lock.holder() and 0 <= time.time() - lock.LOCK.lstat().st_mtime < LONGEST else ""
-    except OSError:  # gone meanwhile, or it cannot be read
+    except OSError:  # the lock was removed meanwhile or is unreadable
         return ""

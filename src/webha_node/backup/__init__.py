@@ -1,6 +1,7 @@
-"""Restore points: database and files of one moment in a restic repository, and back.
+"""Backup and restore of the database and the files, as restore points in a restic repository.
 
-On all nodes the same program is started by the same timer. The one that gets the lock on the volume makes the point (not the virtual IP's
-holder, where another node can); the others stand by: the holder keeps its pages outside for the moment, and where the one that works dies
-the next one takes over.
+The same timer starts the same program on every node. The node that gets the lock on the volume creates the restore
+point. The active node (the one with the virtual IP) leaves this to another node if one can do it. The other nodes stand
+by: the active node pauses page requests while the snapshot is taken, and if the working node dies, the next one takes
+over.
 """

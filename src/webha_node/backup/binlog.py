@@ -1,7 +1,9 @@
-"""This node's binary logs, saved every few minutes, so that a restore point that was made here can go on to a given second.
+"""Backup of this node's binary logs every few minutes, for point-in-time recovery.
 
-Every node keeps and saves its own (``galera_binlog``): what one log calls a transaction another one does not, and a node that got a full copy of
-the database begins anew. A point says after which byte of which log it is, and how that log begins.
+Every node keeps and saves its own logs (``galera_binlog``), because the logs of different nodes identify the same
+transaction differently, and a node starts new logs after a full state transfer. A restore point can therefore be rolled
+forward only with the logs of the node that created it. It records the log's name, the byte offset and a fingerprint of
+the log's start.
 """
 
 import os
@@ -15,53 +17,57 @@ from webha_node.backup.gather import PLACE, logs_folder, query
 from webha_node.backup.repository import BackupError, Point
 from webha_node.backup.watch import Values
 
-BASE = "webha-bin"  # the logs' name, in MariaDB's folder
+BASE = "webha-bin"  # base name of the logs in MariaDB's data directory
 LOGS = PLACE / "logs"
-ROTATED = 16 << 20  # bytes: a larger log that is being written is ended first, as that one is copied each time
-WAITED = 150.0  # seconds for the other nodes, which do the same
+ROTATED = 16 << 20  # a larger active log is rotated first, because the active log is copied every time
+WAITED = 150.0  # the other nodes save their logs at the same time
 
 
 def attend(values: Values) -> None:
-    """Save this node's; what the timer is for. While a point is made, tried or brought back nothing is saved."""
+    """Save this node's binary logs, unless a backup, drill or restore is holding the lock."""
     with suppress(watch.OccupiedError), watch.alone(values, WAITED):
         save(values)
 
 
 def save(values: Values) -> None:
-    """Save them, under the lock; what came of it is remembered on the volume. Raises BackupError."""
-    known = record.state(values.folder).get("logs", {})
-    at = time.time()
+    """Save this node's binary logs and record the outcome on the volume.
+
+    The caller must hold the backup lock. Raises BackupError if the logs cannot be saved.
+    """
+    log_states = record.state(values.folder).get("logs", {})
+    started_at = time.time()
     try:
-        _save(values, at)
+        _save(values, started_at)
     except (BackupError, OSError) as error:
-        before = known.get(values.name, {}).get("at", 0.0)
-        record.remember(values.folder, logs={**known, values.name: {"at": before, "why": str(error)}})
+        last_success = log_states.get(values.name, {}).get("at", 0.0)
+        record.remember(values.folder, logs={**log_states, values.name: {"at": last_success, "why": str(error)}})
         raise
-    record.remember(values.folder, logs={**known, values.name: {"at": at, "why": ""}})
+    record.remember(values.folder, logs={**log_states, values.name: {"at": started_at, "why": ""}})
 
 
-def _save(values: Values, at: float) -> None:
+def _save(values: Values, started_at: float) -> None:
     repository.unlocked()
-    # Every SELECT waits then, also one of no table (sql/sql_parse.cc, SQLCOM_SELECT): all that was committed before is in the logs.
+    # With wsrep_sync_wait, even a SELECT without a table waits (sql/sql_parse.cc, SQLCOM_SELECT). After it, everything
+    # that was committed earlier is in the logs.
     if query("SET SESSION wsrep_sync_wait=1; SELECT @@log_bin").strip() != "1":
         raise BackupError("MariaDB on this node keeps no binary logs: set galera_binlog and run tasks/galera.py")
     staged(LOGS)
-    repository.saved(LOGS, values.cluster, (repository.LOG_TAG, f"node={values.name}"), at, values.limit)
+    repository.saved(LOGS, values.cluster, (repository.LOG_TAG, f"node={values.name}"), started_at, values.limit)
 
 
 def staged(folder: Path) -> None:
-    """Have the logs as they are now in ``folder``."""
-    names = _logs()
-    if names[-1][1] > ROTATED:
+    """Make ``folder`` a copy of the binary logs as they are now."""
+    logs = _logs()
+    if logs[-1][1] > ROTATED:
         query("FLUSH LOCAL BINARY LOGS")
-        names = _logs()
+        logs = _logs()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for path in folder.iterdir():
-        if path.name not in {name for name, _ in names}:
+        if path.name not in {name for name, _ in logs}:
             path.unlink()
-    for name, _ in names[:-1]:
+    for name, _ in logs[:-1]:
         _linked(logs_folder() / name, folder / name)
-    name, size = names[-1]
+    name, size = logs[-1]
     (folder / name).unlink(missing_ok=True)
     with (logs_folder() / name).open("rb") as log, (folder / name).open("wb") as copy:
         copy.write(log.read(size))
@@ -73,16 +79,19 @@ def _logs() -> list[tuple[str, int]]:
 
 
 def _linked(log: Path, copy: Path) -> None:
-    """Have the same file there: one that MariaDB removes meanwhile stays until it is saved."""
+    """Hard-link or copy a log, so that it stays available even if MariaDB purges it meanwhile."""
     if copy.exists() and copy.samefile(log):
         return
     copy.unlink(missing_ok=True)
     try:
         os.link(log, copy)
-    except OSError:  # on another disk
+    except OSError:  # on another file system
         shutil.copy2(log, copy)
 
 
 def saved_logs(cluster: str, node: str) -> list[Point]:
-    """Return what is saved of that node's logs, the oldest first: each has all that was committed there before its ``when``."""
-    return [one for one in repository.points(cluster, repository.LOG_TAG) if f"node={node}" in one.tags]
+    """Return the snapshots of a node's binary logs, oldest first.
+
+    Each snapshot contains everything that was committed on that node before its ``timestamp``.
+    """
+    return [snapshot for snapshot in repository.points(cluster, repository.LOG_TAG) if f"node={node}" in snapshot.tags]

@@ -1,8 +1,9 @@
-"""The gate of this node's pages: shut, no request comes in; then those that are inside are waited for.
+"""The page gate, which briefly pauses requests to the site on this node.
 
-Every request of the site goes through the gate and is inside until it ends (``templates/site/gate.part``): two locks of flock(2), which go
-with whoever holds them, so that nothing stays shut for a process that has died. A page waits one and a half seconds at a shut gate, then
-it goes in all the same.
+Closing the gate blocks new requests and then waits for the running ones. Every request passes the gate and counts as
+inside until it ends (``templates/site/gate.part``). The gate consists of two flock(2) locks, which are released when
+their process dies, so a crash cannot leave it closed. A request waits at most 1.5 seconds at a closed gate and then
+proceeds anyway.
 """
 
 import fcntl
@@ -12,49 +13,52 @@ from typing import IO
 
 from webha_node import files
 
-NOTES = Path("/run/webha")  # tmpfiles.d makes both at boot
+NOTES = Path("/run/webha")  # tmpfiles.d creates both lock files at boot
 GATE, INSIDE = NOTES / "pages.gate", NOTES / "pages.inside"
-_STEP = 0.005  # seconds
+_STEP = 0.005
 
 
 class Gate:
-    """The gate while it is shut. ``since``: when, by the clock that only goes forward."""
+    """The page gate while it is closed. ``closed_at`` is a time on the monotonic clock."""
 
     def __init__(self, gate: IO[str], inside: IO[str]) -> None:
         self._files = gate, inside
         self.since = time.monotonic()
 
     def open(self) -> float:
-        """Open it; return for how many seconds it was shut."""
+        """Reopen the gate and return how many seconds it was closed."""
         for file in reversed(self._files):
             file.close()
         return time.monotonic() - self.since
 
 
-def shut(seconds: float) -> Gate | None:
-    """Shut the gate and wait until nobody is inside; None, and open again: somebody still was after so many ``seconds``."""
+def shut(timeout: float) -> Gate | None:
+    """Close the gate and wait for all running requests to finish.
+
+    If a request is still running after ``timeout`` seconds, reopen the gate and return None.
+    """
     gate, inside = _opened(GATE), _opened(INSIDE)
-    shut = Gate(gate, inside)
+    closed_gate = Gate(gate, inside)
     for file in (gate, inside):
-        if not _taken(file, shut.since + seconds):
-            shut.open()
+        if not _taken(file, closed_gate.since + timeout):
+            closed_gate.open()
             return None
-    return shut
+    return closed_gate
 
 
 def _opened(path: Path) -> IO[str]:
-    files.readable_folder(path.parent)  # a page that cannot open the gate goes past it
+    files.readable_folder(path.parent)  # a request that cannot open the lock file bypasses the gate
     path.touch()
-    path.chmod(0o644)  # pages open it, whatever this program's umask is
+    path.chmod(0o644)  # PHP must be able to open it, regardless of this program's umask
     return path.open()
 
 
-def _taken(file: IO[str], end: float) -> bool:
+def _taken(file: IO[str], deadline: float) -> bool:
     while True:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            if time.monotonic() > end:
+            if time.monotonic() > deadline:
                 return False
             time.sleep(_STEP)
         else:

@@ -1,7 +1,8 @@
-"""What a restore point is made of, gathered in a folder of this node's own disk: the database, the volume, and what makes the machine ours.
+"""Staging of a restore point on the local disk: the database, the volume and the node's configuration.
 
-The volume is read where its brick lies, which is whole (asked of Gluster before and after) and does not cost the pages a round trip a file.
-All of it is copied first; in the moment in which no page runs, only what changed since in the folders that are written at all.
+The volume is read from the local brick, which avoids a network round trip per file that would slow down pages. Gluster
+is queried before and afterwards to confirm that the brick is up to date. Everything is copied once in advance. While
+page requests are paused, only the later changes in the directories that the site writes to are copied.
 """
 
 import json
@@ -27,9 +28,9 @@ from webha_node.sql import client
 
 PLACE = Path("/var/lib/webha/backup")
 STAGE = PLACE / "point"
-KNOWN = PLACE / "known.json"  # the checksums of the last point's files
-# Of the volume, in no point and left alone by a restore: Gluster's own, what is only for a moment, and the databases of releases that were left
-# (they are for rollback, on this cluster).
+KNOWN = PLACE / "known.json"  # checksums of the files in the last restore point
+# Paths on the volume that are neither backed up nor touched by a restore: Gluster's internal files, temporary state,
+# and the database dumps of previous releases (which serve a rollback on this cluster only).
 APART = (
     "/.glusterfs",
     "/.glusterfs-anonymous-inode-*",
@@ -41,7 +42,7 @@ APART = (
     "/.webha-releases/.lock",
 )
 EXCLUDED = (*APART, ".webha-files")
-# Where in the binary logs the dump is, as a comment: its snapshot knows it, and nothing is locked for that.
+# Write the binary log position into the dump as a comment. The dump's snapshot provides it, so nothing is locked.
 _WITH_PLACE = ("--master-data=2",)
 _PLACED = re.compile(rb"^-- CHANGE MASTER TO MASTER_LOG_FILE='([^']+)', MASTER_LOG_POS=(\d+);", re.MULTILINE)
 _BEGUN = b"\nCREATE TABLE "
@@ -55,36 +56,45 @@ _COPIED = ("/etc/webha/node.json", "/etc/corosync/corosync.conf", "/etc/hosts")
 
 
 def _left(folder: str) -> tuple[str, ...]:
-    """Return what of a folder that pages write is not in a point."""
+    """Return the patterns to exclude from a directory that the site writes to ("" is the docroot)."""
     return (".webha-files",) if folder else EXCLUDED
 
 
 def query(statement: str) -> str:
-    """Return what MariaDB of this node answers. Raises BackupError."""
-    done = run(*client(), "-e", statement, seconds=60)
-    if done.returncode != 0:
-        raise OwnError(f"MariaDB on this node does not answer: {done.stderr.strip()}")
-    return done.stdout
+    """Run an SQL statement on the local MariaDB and return its output. Raises BackupError on failure."""
+    result = run(*client(), "-e", statement, seconds=60)
+    if result.returncode != 0:
+        raise OwnError(f"MariaDB on this node does not answer: {result.stderr.strip()}")
+    return result.stdout
 
 
 def logs_folder() -> Path:
-    """Return the folder in which MariaDB has its binary logs, where it keeps any."""
+    """Return the directory of MariaDB's binary logs, which must be enabled."""
     return Path(query("SELECT @@log_bin_basename").strip()).parent
 
 
-def rsync(wrong: str, *words: str, given: bytes = b"", live: bool = False) -> None:
-    """Copy files with their owners, modes and times. Where that fails, raise BackupError: what is ``wrong``, and rsync's last words.
+def rsync(error_prefix: str, *args: str, stdin: bytes = b"", live: bool = False) -> None:
+    """Copy files with rsync, preserving owners, modes and times.
 
-    ``live``: files may go while it copies.
+    ``live`` tolerates source files that vanish during the copy. On failure, raise BackupError with ``error_prefix`` and
+    the end of rsync's standard error.
     """
-    done = subprocess.run(("rsync", "-a", "--numeric-ids", *words), input=given, capture_output=True, check=False)
-    if done.returncode not in ((0, 24) if live else (0,)):  # 24: files went meanwhile
-        raise BackupError(f"{wrong}: {done.stderr.decode('utf-8', 'replace').strip()[-400:]}")
+    result = subprocess.run(("rsync", "-a", "--numeric-ids", *args), input=stdin, capture_output=True, check=False)
+    if result.returncode not in ((0, 24) if live else (0,)):  # 24: source files vanished
+        raise BackupError(f"{error_prefix}: {result.stderr.decode('utf-8', 'replace').strip()[-400:]}")
 
 
 @dataclass
 class Gathering:
-    """From ``brick``, the one that ``node`` has of ``volume``, and the ``database``; ``root`` is where the volume is mounted."""
+    """The local directory in which a restore point is assembled, and the sources of its data.
+
+    + root: the mount point of the volume
+    + brick: the path of this node's brick
+    + volume: the name of the Gluster volume
+    + database: the name of the site's database
+    + node: this node's name
+    + stage: the staging directory
+    """
 
     root: Path
     brick: Path
@@ -97,80 +107,89 @@ class Gathering:
     _seen: dict[str, dict[bytes, bytes]] = field(default_factory=dict, init=False)
 
     def before(self) -> None:
-        """Copy the volume, whatever happens to it meanwhile. Raises BackupError where this node cannot."""
+        """Copy the volume in advance, while the site may still change it.
+
+        Raises BackupError if this node cannot make the backup.
+        """
         self.stage.mkdir(parents=True, exist_ok=True)
         PLACE.chmod(0o700)
         self.abandoned()
         self._room()
         self._logs = query("SELECT @@log_bin").strip() == "1"
         self.healed()
-        before = {folder: listed(self.brick / folder, _left(folder)) for folder in self._written()}
+        brick_listings = {folder: listed(self.brick / folder, _left(folder)) for folder in self._written()}
         tree = self.stage / record.FILES
         tree.mkdir(exist_ok=True)
-        left = (f"--exclude={one}" for one in EXCLUDED)
-        self._rsynced("--delete", "--delete-excluded", *left, f"{self.brick}/", f"{tree}/")
-        # What came and went meanwhile may be in the copy alone.
-        copies = {folder: listed(tree / folder) for folder in before}
-        self._seen = {folder: dict.fromkeys(copies[folder], b"") | before[folder] for folder in before}
+        exclude_options = (f"--exclude={pattern}" for pattern in EXCLUDED)
+        self._rsynced("--delete", "--delete-excluded", *exclude_options, f"{self.brick}/", f"{tree}/")
+        # A file that was created and deleted during the copy may exist only in the copy.
+        copy_listings = {folder: listed(tree / folder) for folder in brick_listings}
+        self._seen = {folder: dict.fromkeys(copy_listings[folder], b"") | brick_listings[folder] for folder in brick_listings}
 
     def take_snapshot(self) -> None:
-        """Take what changed since, and the database's snapshot: in the moment. Done again, after :meth:`abandoned`, it takes them again."""
+        """Start the database dump and copy the files changed since the last copy.
+
+        This runs while page requests are paused. It can be repeated after :meth:`discard_dump`.
+        """
         query("SET SESSION wsrep_sync_wait=1; SELECT COUNT(*) FROM information_schema.schemata")
         dump = self.stage / record.DUMP
         dump.touch(mode=0o600)
         with dump.open("wb") as file:
-            words = dumping(self.database, *(_WITH_PLACE if self._logs else ()))
-            self._dumping = subprocess.Popen(words, stdout=file, stderr=subprocess.PIPE)
-        for folder, before in list(self._seen.items()):
-            self._again(folder, before)
+            command = dumping(self.database, *(_WITH_PLACE if self._logs else ()))
+            self._dumping = subprocess.Popen(command, stdout=file, stderr=subprocess.PIPE)
+        for folder, previous_listing in list(self._seen.items()):
+            self._again(folder, previous_listing)
         self._begun(dump)
 
-    def after(self, cluster: str, when: float, why: str) -> record.Record:
-        """Wait for the dump, gather what is of the machine, and write down what all of it is."""
+    def after(self, cluster: str, timestamp: float, inconsistency: str) -> record.Record:
+        """Wait for the dump, collect the node's configuration, and write and return the metadata."""
         if self._dumping is None:
             raise BackupError("no dump was begun")
-        _, said = self._dumping.communicate()
+        _, stderr = self._dumping.communicate()
         if self._dumping.returncode != 0:
             raise BackupError(
-                f"the database {self.database} could not be dumped: {said.decode('utf-8', 'replace').strip()}"
+                f"the database {self.database} could not be dumped: {stderr.decode('utf-8', 'replace').strip()}"
             )
         self._dumping = None
         self.healed()
         machine = self.stage / record.MACHINE
         machine.mkdir(exist_ok=True)
-        for name, words in _MACHINE.items():
-            (machine / name).write_text(run(*words, seconds=30).stdout)
+        for name, command in _MACHINE.items():
+            (machine / name).write_text(run(*command, seconds=30).stdout)
         for path in map(Path, _COPIED):
             with suppress(OSError):
                 (machine / path.name).write_bytes(path.read_bytes())
-        found = record.sums(self.stage / record.FILES, self._known())
-        files.replace(KNOWN, json.dumps(found))
-        (self.stage / record.SUMS).write_text(record.listed(found), errors="surrogateescape")
+        checksums = record.sums(self.stage / record.FILES, self._known())
+        files.replace(KNOWN, json.dumps(checksums))
+        (self.stage / record.SUMS).write_text(record.listed(checksums), errors="surrogateescape")
         dump = self.stage / record.DUMP
-        made = query(
+        charset_and_collation = query(
             f"SELECT default_character_set_name, default_collation_name FROM information_schema.schemata WHERE schema_name='{self.database}'"
         ).split()
-        written = record.Record(
-            when=when,
+        backup_record = record.Record(
+            when=timestamp,
             node=self.node,
-            why=why,
+            why=inconsistency,
             cluster=cluster,
             database=self.database,
             root=str(self.root),
             app=self._known_app(),
             rows=record.rows(dump),
-            files=len(found),
-            size=dump.stat().st_size + sum(one[0] for one in found.values()),
+            files=len(checksums),
+            size=dump.stat().st_size + sum(entry[0] for entry in checksums.values()),
             versions={"mariadb": query("SELECT VERSION()").strip()},
             **self._place(dump),
-            charset=made[0],
-            collation=made[1],
+            charset=charset_and_collation[0],
+            collation=charset_and_collation[1],
         )
-        record.write(self.stage, written)
-        return written
+        record.write(self.stage, backup_record)
+        return backup_record
 
     def abandoned(self) -> None:
-        """End the dump that was begun, and have it gone: to make a large file empty takes longer than a moment has."""
+        """Stop a running dump and delete its file.
+
+        The file is deleted now because truncating a large file would take longer than the next pause may last.
+        """
         if self._dumping is not None:
             self._dumping.kill()
             self._dumping.communicate()
@@ -178,16 +197,19 @@ class Gathering:
         (self.stage / record.DUMP).unlink(missing_ok=True)
 
     def healed(self) -> None:
-        """Wait until no brick owes a file to one that is there. Raises BackupError where that does not come."""
+        """Wait until no connected brick has heals pending. Raises BackupError on timeout."""
         healing.wait(self.volume, f"{self.node}:{self.brick}", self._lacking)
 
     def _lacking(self) -> str:
-        """Return why the brick is not what the volume shows, or nothing."""
-        missing = [one for one in self._written() if (self.root / one).is_dir() and not (self.brick / one).is_dir()]
+        """Name a writable directory that is on the volume but not on the local brick, or return ""."""
+        missing = [folder for folder in self._written() if (self.root / folder).is_dir() and not (self.brick / folder).is_dir()]
         return f"{self.brick / missing[0]} is on the volume, but not on this node's brick" if missing else ""
 
     def release(self) -> tuple[str | None, str]:
-        """Return which release runs, and what of a change of it is under way, empty: nothing is. Of code that is lost, why."""
+        """Return the running release and the phase of an unfinished release change ("" if there is none).
+
+        If the site's code is missing, the error message takes the place of the release.
+        """
         try:
             entry = journal.read(self.root)
             return layout.running(self.root), entry.phase if entry is not None and entry.unfinished else ""
@@ -195,12 +217,15 @@ class Gathering:
             return str(error), ""
 
     def _written(self) -> list[str]:
-        """Return the folders that pages write: what all releases share; of code at the top that is all that may be."""
+        """Return the directories that the site writes to, which are those shared by all releases.
+
+        If the code is at the top of the volume, the site may write anywhere; "" stands for the whole docroot.
+        """
         try:
-            its = self._app()
-        except layout.LayoutError:  # its code is lost: what is left of it is what a point can have
+            app = self._app()
+        except layout.LayoutError:  # the code is missing: back up whatever is left
             return [""]
-        return ["sites"] if its is apps.DRUPAL else [its.shared] if its.tables else [its.shared, ""]
+        return ["sites"] if app is apps.DRUPAL else [app.shared] if app.tables else [app.shared, ""]
 
     def _app(self) -> apps.App:
         return layout.app(layout.code_folder(self.root, layout.running(self.root)))
@@ -211,27 +236,30 @@ class Gathering:
         except layout.LayoutError:
             return apps.PHP.name
 
-    def _again(self, folder: str, before: Mapping[bytes, bytes]) -> None:
-        """Copy what is not as it was ``before`` the last copy: in the moment there is no time to compare all of it with the copy."""
-        source, target = self.brick / folder, self.stage / record.FILES / folder
-        now = listed(source, _left(folder))
-        gone, changed = difference(before, now)
-        for path in gone:
-            old = target / os.fsdecode(path)
-            if old.is_dir() and not old.is_symlink():
-                shutil.rmtree(old, ignore_errors=True)
-            else:
-                old.unlink(missing_ok=True)
-        self._seen[folder] = now
-        if changed:
-            some = ("--force", "--from0", "--files-from=-")
-            self._rsynced(*some, f"{source}/", f"{target}/", given=b"\0".join(changed))
+    def _again(self, folder: str, previous_listing: Mapping[bytes, bytes]) -> None:
+        """Bring the staged copy of ``folder`` up to date with the changes since ``previous_listing``.
 
-    def _rsynced(self, *words: str, given: bytes = b"") -> None:
-        rsync(f"the volume could not be copied to {self.stage}", "-H", *words, given=given, live=True)
+        The pause is too short to compare every file with its copy.
+        """
+        source, target = self.brick / folder, self.stage / record.FILES / folder
+        current_listing = listed(source, _left(folder))
+        removed, changed = difference(previous_listing, current_listing)
+        for path in removed:
+            stale_path = target / os.fsdecode(path)
+            if stale_path.is_dir() and not stale_path.is_symlink():
+                shutil.rmtree(stale_path, ignore_errors=True)
+            else:
+                stale_path.unlink(missing_ok=True)
+        self._seen[folder] = current_listing
+        if changed:
+            options = ("--force", "--from0", "--files-from=-")
+            self._rsynced(*options, f"{source}/", f"{target}/", stdin=b"\0".join(changed))
+
+    def _rsynced(self, *args: str, stdin: bytes = b"") -> None:
+        rsync(f"the volume could not be copied to {self.stage}", "-H", *args, stdin=stdin, live=True)
 
     def _begun(self, dump: Path) -> None:
-        """Wait until the dump has its snapshot, which it takes before it writes of the first table."""
+        """Wait until the dump has taken its snapshot, which it does before it writes the first table."""
         process = self._dumping
         while process is not None and process.poll() is None:
             with dump.open("rb") as file:
@@ -240,33 +268,33 @@ class Gathering:
             time.sleep(0.005)
 
     def _place(self, dump: Path) -> dict[str, Any]:
-        """Return where in this node's binary logs the dump is, where it keeps any."""
+        """Return the dump's position in this node's binary logs, or an empty dict if they are off."""
         with dump.open("rb") as file:
-            found = _PLACED.search(file.read(65536)) if self._logs else None
-        if found is None:
+            match = _PLACED.search(file.read(65536)) if self._logs else None
+        if match is None:
             return {}
-        log, position = found[1].decode(), int(found[2])
+        log, position = match[1].decode(), int(match[2])
         return {"log": log, "position": position, "head": record.head(logs_folder() / log, position)}
 
     def _room(self) -> None:
-        """Raise BackupError where the copy, and the database, would not fit beside what is there."""
-        there = run("du", "-sxk", str(self.stage), seconds=300).stdout.split()
-        size = query(
+        """Raise LocalBackupError if the disk has no space for a copy of the volume and the database."""
+        du_fields = run("du", "-sxk", str(self.stage), seconds=300).stdout.split()
+        database_bytes = query(
             f"SELECT COALESCE(SUM(data_length), 0) FROM information_schema.tables WHERE table_schema='{self.database}'"
         )
-        needed = self._brick_size() + int(float(size)) // 1024 - int((there or ["0"])[0])
+        needed_kib = self._brick_size() + int(float(database_bytes)) // 1024 - int((du_fields or ["0"])[0])
         try:
-            room_for(self.stage, needed * 1.1 * 1024, "a copy of volume and database")
+            room_for(self.stage, needed_kib * 1.1 * 1024, "a copy of volume and database")
         except BackupError as error:
             raise OwnError(str(error)) from error
 
     def _brick_size(self) -> int:
-        said = run("du", "-sxk", "--exclude=.glusterfs", str(self.brick), seconds=600).stdout.split()
-        return int(said[0]) if said else 0
+        du_fields = run("du", "-sxk", "--exclude=.glusterfs", str(self.brick), seconds=600).stdout.split()
+        return int(du_fields[0]) if du_fields else 0
 
     def _known(self) -> dict[str, tuple[int, int, str]]:
         try:
-            found = json.loads(KNOWN.read_text())
-            return {name: (int(one[0]), int(one[1]), str(one[2])) for name, one in found.items()}
+            cache = json.loads(KNOWN.read_text())
+            return {name: (int(entry[0]), int(entry[1]), str(entry[2])) for name, entry in cache.items()}
         except (OSError, ValueError, LookupError, TypeError):
             return {}

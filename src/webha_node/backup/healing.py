@@ -1,4 +1,4 @@
-"""Whether this node's brick has all that the volume has."""
+"""Checks that this node's Gluster brick is up to date before it is backed up."""
 
 import re
 import time
@@ -9,110 +9,122 @@ from subprocess import CompletedProcess
 from webha_node.backup.repository import BackupError, OwnError
 from webha_node.commands import run
 
-HEALED = 900.0  # seconds to wait for files that wait for healing
-RESTARTED = 60.0  # seconds for this node's brick to be there again
+HEALED = 900.0  # time to wait for pending heals to finish
+RESTARTED = 60.0  # time to wait for this node's brick to reconnect
 _STEP = 2.0
 _WORDS = "Total Number of entries", "Number of entries in split-brain"
 
 
 @dataclass(frozen=True)
 class Brick:
-    """A brick that answered; None: it did not."""
+    """The heal counts of one brick. Both are None if the brick did not answer."""
 
-    pending: int | None  # names in its list of what other bricks lack, those being healed right now included
-    split: int | None  # of what nobody knows which is right
+    pending: int | None  # entries that other bricks lack, including those being healed right now
+    split: int | None  # entries in split-brain
 
 
 AWAY = Brick(None, None)
 
 
 def bricks(text: str) -> dict[str, Brick]:
-    """Return them by HOST:PATH, of what ``gluster volume heal VOLUME info summary`` says."""
-    found = {}
+    """Parse ``gluster volume heal VOLUME info summary`` into heal counts by HOST:PATH."""
+    counts_by_brick = {}
     for block in re.split(r"^Brick ", text, flags=re.MULTILINE)[1:]:
         name, *lines = block.splitlines()
-        told = dict(line.partition(": ")[::2] for line in lines)
-        there = told.get("Status") == "Connected"
-        found[name.strip()] = Brick(*(_number(told.get(key, "")) if there else None for key in _WORDS))
-    return found
+        fields = dict(line.partition(": ")[::2] for line in lines)
+        connected = fields.get("Status") == "Connected"
+        counts_by_brick[name.strip()] = Brick(*(_number(fields.get(key, "")) if connected else None for key in _WORDS))
+    return counts_by_brick
 
 
-def owed(found: Mapping[str, Brick]) -> str:
-    """Return why files may be missing on a brick while all of them are there, or nothing."""
-    if torn := [name for name, one in found.items() if one.split]:
-        return f"files of the volume are in split-brain on {', '.join(torn)}"
+def owed(counts_by_brick: Mapping[str, Brick]) -> str:
+    """Describe any split-brain or pending heals while all bricks are connected; "" if there are none."""
+    if split_bricks := [name for name, brick in counts_by_brick.items() if brick.split]:
+        return f"files of the volume are in split-brain on {', '.join(split_bricks)}"
     return (
-        _describe({name: one.pending for name, one in found.items()})
-        if any(one.pending for one in found.values())
+        _describe({name: brick.pending for name, brick in counts_by_brick.items()})
+        if any(brick.pending for brick in counts_by_brick.values())
         else ""
     )
 
 
 def counts(text: str) -> dict[str, int | None]:
-    """Return how many names are in each brick's list, by ``gluster volume heal VOLUME statistics heal-count``; None: it did not answer."""
-    found = re.findall(r"^Brick (\S+)\n(?:Number of entries: (\d+))?", text, re.MULTILINE)
-    return {name: _number(number) for name, number in found}
+    """Parse ``gluster volume heal VOLUME statistics heal-count`` into pending heals per brick.
 
-
-def owed_with_one_away(found: Mapping[str, int | None], later: Mapping[str, int | None], own: str) -> str:
-    """Return why files may be missing on the brick ``own`` while another one is away, or nothing; ``later``: what was counted right after ``found``.
-
-    The lists of those that are there grow by what the one that is away misses. What all of them were part of is in each list, in ours at the latest when it is
-    counted again; what is in another one's and not in ours, we may lack ourselves. Numbers say that, not names: so few that pages wrote as many between the two
-    are not seen.
+    The count is None for a brick that did not answer.
     """
-    mine = later.get(own)
-    if mine is None:
-        return _away(own)
-    return _describe(found) if any((one or 0) > mine for one in found.values()) else ""
+    matches = re.findall(r"^Brick (\S+)\n(?:Number of entries: (\d+))?", text, re.MULTILINE)
+    return {name: _number(number) for name, number in matches}
 
 
-def wait(volume: str, own: str, lacking: Callable[[], str]) -> None:
-    """Wait until the brick ``own`` has all that the ``volume`` has; ``lacking``: what else may keep it from that. Raises BackupError where that does not come."""
-    begun = time.monotonic()
+def owed_with_one_away(first_counts: Mapping[str, int | None], second_counts: Mapping[str, int | None], local_brick: str) -> str:
+    """Return why the local brick may be out of date while another brick is down, or "".
+
+    ``second_counts`` must be read right after ``first_counts``. The heal lists of the connected bricks grow by every
+    write that the disconnected brick misses. A write that reached all connected bricks is in each of their lists, and
+    in the local one by the second count at the latest. If another brick lists more entries than the local one, the
+    local brick may lack them too.
+
+    Only counts are compared, not names. A backlog no larger than the number of files that pages wrote between the two
+    counts goes unnoticed.
+    """
+    local_count = second_counts.get(local_brick)
+    if local_count is None:
+        return _away(local_brick)
+    return _describe(first_counts) if any((count or 0) > local_count for count in first_counts.values()) else ""
+
+
+def wait(volume: str, local_brick: str, describe_other_problem: Callable[[], str]) -> None:
+    """Wait until the local brick has all of the volume's files. Raises BackupError on timeout.
+
+    ``describe_other_problem`` is an additional check that returns a reason to keep waiting, or "".
+    """
+    started_at = time.monotonic()
     while True:
-        why = _owed(volume, own) or lacking()
-        if not why:
+        problem = _owed(volume, local_brick) or describe_other_problem()
+        if not problem:
             return
-        passed = time.monotonic() - begun
-        if passed > RESTARTED and why == _away(own):
-            raise OwnError(why)
-        if passed > HEALED:
+        elapsed = time.monotonic() - started_at
+        if elapsed > RESTARTED and problem == _away(local_brick):
+            raise OwnError(problem)
+        if elapsed > HEALED:
             raise BackupError(
-                f"{why}: this brick may be out of date, so no restore point is made from it; see tasks/status.py"
+                f"{problem}: this brick may be out of date, so no restore point is made from it; see tasks/status.py"
             )
         time.sleep(_STEP)
 
 
-def _owed(volume: str, own: str) -> str:
-    """Ask for numbers first, which is done at once; where all bricks are there, for what really waits, which takes a look at each file.
+def _owed(volume: str, local_brick: str) -> str:
+    """Query Gluster and return why the local brick may be out of date, or "".
 
-    The numbers are of the index xattrop alone (glusterfs 10 and 11, afr_shd_get_index_count), the look is also at dirty: a client died in the middle of a write.
+    The heal counts are read first, because that is fast. If all bricks are connected, the heal summary follows, which
+    inspects each file. The counts cover only the ``xattrop`` index (glusterfs 10 and 11, afr_shd_get_index_count). The
+    summary also covers ``dirty``, which lists files whose client died in the middle of a write.
     """
-    found = counts(heal_command(volume, "statistics", "heal-count").stdout)
-    if found and own not in found:
-        raise OwnError(f"{own} is not a brick of {volume}: another node makes the restore points")
-    if None in found.values():
-        return owed_with_one_away(found, counts(heal_command(volume, "statistics", "heal-count").stdout), own)
-    said = heal_command(volume, "info", "summary")
-    there = bricks(said.stdout) if said.returncode == 0 else {}
-    if not there or AWAY in there.values():
-        return f"cannot tell whether files need healing ({(said.stderr or said.stdout).strip()[-200:]})"
-    return owed(there)
+    pending_counts = counts(heal_command(volume, "statistics", "heal-count").stdout)
+    if pending_counts and local_brick not in pending_counts:
+        raise OwnError(f"{local_brick} is not a brick of {volume}: another node makes the restore points")
+    if None in pending_counts.values():
+        return owed_with_one_away(pending_counts, counts(heal_command(volume, "statistics", "heal-count").stdout), local_brick)
+    result = heal_command(volume, "info", "summary")
+    summary = bricks(result.stdout) if result.returncode == 0 else {}
+    if not summary or AWAY in summary.values():
+        return f"cannot tell whether files need healing ({(result.stderr or result.stdout).strip()[-200:]})"
+    return owed(summary)
 
 
-def heal_command(volume: str, *words: str) -> CompletedProcess[str]:
-    """Return what Gluster says of the volume's healing."""
-    return run("gluster", "--mode=script", "volume", "heal", volume, *words, seconds=600)
+def heal_command(volume: str, *args: str) -> CompletedProcess[str]:
+    """Run ``gluster volume heal`` with the given arguments and return the completed process."""
+    return run("gluster", "--mode=script", "volume", "heal", volume, *args, seconds=600)
 
 
-def _away(own: str) -> str:
-    return f"the brick {own} is not connected to its volume"
+def _away(local_brick: str) -> str:
+    return f"the brick {local_brick} is not connected to its volume"
 
 
-def _describe(found: Mapping[str, int | None]) -> str:
-    return f"files of the volume need healing ({', '.join(f'{number} on {name}' for name, number in found.items() if number is not None)})"
+def _describe(pending_counts: Mapping[str, int | None]) -> str:
+    return f"files of the volume need healing ({', '.join(f'{number} on {name}' for name, number in pending_counts.items() if number is not None)})"
 
 
-def _number(word: str) -> int | None:
-    return int(word) if word.isdigit() else None
+def _number(text: str) -> int | None:
+    return int(text) if text.isdigit() else None

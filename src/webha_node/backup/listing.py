@@ -1,4 +1,4 @@
-"""What is in a folder, and what of it has changed since: by what lstat(2) says, which is there in a moment."""
+"""Fast detection of changed files by comparing directory listings of lstat(2) data."""
 
 import os
 import subprocess
@@ -9,23 +9,26 @@ from webha_node.backup.repository import BackupError
 from webha_node.commands import ENGLISH
 
 
-def listed(folder: Path, left: Iterable[str] = ()) -> dict[bytes, bytes]:
-    """Return what is below a folder, but for what is ``left`` (as rsync names it): paths, and by what a change of each is known. Raises BackupError."""
+def listed(folder: Path, excluded: Iterable[str] = ()) -> dict[bytes, bytes]:
+    """Map each path below ``folder`` to a signature that changes whenever the entry changes.
+
+    ``excluded`` lists the entries to skip, as rsync patterns. Raises BackupError if the listing fails.
+    """
     if not folder.is_dir():
         return {}
-    names = [
-        word for one in left for word in ("-o", *(("-path", f".{one}") if one.startswith("/") else ("-name", one)))
+    name_tests = [
+        word for pattern in excluded for word in ("-o", *(("-path", f".{pattern}") if pattern.startswith("/") else ("-name", pattern)))
     ]
-    pruned = ("(", *names[1:], ")", "-prune", "-o") if names else ()
-    words = ("find", ".", "-mindepth", "1", *pruned, "-printf", r"%P\t%i %s %m %U %G %C@ %T@\0")
-    done = subprocess.run(words, cwd=folder, capture_output=True, check=False, env={**os.environ, **ENGLISH})
-    said = done.stderr.decode("utf-8", "replace").splitlines()
-    if wrong := [line for line in said if "No such file or directory" not in line]:  # but for what went meanwhile
-        raise BackupError(f"{folder} could not be listed: {wrong[0]}")
-    return {path: what for path, _, what in (line.rpartition(b"\t") for line in done.stdout.split(b"\0") if line)}
+    prune_options = ("(", *name_tests[1:], ")", "-prune", "-o") if name_tests else ()
+    command = ("find", ".", "-mindepth", "1", *prune_options, "-printf", r"%P\t%i %s %m %U %G %C@ %T@\0")
+    result = subprocess.run(command, cwd=folder, capture_output=True, check=False, env={**os.environ, **ENGLISH})
+    stderr_lines = result.stderr.decode("utf-8", "replace").splitlines()
+    if errors := [line for line in stderr_lines if "No such file or directory" not in line]:  # ignore files deleted meanwhile
+        raise BackupError(f"{folder} could not be listed: {errors[0]}")
+    return {path: signature for path, _, signature in (line.rpartition(b"\t") for line in result.stdout.split(b"\0") if line)}
 
 
-def difference(before: Mapping[bytes, bytes], now: Mapping[bytes, bytes]) -> tuple[list[bytes], list[bytes]]:
-    """Return what is gone, a folder after what was in it, and what is new or changed."""
-    gone = sorted(before.keys() - now.keys(), reverse=True)
-    return gone, [path for path, what in now.items() if before.get(path) != what]
+def difference(before: Mapping[bytes, bytes], after: Mapping[bytes, bytes]) -> tuple[list[bytes], list[bytes]]:
+    """Return the removed paths (each directory after its contents) and the new or changed paths."""
+    removed = sorted(before.keys() - after.keys(), reverse=True)
+    return removed, [path for path, signature in after.items() if before.get(path) != signature]

@@ -1,12 +1,13 @@
-"""What restic says when it fails, in a sentence for a person. Pure."""
+"""Translation of restic's error output into a readable sentence (pure functions)."""
 
 import json
 
-# What repository.py knows an error by.
+# Phrases by which repository.py recognises these two errors.
 NO_REPOSITORY, WRONG_PASSWORD = "has no repository", "wrong password for this repository"
 
-_LONG = 500  # characters of what restic says
-# What restic's words mean for a person; the first that is found counts (all of what stands between &).
+_LONG = 500  # limit for quoted restic output
+# Pairs of patterns in restic's output and the message to show. The first match wins. A pattern with "&" matches only if
+# all of its parts occur.
 _MEANING = (
     (
         ("wrong password", "no key found"),
@@ -50,29 +51,29 @@ _MEANING = (
 )
 
 
-def explained(words: str, target: str) -> str:
-    """Return a sentence for what restic said."""
-    said = _plain(words)
-    low = said.lower()
-    for marks, sentence in _MEANING:
-        if any(all(part in low for part in mark.split("&")) for mark in marks):
-            return sentence.format(target=target, words=_short(said))
-    return f"{target}: {_short(said) or 'restic failed without a message'}"
+def explained(output: str, target: str) -> str:
+    """Return a readable error message for the output of a failed restic command."""
+    text = _plain(output)
+    lowercase = text.lower()
+    for patterns, template in _MEANING:
+        if any(all(part in lowercase for part in pattern.split("&")) for pattern in patterns):
+            return template.format(target=target, words=_short(text))
+    return f"{target}: {_short(text) or 'restic failed without a message'}"
 
 
-def _short(words: str) -> str:
-    return words if len(words) <= _LONG else f"{words[: _LONG // 2]} … {words[-_LONG // 2 :]}"
+def _short(output: str) -> str:
+    return output if len(output) <= _LONG else f"{output[: _LONG // 2]} … {output[-_LONG // 2 :]}"
 
 
-def _plain(words: str) -> str:
-    """Return the texts of what restic says, some of it as JSON, in one line."""
-    found = []
-    for line in words.splitlines():
+def _plain(output: str) -> str:
+    """Join the messages in restic's output, some of which are JSON, into one line."""
+    messages = []
+    for line in output.splitlines():
         try:
-            one = json.loads(line)
+            entry = json.loads(line)
         except ValueError:
-            found.append(line.strip())
+            messages.append(line.strip())
             continue
-        if isinstance(one, dict) and (text := one.get("message") or one.get("error")):
-            found.append(str(text.get("message") if isinstance(text, dict) else text))
-    return " ".join(" ".join(found).split())  # a line break would end the sentence where it is passed on
+        if isinstance(entry, dict) and (text := entry.get("message") or entry.get("error")):
+            messages.append(str(text.get("message") if isinstance(text, dict) else text))
+    return " ".join(" ".join(messages).split())  # a line break would cut the message off when it is passed on

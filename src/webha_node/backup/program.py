@@ -1,6 +1,7 @@
-"""The restore points' program: ``node.pyz backup UNIT`` by the timer; JSON on standard input for what a run asks of it.
+"""The backup program on a node: ``node.pyz backup UNIT``.
 
-Ends with 1 and a sentence on standard error where nothing came of it.
+A timer starts it, or a pyinfra run passes it a request as JSON on standard input. On failure it prints a message to
+standard error and exits with status 1.
 """
 
 import json
@@ -18,30 +19,33 @@ __all__ = ["Values", "main"]
 
 
 def main(values: Values) -> None:
-    """Do what standard input says; with none, what the timer is for."""
+    """Run the action requested on standard input, or the scheduled backup if there is no input."""
     text = "" if sys.stdin is None or sys.stdin.isatty() else sys.stdin.read()
-    asked = json.loads(text) if text.strip() else {"do": "attend"}
+    request = json.loads(text) if text.strip() else {"do": "attend"}
     try:
-        DONE[asked.pop("do")](values, **asked)
+        DONE[request.pop("do")](values, **request)
     except (BackupError, ChangeError, OSError, ValueError) as error:
         sys.exit(f"refused: {error}")
 
 
 def attend(values: Values) -> None:
-    """Make a point, or stand by."""
-    files.readable_folder(gate.GATE.parent)  # now, so that those under way in the moment have come through the gate
-    able = (values.gathering.brick / ".glusterfs").is_dir()  # the volume is read where a brick of it lies
-    watch.run_on_one_node(values, ("last", "failed"), lambda: watch.make(values, ()), able=able)
+    """Create a restore point, or stand by while another node does."""
+    files.readable_folder(gate.GATE.parent)  # create it early, so that all requests running at the snapshot have passed the gate
+    has_brick = (values.gathering.brick / ".glusterfs").is_dir()  # the volume is read from a local brick
+    watch.run_on_one_node(values, ("last", "failed"), lambda: watch.make(values, ()), able=has_brick)
 
 
 def make(values: Values, tags: list[str]) -> None:
-    """Make a point here and now; say its id."""
+    """Create a restore point on this node now and print its ID."""
     with watch.alone(values):
         print(watch.make(values, tuple(tags)))
 
 
 def begin(values: Values, second: str = "") -> None:
-    """Make the repository, where there is none, and say so; have the password ``second`` open it too. Both are remembered on the volume."""
+    """Create the repository if it is missing (printing "made"), and add the password ``second``.
+
+    The repository's location and the fingerprint of the second password are recorded on the volume.
+    """
     if not repository.exists():
         repository.restic("init", seconds=300)
         print("made")
@@ -56,28 +60,28 @@ def begin(values: Values, second: str = "") -> None:
 
 
 def look(_: Values) -> None:
-    """Say whether the repository is seen from here."""
+    """Print "yes" if this node can see the repository, otherwise "no"."""
     print("yes" if repository.exists() else "no")
 
 
 def points(values: Values) -> None:
-    """Say the points that are there, as JSON, the oldest first."""
-    print(json.dumps([{**vars(one), "when": one.when} for one in repository.points(values.cluster)]))
+    """Print this cluster's restore points as JSON, oldest first."""
+    print(json.dumps([{**vars(point), "when": point.when} for point in repository.points(values.cluster)]))
 
 
-def restore(values: Values, **how: str) -> None:
-    """Bring a point back; see :mod:`webha_node.backup.restoring`."""
-    restoring.restore(values, restoring.Wish(**how))
+def restore(values: Values, **options: str) -> None:
+    """Restore data from a restore point; see :mod:`webha_node.backup.restoring`."""
+    restoring.restore(values, restoring.Wish(**options))
     record.remember(values.folder, begun=repository.settings()["RESTIC_REPOSITORY"])
 
 
 def drilled(values: Values) -> None:
-    """Restore the newest point into a scratch database and folder, here and now; see :mod:`webha_node.backup.drill`."""
+    """Test the newest restore point on this node now; see :mod:`webha_node.backup.drill`."""
     with watch.alone(values):
         drill.drill(values)
 
 
-# What the timers are for, and what a run asks for.
+# The actions that timers and pyinfra runs can request with the key "do".
 DONE: dict[str, Callable[..., None]] = {
     "attend": attend,
     "make": make,

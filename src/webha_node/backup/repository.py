@@ -1,7 +1,8 @@
-"""The repository of the restore points: restic(1), told where and with which password by its environment.
+"""Wrapper around restic(1), which stores the restore points.
 
-A lock that a dead process left is taken away where its machine says so (``restic unlock`` knows its own machines' dead ones, and old ones);
-restic commands of ours run under the lock on the volume.
+restic reads the repository's location and password from its environment. Stale locks are removed with ``restic
+unlock``, which recognises old locks and those of dead processes on the same machine. Our restic commands run under the
+lock on the volume.
 """
 
 import json
@@ -22,30 +23,36 @@ from typing import Any
 from webha_node.backup.messages import NO_REPOSITORY, WRONG_PASSWORD, explained
 from webha_node.commands import run
 
-# RESTIC_REPOSITORY, RESTIC_PASSWORD and what a target asks for; root's alone.
+# Holds RESTIC_REPOSITORY, RESTIC_PASSWORD and the target's credentials. Only root can read it.
 ENVIRONMENT = Path("/etc/webha/backup.env")
-SFTP = "WEBHA_SFTP_COMMAND"  # in it: how restic reaches another machine
+SFTP = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh command for an SFTP target
 CACHE = Path("/var/lib/webha/backup/cache")
 TAG, LOG_TAG = "webha", "webha-log"
-TORN = "torn"  # of a point that is not of one moment
-RECENT = "2d"  # of which all points are kept: those that somebody made, and those of before a restore
-_CALLED = 8  # letters and digits
-_GENTLY = ("nice", "-n", "15", "ionice", "-c", "3")  # but for what a person waits for
+TORN = "torn"  # marks a restore point whose database and files are from different moments
+RECENT = "2d"  # all restore points this recent are kept, including manual ones and those saved before a restore
+_CALLED = 8  # hexadecimal digits
+_GENTLY = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
 _WAITED_FOR = ("restore", "snapshots", "cat")
 _PATIENCE = 24 * 3600.0
 
 
 class BackupError(Exception):
-    """What went wrong, in a sentence."""
+    """A failed backup or restore, with a message for the administrator."""
 
 
 class OwnError(BackupError):
-    """What keeps this node from making a point, and no other."""
+    """A failure that keeps only this node from creating a restore point; another node may succeed."""
 
 
 @dataclass(frozen=True)
 class Point:
-    """A restore point: restic's short ``id``, when it was taken (ISO 8601), and of which cluster."""
+    """A snapshot in the restic repository.
+
+    + id: the shortened snapshot ID
+    + time: when the snapshot was taken (ISO 8601)
+    + cluster: the name of the cluster that it belongs to
+    + tags: the snapshot's restic tags
+    """
 
     id: str
     time: str
@@ -54,7 +61,7 @@ class Point:
 
     @property
     def when(self) -> float:
-        """The same as seconds of the epoch, with their fractions where it was made by us."""
+        """The snapshot's time in seconds since the epoch, with fractions if it has our ``at=`` tag."""
         for tag in self.tags:
             with suppress(ValueError):
                 if tag.startswith("at="):
@@ -63,7 +70,7 @@ class Point:
 
 
 def settings() -> dict[str, str]:
-    """Return what the environment's file says. Raises BackupError."""
+    """Return the variables in restic's environment file. Raises BackupError if it is unreadable."""
     path = ENVIRONMENT
     try:
         lines = path.read_text(encoding="utf-8").splitlines()
@@ -73,41 +80,46 @@ def settings() -> dict[str, str]:
     return {name: "".join(shlex.split(value)) for name, _, value in pairs}
 
 
-def restic(*words: str, seconds: float = _PATIENCE, limit: int = 0, password: str = "") -> str:
-    """Run restic; return what it printed. Raises BackupError with its last words, in ours where they are known."""
-    told = settings() | ({"RESTIC_PASSWORD": password} if password else {})
+def restic(*args: str, seconds: float = _PATIENCE, limit: int = 0, password: str = "") -> str:
+    """Run restic and return its standard output.
+
+    ``upload_limit`` is in KiB per second (0 for none), and ``password`` overrides the configured one. Raises
+    BackupError with restic's error message, or with an explanation if the error is a known one.
+    """
+    environment = settings() | ({"RESTIC_PASSWORD": password} if password else {})
     CACHE.mkdir(parents=True, exist_ok=True)
-    reached = ("-o", f"sftp.command={told[SFTP]}") if SFTP in told else ()
-    limits = ("--limit-upload", str(limit)) if limit else ()
-    gently, one_core = ((), {}) if words[0] in _WAITED_FOR else (_GENTLY, {"GOMAXPROCS": "1"})
+    sftp_options = ("-o", f"sftp.command={environment[SFTP]}") if SFTP in environment else ()
+    limit_options = ("--limit-upload", str(limit)) if limit else ()
+    priority_prefix, cpu_limit = ((), {}) if args[0] in _WAITED_FOR else (_GENTLY, {"GOMAXPROCS": "1"})
     try:
-        done = subprocess.run(
-            (*gently, "restic", "--cache-dir", str(CACHE), "--json", *reached, *limits, *words),
+        result = subprocess.run(
+            (*priority_prefix, "restic", "--cache-dir", str(CACHE), "--json", *sftp_options, *limit_options, *args),
             capture_output=True,
             text=True,
             timeout=seconds,
             check=False,
             stdin=subprocess.DEVNULL,
             errors="replace",
-            # With --json it says its progress up to 60 times a second, terminal or not, and all of that would be kept here.
-            env={**os.environ, "RESTIC_PROGRESS_FPS": "0.01", **told, **one_core, "LC_ALL": "C.UTF-8", "TZ": "UTC"},
+            # With --json, restic reports progress up to 60 times a second even without a terminal, and all of it would
+            # be buffered here.
+            env={**os.environ, "RESTIC_PROGRESS_FPS": "0.01", **environment, **cpu_limit, "LC_ALL": "C.UTF-8", "TZ": "UTC"},
         )
     except subprocess.TimeoutExpired as error:
         raise BackupError(
-            f"{told.get('RESTIC_REPOSITORY')} did not answer 'restic {words[0]}' within {seconds:.0f} s: can it be reached?"
+            f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {seconds:.0f} s: can it be reached?"
         ) from error
     except OSError as error:
         raise BackupError(f"cannot run restic: {error}") from error
-    if done.returncode != 0:
-        said = done.stderr + done.stdout
-        if SFTP in told and "sftp session" in said:  # restic ends before it has read what ssh said
-            said = run(*shlex.split(told[SFTP]), seconds=30).stderr + said
-        raise BackupError(explained(said, told.get("RESTIC_REPOSITORY", "")))
-    return done.stdout
+    if result.returncode != 0:
+        output = result.stderr + result.stdout
+        if SFTP in environment and "sftp session" in output:  # restic exits before it has read ssh's error message
+            output = run(*shlex.split(environment[SFTP]), seconds=30).stderr + output
+        raise BackupError(explained(output, environment.get("RESTIC_REPOSITORY", "")))
+    return result.stdout
 
 
 def exists() -> bool:
-    """Whether the repository is there. Raises BackupError where that is not known."""
+    """Return True if the repository exists. Raises BackupError if that cannot be determined."""
     try:
         restic("cat", "config", "--no-lock", seconds=120)
     except BackupError as error:
@@ -118,7 +130,10 @@ def exists() -> bool:
 
 
 def opened_by(password: str) -> None:
-    """Have another password open it as well, as long as nobody takes it away (``restic key remove``)."""
+    """Add a further password to the repository, unless it is accepted already.
+
+    The password stays valid until someone removes it with ``restic key remove``.
+    """
     try:
         restic("cat", "config", "--no-lock", seconds=120, password=password)
     except BackupError as error:
@@ -126,69 +141,83 @@ def opened_by(password: str) -> None:
             raise
     else:
         return
-    with tempfile.NamedTemporaryFile("w", dir="/run") as file:  # 0600 from its first byte on, and never on a disk
+    with tempfile.NamedTemporaryFile("w", dir="/run") as file:  # mode 0600 from the start, and never on disk
         file.write(password)
         file.flush()
         restic("key", "add", "--new-password-file", file.name, seconds=300)
 
 
-def saved(folder: Path, cluster: str, tags: Iterable[str], when: float, limit: int) -> dict[str, Any]:
-    """Make a point of ``folder``; return restic's summary of it."""
-    stamp = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(when))  # as restic takes it, for which it is UTC here
-    words = [word for tag in (*tags, f"at={when:.3f}") for word in ("--tag", tag)]
-    said = restic("backup", "--host", cluster, "--time", stamp, *words, str(folder), limit=limit)
-    for line in reversed(said.splitlines()):
-        found = json.loads(line)
-        if found.get("message_type") == "summary":
-            return dict(found)
+def saved(folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upload_limit: int) -> dict[str, Any]:
+    """Back up ``folder`` as a new snapshot and return restic's summary of it."""
+    utc_time = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(timestamp))  # restic's format; it runs with TZ=UTC
+    tag_options = [word for tag in (*tags, f"at={timestamp:.3f}") for word in ("--tag", tag)]
+    output = restic("backup", "--host", cluster, "--time", utc_time, *tag_options, str(folder), limit=upload_limit)
+    for line in reversed(output.splitlines()):
+        message = json.loads(line)
+        if message.get("message_type") == "summary":
+            return dict(message)
     raise BackupError("restic did not say what it saved")
 
 
-def called(whole: str) -> str:
-    """Return the beginning of restic's id by which a point is called: no shorter than restic's own, and none that ``--data point=`` takes for a number."""
-    beginnings = (whole[:length] for length in range(_CALLED, len(whole)))
-    return next((one for one in beginnings if not re.fullmatch(r"\d+(e\d*)?", one)), whole)
+def called(full_id: str) -> str:
+    """Return the prefix of a snapshot ID that is shown to users as the restore point's ID.
+
+    The prefix is at least as long as restic's own short ID, and long enough that ``--data point=`` does not parse it as
+    a number.
+    """
+    prefixes = (full_id[:length] for length in range(_CALLED, len(full_id)))
+    return next((prefix for prefix in prefixes if not re.fullmatch(r"\d+(e\d*)?", prefix)), full_id)
 
 
-def local(when: float) -> str:
-    """Return a time (seconds of the epoch) as this machine's clock shows it."""
-    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(when))
+def local(timestamp: float) -> str:
+    """Format seconds since the epoch as a date and time in this machine's time zone."""
+    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(timestamp))
 
 
 def name(summary: Mapping[str, Any], cluster: str) -> str:
-    """Return by what the point is called that :func:`saved` has made. Of its id restic 0.14 says no more than the first 8 digits."""
-    begin = str(summary["snapshot_id"])
+    """Return the ID of the restore point that :func:`save_snapshot` returned ``summary`` for.
+
+    The ID is looked up in the repository because restic 0.14 reports only its first 8 digits.
+    """
+    reported_id = str(summary["snapshot_id"])
     with suppress(BackupError):
-        return next((one.id for one in points(cluster) if one.id.startswith(begin[:_CALLED])), begin)
-    return called(begin)
+        return next((point.id for point in points(cluster) if point.id.startswith(reported_id[:_CALLED])), reported_id)
+    return called(reported_id)
 
 
 def points(cluster: str | None = None, tag: str = TAG) -> list[Point]:
-    """Return the points that are there, the oldest first; ``cluster``: of that one alone. ``tag``: or what else is saved."""
-    chosen = ("--host", cluster) if cluster else ()
-    found = json.loads(restic("snapshots", "--tag", tag, "--no-lock", *chosen, seconds=600) or "[]") or []
+    """Return the snapshots that have ``tag``, oldest first, optionally only those of one cluster."""
+    host_options = ("--host", cluster) if cluster else ()
+    snapshots = json.loads(restic("snapshots", "--tag", tag, "--no-lock", *host_options, seconds=600) or "[]") or []
     return [
-        Point(called(one["id"]), one["time"], one["hostname"], tuple(one.get("tags") or ()))
-        for one in sorted(found, key=lambda one: str(one["time"]))
+        Point(called(snapshot["id"]), snapshot["time"], snapshot["hostname"], tuple(snapshot.get("tags") or ()))
+        for snapshot in sorted(snapshots, key=lambda snapshot: str(snapshot["time"]))
     ]
 
 
 def forgotten(cluster: str, keep: Mapping[str, str], log_days: int = 0) -> None:
-    """Forget the points that neither the rules ``keep`` nor are of the last two days, and the binary logs that are ``log_days`` older than the newest (0: none are looked at); free their room."""
+    """Remove expired restore points and binary log snapshots, and free their space.
+
+    A restore point stays if a rule in ``keep`` retains it or if it is from the last two days. Binary log snapshots are
+    removed once they are ``log_days`` older than the newest one; 0 leaves them alone.
+    """
     rules = [word for period, number in keep.items() for word in (f"--keep-{period}", number)]
     removed = [_forget(cluster, LOG_TAG, f"{log_days}d") if log_days else False]
     removed += [_forget(cluster, TAG, RECENT, *rules)] if rules else []
-    if any(removed):  # forget --prune frees room only where that very call removed something (cmd/restic/cmd_forget.go)
+    if any(removed):  # "forget --prune" frees space only if that same call removed something (cmd/restic/cmd_forget.go)
         restic("prune")
 
 
 def _forget(cluster: str, tag: str, within: str, *rules: str) -> bool:
-    said = restic("forget", "--host", cluster, "--tag", tag, "--group-by", "host", "--keep-within", within, *rules)
-    return any(group["remove"] for group in json.loads(said or "[]"))
+    output = restic("forget", "--host", cluster, "--tag", tag, "--group-by", "host", "--keep-within", within, *rules)
+    return any(group["remove"] for group in json.loads(output or "[]"))
 
 
 def unlocked() -> None:
-    """Take away the locks that dead processes left: those of this machine, and old ones. No other's, whose data a pruning could remove."""
+    """Remove old repository locks and those left by dead processes on this machine.
+
+    All other locks stay, because pruning could otherwise remove data that their owners use.
+    """
     restic("unlock", seconds=600)
 
 
@@ -198,29 +227,33 @@ def stored() -> int:
     )
 
 
-def checked(part: str) -> None:
-    """Read the repository's structure, and a ``part`` of its data (``10%``, ``2/7``). Raises BackupError where it is damaged."""
-    restic("check", "--no-lock", f"--read-data-subset={part}")
+def checked(subset: str) -> None:
+    """Verify the repository's structure and a ``subset`` of its data, such as ``10%`` or ``2/7``.
+
+    Raises BackupError if the repository is damaged.
+    """
+    restic("check", "--no-lock", f"--read-data-subset={subset}")
 
 
-def room_for(folder: Path, needed: float, what: str = "the database") -> None:
-    """Raise BackupError where ``folder`` has not so many bytes free."""
+def room_for(folder: Path, needed_bytes: float, purpose: str = "the database") -> None:
+    """Raise BackupError if ``folder`` has fewer than ``needed_bytes`` free."""
     free = shutil.disk_usage(folder).free
-    if free < needed:
-        raise BackupError(f"{folder} has {free >> 20} MB free, {what} needs {int(needed) >> 20} MB there: free some")
+    if free < needed_bytes:
+        raise BackupError(f"{folder} has {free >> 20} MB free, {purpose} needs {int(needed_bytes) >> 20} MB there: free some")
 
 
-def brought(point: str, saved: Path, target: Path, times: float, include: Collection[str] = ()) -> Path:
-    """Bring a point, or the paths ``include`` of it, into ``target``, which is emptied first; return where the folder ``saved`` lies there.
+def brought(snapshot_id: str, original_path: Path, target: Path, space_factor: float, include: Collection[str] = ()) -> Path:
+    """Empty ``target``, extract a snapshot into it, and return where ``original_path`` is in there.
 
-    Raises BackupError where less is free than so many ``times`` what all of the point takes: the database is on that disk, too.
+    ``include`` limits the extraction to those paths. Without it, BackupError is raised unless ``space_factor`` times
+    the snapshot's size is free, because the database is on the same disk.
     """
     shutil.rmtree(target, ignore_errors=True)
     target.mkdir(mode=0o700, parents=True)
     if not include:
-        size = json.loads(restic("stats", point, "--no-lock", seconds=600).splitlines()[-1])["total_size"]
-        room_for(target, int(size * times), f"the restore point {point}")
-    # restic takes them for patterns of filepath.Match (internal/filter/filter.go).
-    words = [word for path in include for word in ("--include", re.sub(r"[\\\[\]*?]", r"\\\g<0>", path))]
-    restic("restore", point, "--target", str(target), *words)
-    return target / str(saved).lstrip("/")
+        size = json.loads(restic("stats", snapshot_id, "--no-lock", seconds=600).splitlines()[-1])["total_size"]
+        room_for(target, int(size * space_factor), f"the restore point {snapshot_id}")
+    # Escape the paths: restic treats them as filepath.Match patterns (internal/filter/filter.go).
+    include_options = [word for path in include for word in ("--include", re.sub(r"[\\\[\]*?]", r"\\\g<0>", path))]
+    restic("restore", snapshot_id, "--target", str(target), *include_options)
+    return target / str(original_path).lstrip("/")

@@ -1,4 +1,7 @@
-"""A point comes back: onto the volume and into the database, whole or a part of it. On the node that serves, where the site writes."""
+"""Restore of all or part of a restore point to the volume and the database.
+
+This runs on the active node, which is where the site writes.
+"""
 
 import math
 import mmap
@@ -22,11 +25,12 @@ from webha_node.site.application import away
 from webha_node.sql import client
 
 BACK = PLACE / "back"
-BEFORE = "before-restore"  # the tag of a point of what was there
+BEFORE = "before-restore"  # marks the backup that is made before a restore
 PARTS = ("all", "database", "files", "settings")
-SETTINGS = PLACE / "settings"  # of the machine that made the point: to be read, nothing is changed by them
-WRITERS = 8  # a file that is made on the volume is a dozen round trips
-# As mariadb-dump heads them; sequences come before all tables, what is final of a view after all, and events and routines are nobody's.
+SETTINGS = PLACE / "settings"  # machine configuration from a restore point; for reference only, never applied
+WRITERS = 8  # creating one file on the volume takes a dozen round trips
+# The section headings of mariadb-dump. Sequences come before all tables and the final definitions of views after them.
+# Events and routines belong to no table.
 _SECTION = re.compile(
     rb"^-- (?:(?:Table structure for table|Temporary table structure for view|Final view structure for view|Sequence structure for)"
     rb" `((?:[^`]|``)+)`|Dumping (?:events|routines) for database )",
@@ -35,129 +39,133 @@ _SECTION = re.compile(
 _rsync = partial(rsync, "the files could not be restored")
 
 
-def chosen(points: list[Point], wanted: str, before: float = math.inf) -> Point:
-    """Return the point that ``wanted`` names: ``latest`` or the beginning of its id; one from ``before`` that second. Raises BackupError."""
+def chosen(points: list[Point], point_id: str, before: float = math.inf) -> Point:
+    """Return the restore point that ``point_id`` names: ``latest`` or a prefix of its ID.
+
+    Restore points newer than ``before`` are ignored. Raises BackupError unless exactly one matches.
+    """
     if not points:
         raise BackupError("the repository has no restore point of this cluster")
-    points = [one for one in points if one.when <= before]
+    points = [point for point in points if point.when <= before]
     if not points:
         raise BackupError(f"the repository has no restore point from before {repository.local(before)}")
-    if wanted == "latest":  # not what is damaged, and was kept before a restore; nor one of a clock that was ahead
-        until_now = [one for one in points if one.when < time.time() + AHEAD]
-        return next((one for one in reversed(until_now) if BEFORE not in one.tags), points[-1])
-    found = [one for one in points if one.id.startswith(wanted) or wanted.startswith(one.id)]
-    if len(found) != 1:
-        known = ", ".join(f"{one.id} ({one.time[:16]})" for one in points[-10:])
+    if point_id == "latest":  # skip backups of the damaged state before a restore, and those dated in the future
+        until_now = [point for point in points if point.when < time.time() + AHEAD]
+        return next((point for point in reversed(until_now) if BEFORE not in point.tags), points[-1])
+    matches = [point for point in points if point.id.startswith(point_id) or point_id.startswith(point.id)]
+    if len(matches) != 1:
+        available = ", ".join(f"{point.id} ({point.time[:16]})" for point in points[-10:])
         raise BackupError(
-            f"{wanted}: {'no' if not found else 'more than one'} restore point has that id; there are {known}"
+            f"{point_id}: {'no' if not matches else 'more than one'} restore point has that id; there are {available}"
         )
-    return found[0]
+    return matches[0]
 
 
 @dataclass(frozen=True)
 class Wish:
-    """What is to come back."""
+    """The restore point and the part of it that the user wants restored."""
 
-    point: str = "latest"  # or the beginning of a point's id
+    point: str = "latest"  # or a prefix of a restore point's ID
     part: str = "all"  # or database, files, settings
-    table: str = ""  # one of the database
-    path: str = ""  # one below the docroot
-    until: str = ""  # the database as it was when that second began, which binary logs say
+    table: str = ""  # restore only this table
+    path: str = ""  # restore only this path below the docroot
+    until: str = ""  # roll the database forward to the start of this second, using the binary logs
 
 
-def restore(values: Values, wish: Wish) -> None:
-    """Bring a point back, or what is wished of it; pages answer 503 until it is there, but for one table or path. Raises BackupError.
+def restore(values: Values, request: Wish) -> None:
+    """Restore all or part of a restore point. Raises BackupError if that fails.
 
-    All of the volume is what the point has then, but for what is only this cluster's.
+    Pages answer with 503 meanwhile, unless only one table or path is restored. After a full restore the volume matches
+    the restore point, except for the files that belong only to this cluster.
     """
-    if wish.part not in PARTS:
-        raise BackupError(f"part is {wish.part!r}, but must be one of {', '.join(PARTS)}")
-    end = until.second(wish.until) if wish.until else math.inf
-    if wish.until and (wish.path or wish.part in ("files", "settings")):
+    if request.part not in PARTS:
+        raise BackupError(f"part is {request.part!r}, but must be one of {', '.join(PARTS)}")
+    until_timestamp = until.second(request.until) if request.until else math.inf
+    if request.until and (request.path or request.part in ("files", "settings")):
         raise BackupError(
             "until works for the database only: files have no logs, and come back as they are in a restore point"
         )
     with alone(values):
         repository.unlocked()
-        # Of a cluster of another name, where this one has none: the site moves.
+        # If this cluster has no restore points, use those of other clusters: the site is being moved.
         points = repository.points(values.cluster) or repository.points()
-        found = chosen(points, wish.point, end)
-        what = _of(values, wish, found) if not wish.until else _until(values, wish, points, end)
-    print(what)
+        point = chosen(points, request.point, until_timestamp)
+        summary = _of(values, request, point) if not request.until else _until(values, request, points, until_timestamp)
+    print(summary)
 
 
-def _until(values: Values, wish: Wish, points: list[Point], end: float) -> str:
-    """Go on from the newest point that can, or from the one that is named."""
-    first: until.UnreachedError | None = None
-    left = points
+def _until(values: Values, request: Wish, points: list[Point], until_timestamp: float) -> str:
+    """Roll forward from the named restore point, or from the newest one that the logs reach back to."""
+    first_error: until.UnreachedError | None = None
+    candidates = points
     while True:
-        found = chosen(left, wish.point, end)
+        point = chosen(candidates, request.point, until_timestamp)
         try:
-            return _of(values, wish, found, end)
+            return _of(values, request, point, until_timestamp)
         except until.UnreachedError as error:
-            first = first or error
-            left = [one for one in left if one.when < found.when]
-            if wish.point != "latest" or not any(one.when <= end for one in left):
-                raise first from error
+            first_error = first_error or error
+            candidates = [candidate for candidate in candidates if candidate.when < point.when]
+            if request.point != "latest" or not any(candidate.when <= until_timestamp for candidate in candidates):
+                raise first_error from error
 
 
-def _of(values: Values, wish: Wish, found: Point, end: float = math.inf) -> str:
-    """Bring back what is wished of one point; say it."""
-    with _brought(found, _wanted(wish)) as folder:
-        told, went = record.read(folder), ""
-        if wish.until:
-            logs = until.reached(found, told, end, BACK / "logs")
-            gone = until.advanced(told, folder, logs, end)
-            went = f", and {gone} transactions after it, up to {repository.local(end)}"
-        what = _put(values, wish, folder, told)
+def _of(values: Values, request: Wish, point: Point, until_timestamp: float = math.inf) -> str:
+    """Restore the requested part of one restore point and return a summary for the user."""
+    with _brought(point, _wanted(request)) as folder:
+        backup_record, replay_note = record.read(folder), ""
+        if request.until:
+            logs = until.reached(point, backup_record, until_timestamp, BACK / "logs")
+            transaction_count = until.advanced(backup_record, folder, logs, until_timestamp)
+            replay_note = f", and {transaction_count} transactions after it, up to {repository.local(until_timestamp)}"
+        restored_part = _put(values, request, folder, backup_record)
     return (
-        f"{what} of the point {found.id} ({found.time[:19]}) is back: {told.files} files, {sum(told.rows.values())} rows in it{went}"
-        + (f"; its database and files are from different moments: {told.why}" if told.why else "")
+        f"{restored_part} of the point {point.id} ({point.time[:19]}) is back: {backup_record.files} files, {sum(backup_record.rows.values())} rows in it{replay_note}"
+        + (f"; its database and files are from different moments: {backup_record.why}" if backup_record.why else "")
     )
 
 
-def _wanted(wish: Wish) -> list[str]:
-    """Return what of a point is brought; nothing: all of it."""
-    if wish.path:
-        only = f"{record.FILES}/{_inside(wish.path)}"
-    elif wish.table or wish.part == "database":
-        only = record.DUMP
-    elif wish.part == "settings":
-        only = record.MACHINE
+def _wanted(request: Wish) -> list[str]:
+    """Return the paths in a restore point that the request needs; an empty list means all of them."""
+    if request.path:
+        part_path = f"{record.FILES}/{_inside(request.path)}"
+    elif request.table or request.part == "database":
+        part_path = record.DUMP
+    elif request.part == "settings":
+        part_path = record.MACHINE
     else:
         return []
-    return [str(STAGE / one) for one in (record.RECORD, only)]
+    return [str(STAGE / name) for name in (record.RECORD, part_path)]
 
 
-def _put(values: Values, wish: Wish, folder: Path, told: record.Record) -> str:
-    """Put what was brought where it belongs; return what it is."""
-    root, name, dump = values.gathering.root, values.gathering.database, folder / record.DUMP
-    if wish.path:
-        _one(folder / record.FILES / _inside(wish.path), root / _inside(wish.path))
-        return wish.path
-    if wish.table:
-        _table(dump, wish.table, name)
-        return f"table {wish.table}"
-    if wish.part == "settings":
+def _put(values: Values, request: Wish, folder: Path, backup_record: record.Record) -> str:
+    """Put the extracted files or dump into place and return a description of what was restored."""
+    root, database_name, dump = values.gathering.root, values.gathering.database, folder / record.DUMP
+    if request.path:
+        _one(folder / record.FILES / _inside(request.path), root / _inside(request.path))
+        return request.path
+    if request.table:
+        _table(dump, request.table, database_name)
+        return f"table {request.table}"
+    if request.part == "settings":
         shutil.rmtree(SETTINGS, ignore_errors=True)
         shutil.copytree(folder / record.MACHINE, SETTINGS)
-        return f"what made {told.node} ours, in {SETTINGS} on {values.name}, to be read,"
+        return f"what made {backup_record.node} ours, in {SETTINGS} on {values.name}, to be read,"
     with away():
-        if wish.part != "database":
-            shared = apps.APPS[told.app].shared if wish.part == "files" else ""
+        if request.part != "database":
+            shared = apps.APPS[backup_record.app].shared if request.part == "files" else ""
             _files(folder / record.FILES / shared, root / shared)
-        if wish.part != "files":
-            database.restore(name, dump, values.user)
-    return wish.part
+        if request.part != "files":
+            database.restore(database_name, dump, values.user)
+    return request.part
 
 
 def _inside(path: str) -> str:
-    clean = os.path.normpath(path.lstrip("/"))
-    if clean in (".", "") or clean.startswith(".."):
+    normalized = os.path.normpath(path.lstrip("/"))
+    if normalized in (".", "") or normalized.startswith(".."):
         raise BackupError(
             f"path is {path!r}: name a file or folder below the docroot, such as sites/default/files/x.jpg"
         )
-    return clean
+    return normalized
 
 
 @contextmanager
@@ -172,19 +180,19 @@ def _brought(point: Point, include: Collection[str]) -> Iterator[Path]:
 
 
 def _files(source: Path, target: Path) -> None:
-    """Make the volume below ``target`` what ``source`` has: several writers at once, then one look at all of it."""
-    kept = [f"--exclude={one}" for one in APART]
-    _rsync(*kept, "-f", "+ */", "-f", "- *", f"{source}/", f"{target}/")
-    names = sorted(str(one.relative_to(source)) for one in source.rglob("*") if one.is_file() and not one.is_symlink())
+    """Make ``target`` on the volume match ``source``: copy in parallel, then sync once more in full."""
+    exclude_options = [f"--exclude={pattern}" for pattern in APART]
+    _rsync(*exclude_options, "-f", "+ */", "-f", "- *", f"{source}/", f"{target}/")
+    names = sorted(str(path.relative_to(source)) for path in source.rglob("*") if path.is_file() and not path.is_symlink())
 
-    def some(number: int) -> None:
-        if mine := os.fsencode("\0".join(names[number::WRITERS])):
-            words = ("--inplace", "--whole-file", "--from0", "--files-from=-", *kept)
-            _rsync(*words, f"{source}/", f"{target}/", given=mine)
+    def copy_batch(batch_index: int) -> None:
+        if batch := os.fsencode("\0".join(names[batch_index::WRITERS])):
+            options = ("--inplace", "--whole-file", "--from0", "--files-from=-", *exclude_options)
+            _rsync(*options, f"{source}/", f"{target}/", stdin=batch)
 
     with ThreadPoolExecutor(WRITERS) as pool:
-        list(pool.map(some, range(WRITERS)))
-    _rsync("-H", "--delete", *kept, f"{source}/", f"{target}/")
+        list(pool.map(copy_batch, range(WRITERS)))
+    _rsync("-H", "--delete", *exclude_options, f"{source}/", f"{target}/")
 
 
 def _one(source: Path, target: Path) -> None:
@@ -193,31 +201,35 @@ def _one(source: Path, target: Path) -> None:
     if os.path.realpath(target.parent) != str(target.parent) or target.is_symlink():
         raise BackupError(f"{target}: its path has a symbolic link, which may lead anywhere: remove it first")
     target.parent.mkdir(parents=True, exist_ok=True)
-    inner = "/" if source.is_dir() and not source.is_symlink() else ""
-    _rsync(f"{source}{inner}", f"{target}{inner}")
+    trailing_slash = "/" if source.is_dir() and not source.is_symlink() else ""
+    _rsync(f"{source}{trailing_slash}", f"{target}{trailing_slash}")
 
 
-def _table(dump: Path, table: str, name: str) -> None:
-    part = dump.with_name("table.sql")
-    with dump.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as text, part.open("wb") as out:
-        for one in section(text, table):
-            with memoryview(text) as view, view[one] as words:
-                out.write(words)
-    with part.open("rb") as lines:
-        wrong = database.load(lines, (*client(), "--binary-mode", name))
-    if wrong:
-        raise BackupError(f"the table {table} could not be restored: {wrong}")
+def _table(dump: Path, table: str, database_name: str) -> None:
+    table_dump = dump.with_name("table.sql")
+    with dump.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as text, table_dump.open("wb") as out:
+        for byte_range in section(text, table):
+            with memoryview(text) as view, view[byte_range] as chunk:
+                out.write(chunk)
+    with table_dump.open("rb") as lines:
+        failure = database.load(lines, (*client(), "--binary-mode", database_name))
+    if failure:
+        raise BackupError(f"the table {table} could not be restored: {failure}")
 
 
 def section(dump: bytes | mmap.mmap, table: str) -> tuple[slice, ...]:
-    """Return where in a dump is what makes one table, or view: its head, the table's own parts, its end. Raises BackupError where it has no such table."""
-    found = [(one.start(), one[1]) for one in _SECTION.finditer(dump)]
-    names = [name.replace(b"``", b"`").decode("utf-8", "replace") if name else None for _, name in found]
+    """Return the byte ranges of a dump that recreate one table or view.
+
+    These are the dump's header, the table's own sections and the dump's footer. Raises BackupError if the dump has no
+    such table.
+    """
+    headings = [(match.start(), match[1]) for match in _SECTION.finditer(dump)]
+    names = [name.replace(b"``", b"`").decode("utf-8", "replace") if name else None for _, name in headings]
     if table not in names:
-        known = list(dict.fromkeys(filter(None, names)))
-        raise BackupError(f"the restore point has no table {table}; it has {', '.join(known[:40])}")
+        available = list(dict.fromkeys(filter(None, names)))
+        raise BackupError(f"the restore point has no table {table}; it has {', '.join(available[:40])}")
     tail = dump.rfind(b"\n/*!40103 SET TIME_ZONE=")
-    end = tail if tail > found[-1][0] else len(dump)
-    ends = [*(start for start, _ in found[1:]), end]
-    own = [slice(start, stop) for (start, _), name, stop in zip(found, names, ends, strict=True) if name == table]
-    return slice(0, found[0][0]), *own, slice(tail if tail > 0 else len(dump), len(dump))
+    end = tail if tail > headings[-1][0] else len(dump)
+    ends = [*(start for start, _ in headings[1:]), end]
+    table_sections = [slice(start, stop) for (start, _), name, stop in zip(headings, names, ends, strict=True) if name == table]
+    return slice(0, headings[0][0]), *table_sections, slice(tail if tail > 0 else len(dump), len(dump))

@@ -1,4 +1,4 @@
-"""A mariadbd of its own for a moment: root's, without network and Galera, in a folder that goes afterwards."""
+"""A temporary mariadbd that runs as root, without networking or Galera, and is deleted afterwards."""
 
 import shutil
 import subprocess
@@ -11,11 +11,11 @@ from webha_node.backup.repository import BackupError
 from webha_node.commands import run
 from webha_node.site.database import ALLOWED, DUMPED, run_dump
 
-_STARTING = 120.0  # seconds
+_STARTING = 120.0
 
 
 class Scratch:
-    """The server behind ``socket``, with one database."""
+    """A client for one database on the temporary server that listens on ``socket``."""
 
     def __init__(self, socket: Path, database: str) -> None:
         self._way = ("--no-defaults", "--protocol=socket", f"--socket={socket}", "--user=root")
@@ -23,75 +23,83 @@ class Scratch:
         self._database = database
 
     def ask(self, statement: str, seconds: float = 3600.0) -> str:
-        """Return what it answers. Raises BackupError."""
-        done = run(*self._client, "-e", statement, seconds=seconds)
-        if done.returncode != 0:
-            raise BackupError(f"error from the scratch database: {done.stderr.strip()[-300:]}")
-        return done.stdout
+        """Run an SQL statement and return its output. Raises BackupError if it fails."""
+        result = run(*self._client, "-e", statement, seconds=seconds)
+        if result.returncode != 0:
+            raise BackupError(f"error from the scratch database: {result.stderr.strip()[-300:]}")
+        return result.stdout
 
     def load(self, dump: Path) -> None:
-        """Take a dump in, as the cluster would. Raises BackupError."""
+        """Load an SQL dump the way the cluster would. Raises BackupError if it fails."""
         with dump.open("rb") as lines:
-            wrong = run_dump(lines, self._client)
-        if "ERROR 1197 " in wrong:  # more than max_binlog_cache_size, which stands for Galera's limit here
-            wrong = "one of its statements is larger than Galera's limit for a transaction: raise wsrep_max_ws_size on all nodes"
-        if wrong:
-            raise BackupError(f"{dump.name} cannot be loaded: {wrong[-300:]}")
+            failure = run_dump(lines, self._client)
+        if "ERROR 1197 " in failure:  # exceeds max_binlog_cache_size, which simulates Galera's limit here
+            failure = "one of its statements is larger than Galera's limit for a transaction: raise wsrep_max_ws_size on all nodes"
+        if failure:
+            raise BackupError(f"{dump.name} cannot be loaded: {failure[-300:]}")
 
     def dump(self, path: Path) -> None:
-        """Write all of the database into ``path``, as a restore point has it. Raises BackupError."""
-        words = ("mariadb-dump", *self._way, *DUMPED, self._database)
-        print_into(path, "the scratch database cannot be dumped", *words)
+        """Dump the whole database to ``path`` in a restore point's format. Raises BackupError if it fails."""
+        command = ("mariadb-dump", *self._way, *DUMPED, self._database)
+        print_into(path, "the scratch database cannot be dumped", *command)
 
 
-def print_into(path: Path, wrong: str, *words: str) -> None:
-    """Have a command print into a file. Where it fails, raise BackupError: what is ``wrong``, and its last words."""
+def print_into(path: Path, error_prefix: str, *command: str) -> None:
+    """Run a command and write its standard output to ``path``.
+
+    If the command fails, raise BackupError with ``error_prefix`` and the end of its standard error.
+    """
     with path.open("wb") as file:
-        done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.PIPE, check=False)
-    if done.returncode != 0:
-        raise BackupError(f"{wrong}: {done.stderr.decode('utf-8', 'replace').strip()[-300:]}")
+        result = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.PIPE, check=False)
+    if result.returncode != 0:
+        raise BackupError(f"{error_prefix}: {result.stderr.decode('utf-8', 'replace').strip()[-300:]}")
 
 
-def _limited(largest: int) -> tuple[str, ...]:
-    """Return the options for that: a write set is what a binary log has of a transaction. Of the logs only the last ones stay."""
+def _limited(max_transaction_bytes: int) -> tuple[str, ...]:
+    """Return the mariadbd options that simulate Galera's limit on the size of a transaction.
+
+    A write set corresponds to a transaction's entry in the binary log, so the limit is set on the binary log cache.
+    Only the newest logs are kept.
+    """
     return (
-        *("--log-bin=write-sets", "--binlog-format=ROW", f"--max-binlog-cache-size={largest}"),
+        *("--log-bin=write-sets", "--binlog-format=ROW", f"--max-binlog-cache-size={max_transaction_bytes}"),
         *("--max-binlog-size=64M", "--binlog-expire-logs-seconds=1"),
-        "--loose-slave-connections-needed-for-purge=0",  # since 11.4 they stay until a replica has them
+        "--loose-slave-connections-needed-for-purge=0",  # since 11.4, logs are otherwise kept until a replica has read them
     )
 
 
 @contextmanager
-def mariadbd(folder: Path, database: str, charset: str, collation: str, largest: int = 0) -> Iterator[Scratch]:
-    """Have one below ``folder`` for a ``database`` of that name, as the site's is made. Raises BackupError where it does not start.
+def mariadbd(folder: Path, database: str, charset: str, collation: str, max_transaction_bytes: int = 0) -> Iterator[Scratch]:
+    """Run a temporary mariadbd below ``folder``, with an empty database set up like the site's.
 
-    ``largest``: it takes no transaction of more bytes, as Galera does (0: any).
+    Like Galera, the server rejects transactions larger than ``max_transaction_bytes`` (0 for no limit). Raises
+    BackupError if the server does not start.
     """
     data, socket, log = folder / "mysql", folder / "mysql.sock", folder / "mysql.log"
     data.mkdir(mode=0o700)
-    made = run(
+    install_result = run(
         "mariadb-install-db", "--no-defaults", "--user=root", f"--datadir={data}", "--skip-test-db", seconds=_STARTING
     )
-    if made.returncode != 0:
-        raise BackupError(f"cannot make a scratch database: {(made.stderr + made.stdout).strip()[-300:]}")
-    words = (
+    if install_result.returncode != 0:
+        raise BackupError(f"cannot make a scratch database: {(install_result.stderr + install_result.stdout).strip()[-300:]}")
+    command = (
         *("nice", "-n", "15", "mariadbd", "--no-defaults", "--user=root", "--skip-networking", "--event-scheduler=OFF"),
         *(f"--datadir={data}", f"--socket={socket}", f"--pid-file={folder}/mysql.pid", f"--log-error={log}"),
         *(f"--{name.replace('_', '-')}={value}" for name, value in ALLOWED.items()),
         *("--wsrep-on=OFF", f"--tmpdir={folder}", "--plugin-load=", "--innodb-buffer-pool-size=128M"),
         *("--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"),
-        *(_limited(largest) if largest else ("--skip-log-bin",)),
+        *(_limited(max_transaction_bytes) if max_transaction_bytes else ("--skip-log-bin",)),
     )
-    create = f"CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET {charset} COLLATE {collation}"
+    create_statement = f"CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET {charset} COLLATE {collation}"
     with subprocess.Popen(
-        words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
     ) as server:
         try:
-            end = time.monotonic() + _STARTING
-            while run("mariadb", "--no-defaults", f"--socket={socket}", "-e", create).returncode != 0:
-                if server.poll() is not None or time.monotonic() > end:
-                    said = log.read_text(errors="replace")[-300:] if log.exists() else "nothing"
-                    raise BackupError(f"the scratch database does not start: {said}")
+            deadline = time.monotonic() + _STARTING
+            while run("mariadb", "--no-defaults", f"--socket={socket}", "-e", create_statement).returncode != 0:
+                if server.poll() is not None or time.monotonic() > deadline:
+                    log_tail = log.read_text(errors="replace")[-300:] if log.exists() else "nothing"
+                    raise BackupError(f"the scratch database does not start: {log_tail}")
                 time.sleep(0.2)
             yield Scratch(socket, database)
         finally:

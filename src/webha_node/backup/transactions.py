@@ -1,4 +1,4 @@
-"""What mariadb-binlog(1) prints, as far as it has to be known: which transactions there are, and which of them change a structure."""
+"""A minimal parser for mariadb-binlog(1) output that finds transactions and schema changes."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -7,10 +7,10 @@ from itertools import takewhile
 
 _HEADER = re.compile(rb"^#\d{6} +\d{1,2}:\d\d:\d\d server id \d+ .*?\t(.*)$")
 _GTID = re.compile(r"GTID (\d+-\d+-\d+)\b")
-# Of a statement's event, what is not the statement.
+# Lines of a query event that are not part of the statement itself.
 _AROUND = re.compile(r"(use |SET (@@|TIMESTAMP)|/\*!|/\*M!|DELIMITER )")
 _ENDED = "/*!*/;"
-_STATEMENT = ("Query\t", "Query_compressed\t")  # the second of long ones, with log_bin_compress
+_STATEMENT = ("Query\t", "Query_compressed\t")  # long statements are compressed with log_bin_compress
 _STRUCTURE = re.compile(
     r"\s*(/\*.*?\*/\s*)*(CREATE|ALTER|DROP|TRUNCATE|RENAME)\s+(?!USER\b|ROLE\b)", re.IGNORECASE | re.DOTALL
 )
@@ -18,47 +18,50 @@ _STRUCTURE = re.compile(
 
 @dataclass
 class Printed:
-    """How many transactions, and the ``statements`` that are no rows, by the GTID that each has in its log."""
+    """The number of transactions in binary logs, and their SQL statements (not row events) by GTID."""
 
     transactions: int = 0
     statements: dict[str, str] = field(default_factory=dict)
 
 
 def read(lines: Iterable[bytes]) -> Printed:
-    found, gtid = Printed(), ""
-    for what, text in events(lines):
-        if (one := _GTID.match(what)) is not None:
-            gtid = one[1]
-            found.transactions += 1
-        elif what.startswith(_STATEMENT):
-            its = takewhile(lambda one: one != _ENDED, text)
-            found.statements[gtid] = "\n".join(one for one in its if not _AROUND.match(one))
-    return found
+    summary, gtid = Printed(), ""
+    for event_info, event_lines in events(lines):
+        if (gtid_match := _GTID.match(event_info)) is not None:
+            gtid = gtid_match[1]
+            summary.transactions += 1
+        elif event_info.startswith(_STATEMENT):
+            statement_lines = takewhile(lambda line: line != _ENDED, event_lines)
+            summary.statements[gtid] = "\n".join(line for line in statement_lines if not _AROUND.match(line))
+    return summary
 
 
 def events(lines: Iterable[bytes]) -> Iterator[tuple[str, list[str]]]:
-    """Return each event: what its line says that it is, and the lines that follow, but of rows."""
-    what, text = "", list[str]()
+    """Yield each event's description from its header line, and its following lines if it is a query."""
+    event_info, event_lines = "", list[str]()
     for line in lines:
         header = _HEADER.match(line)
         if header is not None or line.startswith(b"# at "):
-            if what:
-                yield what, text
-            what, text = header[1].decode("utf-8", "replace") if header is not None else "", []
-        elif what.startswith(_STATEMENT):
-            text.append(line.decode("utf-8", "replace").rstrip())
-    if what:
-        yield what, text
+            if event_info:
+                yield event_info, event_lines
+            event_info, event_lines = header[1].decode("utf-8", "replace") if header is not None else "", []
+        elif event_info.startswith(_STATEMENT):
+            event_lines.append(line.decode("utf-8", "replace").rstrip())
+    if event_info:
+        yield event_info, event_lines
 
 
-def passed_over(all_of_them: Printed, taken: Printed, database: str) -> list[str]:
-    """Return the statements that change a structure of the ``database`` and are not among those ``taken``: their session was another database's."""
+def passed_over(unfiltered: Printed, filtered: Printed, database: str) -> list[str]:
+    """Return the schema changes to ``database`` that are missing from the ``filtered`` logs.
+
+    Filtering by database drops a statement that ran in a session with another default database.
+    """
     name = re.escape(database)
-    named = re.compile(
+    database_pattern = re.compile(
         rf"(`{name}`|\b{name})\s*\.|\b(DATABASE|SCHEMA)\b.*(`{name}`|\b{name}\b)", re.IGNORECASE | re.DOTALL
     )
     return [
-        text
-        for gtid, text in all_of_them.statements.items()
-        if gtid not in taken.statements and _STRUCTURE.match(text) and named.search(text)
+        statement
+        for gtid, statement in unfiltered.statements.items()
+        if gtid not in filtered.statements and _STRUCTURE.match(statement) and database_pattern.search(statement)
     ]
