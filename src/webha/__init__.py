@@ -1,1 +1,1 @@
-"""Facts, operations and decisions that make three Debian machines one highly available web server."""
+"""Facts, operations and decisions that turn three Debian machines into a highly available web server."""

@@ -1,4 +1,4 @@
-"""The command ``webha``: ``webha init DIR`` makes a folder to deploy from."""
+"""The ``webha`` command: ``webha init DIR`` creates a folder to deploy from."""
 
 import argparse
 import sys
@@ -8,10 +8,10 @@ from webha.settings import folder
 
 
 def main() -> None:
-    """Read the command line and do what it says."""
+    """Parse the command line and create the deploy folder."""
     parser = argparse.ArgumentParser(prog="webha", description=__doc__)
-    verbs = parser.add_subparsers(dest="verb", required=True)
-    init = verbs.add_parser("init", help="make a folder with inventory, data and tasks to deploy from")
+    subcommands = parser.add_subparsers(dest="verb", required=True)
+    init = subcommands.add_parser("init", help="make a folder with inventory, data and tasks to deploy from")
     init.add_argument("directory", type=Path)
     arguments = parser.parse_args()
     try:

@@ -1,7 +1,8 @@
-"""The package's tasks as pyinfra deploys, for a deploy file of your own: ``from webha.galera import deploy``, then ``deploy()``.
+"""The package's tasks as pyinfra deploys, for use in your own deploy file.
 
-What a layer does, and in which order, stands in its file in tasks/. pyinfra is imported by the first deploy that runs, so that a layer's
-package can be imported without it.
+For example, run ``from webha.galera import deploy`` and then call ``deploy()``. Each layer's steps and their order are
+defined in its file in tasks/. pyinfra is only imported when the first deploy runs, so a layer's package can be imported
+without it.
 """
 
 from collections.abc import Callable
@@ -16,17 +17,18 @@ _running: ContextVar[bool] = ContextVar("running", default=False)
 
 
 def of_task(name: str) -> Callable[..., None]:
-    """Return the deploy that runs the package's ``tasks/<name>.py``."""
+    """Return a deploy function that runs the package's ``tasks/<name>.py``."""
 
     def deploy(**arguments: Any) -> None:
-        """Run this layer's task for the host at hand, with the package's default for each setting that your inventory does not have.
+        """Run this layer's task on the current host, with defaults for settings that the inventory lacks.
 
-        ``arguments``: pyinfra's own, such as ``_sudo``; they hold for every operation of the task. Call it on a line of its own, not in a
-        loop. Raises PyinfraError before any change where the task refuses these machines or settings.
+        ``arguments`` are pyinfra's global arguments, such as ``_sudo``, and apply to every operation of the task. Call
+        the deploy on a line of its own, not in a loop. If the task rejects the machines or the settings, it raises
+        PyinfraError before any change.
         """
-        from pyinfra.api.deploy import deploy as decorate  # noqa: PLC0415  # as said above
+        from pyinfra.api.deploy import deploy as decorate  # noqa: PLC0415  # imported late, see the module docstring
 
-        from webha.run.folder import task  # noqa: PLC0415  # it imports pyinfra
+        from webha.run.folder import task  # noqa: PLC0415  # imports pyinfra
 
         _include_from_the_package()
         token = _running.set(True)
@@ -39,19 +41,22 @@ def of_task(name: str) -> Callable[..., None]:
 
 
 def _include_from_the_package() -> None:
-    """Have a task that such a deploy runs include the package's other tasks: pyinfra looks for them in the folder it was started in."""
-    from pyinfra import local  # noqa: PLC0415  # as said above
+    """Make ``local.include`` load the package's own tasks while a packaged deploy is running.
 
-    def found(include: Callable[..., None], filename: str, data: dict[str, Any] | None = None) -> None:
+    By default pyinfra looks for included files in the directory where it was started.
+    """
+    from pyinfra import local  # noqa: PLC0415  # imported late, see the module docstring
+
+    def include_task(include: Callable[..., None], filename: str, data: dict[str, Any] | None = None) -> None:
         path = Path(filename)
         if _running.get() and path.parent == Path("tasks") and (TASKS / path.name).is_file():
             of_task(path.stem)()
         else:
             include(filename, data)
 
-    extend(local, "include", found)
+    extend(local, "include", include_task)
 
 
-# Steps that belong to no layer.
+# Deploys that belong to no layer.
 guards = of_task("guards")
 packages = of_task("packages")

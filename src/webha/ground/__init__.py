@@ -1,1 +1,1 @@
-"""The ground that all layers stand on: known by all, knows none of them."""
+"""Shared building blocks that every layer may import and that import no layer."""

@@ -1,14 +1,17 @@
-"""A file as lines of base64, for a command's standard input."""
+"""Streaming of a file to a command's standard input as lines of base64."""
 
 from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 
-CHUNK = 48 * 1024  # bytes of a file in a line
+CHUNK = 48 * 1024  # before encoding
 
 
 class Encoded(list[str]):
-    """Read as it is sent: pyinfra takes a list and goes through it once; a dump or a site's uploads would not fit into memory."""
+    """A file's content as lines of base64, read lazily while it is sent.
+
+    pyinfra accepts a list and iterates over it once. A database dump or a site's uploads would not fit into memory.
+    """
 
     def __init__(self, path: Path) -> None:
         super().__init__()
@@ -20,5 +23,5 @@ class Encoded(list[str]):
                 yield b64encode(chunk).decode()
 
     def __bool__(self) -> bool:
-        """An empty file is sent, too."""
+        """Return True, so that pyinfra also sends an empty file."""
         return True

@@ -1,11 +1,11 @@
-"""Debian's programs that answer Prometheus, said once: for their packages, their ports, and the step that starts them."""
+"""Debian's Prometheus exporters, defined once for their packages, their ports and their services."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
 class Exporter:
-    """One of them; ``command``: where it is not called as its package."""
+    """A Prometheus exporter; ``command`` is set if its executable is not named after its package."""
 
     name: str
     port: int
@@ -22,7 +22,7 @@ class Exporter:
 
     @property
     def process(self) -> str:
-        """Its name as the kernel has it: 15 letters."""
+        """The process name as the kernel reports it, truncated to 15 characters."""
         return (self.command or self.package)[:15]
 
 

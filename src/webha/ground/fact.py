@@ -1,4 +1,7 @@
-"""One fact per subsystem: one round trip, a typed result, None where the node's state is unknown."""
+"""Base classes for facts that read a whole subsystem in one round trip.
+
+Such a fact returns a typed value, or None if the node's state is unknown.
+"""
 
 from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager
@@ -13,20 +16,20 @@ from webha.ground import probe
 
 T = TypeVar("T")
 ANY = range(256)
-ABSENT = (1, 127)  # what shells end ``command -v`` with, where there is no such program
-# What a parser ends with on output of another form than it knows.
+ABSENT = (1, 127)  # exit statuses of ``command -v`` for a missing program, depending on the shell
+# The exceptions that a parser raises on output in an unexpected format.
 MALFORMED = (ValueError, KeyError, IndexError, SyntaxError, AttributeError, TypeError, StopIteration, OverflowError)
 
 _source: ContextVar[tuple[str, str]] = ContextVar("source", default=("the node", ""))
 
 
 class UnreadableFactError(FactProcessError):
-    """A fact cannot be read. The message is one sentence with the node, the command and the line."""
+    """The error for a fact that cannot be read; its message names the node, the command and the output."""
 
 
 @contextmanager
 def name_source(node: str, script: str) -> Iterator[None]:
-    """Tell the facts that are parsed in this block where their output comes from, for their error messages."""
+    """Set the node and script that error messages name for facts parsed inside the block."""
     token = _source.set((node, script))
     try:
         yield
@@ -35,13 +38,15 @@ def name_source(node: str, script: str) -> Iterator[None]:
 
 
 class Probe(FactBase[Any], Generic[T]):
-    """A fact whose command is a :func:`webha.ground.probe.script`; :meth:`answer` makes one typed value of what it says.
+    """The base class for facts whose command is a :func:`webha.ground.probe.script`.
 
-    None means unknown: the node did not answer, or not in the expected form. It never means "nothing there".
-    A question that ends with another status than 0 was not answered, and so nothing is known, unless ``statuses`` names that status as
-    an answer of the question, for :meth:`answer` to read.
+    :meth:`answer` turns the script's output into one typed value. A value of None means unknown: the node did not
+    answer, or its output had an unexpected format. It never means "nothing is there".
 
-    ``lasting``: the answer is good for other operations too, until something changes (:mod:`webha.run.looks`).
+    A query that exits with a non-zero status makes the whole fact unknown, unless ``statuses`` lists that status as
+    valid for the query. :meth:`answer` then interprets it.
+
+    If ``lasting`` is true, the value is cached for other operations until something changes (:mod:`webha.run.looks`).
     """
 
     abstract = True
@@ -50,47 +55,53 @@ class Probe(FactBase[Any], Generic[T]):
 
     @staticmethod
     def default() -> None:
-        """Return None, the unknown."""
+        """Return None, which means that the state is unknown."""
 
-    def again(self, output: list[str], asked: Mapping[str, Any]) -> Mapping[str, Any] | None:  # noqa: ARG002 (each fact has its own)
-        """Return the arguments with which a slow node is asked again for what its ``output`` lacks, ``asked`` the last time; None: it is not."""
+    def again(self, output: list[str], last_retry: Mapping[str, Any]) -> Mapping[str, Any] | None:  # noqa: ARG002  # used by subclasses
+        """Return the arguments for querying a slow node again for what ``output`` lacks, or None to stop.
+
+        ``last_retry`` holds the arguments of the previous retry, and is empty the first time.
+        """
         return None
 
-    def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:  # noqa: ARG002 (each fact has its own)
-        """Given every node's output, return the arguments for one last query, by node."""
+    def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:  # noqa: ARG002  # used by subclasses
+        """Return the arguments for one last query by node, given the output of every node."""
         return {}
 
-    def answer(self, answers: probe.Answers) -> T:  # noqa: ARG002 (each fact has its own)
-        """Make the fact's value of the node's answers."""
+    def answer(self, answers: probe.Answers) -> T:  # noqa: ARG002  # used by subclasses
+        """Build the fact's value from the node's answers."""
         raise FactProcessError(f"{type(self).__name__} understands nothing")
 
     def read(self, output: list[str]) -> T:
-        """Make the value of what the node said; raise ProbeError where a question was not answered."""
+        """Parse the node's output into the fact's value; raise ProbeError if a query failed."""
         return self._parse(self._split(output))
 
     def _split(self, output: list[str]) -> probe.Answers:
         return probe.read(output)
 
     def _parse(self, answers: probe.Answers) -> T:
-        for question in answers:
-            answer = answers[question]
-            if not answer.ok and answer.status not in self.statuses.get(question, ()):
+        for query in answers:
+            answer = answers[query]
+            if not answer.ok and answer.status not in self.statuses.get(query, ()):
                 raise probe.ProbeError(f"exit status {answer.status}: {' '.join(answer.lines[-3:]) or 'no output'}")
         return self.answer(answers)
 
     def process(self, output: list[str]) -> T:
-        """Read the framed answers; what cannot be read fails this host and leaves the others."""
+        """Parse the output for pyinfra; unreadable output fails this host only."""
         answers = probe.Answers()
         try:
             answers = self._split(output)
             return self._parse(answers)
         except MALFORMED as error:
-            # "from None": pyinfra would print the cause instead of this sentence.
+            # Without "from None", pyinfra would print the cause instead of this message.
             raise UnreadableFactError(_describe_error(type(self).__name__, answers, error)) from None
 
 
 class Together(Probe[T]):
-    """A fact whose command is a :func:`webha.ground.probe.together`: a part that was not answered harms no other."""
+    """The base class for facts whose queries run in parallel, so that a failed one affects no other.
+
+    The fact's command is a :func:`webha.ground.probe.together`.
+    """
 
     def _split(self, output: list[str]) -> probe.Answers:
         return probe.apart(output)
@@ -101,18 +112,18 @@ class Together(Probe[T]):
 
 def _describe_error(fact: str, answers: probe.Answers, error: Exception) -> str:
     node, script = _source.get()
-    question = answers.last_read or ""
-    command = probe.find_command(script, question)
-    what = f"`{shorten(command, 160, placeholder=' …')}`" if command else f"{fact}'s question {question!r}"
+    query = answers.last_read or ""
+    command = probe.find_command(script, query)
+    source = f"`{shorten(command, 160, placeholder=' …')}`" if command else f"{fact}'s question {query!r}"
     if isinstance(error, probe.ProbeError):
-        return f"cannot read {what} on {node}: {error}"
+        return f"cannot read {source} on {node}: {error}"
     # Python's own errors do not quote the line, but most of these answers have only one.
-    lines = answers[question].lines if question in answers else []
-    return f"cannot read {what} on {node}: unexpected output {shorten(' / '.join(lines), 300, placeholder=' …')!r} ({error})"
+    lines = answers[query].lines if query in answers else []
+    return f"cannot read {source} on {node}: unexpected output {shorten(' / '.join(lines), 300, placeholder=' …')!r} ({error})"
 
 
 def read_part(fact: Probe[T], answer: probe.Answer) -> T | None:
-    """Read an answer that is a probe's own output; None: that one did not come to its end, or said something else."""
+    """Parse an answer that holds the output of another fact; return None if it is cut off or malformed."""
     try:
         return fact.read(answer.text.splitlines())
     except MALFORMED:

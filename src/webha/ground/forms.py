@@ -1,17 +1,23 @@
-"""What ``pyinfra … fact`` prints of a fact's value."""
+"""Conversions of fact arguments and fact values for the ``pyinfra … fact`` command."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from typing import Any
 
 
-def all_of(given: str | Iterable[str]) -> tuple[str, ...]:
-    """Return the names that are ``given``: pyinfra's command line gives a single one as a text, which is not its letters."""
-    return (given,) if isinstance(given, str) else tuple(given)
+def all_of(names: str | Iterable[str]) -> tuple[str, ...]:
+    """Return ``names`` as a tuple, treating a string as a single name.
+
+    pyinfra's command line passes a single name as a plain string.
+    """
+    return (names,) if isinstance(names, str) else tuple(names)
 
 
 class AsJson:
-    """Base of a fact's dataclass: pyinfra makes JSON of it. Fields with ``repr=False`` stay out."""
+    """The base class for a fact's dataclass, which lets pyinfra print it as JSON.
+
+    Fields with ``repr=False`` are left out.
+    """
 
     def to_json(self) -> dict[str, Any]:
         return dict(_plain(self))
@@ -19,13 +25,13 @@ class AsJson:
 
 def _plain(value: Any) -> Any:
     if is_dataclass(value):
-        return {one.name: _plain(getattr(value, one.name)) for one in fields(value) if one.repr}
+        return {field.name: _plain(getattr(value, field.name)) for field in fields(value) if field.repr}
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
         value = value._asdict()
     if isinstance(value, Mapping):
-        return {str(key): _plain(one) for key, one in value.items()}
+        return {str(key): _plain(item) for key, item in value.items()}
     if isinstance(value, (set, frozenset)):
-        return sorted((_plain(one) for one in value), key=str)
+        return sorted((_plain(item) for item in value), key=str)
     if isinstance(value, (list, tuple)):
-        return [_plain(one) for one in value]
+        return [_plain(item) for item in value]
     return value

@@ -1,31 +1,34 @@
-"""What a layer puts on a node, said once: its task places it, the status watches it, a reset takes it off."""
+"""Shared paths, and the description of the files and units that a layer installs on a node.
+
+The description has three users: the layer's task installs it, the status task checks it, and a reset removes it.
+"""
 
 from dataclasses import dataclass
 
 from webha_node import values
 
-HEADER = "Written by pyinfra-webha"  # stands in the first lines of every file of ours
-LIBRARY = "/usr/local/lib/webha"  # programs
-ARCHIVE = f"{LIBRARY}/node.pyz"  # the package webha_node
+HEADER = "Written by pyinfra-webha"  # appears in the first lines of every managed file
+LIBRARY = "/usr/local/lib/webha"
+ARCHIVE = f"{LIBRARY}/node.pyz"  # the webha_node package as a zip archive
 VALUES = str(values.PATH)
 UNITS = "/etc/systemd/system"
-NOTES = "/run/webha"  # what a daemon was started with, and what it said last
+NOTES = "/run/webha"  # holds each daemon's start-up digest and its last message
 
 
 @dataclass(frozen=True)
 class Part:
-    """Files and units of ours that come and go together."""
+    """A group of managed files and systemd units that are installed and removed together."""
 
     name: str
-    files: tuple[str, ...] = ()  # paths; of a folder all that is in it
-    units: tuple[str, ...] = ()  # those of ours that are enabled, in the order of their stopping
-    companions: tuple[str, ...] = ()  # unit files that those start
-    stop: str = ":"  # shell that comes before anything is removed
-    folders: tuple[str, ...] = ()  # of the packages or of systemd, gone when nothing is left in them
+    files: tuple[str, ...] = ()  # paths; a directory stands for everything in it
+    units: tuple[str, ...] = ()  # managed units that are enabled, in the order in which they are stopped
+    companions: tuple[str, ...] = ()  # unit files that are started by ``units``
+    stop: str = ":"  # shell commands that run before anything is removed
+    folders: tuple[str, ...] = ()  # directories of packages or systemd, removed once they are empty
 
     @property
     def paths(self) -> tuple[str, ...]:
-        """All that is ours by name: files, unit files, and the notes of what a daemon was started with."""
+        """All managed paths: unit files, other files, and the start-up digests of the daemons."""
         return (
             *(f"{UNITS}/{unit}" for unit in (*self.units, *self.companions)),
             *self.files,
@@ -34,15 +37,18 @@ class Part:
 
     @property
     def stopping(self) -> str:
-        """The shell that stops what runs."""
+        """The shell commands that disable the units and stop everything the component runs."""
         return f"systemctl -q disable --now {' '.join(self.units)} || :; {self.stop}" if self.units else self.stop
 
 
 def program(name: str, unit: str = "") -> str:
-    """Return the command line of a program of ours on a node; with ``unit`` it notes what it was started with."""
+    """Return the command line that runs the node program ``name``.
+
+    With ``unit``, the program records a digest of the files that it was started with.
+    """
     return f"/usr/bin/python3 -Iu {ARCHIVE} {name} {unit}".rstrip()
 
 
 def drop_in(unit: str) -> str:
-    """Return the path of our drop-in of a unit of Debian's."""
+    """Return the path of the managed systemd drop-in for one of Debian's units."""
     return f"{UNITS}/{unit}.d/webha.conf"

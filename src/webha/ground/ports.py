@@ -1,4 +1,7 @@
-"""The one table of ports: what the stack listens on, and who has to reach it; for the guards, the firewall and the cloud's group."""
+"""The table of ports that the stack listens on, and who must be able to reach each.
+
+The preflight checks, the firewall and the cloud's security group all use it.
+"""
 
 import re
 from collections.abc import Mapping
@@ -9,7 +12,8 @@ from typing import Literal
 from webha.ground.exporters import EXPORTERS
 
 _HIGHEST = 65535
-# Protocols without ports, by their numbers in the packet (iana.org, "Protocol Numbers"): nft knows their names from /etc/protocols alone.
+# IP protocol numbers (iana.org, "Protocol Numbers"). Numbers are used because nft only knows the names from
+# /etc/protocols.
 PROTOCOLS: Mapping[str, int] = {
     "igmp": 2,
     "ipip": 4,
@@ -29,11 +33,15 @@ _WHOLE = re.compile(rf"({'|'.join(PROTOCOLS)}){_FROM}", re.ASCII)
 
 @dataclass(frozen=True)
 class Port:
-    """Ports ``first`` to ``last`` of one service.
+    """The range of ports from ``first`` to ``last`` that one service listens on.
 
-    ``source``: who must reach it over the network: ``anywhere`` (at the virtual IP; at a node's own address the nodes and
-    ``web_sources``), the ``nodes`` among each other, ``database_sources`` alone (Drupal speaks to its own node's MariaDB), or
-    ``metrics_sources`` alone, or ``nobody``: it listens at 127.0.0.1.
+    ``source`` says who must be able to reach it over the network:
+
+    - ``anywhere``: everyone at the virtual IP; at a node's own address, the nodes and ``web_sources``
+    - ``nodes``: the other nodes
+    - ``database_sources``: only the addresses in that setting (Drupal uses the MariaDB on its own node)
+    - ``metrics_sources``: only the addresses in that setting
+    - ``nobody``: the service listens on 127.0.0.1
     """
 
     service: str
@@ -41,24 +49,24 @@ class Port:
     last: int
     protocol: Literal["tcp", "udp"]
     source: Literal["anywhere", "nodes", "database_sources", "metrics_sources", "nobody"]
-    holders: tuple[str, ...] = ()  # process names that may hold it on a rerun
-    otherwise: str = ""  # what a person may do who wants it for something else
+    holders: tuple[str, ...] = ()  # names of the processes that may already listen on it in a later run
+    otherwise: str = ""  # advice for a user who needs the port for something else
 
 
 def table(
     corosync_port: int = 5405, https: str = "off", health_port: int = 8081, *, metrics: bool = False
 ) -> tuple[Port, ...]:
-    """Return all ports of the stack, by the settings of these names."""
-    over_tls = Port("Apache over TLS", 443, 443, "tcp", "anywhere", ("apache2",), 'set https to "off"')
-    encrypted = () if https == "off" else (over_tls,)
+    """Return all ports that the stack listens on; the arguments are the settings of the same names."""
+    https_port = Port("Apache over TLS", 443, 443, "tcp", "anywhere", ("apache2",), 'set https to "off"')
+    tls_ports = () if https == "off" else (https_port,)
     exporters = tuple(
-        Port("metrics", one.port, one.port, "tcp", "metrics_sources", (one.process,), "set metrics to False")
-        for one in EXPORTERS
+        Port("metrics", exporter.port, exporter.port, "tcp", "metrics_sources", (exporter.process,), "set metrics to False")
+        for exporter in EXPORTERS
         if metrics
     )
     return (
         Port("Apache", 80, 80, "tcp", "anywhere", ("apache2",)),
-        *encrypted,
+        *tls_ports,
         Port("MariaDB", 3306, 3306, "tcp", "database_sources", ("mariadbd", "systemd")),
         Port("Galera's state transfer", 4444, 4444, "tcp", "nodes", ("socat", "rsync")),
         Port("Galera", 4567, 4567, "tcp", "nodes", ("mariadbd",)),
@@ -69,7 +77,8 @@ def table(
             "the health page", health_port, health_port, "tcp", "nobody", ("apache2",), "set health_port to a free one"
         ),
         Port("glusterd", 24007, 24007, "tcp", "nodes", ("glusterd",)),
-        # Any free one up to max-port of glusterd.vol, another at each start of a brick (glusterfs 10, 11: pmap_port_alloc).
+        # At each start, a brick picks another free port up to max-port in glusterd.vol (glusterfs 10 and 11:
+        # pmap_port_alloc).
         Port("Gluster's bricks", 49152, 60999, "tcp", "nodes"),
         *exporters,
     )
@@ -77,29 +86,32 @@ def table(
 
 @dataclass(frozen=True)
 class Asked:
-    """An opening that an operator asks for."""
+    """An extra firewall opening that the operator has configured."""
 
-    protocol: str  # tcp, udp, or one of PROTOCOLS, which has no ports: both are 0
+    protocol: str  # tcp, udp, or one of PORTLESS_PROTOCOLS, for which ``first`` and ``last`` are 0
     first: int
     last: int
-    source: str | None  # an address or a network; None: anybody
+    source: str | None  # an address or a network; None means any source
 
 
 def asked(text: str) -> Asked:
-    """Read ``tcp 9100``, ``udp 60000-61000 from 10.0.0.0/8`` or ``vrrp from 10.0.0.0/24``. Raise ValueError on anything else."""
-    if whole := _WHOLE.fullmatch(text):
-        return Asked(whole[1], 0, 0, _network(whole[2]))
-    found = _ASKED.fullmatch(text)
-    if found is None:
+    """Parse a firewall rule such as ``tcp 9100``; raise ValueError if it is invalid.
+
+    The other forms are ``udp 60000-61000 from 10.0.0.0/8`` and ``vrrp from 10.0.0.0/24``.
+    """
+    if protocol_match := _WHOLE.fullmatch(text):
+        return Asked(protocol_match[1], 0, 0, _network(protocol_match[2]))
+    port_match = _ASKED.fullmatch(text)
+    if port_match is None:
         raise ValueError(
             f"{text!r} is none of the kind 'tcp 9100', 'udp 60000-61000 from 10.0.0.0/8', 'vrrp from 10.0.0.0/24' "
             f"(also {', '.join(sorted(set(PROTOCOLS) - {'vrrp'}))})"
         )
-    protocol, first, last, source = found.groups()
-    span = int(first), int(last or first)
-    if not 0 < span[0] <= span[1] <= _HIGHEST:
+    protocol, first, last, source = port_match.groups()
+    port_range = int(first), int(last or first)
+    if not 0 < port_range[0] <= port_range[1] <= _HIGHEST:
         raise ValueError(f"{text!r}: ports go from 1 to {_HIGHEST}, the lower one first")
-    return Asked(protocol, *span, _network(source))
+    return Asked(protocol, *port_range, _network(source))
 
 
 def _network(source: str | None) -> str | None:

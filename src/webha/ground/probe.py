@@ -1,8 +1,8 @@
-"""One round trip to a node that answers several questions at once.
+"""Shell scripts that run several queries on a node in one round trip, and parsers for their output.
 
-A probe is a shell script that runs each question in turn and frames its output, so that a fact costs one SSH
-exec however much it wants to know. What a node did not say is never taken for "nothing": a question without its
-closing frame is missing from the result, and asking for it raises :class:`ProbeError`.
+A probe is a shell script that runs named commands (queries) and frames each one's output with marker lines. A fact
+therefore costs one SSH exec, however much it reads. Missing output is never mistaken for empty output: a query without
+its closing marker is absent from the result, and accessing it raises :class:`ProbeError`.
 """
 
 import re
@@ -13,51 +13,55 @@ from shlex import quote
 OPENING = "@@webha-begin"
 CLOSING = "@@webha-end"
 STDERR = "@@webha-stderr"
-# Programs speak the language of whoever logged in; what is read, or looked for in their words, is English.
+# Programs use the language of the login user, but the parsers and search patterns expect English.
 ENGLISH = "export LC_ALL=C.UTF-8; unset LANGUAGE"
-# For the cluster's own addresses: a proxy in /etc/environment or ~/.curlrc would answer in their place.
+# Use this for the cluster's own addresses. Otherwise a proxy set in /etc/environment or ~/.curlrc would answer instead.
 CURL = "curl -q --noproxy '*'"
 
 
-# A file's name or a message in another encoding: what is no UTF-8 would end the reading of all that follows.
+# Drops bytes that are not UTF-8, such as a file name or message in another encoding. They would make all following
+# output unreadable.
 _AS_TEXT = "| iconv -c -f UTF-8 -t UTF-8"
 
-# Lines on standard error that are no answer and no failure. Indented lines after one continue it.
+# Matches lines on standard error that are neither output nor a failure. Indented lines after a match continue it.
 _WARNING = re.compile(
     r"(\S+: )*(warning|notice|deprecated)\b|[WN]: |PHP (Warning|Notice|Deprecated)\b|(\[[^]]*\] )*\[\w*:warn\]|AH00558: "
     r"|Dump was interrupted|\S+: Deprecated program name",
     re.IGNORECASE,
 )
 
-_BEFORE, _AFTER = "webha_errors=$( { ", "\n} 2>&1 >&3 3>&- </dev/null )"  # around each command
+_BEFORE, _AFTER = "webha_errors=$( { ", "\n} 2>&1 >&3 3>&- </dev/null )"
 
 
 class ProbeError(ValueError):
-    """The node's answer is incomplete or not in the form its daemon promises."""
+    """The error for probe output that is incomplete or not in the daemon's documented format."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """One question's output (standard output, then standard error without warnings) and exit status."""
+    """The output and exit status of one query.
+
+    ``text`` is standard output, followed by standard error without warnings.
+    """
 
     text: str
     status: int
 
     @property
     def ok(self) -> bool:
-        """Whether the question's command ended with status 0."""
+        """True if the query's command exited with status 0."""
         return self.status == 0
 
     @property
     def lines(self) -> list[str]:
-        """The output's lines, without empty ones."""
+        """The non-empty lines of the output."""
         return [line for line in self.text.splitlines() if line.strip()]
 
 
 class Answers(dict[str, Answer]):
-    """The answers of one probe by the question's name."""
+    """The answers of one probe, by query name."""
 
-    last_read: str | None = None  # the question that a parser was at when it failed
+    last_read: str | None = None  # the query that was accessed last, for the error message if parsing fails
 
     def __getitem__(self, key: str) -> Answer:
         self.last_read = key
@@ -67,10 +71,10 @@ class Answers(dict[str, Answer]):
         raise ProbeError(f"the node did not answer {key!r}")
 
 
-def script(questions: Mapping[str, str]) -> str:
-    """Return the shell script that asks ``questions`` (name to command) and frames each answer."""
+def script(queries: Mapping[str, str]) -> str:
+    """Return a shell script that runs ``queries`` (name to command) in turn and frames each output."""
     parts = [ENGLISH, "exec 3>&1"]
-    for name, command in questions.items():
+    for name, command in queries.items():
         parts.append(
             f"printf '%s\\n' '{OPENING} {name}'; {_BEFORE}{command}{_AFTER}; webha_status=$?; "
             f"""[ -z "$webha_errors" ] || printf '\\n%s\\n%s' '{STDERR} {name}' "$webha_errors"; """
@@ -79,13 +83,14 @@ def script(questions: Mapping[str, str]) -> str:
     return f"{{ {'; '.join(parts)}; }} {_AS_TEXT}"
 
 
-def find_command(text: str, question: str) -> str | None:
-    """Return the command of a question in the ``text`` of a :func:`script`."""
-    _, found, rest = text.partition(f"'{OPENING} {question}'; {_BEFORE}")
-    return rest.partition(_AFTER)[0] if found else None
+def find_command(text: str, query: str) -> str | None:
+    """Return the command of the named query in a script from :func:`build_script`, or None."""
+    _, separator, rest = text.partition(f"'{OPENING} {query}'; {_BEFORE}")
+    return rest.partition(_AFTER)[0] if separator else None
 
 
-# Its lines are what each answer begins with. What has no status yet is cut off.
+# An awk program that prints the framed output of every query. Its input lines are the begin markers. A query that has
+# no exit status yet is reported as timed out.
 _TELL = f"""{{
   file = d "/" (NR - 1); status = 124
   print
@@ -95,40 +100,43 @@ _TELL = f"""{{
 }}"""
 
 
-def together(questions: Mapping[str, str], seconds: int, lanes: int | None = None) -> str:
-    """Return the script that asks ``questions`` at the same time and takes what is said within ``seconds``.
+def together(queries: Mapping[str, str], seconds: int, lanes: int | None = None) -> str:
+    """Return a shell script that runs ``queries`` in parallel and collects their output for ``seconds``.
 
-    ``lanes``: so many at a time, where the node is slow; each then has half of the time, unless all have a lane. ``$begun`` is the node's uptime at the start.
+    ``lanes`` limits how many queries run at once, for slow nodes. If there are more queries than lanes, each gets half
+    of the time. Queries can use ``$begun``, the node's uptime when the script started.
 
-    What is not is a frame with status 124 (or 137) and what was said so far. A process that cannot be killed (it waits for a
-    file system) is left behind, and not waited for. :func:`apart` reads it.
+    A query that times out is reported with status 124 (or 137) and its output so far. The script does not wait for a
+    process that cannot be killed, such as one blocked on a file system. Parse the output with :func:`split_output`.
     """
-    limit = seconds // 2 if lanes and lanes < len(questions) else seconds
-    asked = [
-        f"timeout -k 1 {limit} sh -c {quote(command)} > $d/{number} 2>&1 < /dev/null; "
-        f"echo $? > $d/ended.{number}; mv $d/ended.{number} $d/{number}.status"
-        for number, command in enumerate(questions.values())
+    limit = seconds // 2 if lanes and lanes < len(queries) else seconds
+    commands = [
+        f"timeout -k 1 {limit} sh -c {quote(command)} > $d/{index} 2>&1 < /dev/null; "
+        f"echo $? > $d/ended.{index}; mv $d/ended.{index} $d/{index}.status"
+        for index, command in enumerate(queries.values())
     ]
-    lanes = min(lanes or len(asked), len(asked))
-    begun = "\n".join(f"( {'; '.join(asked[lane::lanes])} ) > /dev/null 2>&1 < /dev/null &" for lane in range(lanes))
-    openings = " ".join(f"'{OPENING} {name}'" for name in questions)
-    # No processes but sleep(1) while it waits, and one that tells all: a node with little of a processor needs it for the questions.
-    # In memory first: a disk that is full or read-only is among what is asked for.
+    lanes = min(lanes or len(commands), len(commands))
+    background_jobs = "\n".join(f"( {'; '.join(commands[lane::lanes])} ) > /dev/null 2>&1 < /dev/null &" for lane in range(lanes))
+    begin_markers = " ".join(f"'{OPENING} {name}'" for name in queries)
+    # The script starts only sleep(1) while it waits, and one process to print all answers, because a node with little
+    # CPU needs it for the queries. It prefers a temporary directory in memory, because a full or read-only disk is one
+    # of the conditions that the queries detect.
     return (
         f"d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) || exit 1\n{ENGLISH}\n"
-        f"read begun _ < /proc/uptime; export begun; end=$(( ${{begun%.*}} + {seconds} + 1 ))\n{begun}\n"
-        f'while set -- $d/*.status; {{ [ ! -e "$1" ] || [ $# -lt {len(questions)} ]; }} && read now _ < /proc/uptime && '
+        f"read begun _ < /proc/uptime; export begun; end=$(( ${{begun%.*}} + {seconds} + 1 ))\n{background_jobs}\n"
+        f'while set -- $d/*.status; {{ [ ! -e "$1" ] || [ $# -lt {len(queries)} ]; }} && read now _ < /proc/uptime && '
         "[ ${now%.*} -le $end ]; do sleep 0.1; done\n"
-        f"printf '%s\\n' {openings} | awk -v d=$d {quote(_TELL)} {_AS_TEXT}\nrm -rf $d"
+        f"printf '%s\\n' {begin_markers} | awk -v d=$d {quote(_TELL)} {_AS_TEXT}\nrm -rf $d"
     )
 
 
 def many(scripts: Sequence[str], seconds: int) -> str:
-    """Return the script that runs whole probes, a few at the same time, each for ``seconds`` at most. :func:`each` reads it.
+    """Return a shell script that runs several probe scripts, a few at a time, each for up to ``seconds``.
 
-    It is long, so it is meant for a shell's standard input: an argument holds 128 KiB.
+    Pass it to a shell on standard input, because it can exceed the 128 KiB limit for one argument. Parse the output
+    with :func:`split_batch_output`.
     """
-    files = "\n".join(f"printf '%s\\n' {quote(one)} > {number}" for number, one in enumerate(scripts))
+    files = "\n".join(f"printf '%s\\n' {quote(probe_script)} > {index}" for index, probe_script in enumerate(scripts))
     return f"""\
 d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) && cd "$d" || exit 1
 {files}
@@ -139,17 +147,17 @@ cd /; rm -rf "$d"
 
 
 def each(output: Iterable[str]) -> dict[int, list[str]]:
-    """Take the output of :func:`many` apart: the number of each script that came to its end, to its lines."""
-    found: dict[int, list[str]] = {}
+    """Split the output of :func:`build_batch_script` into the lines of each finished script, by index."""
+    lines_by_script: dict[int, list[str]] = {}
     for line in output:
-        number, mark, said = line.partition(".said:")
-        if mark and number.isdigit():
-            found.setdefault(int(number), []).append(said)
-    return found
+        number, separator, text = line.partition(".said:")
+        if separator and number.isdigit():
+            lines_by_script.setdefault(int(number), []).append(text)
+    return lines_by_script
 
 
 def read(output: Iterable[str]) -> Answers:
-    """Take a probe's output apart. Lines outside of frames (a login banner, say) are ignored."""
+    """Parse a probe's output into answers, ignoring lines outside the frames, such as a login banner."""
     answers = Answers()
     name: str | None = None
     text: list[str] = []
@@ -169,18 +177,18 @@ def _join_streams(lines: list[str], separator: str) -> str:
 
     Errors stay even with exit status 0: in a pipeline they are the only sign that the output is incomplete.
     """
-    split = lines.index(separator) if separator in lines else len(lines)
-    kept = ["\n".join(lines[:split]).rstrip("\n")]
+    separator_index = lines.index(separator) if separator in lines else len(lines)
+    parts = ["\n".join(lines[:separator_index]).rstrip("\n")]
     in_warning = False
-    for line in lines[split + 1 :]:
+    for line in lines[separator_index + 1 :]:
         in_warning = bool(_WARNING.match(line)) or (in_warning and line[:1].isspace())
         if not in_warning:
-            kept.append(line)
-    return "\n".join(filter(None, kept))
+            parts.append(line)
+    return "\n".join(filter(None, parts))
 
 
 def apart(output: Iterable[str]) -> Answers:
-    """Take the output of :func:`together` apart; an answer may be a probe's own output."""
+    """Split the output of :func:`build_parallel_script` into answers, which may hold nested probes."""
     return Answers(
         {
             name: Answer("\n".join(line.removeprefix("|") for line in answer.text.splitlines()), answer.status)
@@ -190,5 +198,5 @@ def apart(output: Iterable[str]) -> Answers:
 
 
 def first_word(answer: Answer) -> str | None:
-    """Return the first word of an answer, None where it is empty."""
+    """Return the first word of an answer, or None if the answer is empty."""
     return next(iter(answer.text.split()), None)

@@ -1,4 +1,4 @@
-"""One way to render what lands on the nodes."""
+"""Rendering of the Jinja templates for the files that are installed on the nodes."""
 
 import re
 import shlex
@@ -13,15 +13,16 @@ def _php_quoted(text: str) -> str:
 
 
 def _ini_quoted(value: object) -> str:
-    """Return a value as php.ini takes it: raw in single quotes where a character would be the parser's own.
+    """Format a value for php.ini, in single quotes if it contains characters special to the parser.
 
-    An expression of PHP's constants (E_ALL & ~E_DEPRECATED) is one only without quotes.
+    An expression of PHP constants, such as E_ALL & ~E_DEPRECATED, stays unquoted, because PHP would not evaluate it
+    otherwise.
     """
     if isinstance(value, bool):
         return "On" if value else "Off"
     text = str(value)
-    plain = re.fullmatch(r"[A-Za-z0-9_.,:/+-]*|~?[A-Z_]+( *[&|^] *~?[A-Z_]+)*", text)
-    return text if plain else f"'{text}'"
+    is_plain = re.fullmatch(r"[A-Za-z0-9_.,:/+-]*|~?[A-Z_]+( *[&|^] *~?[A-Z_]+)*", text)
+    return text if is_plain else f"'{text}'"
 
 
 _environment = Environment(
@@ -39,5 +40,5 @@ _environment.filters["iniquote"] = _ini_quoted
 
 
 def render(template: str, **values: object) -> str:
-    """Return ``templates/<template>`` filled with ``values``; an unknown name in it is an error."""
+    """Render ``templates/<template>`` with ``values``; an undefined variable is an error."""
     return _environment.get_template(template).render(values)

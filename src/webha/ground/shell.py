@@ -1,4 +1,4 @@
-"""How this project puts shell commands together: one way to refuse, one way to wait, one way to run a script."""
+"""Builders for shell commands: plain commands, scripts, refusals and wait loops."""
 
 from collections.abc import Sequence
 from shlex import quote
@@ -9,57 +9,68 @@ from webha.ground.probe import ENGLISH
 
 
 def run(*words: str) -> StringCommand:
-    """Return the command of these words, each quoted."""
+    """Return a command made of ``words``, each of them shell-quoted."""
     return StringCommand(*(QuoteString(word) for word in words))
 
 
 def script(text: str, *arguments: str, stdin: str | Sequence[str] | None = None) -> StringCommand:
-    """Run ``text`` as a shell script that stops at its first error, with ``arguments`` as ``$1`` and on.
+    """Return a command that runs ``text`` as a shell script and stops at the first error.
 
-    What it makes has the modes of Debian's own umask, whatever the login has (027 on hardened images): other accounts read it.
-    Its programs speak English, whatever the login's language is.
+    ``arguments`` become ``$1``, ``$2`` and so on. The script uses Debian's default umask rather than the login's (027
+    on hardened images), because other accounts must read the files it creates. Its programs print English, whatever the
+    login's language is.
 
-    ``stdin`` reaches the script's standard input and appears neither in the process list nor in pyinfra's log;
-    pyinfra ends it, and each part of several, with a newline if it has none.
+    ``stdin`` is passed on standard input, so it appears neither in the process list nor in pyinfra's log. pyinfra
+    appends a newline to it, or to each of its items, if there is none.
     """
     command = ["sh", "-euc", f"umask 022; {ENGLISH}\n{text}", "webha", *arguments]
     if stdin is None:
         return run(*command)
-    given = stdin if isinstance(stdin, (str, list)) else list(stdin)
-    return StringCommand(*(QuoteString(word) for word in command), _stdin=given)
+    stdin_data = stdin if isinstance(stdin, (str, list)) else list(stdin)
+    return StringCommand(*(QuoteString(word) for word in command), _stdin=stdin_data)
 
 
 class Refusal(StringCommand):
-    """A command that fails with a sentence, and does nothing else."""
+    """A command that only prints a reason and fails."""
 
 
 class RefusedError(Exception):
-    """Raised by an operation that may not go on: the reason, a sentence for a person. It becomes a :func:`refusal`."""
+    """The error that an operation raises when it must not continue.
+
+    Its message is a sentence for the user, and is turned into a command by :func:`build_refusal`.
+    """
 
 
 def refusal(reason: str) -> Refusal:
-    """Fail this host with ``reason``, a sentence for a person, and change nothing.
+    """Return a command that fails the host with the message ``reason`` and changes nothing.
 
-    A command rather than an exception, because an exception in an operation ends the run before other hosts could
-    say what they found, and without ``-y`` it would end it already while changes are being looked for.
+    This is a command rather than an exception, because an exception in an operation ends the run before the other hosts
+    can report their findings. Without ``-y`` it would even end the run during change detection.
     """
     return Refusal("printf", "'%s\\n'", QuoteString(f"refused: {reason}"), ">&2;", "exit", "1")
 
 
-def until(probe: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> StringCommand:
-    """Wait until the shell condition ``probe`` holds, at most ``seconds``; then fail with "… waiting for ``goal``" ("all peers to connect").
+def until(condition: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> StringCommand:
+    """Return a command that waits up to ``seconds`` for the shell ``condition`` to succeed.
 
-    ``diagnosis`` runs on failure, so that the person reading sees what the node knows.
-    ``overtime`` runs once when the time is up and waits for work that is still in progress. If it succeeds, ``probe`` gets one more try.
+    On a timeout it fails with "… waiting for ``goal``", where ``goal`` is a phrase like "all peers to connect". It then
+    runs ``diagnosis`` to show the user the node's state.
+
+    ``overtime`` runs once when the time is up and waits for work that is still in progress. If it succeeds,
+    ``condition`` gets one more try.
     """
-    return run("sh", "-c", f"{ENGLISH}; {waiting(probe, seconds, goal, diagnosis, overtime)}")
+    return run("sh", "-c", f"{ENGLISH}; {waiting(condition, seconds, goal, diagnosis, overtime)}")
 
 
-def waiting(probe: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> str:
-    """Return the same as a piece of a script, whose arguments ``probe`` may use."""
-    # On a slow node, polling takes the processor from what it waits for. So a probe that takes seconds is followed by as long a pause.
+def waiting(condition: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> str:
+    """Return the loop of :func:`build_wait_command` as shell text, for use inside a larger script.
+
+    ``condition`` may use that script's arguments.
+    """
+    # On a slow node, polling takes CPU time from the work it waits for. A check that takes seconds is therefore
+    # followed by an equally long pause.
     return (
-        f"polled=$(date +%s); end=$(( polled + {seconds} )); extended=; until {{ {probe}\n}}; do now=$(date +%s); "
+        f"polled=$(date +%s); end=$(( polled + {seconds} )); extended=; until {{ {condition}\n}}; do now=$(date +%s); "
         f'if [ $now -ge $end ]; then if [ -z "$extended" ] && {{ {overtime}\n}}; then extended=1; continue; fi; '
         f"echo {quote(f'timed out after {seconds} s waiting for {goal}')} >&2; {{ {diagnosis}\n}} >&2; exit 1; fi; "
         "pause=$(( now - polled )); pause=$(( pause < 2 ? 0 : pause > 10 ? 10 : pause )); polled=$(( now + pause )); sleep $pause.3; done"

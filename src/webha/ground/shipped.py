@@ -1,4 +1,7 @@
-"""What stands at the top of the repository and travels inside the wheel: tasks, templates, the manual, and what Prometheus and Grafana take."""
+"""Paths of the bundled tasks, templates, manual, and Prometheus and Grafana files.
+
+They are at the top level of the repository, and inside the package in a wheel.
+"""
 
 from pathlib import Path
 

@@ -1,16 +1,19 @@
-"""The form of a decision: what to do, and the sentence that says why."""
+"""The result type of decision functions: an action and the reason for it."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
 class Verdict:
-    """``action`` is ``nothing``, ``refuse``, or what the module that decides names; ``reason`` is for a person."""
+    """A decision: the ``action`` to take, and the ``reason`` to show to the user.
+
+    ``action`` is ``nothing``, ``refuse``, or a name defined by the module that decides.
+    """
 
     action: str
     reason: str
 
 
 def refuse(reason: str) -> Verdict:
-    """Decide that nothing may be done, because of ``reason``."""
+    """Return a verdict that refuses to act because of ``reason``."""
     return Verdict("refuse", reason)

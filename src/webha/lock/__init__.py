@@ -1,1 +1,1 @@
-"""The cluster's lock and the journal of its runs."""
+"""The cluster lock, and the journal of the runs that held it."""

@@ -1,7 +1,7 @@
-"""What is said to a node to take the lock there, and to give it back.
+"""Shell commands that acquire and release the cluster lock on one node.
 
-Whoever touches the lock's folder locks the one above, which is never removed, for that moment. The lock and the journal's line arrive on
-standard input, as base64.
+While a command changes the lock's directory, it holds a flock on the parent directory, which is never removed. The
+lock's content and the journal entry are passed on standard input as base64.
 """
 
 from base64 import b64encode
@@ -16,14 +16,14 @@ from webha.lock.state import Entry, Lock
 from webha_node.lock import LONGEST, Run
 
 POWERLESS, TAKEN, GIVEN_BACK = "no root", "taken", "given back"
-# A program on the node that has ended without a word: the kernel has unlocked its file.
+# Succeeds if the lock belongs to a node program that died without releasing it: the kernel has dropped its flock.
 DEAD = f"grep -q '\"flock\": true' {LOCK} && flock -n -s {LOCK} true"
 _ALONE = f"""
 exec 9< {PurePath(FOLDER).parent}
 flock -w 8 9 || {{ echo 'another program is at the lock for 8 s' >&2; exit 1; }}
 is() {{ [ "$(head -c {LONGEST} {LOCK} | sha256sum | cut -d ' ' -f 1)" = "$1" ]; }}
 """
-# Known by anybody who logs in: a run may look before it has root's privileges. There is no secret in it.
+# The lock file is world-readable, because a run may check it before it has root privileges. It contains no secret.
 _TAKE = f"""
 [ "$(id -u)" = 0 ] || {{ echo {POWERLESS}; exit; }}
 {_ALONE}
@@ -53,16 +53,20 @@ echo {GIVEN_BACK}
 """
 
 
-def take(run: Run, instead: Lock | None = None) -> StringCommand:
-    """Make ``run`` the holder on a node, if nobody is, or ``instead``. Prints ``TAKEN``, ``POWERLESS`` or the base64 of what is there."""
-    return shell.script(_TAKE, instead.digest if instead else "", stdin=b64encode(run.raw).decode())
+def take(run: Run, lock_to_replace: Lock | None = None) -> StringCommand:
+    """Return the command that locks a node for ``run``, if it is free or has ``lock_to_replace``.
 
-
-def give_back(run: Run, entry: Entry | None, forget: bool = False) -> StringCommand:
-    """Write ``entry`` into the journal and remove the lock of ``run`` from a node, and of no other. Prints ``GIVEN_BACK``.
-
-    ``forget``: removes the journal. What is left empty of the folder goes.
+    The command prints ``REPLY_ACQUIRED``, ``REPLY_NOT_ROOT``, or the existing lock as base64.
     """
-    own = state.lock(b64encode(run.raw).decode()).digest
+    return shell.script(_TAKE, lock_to_replace.digest if lock_to_replace else "", stdin=b64encode(run.raw).decode())
+
+
+def give_back(run: Run, entry: Entry | None, remove_journal: bool = False) -> StringCommand:
+    """Return the command that appends ``entry`` to a node's journal and removes the lock of ``run``.
+
+    Another run's lock is never removed. With ``remove_journal``, the journal is deleted instead. The directory is
+    removed if it ends up empty. The command prints ``REPLY_RELEASED``.
+    """
+    digest = state.lock(b64encode(run.raw).decode()).digest
     line = b"" if entry is None else entry.raw
-    return shell.script(_GIVE_BACK, own, "forget" if forget else "keep", stdin=b64encode(line).decode())
+    return shell.script(_GIVE_BACK, digest, "forget" if remove_journal else "keep", stdin=b64encode(line).decode())

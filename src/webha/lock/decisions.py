@@ -1,8 +1,11 @@
-"""Whether a run may have the cluster's lock, and what is said of it.
+"""The rules for when a run may acquire the cluster lock, and the messages about it.
 
-A run holds the lock once it has it on every node that it names. So where one of those is free, the run has ended, or is still on its way
-to that node. Who takes the free node first makes sure that it never gets there, and then replaces what is left of it on the others.
-A lock that lies on all its nodes counts until it is given back: only a person knows that its run is dead, and says ``takeover=True``.
+A run holds the lock once it has locked every node that its lock file names. If one of those nodes is free, the run has
+either ended or not reached that node yet. A new run locks the free node first, which ensures that the old run never
+gets there, and then replaces the old run's locks on the other nodes.
+
+A lock that is present on all of its nodes stays valid until it is released. Only the user can know that its run is
+dead, and says so with ``takeover=True``.
 """
 
 import time
@@ -19,94 +22,101 @@ Nodes = Mapping[str, Notes | None]
 
 @dataclass(frozen=True)
 class Copies(AsJson):
-    """One lock, and the nodes that it lies on."""
+    """One lock, and the nodes that have a copy of it."""
 
     lock: Lock
     nodes: tuple[str, ...]
 
     def holds(self, now: float) -> str:
-        where = ", ".join(self.nodes)
+        node_names = ", ".join(self.nodes)
         if self.lock.run is None:
-            return f"{where}: {LOCK} is not a valid lock file; the cluster counts as locked"
-        return f"{self.lock.run.holds(now)}, on {where}"
+            return f"{node_names}: {LOCK} is not a valid lock file; the cluster counts as locked"
+        return f"{self.lock.run.holds(now)}, on {node_names}"
 
     def busy(self, now: float) -> str:
-        """Say so with the way out."""
+        """Return a message that names the lock's holder and tells the user how to proceed."""
         return f"{self.holds(now)}: wait for it; if it is dead: --data takeover=True"
 
 
 @dataclass(frozen=True)
 class Holding(AsJson):
-    """Who holds the cluster's lock: nobody, a run, or in a mishap several; ``unknown``: nodes that did not say."""
+    """The state of the lock across the cluster.
+
+    ``held`` is empty if the lock is free, and has several items only after a mishap. ``unknown`` lists the nodes that
+    did not answer.
+    """
 
     held: tuple[Copies, ...] = ()
     unknown: tuple[str, ...] = ()
 
     def sentences(self, now: float) -> list[str]:
-        found = [one.holds(now) for one in self.held]
-        found += [f"{name}: unknown, it did not say" for name in self.unknown]
-        return found or ["free"]
+        messages = [lock_copies.holds(now) for lock_copies in self.held]
+        messages += [f"{name}: unknown, it did not say" for name in self.unknown]
+        return messages or ["free"]
 
 
-def copies(found: Mapping[str, Lock]) -> tuple[Copies, ...]:
-    """Put together the locks of all nodes."""
+def copies(locks: Mapping[str, Lock]) -> tuple[Copies, ...]:
+    """Group the nodes by the lock that each one has."""
     return tuple(
-        Copies(lock, tuple(name for name in found if found[name] == lock)) for lock in dict.fromkeys(found.values())
+        Copies(lock, tuple(name for name in locks if locks[name] == lock)) for lock in dict.fromkeys(locks.values())
     )
 
 
 def holding(nodes: Nodes) -> Holding:
-    """Put together what all nodes said."""
-    found = {name: notes.lock for name, notes in nodes.items() if notes is not None and notes.lock is not None}
-    return Holding(copies(found), tuple(name for name, notes in nodes.items() if notes is None))
+    """Combine the lock states of all nodes into one cluster-wide status."""
+    locks = {name: lock_state.lock for name, lock_state in nodes.items() if lock_state is not None and lock_state.lock is not None}
+    return Holding(copies(locks), tuple(name for name, lock_state in nodes.items() if lock_state is None))
 
 
 def refusals(nodes: Nodes, takeover: bool, now: float) -> list[str]:
-    """Return why the lock cannot be taken. A node that did not say is not free, and cannot be taken over."""
-    found = holding(nodes)
-    free = {name for name, notes in nodes.items() if notes is not None and notes.lock is None}
-    held = [one for one in found.held if not takeover and not _has_ended(one.lock.run, free)]
+    """Return the reasons why the lock cannot be acquired.
+
+    A node that did not answer does not count as free, and cannot be taken over.
+    """
+    status = holding(nodes)
+    free = {name for name, lock_state in nodes.items() if lock_state is not None and lock_state.lock is None}
+    held = [lock_copies for lock_copies in status.held if not takeover and not _has_ended(lock_copies.lock.run, free)]
     return [
         f"{name}: cannot read {LOCK}, so another run may hold the cluster's lock: log in there as this run does, and look at that file"
-        for name in found.unknown
-    ] + [one.busy(now) for one in held]
+        for name in status.unknown
+    ] + [lock_copies.busy(now) for lock_copies in held]
 
 
 def _has_ended(run: Run | None, free: set[str]) -> bool:
     return run is not None and not free.isdisjoint(run.nodes or free)
 
 
-def lost(run: Run, name: str, notes: Notes | None, now: float) -> str | None:
-    """Say why ``run`` may not go on, by what the node ``name`` says of its lock; None where it may."""
-    if notes is None:
+def lost(run: Run, name: str, lock_state: Notes | None, now: float) -> str | None:
+    """Return why ``run`` must stop, given the lock on the node ``name``, or None if it still holds it."""
+    if lock_state is None:
         return f"{name}: cannot tell whether this run still holds the cluster's lock, so it stops here: run again"
-    if notes.lock is None:
+    if lock_state.lock is None:
         return f"{name}: somebody removed this run's lock, {LOCK}, so it stops here"
-    if notes.lock.run != run:
-        return f"this run has lost the lock and stops here: {Copies(notes.lock, (name,)).holds(now)}"
+    if lock_state.lock.run != run:
+        return f"this run has lost the lock and stops here: {Copies(lock_state.lock, (name,)).holds(now)}"
     return None
 
 
-def newest(nodes: Nodes, lines: int) -> tuple[Entry, ...]:
-    """Return the last lines of all nodes' journals, each run once, the newest last."""
-    found = {entry.run.id: entry for notes in nodes.values() if notes is not None for entry in notes.journal or ()}
-    return tuple(sorted(found.values(), key=lambda entry: (entry.until, entry.run.id))[-lines:])
+def newest(nodes: Nodes, count: int) -> tuple[Entry, ...]:
+    """Return the last ``count`` entries of all nodes' journals, one per run, with the newest last."""
+    entries_by_run = {entry.run.id: entry for lock_state in nodes.values() if lock_state is not None for entry in lock_state.journal or ()}
+    return tuple(sorted(entries_by_run.values(), key=lambda entry: (entry.until, entry.run.id))[-count:])
 
 
 def line(entry: Entry) -> str:
-    """Return a line of the journal for a person's screen."""
-    began = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(entry.run.since))
-    parts = [f"{began}  {entry.run.who} from {entry.run.folder}: {entry.run.task}, {entry.result}"]
+    """Format a journal entry as one line for the user."""
+    start_time = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(entry.run.since))
+    parts = [f"{start_time}  {entry.run.who} from {entry.run.folder}: {entry.run.task}, {entry.result}"]
     parts += [f"changed {_listed(entry.changed)}"] if entry.changed else []
     parts += [f"not finished {_listed(entry.unfinished)}"] if entry.unfinished else []
-    parts += [f"replaced the lock of {one.run or 'nobody known'}" for one in entry.took]
+    parts += [f"replaced the lock of {replaced_lock.run or 'nobody known'}" for replaced_lock in entry.took]
     return "; ".join(parts)
 
 
-_SHOWN = 3  # operations on a person's screen
+_SHOWN = 3  # in each part of a formatted journal entry
 
 
 def _listed(operations: Mapping[str, Iterable[str]]) -> str:
     shown = [f"“{name}” ({', '.join(hosts)})" for name, hosts in list(operations.items())[:_SHOWN]]
-    more = len(operations) - _SHOWN
-    return ", ".join(shown) + (f" and {more} more" if more > 0 else "")
+    omitted = len(operations) - _SHOWN
+    return ", ".join(shown) + (f" and {omitted} more" if omitted > 0 else "")

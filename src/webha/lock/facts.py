@@ -1,4 +1,4 @@
-"""A node's lock, and lines of its journal."""
+"""The fact that reads a node's lock file and journal."""
 
 from collections.abc import Iterable
 from typing import ClassVar
@@ -11,21 +11,29 @@ from webha.lock.commands import DEAD
 from webha.lock.manifest import FOLDER, JOURNAL, LOCK
 from webha_node.lock import LONGEST
 
-FREE = 3  # the status by which the probe says that there is no lock
+FREE = 3  # the lock query exits with this if the node is not locked
 
 
 class Runs(Probe[state.Notes]):
-    """One :class:`webha.lock.state.Notes`: the lock, the journal's ``last`` lines and those that name the runs ``ids``.
+    """The node's lock and selected journal entries, as a :class:`webha.lock.state.Notes`.
 
-    A lock that is there and cannot be read, or a folder that cannot be looked into, is unknown and not free.
+    If the lock file exists but is unreadable, or its directory is inaccessible, the state is unknown rather than free.
+
+    + last: number of entries to read from the end of the journal
+    + ids: IDs of runs whose journal entries are read as well
+
+    Example::
+
+        host.get_fact(LockAndJournal, last=5)
+        # NodeLockState(lock=None, journal=(JournalEntry(run=Run(...), result="done", ...),))
     """
 
-    lasting: ClassVar = False  # others take the lock, whatever this run does
+    lasting: ClassVar = False  # other runs can take the lock at any time, so never cache it
     statuses: ClassVar = {"lock": (FREE,), "journal": ANY}
 
     def command(self, last: int = 0, ids: Iterable[str] = ()) -> str:
-        """Read both files as base64: what is in them is anybody's."""
-        lines = "; ".join([f"tail -n {last} {JOURNAL}", *(f"grep -F {one} {JOURNAL}" for one in all_of(ids))])
+        """Return a script that reads both files as base64, because their content is untrusted."""
+        lines = "; ".join([f"tail -n {last} {JOURNAL}", *(f"grep -F {run_id} {JOURNAL}" for run_id in all_of(ids))])
         return probe.script(
             {
                 "lock": f"if [ -e {LOCK} ] || [ -L {LOCK} ]; then {{ {DEAD}; }} && exit {FREE}; "
@@ -36,7 +44,7 @@ class Runs(Probe[state.Notes]):
         )
 
     def answer(self, answers: probe.Answers) -> state.Notes:
-        """Status 3 of the lock's question says that there is none."""
+        """Parse the lock and the journal; exit status 3 of the lock query means that there is no lock."""
         lock, journal = answers["lock"], answers["journal"]
         return state.Notes(
             state.lock(lock.text) if lock.ok else None, state.entries(journal.text) if journal.ok else None

@@ -1,8 +1,8 @@
-"""Where the cluster's lock and the journal of its runs stand on every node; a reset of all layers leaves neither."""
+"""Paths of the cluster lock and the run journal on every node; a reset of all layers removes both."""
 
 from webha_node import lock
 
 FOLDER = str(lock.LOCK.parent)
 LOCK = str(lock.LOCK)
 JOURNAL = f"{FOLDER}/journal"
-KEPT = 1000  # lines of the journal
+KEPT = 1000

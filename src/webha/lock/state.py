@@ -1,4 +1,7 @@
-"""What a node says of the cluster's lock, and a line of its journal. Both may hold anything: what is not valid is None, never an error."""
+"""Types and parsers for a node's lock file and journal entries.
+
+Both files may contain anything, so invalid content is parsed as None instead of raising an error.
+"""
 
 import json
 from base64 import b64decode
@@ -10,29 +13,29 @@ from typing import Any
 from webha.ground.forms import AsJson
 from webha_node.lock import INVALID, Run, of_json, printable, read
 
-MOST_NAMES = 40  # operations in a line of the journal
+MOST_NAMES = 40
 
 
 @dataclass(frozen=True)
 class Lock(AsJson):
-    """A lock file that is there."""
+    """An existing lock file."""
 
-    digest: str  # SHA-256 of its content: who takes it over replaces exactly what was seen
-    run: Run | None  # None: it is not valid, and counts as somebody's
+    digest: str  # SHA-256 of the content, so that a takeover replaces exactly the lock that was seen
+    run: Run | None  # None if the file is invalid; it still counts as held
 
 
 @dataclass(frozen=True)
 class Entry(AsJson):
-    """A line of the journal: what a run did."""
+    """One line of the journal, which records what a run did and when it ended (``until``)."""
 
     run: Run
     until: int
-    result: str  # done, failed, refused, interrupted (by a person), displaced (its lock was taken over)
-    changed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # operation to hosts
-    # Failed or cut off there: may have changed something.
+    result: str  # done, failed, refused, interrupted (by the user) or displaced (its lock was taken over)
+    changed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # operation name to hosts
+    # Operations that failed or were interrupted on these hosts, and so may have changed something.
     unfinished: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    took: tuple[Lock, ...] = ()  # locks that it replaced
-    left: tuple[str, ...] = ()  # version 0.2.0: nodes that it could not give its own back on
+    took: tuple[Lock, ...] = ()  # the locks that this run replaced
+    left: tuple[str, ...] = ()  # written by version 0.2.0: nodes where the run could not release its lock
 
     @property
     def raw(self) -> bytes:
@@ -42,45 +45,45 @@ class Entry(AsJson):
 
 @dataclass(frozen=True)
 class Notes(AsJson):
-    """What a node said."""
+    """The lock and the journal entries of one node."""
 
-    lock: Lock | None  # None: free
-    journal: tuple[Entry, ...] | None = ()  # the lines that were asked for; None: it cannot be read
+    lock: Lock | None  # None if the node is not locked
+    journal: tuple[Entry, ...] | None = ()  # the requested entries; None if the journal is unreadable
 
 
 def lock(encoded: str) -> Lock:
-    """Read a lock from its content's base64. Raises ValueError where it is not that."""
+    """Parse a lock file from its base64 content; raise ValueError if the input is not base64."""
     raw = b64decode(encoded, validate=True)
     return Lock(sha256(raw).hexdigest(), read(raw))
 
 
 def entries(encoded: str) -> tuple[Entry, ...]:
-    """Read the journal's lines from their base64 without those that are not valid. Raises ValueError where it is not that."""
-    found = map(_entry, b64decode(encoded, validate=True).splitlines())
-    return tuple(one for one in found if one is not None)
+    """Parse base64 journal lines and skip invalid ones; raise ValueError if the input is not base64."""
+    parsed = map(_entry, b64decode(encoded, validate=True).splitlines())
+    return tuple(entry for entry in parsed if entry is not None)
 
 
 def _entry(line: bytes) -> Entry | None:
     try:
-        found = json.loads(line)
+        record = json.loads(line)
         return Entry(
-            of_json(found["run"]),
-            int(found["until"]),
-            printable(found["result"]),
-            _hosts(found["changed"]),
-            _hosts(found["unfinished"]),
-            tuple(Lock(printable(one["digest"]), one["run"] and of_json(one["run"])) for one in found["took"]),
-            tuple(map(printable, found["left"])),
+            of_json(record["run"]),
+            int(record["until"]),
+            printable(record["result"]),
+            _hosts(record["changed"]),
+            _hosts(record["unfinished"]),
+            tuple(Lock(printable(replaced["digest"]), replaced["run"] and of_json(replaced["run"])) for replaced in record["took"]),
+            tuple(map(printable, record["left"])),
         )
     except INVALID:
         return None
 
 
-def _hosts(found: Any) -> dict[str, tuple[str, ...]]:
-    return {printable(name): tuple(map(printable, hosts)) for name, hosts in found.items()}
+def _hosts(operations: Any) -> dict[str, tuple[str, ...]]:
+    return {printable(name): tuple(map(printable, hosts)) for name, hosts in operations.items()}
 
 
 def _bounded(operations: Mapping[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
-    more = len(operations) - MOST_NAMES
+    omitted = len(operations) - MOST_NAMES
     shown = {printable(name): hosts for name, hosts in list(operations.items())[:MOST_NAMES]}
-    return shown | ({f"and {more} more": ()} if more > 0 else {})
+    return shown | ({f"and {omitted} more": ()} if omitted > 0 else {})

@@ -1,1 +1,4 @@
-"""A Debian machine: its files, packages and units, and whether it is fit to become a node: its typed state and its decisions, which know nothing of pyinfra."""
+"""Files, packages and units of a Debian machine, and the checks that it is fit to be a node.
+
+The typed state and the decisions do not depend on pyinfra.
+"""

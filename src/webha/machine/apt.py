@@ -1,25 +1,27 @@
-"""How packages are installed on a node (docs/decisions/0003-files-packages-units.md)."""
+"""The shell script that installs packages on a node (docs/decisions/0003-files-packages-units.md)."""
 
 import re
 from collections.abc import Sequence
 
 from webha.machine.facts import INSTALLED, START_BLOCK, START_BLOCK_MARK
 
-HELD = "/var/lib/webha/install"  # there while apt runs; /run and /tmp may be noexec
-ALONE = f"{HELD}.lock"  # both are of no layer: any reset removes them
-# Extensions that can be installed without PHP's command and its module for Apache; and what brings those.
+HELD = "/var/lib/webha/install"  # exists while apt runs; /run and /tmp may be mounted noexec
+ALONE = f"{HELD}.lock"  # neither path belongs to a layer, so any reset removes both
+# The first pattern matches extensions that can be installed without the PHP CLI and Apache module. The second matches
+# the packages that provide those.
 _EXTENSION = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
 _PHP = re.compile(r"php[\d.]*(-cli|-fpm)?|libapache2-mod-php[\d.]*")
 
-# Another apt may be at work (apt-daily at boot, one that a killed run left): dpkg alone does not wait for its lock.
+# Another apt may be running (apt-daily at boot, or one left by a killed run), and dpkg itself does not wait for its
+# lock.
 DPKG_AT_REST = """left=300
 while ! report=$(dpkg --configure -a --force-confdef --force-confold 2>&1); do
   case $report in *"lock was locked"*) ;; *) printf '%s\\n' "$report" >&2; exit 1;; esac
   left=$((left - 1)); [ "$left" -gt 0 ] || { printf '%s\\n' "$report" >&2; exit 1; }; sleep 2
 done"""
 
-# systemctl for the packages' own scripts, which ask systemd some 30 times to read all units again. It does so before one is started or
-# reloaded, and when apt ends.
+# A systemctl wrapper for the packages' maintainer scripts, which request a daemon-reload about 30 times. It defers the
+# reload until a unit is started or reloaded, or until apt ends.
 _SYSTEMCTL = """#!/bin/sh
 asked=${0%/*}/asked real=/bin/systemctl
 case $* in
@@ -29,7 +31,7 @@ esac
 exec "$real" "$@"
 """
 
-# Lists younger than an hour are used as they are; a package they do not know makes them be fetched again.
+# Package lists younger than an hour are reused. If they lack a package, they are fetched again.
 INSTALL = f"""
 # In the locale C the packages' own scripts, which start thousands of programs, take a tenth less.
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
@@ -70,9 +72,10 @@ apt="$apt --no-remove"
 
 
 def transactions(names: Sequence[str]) -> list[Sequence[str]]:
-    """Return the packages of each transaction: all in one, but PHP's extensions before PHP where both are among them.
+    """Split the packages into apt transactions: normally one, but PHP's extensions go before PHP.
 
-    Unpacked together, each extension's script enables it for the command and for Apache, and their scripts do it all again.
+    If both are unpacked together, each extension's script enables it for the CLI and for Apache, and the scripts of
+    those two packages then repeat all of that work.
     """
-    early = [one for one in names if _EXTENSION.fullmatch(one)] if any(map(_PHP.fullmatch, names)) else []
-    return [early, [one for one in names if one not in early]] if early else [names]
+    extensions = [name for name in names if _EXTENSION.fullmatch(name)] if any(map(_PHP.fullmatch, names)) else []
+    return [extensions, [name for name in names if name not in extensions]] if extensions else [names]

@@ -1,4 +1,7 @@
-"""How far a node's clock is from this machine's, within the time that the answer took: a slow answer is no wrong clock."""
+"""Measurement of the offset between a node's clock and the control machine's.
+
+It allows for the round-trip time, so that a slow answer is not mistaken for a wrong clock.
+"""
 
 import time
 from collections.abc import Mapping
@@ -13,40 +16,46 @@ from webha.run import looks
 from webha.run.across import run_or_none
 
 TRIES = 3
-CLOSE = 0.2  # seconds that an answer may take, for it to need no other one
+CLOSE = 0.2  # an answer this fast is precise enough to need no further attempt
 PATIENCE = 20
 
 
-def compared(machines: Mapping[str, Machine | None], allowed: float) -> dict[str, Machine | None]:
-    """Return the ``machines``, with clocks as close to each other as they may be, where they seem to be more than ``allowed`` apart."""
-    offsets = [one.clock_offset for one in machines.values() if one is not None]
-    if not offsets or max(offsets) - min(offsets) <= allowed:
+def compared(machines: Mapping[str, Machine | None], max_skew: float) -> dict[str, Machine | None]:
+    """Return ``machines``, with their clock offsets measured again if they differ by over ``max_skew``.
+
+    Each new offset is the value within its measured range that is closest to the median of all nodes.
+    """
+    offsets = [machine.clock_offset for machine in machines.values() if machine is not None]
+    if not offsets or max(offsets) - min(offsets) <= max_skew:
         return dict(machines)
-    spans = {name: span(name) for name, one in machines.items() if one is not None}
-    known = [sum(one) / 2 for one in spans.values() if one is not None]
-    middle = median(known) if known else 0.0
+    offset_ranges = {name: span(name) for name, machine in machines.items() if machine is not None}
+    midpoints = [sum(bounds) / 2 for bounds in offset_ranges.values() if bounds is not None]
+    median_offset = median(midpoints) if midpoints else 0.0
     return {
-        name: replace(one, clock_offset=min(max(middle, within[0]), within[1]))
-        if one is not None and (within := spans[name]) is not None
-        else one
-        for name, one in machines.items()
+        name: replace(machine, clock_offset=min(max(median_offset, offset_range[0]), offset_range[1]))
+        if machine is not None and (offset_range := offset_ranges[name]) is not None
+        else machine
+        for name, machine in machines.items()
     }
 
 
 def span(name: str) -> tuple[float, float] | None:
-    """Return the least and the most that a node's clock is ahead of this machine's; None: it does not say."""
-    found: tuple[float, float] | None = None
+    """Return the lower and upper bound of a node's clock offset in seconds, or None without an answer.
+
+    A positive offset means that the node is ahead of the control machine.
+    """
+    bounds: tuple[float, float] | None = None
     for _ in range(TRIES):
-        begin = time.time()
+        start = time.time()
         with looks.harmless():
             lines = run_or_none(inventory.get_host(name), StringCommand("date", "+%s.%N"), PATIENCE)
         end = time.time()
         try:
-            there = float((lines or [""])[-1])
+            node_time = float((lines or [""])[-1])
         except ValueError:
             continue
-        low, high = there - end, there - begin
-        found = (low, high) if found is None else (max(low, found[0]), min(high, found[1]))
-        if end - begin <= CLOSE:
+        low, high = node_time - end, node_time - start
+        bounds = (low, high) if bounds is None else (max(low, bounds[0]), min(high, bounds[1]))
+        if end - start <= CLOSE:
             break
-    return found
+    return bounds

@@ -1,4 +1,4 @@
-"""What is asked of the machines before anything changes, and the sentence for each that falls short."""
+"""Requirements that the machines must meet before any change, and the messages for unmet ones."""
 
 import re
 from collections.abc import Collection, Mapping
@@ -9,7 +9,7 @@ from webha.machine.state import Machine
 from webha.settings.schema import Settings
 
 MINIMUM_RAM_MB = 1200  # an idle node uses 850 MB, and an overloaded one with four PHP workers 200 MB more
-FORMER_MINIMUM_RAM_MB = 900  # of 0.3.0; existing clusters only get a warning above it
+FORMER_MINIMUM_RAM_MB = 900  # the minimum in 0.3.0; existing clusters above it only get a warning
 REBOOT_GAP_MINUTES = 15  # for a node to boot and catch up before the next one goes down
 _DAY_MINUTES = 24 * 60
 
@@ -17,36 +17,40 @@ _DAY_MINUTES = 24 * 60
 def shortcomings(
     machines: Mapping[str, Machine | None], addresses: Mapping[str, str], data: Settings, releases: Collection[int]
 ) -> list[str]:
-    """Return a sentence for everything that keeps ``machines`` from becoming the cluster: node, finding, way out."""
-    found = []
+    """Return a message for each problem that prevents ``machines`` from forming the cluster.
+
+    Each message names the node, the problem and the remedy.
+    """
+    problems = []
     ram_mb = _choose_minimum_ram(machines, data)
     for name, machine in sorted(machines.items()):
         if machine is None:
-            found.append(
+            problems.append(
                 f"{name}: cannot read its state: is it a Debian machine that lets you in as root or with sudo?"
             )
         else:
-            found += [f"{name}: {sentence}" for sentence in _of_one(machine, addresses[name], data, releases, ram_mb)]
+            problems += [f"{name}: {sentence}" for sentence in _of_one(machine, addresses[name], data, releases, ram_mb)]
     known = {name: machine for name, machine in machines.items() if machine is not None}
-    for (one, first), (other, second) in combinations(sorted(known.items()), 2):
+    for (first_name, first), (second_name, second) in combinations(sorted(known.items()), 2):
         skew = abs(first.clock_offset - second.clock_offset)
         if skew > data.maximum_clock_skew:
-            found.append(
-                f"{one} and {other}: their clocks are {skew:.1f} s apart, at most {data.maximum_clock_skew:g} s are allowed: "
+            problems.append(
+                f"{first_name} and {second_name}: their clocks are {skew:.1f} s apart, at most {data.maximum_clock_skew:g} s are allowed: "
                 "install chrony or systemd-timesyncd on both"
             )
-    found += _vip_problems(known, data.vip)
-    return found
+    problems += _vip_problems(known, data.vip)
+    return problems
 
 
 def mixed(releases: Mapping[str, int | None]) -> list[str]:
-    """Say that the nodes have different Debian releases. They would come to no cluster, or to one that a reboot takes apart.
+    """Return a message if the nodes run different Debian releases.
 
-    Pacemaker: a coordinator of 3.0 rejects a node with 2.1's feature set, which then stays down (controld_join_dc.c). Gluster: a new
-    glusterd of 11 has op-version 110000, which one of 10 does not support (glusterd-store.c, glusterd-handshake.c).
+    Such nodes form either no cluster, or one that falls apart at a reboot. A Pacemaker 3.0 coordinator rejects a node
+    with the feature set of 2.1, which then stays down (controld_join_dc.c). A new glusterd 11 has op-version 110000,
+    which glusterd 10 does not support (glusterd-store.c, glusterd-handshake.c).
     """
     known = {name: release for name, release in releases.items() if release is not None}
-    if len(set(known.values())) < 2:  # noqa: PLR2004 (two kinds)
+    if len(set(known.values())) < 2:  # noqa: PLR2004  # two different releases
         return []
     listed = ", ".join(f"{name} runs Debian {release}" for name, release in sorted(known.items()))
     return [
@@ -56,20 +60,23 @@ def mixed(releases: Mapping[str, int | None]) -> list[str]:
 
 
 def under_way(releases: Mapping[str, int | None], *, recorded: bool) -> list[str]:
-    """Say that a cluster is on its way from one Debian release to the next, and how it goes on; ``recorded``: a node says so."""
+    """Return a message that a Debian release upgrade is in progress, and how to finish it.
+
+    ``recorded`` says whether any node has a record of the upgrade. Without one, only mixed releases are reported.
+    """
     if not recorded:
         return mixed(releases)
-    newest = max((one for one in releases.values() if one is not None), default=0)
-    older = [name for name, one in sorted(releases.items()) if one is not None and one < newest]
-    left = f"{', '.join(older)} still to go" if older else "its last step is left"
+    newest = max((release for release in releases.values() if release is not None), default=0)
+    older = [name for name, release in sorted(releases.items()) if release is not None and release < newest]
+    remaining = f"{', '.join(older)} still to go" if older else "its last step is left"
     return [
-        f"an upgrade to Debian {newest} is under way, {left}: finish it by tasks/upgrade.py --data release={newest}"
+        f"an upgrade to Debian {newest} is under way, {remaining}: finish it by tasks/upgrade.py --data release={newest}"
     ]
 
 
 def dropped_by_networkd(machines: Mapping[str, Machine | None], vip: str) -> list[str]:
-    """Say on which nodes systemd-networkd takes ``vip`` off its link."""
-    links = {name: one.vip_link for name, one in machines.items() if one is not None}
+    """Return a message for each node on which a restart of systemd-networkd would remove ``vip``."""
+    links = {name: machine.vip_link for name, machine in machines.items() if machine is not None}
     return [
         f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run tasks/vip.py"
         for name, link in links.items()
@@ -78,7 +85,7 @@ def dropped_by_networkd(machines: Mapping[str, Machine | None], vip: str) -> lis
 
 
 def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
-    """Return a warning for machines that can start the stack, but have too little memory left to serve visitors."""
+    """Return a warning for machines with enough memory to start the stack but too little for visitors."""
     small = [
         f"{name} ({machine.ram_mb} MB)"
         for name, machine in sorted(machines.items())
@@ -90,9 +97,10 @@ def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
 
 
 def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
-    """Return a sentence if unattended-upgrades would reboot several nodes at nearly the same time of day.
+    """Return a warning if unattended-upgrades would reboot several nodes at nearly the same time of day.
 
-    A reboot at "now" happens within the node's turn. One at a fixed time happens after the turn has ended.
+    A reboot at "now" happens during the node's turn to upgrade. A reboot at a fixed time happens after that turn has
+    ended.
     """
     minutes = {
         name: int(time[1]) * 60 + int(time[2])
@@ -113,16 +121,19 @@ def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
     ]
 
 
-def masked(enabled: str) -> bool:
-    """Whether systemd starts the unit in no way; ``enabled``: its UnitFileState."""
-    return enabled.startswith("masked")
+def masked(unit_file_state: str) -> bool:
+    """Return True if a unit's UnitFileState is masked, so that systemd cannot start it at all."""
+    return unit_file_state.startswith("masked")
 
 
-def kept_down(unit: str, enabled: str) -> str:
-    """Say what keeps ``unit`` from starting at the next boot, with the command that ends it; empty: nothing does that systemd tells."""
-    if masked(enabled):
+def kept_down(unit: str, unit_file_state: str) -> str:
+    """Return why ``unit`` will not start at the next boot, and the command that fixes it.
+
+    The result is empty if the unit's UnitFileState shows no problem.
+    """
+    if masked(unit_file_state):
         return f"{unit} is masked, so nothing starts it: systemctl unmask {unit}, then 'systemctl enable --now {unit}'"
-    if enabled in ("disabled", "enabled-runtime"):
+    if unit_file_state in ("disabled", "enabled-runtime"):
         return f"{unit} will not start at the next boot: systemctl enable {unit}"
     return ""
 
@@ -135,49 +146,50 @@ def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) 
 
 
 def _of_one(machine: Machine, address: str, data: Settings, releases: Collection[int], ram_mb: int) -> list[str]:
-    found = []
+    problems = []
     if machine.system != "debian" or machine.release not in releases:
-        wanted = " or ".join(map(str, releases))
-        found.append(f"runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian {wanted}")
+        supported = " or ".join(map(str, releases))
+        problems.append(f"runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian {supported}")
     if not machine.root:
-        found.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
+        problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
     if machine.ram_mb < ram_mb:
-        found.append(
+        problems.append(
             f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed (the document's first error: MySQL ran out of memory): "
             "choose a larger flavor, or lower minimum_ram_mb"
         )
     if machine.disk_mb < data.minimum_disk_mb:
-        found.append(
+        problems.append(
             f"has {machine.disk_mb} MB of free disk, {data.minimum_disk_mb} MB are needed: free some, or lower minimum_disk_mb"
         )
     if machine.addresses and address not in machine.addresses:
-        found.append(
+        problems.append(
             f"does not have its address {address} (it has {', '.join(machine.addresses)}): set 'address' in inventory.py "
             "to the address that the other nodes reach"
         )
-    ours = ports.table(data.corosync_port, data.https, data.health_port, metrics=data.metrics)
-    held = {(str(port.protocol), port.first): port for port in ours if port.holders}
+    stack_ports = ports.table(data.corosync_port, data.https, data.health_port, metrics=data.metrics)
+    required_ports = {(str(port.protocol), port.first): port for port in stack_ports if port.holders}
     for listener in machine.listeners:
-        port = held.get((listener.protocol, listener.port))
-        # A port of 127.0.0.1 alone is not free for ours where a virtual host of somebody's has it at every address.
-        others = port is not None and (
+        port = required_ports.get((listener.protocol, listener.port))
+        # A port that the stack binds only on 127.0.0.1 is also taken if a foreign virtual host listens on it at every
+        # address.
+        is_foreign = port is not None and (
             listener.process not in port.holders or (port.source == "nobody" and listener.everywhere)
         )
-        if port and listener.process and others:
-            instead = f", or {port.otherwise}" if port.otherwise else ""
-            found.append(
-                f"port {listener.port} ({port.service}) is in use by {listener.process}: stop and disable it{instead}"
+        if port and listener.process and is_foreign:
+            alternative = f", or {port.otherwise}" if port.otherwise else ""
+            problems.append(
+                f"port {listener.port} ({port.service}) is in use by {listener.process}: stop and disable it{alternative}"
             )
-    return list(dict.fromkeys(found))
+    return list(dict.fromkeys(problems))
 
 
 def _vip_problems(machines: Mapping[str, Machine], vip: str) -> list[str]:
-    ours = {address for machine in machines.values() for address in machine.hardware}
-    strangers = sorted(
-        {machine.vip_holder for machine in machines.values() if machine.vip_holder and machine.vip_holder not in ours}
+    node_macs = {address for machine in machines.values() for address in machine.hardware}
+    foreign_macs = sorted(
+        {machine.vip_holder for machine in machines.values() if machine.vip_holder and machine.vip_holder not in node_macs}
     )
-    if strangers:
+    if foreign_macs:
         return [
-            f"vip {vip} is already used by {', '.join(strangers)}, which is not in the inventory: choose a free address, or remove it there"
+            f"vip {vip} is already used by {', '.join(foreign_macs)}, which is not in the inventory: choose a free address, or remove it there"
         ]
     return []

@@ -1,4 +1,4 @@
-"""What is true of any Debian machine: its files, packages and units."""
+"""Facts about any Debian machine: its files, packages, systemd units and hardware."""
 
 import re
 import time
@@ -15,61 +15,83 @@ from webha_node.upkeep.debian import RECORD
 
 
 class Files(Probe[dict[str, FileState]]):
-    """State of the files at ``paths``, in one round trip."""
+    """The mode, owner and checksum of several files, read in one round trip.
+
+    + paths: path or paths of the files
+
+    Example::
+
+        host.get_fact(Files, paths=("/etc/hosts",))
+        # {"/etc/hosts": FileState(mode="644", owner="root:root", sha256="9f2c…", ours=False)}
+    """
 
     def command(self, paths: str | tuple[str, ...]) -> str:
-        listed = " ".join(map(quote, all_of(paths)))
+        quoted = " ".join(map(quote, all_of(paths)))
         return probe.script(
             {
-                "files": f'for f in {listed}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || exit 1; '
+                "files": f'for f in {quoted}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || exit 1; '
                 f'head -n 5 "$f" | grep -qaF {quote(HEADER)} && echo ours || echo other; '
                 'elif [ -e "$f" ]; then echo "$f is not a file"; exit 1; else echo absent; fi; done',
-                "paths": f"printf '%s\\n' {listed}",
+                "paths": f"printf '%s\\n' {quoted}",
             }
         )
 
     def answer(self, answers: probe.Answers) -> dict[str, FileState]:
         lines = iter(answers["files"].lines)
-        found = {}
+        states = {}
         for path in answers["paths"].lines:
-            first = next(lines)
-            if first == "absent":
-                found[path] = FileState(None, None, None)
+            first_line = next(lines)
+            if first_line == "absent":
+                states[path] = FileState(None, None, None)
             else:
-                mode, owner = first.split()
-                found[path] = FileState(mode, owner, next(lines).split()[0], next(lines) == "ours")
-        return found
+                mode, owner = first_line.split()
+                states[path] = FileState(mode, owner, next(lines).split()[0], next(lines) == "ours")
+        return states
 
 
 class Directories(Probe[dict[str, str | None]]):
-    """Mode and owner (``2775 www-data:www-data``) of the directories at ``paths``, None where there is none."""
+    """The mode and owner of several directories, with None for one that does not exist.
+
+    + paths: path or paths of the directories
+
+    Example::
+
+        host.get_fact(Directories, paths=("/var/log/apache2", "/var/log/missing"))
+        # {"/var/log/apache2": "750 root:adm", "/var/log/missing": None}
+    """
 
     def command(self, paths: str | tuple[str, ...]) -> str:
         paths = all_of(paths)
-        listed = " ".join(map(quote, paths))
+        quoted = " ".join(map(quote, paths))
         return probe.script(
             {path: f"[ ! -d {quote(path)} ] || stat -c '%a %U:%G' {quote(path)}" for path in paths}
-            | {"paths": f"printf '%s\\n' {listed}"}
+            | {"paths": f"printf '%s\\n' {quoted}"}
         )
 
     def answer(self, answers: probe.Answers) -> dict[str, str | None]:
         return {path: answers[path].text.strip() or None for path in answers["paths"].lines}
 
 
-INSTALLED = "/var/lib/webha/packages"  # the names of the packages that we installed where they were not, a line each
-UPGRADE = str(RECORD)  # on a node, any of them: the cluster is being upgraded. Its first line says that it is ours
+INSTALLED = "/var/lib/webha/packages"  # the packages that webha added to the node, one per line
+UPGRADE = str(RECORD)  # if any node has it, an upgrade is in progress; its first line marks it as managed
 START_BLOCK = "/usr/sbin/policy-rc.d"
 START_BLOCK_MARK = "webha: services stay down while their packages install"
 
 
 class Written(Probe[dict[str, tuple[str, ...]]]):
-    """The programs and units of ours that are on the node, of whichever version: by their folder or name, and because they say so.
+    """The managed programs and units on the node, from any version of this package.
 
-    Path to the units of ours that name it; the programs' values count as named where their archive is.
+    They are recognised by their directory or name, and by the managed-file header. The result maps each path to the
+    managed units that mention it. A unit that mentions the program archive also counts as using the values file.
+
+    Example::
+
+        host.get_fact(ManagedPrograms)
+        # {"/usr/local/lib/webha/node.pyz": ("webha-watch.service",), ...}
     """
 
     def command(self) -> str:
-        """Look where only we write."""
+        """Return a script that searches only the locations that this package alone writes to."""
         return probe.script(
             {
                 "files": f"cd {UNITS}; for f in {LIBRARY}/* {UNITS}/webha-* {VALUES}; do "
@@ -83,7 +105,17 @@ class Written(Probe[dict[str, tuple[str, ...]]]):
 
 
 class Packages(Probe[PackageState]):
-    """State of the Debian packages ``names``, of dpkg itself and of our block on service starts."""
+    """The installation state of Debian packages, and any traces of an interrupted installation.
+
+    The traces are unfinished work in dpkg, and a leftover policy-rc.d that blocks service starts.
+
+    + names: name or names of the packages
+
+    Example::
+
+        host.get_fact(Packages, names=("apache2", "corosync"))
+        # PackageState(installed=frozenset({"apache2"}), interrupted=False, start_blocked=False)
+    """
 
     statuses: ClassVar = {"packages": (1,), "audit": (1,), "block": (1, 2)}
 
@@ -98,7 +130,7 @@ class Packages(Probe[PackageState]):
         )
 
     def answer(self, answers: probe.Answers) -> PackageState:
-        """Count only what dpkg calls ``ii``: unpacked or half configured is not installed."""
+        """Count only packages in dpkg's state ``ii`` or ``hi``, not unpacked or half-configured ones."""
         installed = frozenset(
             line.split()[1]
             for line in dpkg_lines(answers["packages"])
@@ -108,41 +140,61 @@ class Packages(Probe[PackageState]):
 
 
 class Units(Probe[dict[str, UnitState]]):
-    """State of the systemd units ``names``. ``stale``: unit files on disk are not what systemd has read.
+    """The state of several systemd units.
 
-    Debian 12's systemd (252) does not notice a drop-in directory that is new since its last reload and answers
-    NeedDaemonReload=no, so drop-ins on disk are compared with those it names.
+    ``stale`` means that the unit files on disk differ from those that systemd has loaded. Debian 12's systemd (252)
+    does not notice a drop-in directory created since its last reload and reports NeedDaemonReload=no, so the drop-ins
+    on disk are also compared with those that systemd lists.
+
+    + names: name or names of the units
+
+    Example::
+
+        host.get_fact(Units, names="corosync.service")
+        # {"corosync.service": UnitState(loaded=True, active="active", enabled="enabled", stale=False)}
     """
 
     def command(self, names: str | tuple[str, ...]) -> str:
-        """Ask systemd, one block of properties a unit, and look for the drop-ins."""
-        listed = " ".join(map(quote, all_of(names)))
+        """Return a script that prints one block of properties per unit and lists the drop-ins on disk."""
+        quoted = " ".join(map(quote, all_of(names)))
         return probe.script(
             {
-                "units": f"systemctl show -p Id,LoadState,ActiveState,UnitFileState,NeedDaemonReload,DropInPaths -- {listed}",
-                "drop-ins": f"for u in {listed}; do ls -d {UNITS}/$u.d/*.conf 2>/dev/null; done; true",
+                "units": f"systemctl show -p Id,LoadState,ActiveState,UnitFileState,NeedDaemonReload,DropInPaths -- {quoted}",
+                "drop-ins": f"for u in {quoted}; do ls -d {UNITS}/$u.d/*.conf 2>/dev/null; done; true",
             }
         )
 
     def answer(self, answers: probe.Answers) -> dict[str, UnitState]:
-        found = {}
+        states = {}
         for block in filter(None, answers["units"].text.split("\n\n")):
-            values = dict(line.partition("=")[::2] for line in block.splitlines())
-            there = {path for path in answers["drop-ins"].lines if path.startswith(f"{UNITS}/{values['Id']}.d/")}
-            found[values["Id"]] = UnitState(
-                values["LoadState"] == "loaded",
-                values["ActiveState"],
-                values["UnitFileState"],
-                values["NeedDaemonReload"] == "yes" or not there <= set(values["DropInPaths"].split()),
+            properties = dict(line.partition("=")[::2] for line in block.splitlines())
+            drop_ins = {path for path in answers["drop-ins"].lines if path.startswith(f"{UNITS}/{properties['Id']}.d/")}
+            states[properties["Id"]] = UnitState(
+                properties["LoadState"] == "loaded",
+                properties["ActiveState"],
+                properties["UnitFileState"],
+                properties["NeedDaemonReload"] == "yes" or not drop_ins <= set(properties["DropInPaths"].split()),
             )
-        return found
+        return states
 
 
 class Daemon(Probe[DaemonState]):
-    """State of the daemon ``unit`` that runs our ``program``, which notes at its start what it is made of."""
+    """The state of a systemd service that runs one of this package's node programs.
+
+    The program records a digest of its files when it starts. The fact returns that digest and the digest of the files
+    now on disk.
+
+    + unit: name of the systemd unit
+    + program: name of the node program that the unit runs
+
+    Example::
+
+        host.get_fact(Daemon, unit="webha-watch.service", program="watch")
+        # DaemonState(active="active", enabled="enabled", configured="3b7e…", running="3b7e…")
+    """
 
     def command(self, unit: str, program: str) -> str:
-        """Ask systemd, the program on disk and the note of the one that runs."""
+        """Return a script that reads the unit's state and the digests on disk and at start-up."""
         return probe.script(
             {
                 "unit": f"systemctl show -p ActiveState,UnitFileState -- {unit}",
@@ -152,16 +204,16 @@ class Daemon(Probe[DaemonState]):
         )
 
     def answer(self, answers: probe.Answers) -> DaemonState:
-        values = dict(line.split("=", 1) for line in answers["unit"].lines)
+        properties = dict(line.split("=", 1) for line in answers["unit"].lines)
         return DaemonState(
-            values["ActiveState"],
-            values["UnitFileState"],
+            properties["ActiveState"],
+            properties["UnitFileState"],
             probe.first_word(answers["configured"]),
             probe.first_word(answers["running"]),
         )
 
 
-# When unattended-upgrades reboots this machine; nothing if it does not.
+# Prints the time at which unattended-upgrades reboots the machine, or nothing if it does not.
 _REBOOT_TIME = (
     '[ -e /usr/bin/unattended-upgrade ] || exit 0; on=; at=now; eval "$(apt-config shell '
     'on Unattended-Upgrade::Automatic-Reboot/b at Unattended-Upgrade::Automatic-Reboot-Time 2>/dev/null)"; '
@@ -172,18 +224,28 @@ _PROCESS = re.compile(r'users:\(\("([^"]+)"')
 
 
 class Machine(Probe[state.Machine]):
-    """One :class:`webha.machine.state.Machine`. Asks the network who holds ``vip`` (ARP), which changes nothing."""
+    """The machine's system, resources, clock and network, as a :class:`webha.machine.state.Machine`.
 
-    lasting: ClassVar = False  # its clock is compared with this machine's when it is read
+    The fact also uses ARP to find out who holds the virtual IP, which changes nothing.
+
+    + vip: the cluster's virtual IP address
+
+    Example::
+
+        host.get_fact(Machine, vip="192.168.1.100")
+        # Machine(system="debian", release=13, root=True, ram_mb=1967, disk_mb=16240, ...)
+    """
+
+    lasting: ClassVar = False  # not cached: the clock is compared with the control machine's on each read
     statuses: ClassVar = {"vip": (3,), "device": ANY}
 
     def command(self, vip: str) -> str:
-        """Ask the system; the clock last, so that its answer is as young as possible when it is read."""
-        v = quote(vip)
-        # A datagram to any port makes the kernel ask for the address; nothing needs to be installed for that.
-        holder = (
-            f"ip -4 -o address show | grep -qF ' {vip}/' && exit 3; bash -c 'echo > /dev/udp/$1/9' bash {v} 2>/dev/null; sleep 1; "
-            f"ip neighbour show to {v} | grep -E 'REACHABLE|DELAY|PROBE' | sed -n 's/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
+        """Return the probe script, which reads the clock last so that the value is as recent as possible."""
+        quoted_vip = quote(vip)
+        # A datagram to any port makes the kernel send an ARP request, so no extra tool needs to be installed.
+        vip_holder_query = (
+            f"ip -4 -o address show | grep -qF ' {vip}/' && exit 3; bash -c 'echo > /dev/udp/$1/9' bash {quoted_vip} 2>/dev/null; sleep 1; "
+            f"ip neighbour show to {quoted_vip} | grep -E 'REACHABLE|DELAY|PROBE' | sed -n 's/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
         )
         return probe.script(
             {
@@ -192,9 +254,9 @@ class Machine(Probe[state.Machine]):
                 "ram": "sed -n 's/^MemTotal: *\\([0-9]*\\) kB/\\1/p' /proc/meminfo",
                 "disk": "df -Pk / /var | awk 'NR > 1 { print $4 }' | sort -n | head -n 1",
                 "addresses": "ip -4 -o address show scope global | awk '{ print $4 }' | cut -d/ -f1",
-                "hardware": "cat /sys/class/net/*/address 2>/dev/null; true",  # a container's link may vanish meanwhile
+                "hardware": "cat /sys/class/net/*/address 2>/dev/null; true",  # a container's link may vanish during the read
                 "listeners": "ss -H -l -n -t -u -p",
-                "vip": holder,
+                "vip": vip_holder_query,
                 **networkd.questions(vip),
                 "reboot time": _REBOOT_TIME,
                 "clock": "date +%s.%N",
@@ -202,7 +264,7 @@ class Machine(Probe[state.Machine]):
         )
 
     def answer(self, answers: probe.Answers) -> state.Machine:
-        """Read the answers; the clock is compared with this machine's at once."""
+        """Parse the answers, first comparing the node's clock with the control machine's."""
         offset = float(answers["clock"].text) - time.time()
         system, _, version = answers["os"].text.strip().partition(" ")
         listeners = []

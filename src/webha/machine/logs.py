@@ -1,6 +1,7 @@
-"""Folders of logs that a daemon does not start without: they come back at each boot, and whenever it starts.
+"""Log directories that daemons need in order to start, recreated at each boot and daemon start.
 
-Whoever cleans /var/log, or has it in memory, would otherwise learn at the next failover that the node serves nothing.
+Without this, an administrator who cleans /var/log or keeps it in memory would only discover at the next failover that
+the node cannot serve.
 """
 
 from collections.abc import Mapping
@@ -12,18 +13,31 @@ from webha.run.looks import operation, read_or_refuse
 
 
 def creating(path: str) -> str:
-    """Return the command that makes the folders of the tmpfiles.d file at ``path`` where they are missing."""
+    """Return the command that creates the missing directories of the tmpfiles.d file at ``path``."""
     return f"/usr/bin/systemd-tmpfiles --create {path}"
 
 
 @operation()
 def logs(path: str, task: str, folders: Mapping[str, str]) -> Commands:
-    """Own the tmpfiles.d file at ``path``, by which a boot makes the ``folders`` (path to mode, owner and group), and that they are there now.
+    """Ensure that log directories exist, and install a tmpfiles.d file that recreates them at boot.
 
-    A folder that is there keeps its mode and owner: they may be an administrator's. As :func:`webha.machine.operations.placed` else.
+    An existing directory keeps its mode and owner, because an administrator may have set them. The file is installed
+    with :func:`webha.machine.operations.placed`.
+
+    + path: path of the tmpfiles.d file
+    + task: name of the task that manages the file, for its header
+    + folders: mapping from each directory's path to its mode, owner and group
+
+    Example::
+
+        log_directories(
+            path="/etc/tmpfiles.d/webha-apache.conf",
+            task="apache",
+            folders={"/var/log/apache2": "0750 root adm"},
+        )
     """
     file = File(path, render.render("node/logs.conf.j2", task=task, folders=folders))
-    there = read_or_refuse(Directories, f"cannot read {', '.join(folders)}", paths=tuple(folders))
+    existing = read_or_refuse(Directories, f"cannot read {', '.join(folders)}", paths=tuple(folders))
     yield from placed._inner(files=[file])
-    if None in there.values():
+    if None in existing.values():
         yield shell.run(*creating(path).split())

@@ -1,4 +1,4 @@
-"""An address that another program put on a link, and systemd-networkd, which takes such addresses off."""
+"""Detection of links from which systemd-networkd would remove an address added by another program."""
 
 import json
 from collections.abc import Mapping
@@ -9,48 +9,49 @@ from webha.ground import probe
 from webha.ground.forms import AsJson
 
 FOLDER = "/etc/systemd/network"
-DROP_INS = f"{FOLDER}/*.network.d/webha.conf"  # ours, all of them
+DROP_INS = f"{FOLDER}/*.network.d/webha.conf"  # matches all managed drop-ins
 
 
 @dataclass(frozen=True)
 class Link(AsJson):
-    """The device that has an address, or would have it."""
+    """The network device that has a given address, or that would get it."""
 
     device: str
-    file: str | None = None  # the .network file by which networkd manages it; None: it does not
-    kept: bool = False  # our drop-in of that file is there
+    file: str | None = None  # the .network file with which networkd manages the device; None if it does not
+    kept: bool = False  # True if the managed drop-in for that file exists, so that networkd keeps the address
 
     @property
     def drops(self) -> bool:
-        """Whether networkd takes the address off when it is restarted."""
+        """True if a restart of networkd would remove the address from this link."""
         return self.file is not None and not self.kept
 
 
 def drop_in(file: str) -> str:
-    """Return the path of our drop-in of the .network file ``file``.
+    """Return the path of the managed drop-in for the .network file ``file``.
 
-    Drop-ins in /etc count wherever the file itself is; netplan's is in /run/systemd/network (systemd.network(5)).
+    Drop-ins in /etc apply wherever the file itself is stored; netplan's is in /run/systemd/network
+    (systemd.network(5)).
     """
     return f"{FOLDER}/{file.rpartition('/')[2]}.d/webha.conf"
 
 
 def questions(address: str) -> Mapping[str, str]:
-    """Return what to ask a node for the :class:`Link` of ``address``, which it may hold or not."""
-    a = quote(address)
+    """Return the probe queries that find the :class:`Link` for ``address``, held by the node or not."""
+    quoted = quote(address)
     return {
-        "device": f"d=$(ip -4 -o address show to {a}/32 | awk '{{ print $2; exit }}'); "
-        f"[ \"$d\" ] || d=$(ip -4 route get {a} 2>/dev/null | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); echo $d; "
-        # The network's file is told since 250 (networkctl(1), --json=).
+        "device": f"d=$(ip -4 -o address show to {quoted}/32 | awk '{{ print $2; exit }}'); "
+        f"[ \"$d\" ] || d=$(ip -4 route get {quoted} 2>/dev/null | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); echo $d; "
+        # networkctl reports the .network file since systemd 250 (networkctl(1), --json=).
         '! systemctl -q is-active systemd-networkd.service || timeout 10 networkctl --json=short status "$d" 2>/dev/null',
         "drop-ins": f"ls -d {DROP_INS} 2>/dev/null; true",
     }
 
 
 def link(answers: probe.Answers) -> Link | None:
-    """Read the answers; None: the node did not say, or has no link that leads to the address."""
-    device, _, told = answers["device"].text.strip().partition("\n")
-    ours = answers["drop-ins"].lines
+    """Parse the link queries; return None if they failed or no link leads to the address."""
+    device, _, status_json = answers["device"].text.strip().partition("\n")
+    drop_ins = answers["drop-ins"].lines
     if not answers["device"].ok or not device:
         return None
-    file = json.loads(told).get("NetworkFile") if told else None
-    return Link(device, file, file is not None and drop_in(file) in ours)
+    file = json.loads(status_json).get("NetworkFile") if status_json else None
+    return Link(device, file, file is not None and drop_in(file) in drop_ins)

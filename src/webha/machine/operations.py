@@ -1,8 +1,8 @@
-"""Files, packages and units of any Debian machine.
+"""Operations for the files, packages and systemd units of any Debian machine.
 
-pyinfra's own ``files.put`` writes in place, passes through a world-readable file under sudo and costs three execs;
-``systemd.service`` and ``apt.packages`` neither notice a stale unit nor keep daemons down while they install
-(docs/decisions/0003-files-packages-units.md). These do one thing each and compare first.
+pyinfra's own ``files.put`` writes in place, goes through a world-readable file under sudo, and costs three execs.
+``systemd.service`` and ``apt.packages`` neither notice a stale unit nor keep daemons stopped during installation
+(docs/decisions/0003-files-packages-units.md). Each operation here does one thing, and compares the current state first.
 """
 
 from base64 import b64encode
@@ -27,20 +27,22 @@ from webha.run.looks import operation, read_or_refuse
 from webha_node.launcher import COMPILED
 
 Commands = Generator[StringCommand, None, None]
-# Has systemd read its units again, unless it says that it knows the unit $1 as it is on disk.
+# Reloads systemd, unless it reports that the unit $1 is unchanged on disk.
 RELOAD_FOR = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
 
 
 @dataclass(frozen=True)
 class File:
-    """A file as it should be. ``content`` is text, or bytes for what is not; ``shipped``: a package puts one there, which is nobody's.
+    """The desired content, mode and owner of a file on a node.
 
-    ``at_boot``: a unit that is enabled when it is first written, so that systemd reads all units once for both.
+    ``content`` is text, or bytes for a binary file. ``shipped`` means that a Debian package installs a file at this
+    path, which may be overwritten. ``at_boot`` marks a unit file that is enabled when it is first written, so that one
+    daemon-reload covers both changes.
     """
 
     path: str
-    # Not in the repr: a release of pyinfra that identifies operations by their arguments takes them from there, and a file's text
-    # may differ from node to node (docs/decisions/0001-pyinfra-3.10.md).
+    # Left out of the repr: pyinfra releases that identify operations by their arguments use the repr, and a file's
+    # content may differ between nodes (docs/decisions/0001-pyinfra-3.10.md).
     content: str | bytes = field(repr=False)
     mode: str = "644"
     owner: str = "root:root"
@@ -56,12 +58,12 @@ class File:
         return sha256(self.raw).hexdigest()
 
     def differs(self, state: FileState) -> bool:
-        """Whether the node's file has another content, mode or owner."""
+        """Return True if the file on the node has a different content, mode or owner."""
         return (state.mode, state.owner, state.sha256) != (self.mode, self.owner, self.digest)
 
 
-# The content arrives on standard input and the file under its final name only when it is whole, with its final mode:
-# a run that dies half-way leaves the old file, and a secret is never readable by others.
+# The content arrives on standard input. The file gets its final name only when it is complete and has its final mode,
+# so an interrupted run leaves the old file, and a secret is never readable by others.
 _PLACE = """
 directory=$(dirname "$1"); mkdir -p "$directory"; rm -f "$directory"/.webha.??????
 umask 077; new=$(mktemp "$directory/.webha.XXXXXX"); trap 'rm -f "$new"' EXIT
@@ -74,12 +76,15 @@ trap - EXIT
 
 
 def place(file: File) -> StringCommand:
-    """Return the command that puts ``file`` on the node atomically."""
+    """Return the command that writes ``file`` on the node atomically."""
     return shell.script(_PLACE, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
 
 
 def place_new(file: File) -> StringCommand:
-    """Return the same for a file that is somebody's once it is there: whatever has its name stays, a link to nothing too."""
+    """Return the command that writes ``file`` only if nothing exists at its path, not even a broken link.
+
+    Use it for files that belong to the user once they exist.
+    """
     script = f'if [ -e "$1" ] || [ -L "$1" ]; then cat > /dev/null; exit 0; fi{_PLACE}'
     return shell.script(script, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
 
@@ -92,14 +97,15 @@ mv -f "$new" "$1"; trap - EXIT
 
 
 def send(local: Path, remote: str) -> StringCommand:
-    """Return the command that puts a copy of ``local``, a file of any size on the control machine, at ``remote``, for root alone.
+    """Return the command that copies a local file of any size to ``remote``, readable only by root.
 
-    Over standard input, as all of ours: pyinfra's own upload needs an sftp subsystem, and under sudo a second copy in /tmp.
+    Like all other files, it is sent over standard input. pyinfra's own upload needs an sftp subsystem and, under sudo,
+    a second copy in /tmp.
     """
     return shell.script(_SEND, remote, stdin=Encoded(local))
 
 
-SCRATCH = "/var/tmp"  # noqa: S108 (root's own names there, made by mktemp or from a checksum)
+SCRATCH = "/var/tmp"  # noqa: S108  # only for root's own files, named by mktemp or after a checksum
 _ROOM = """
 what=$1; shift
 while [ $# -gt 0 ]; do
@@ -112,69 +118,92 @@ done
 """
 
 
-def room(needs: Mapping[str, int], what: str) -> StringCommand:
-    """Return the command that refuses where a folder has less free than the bytes that ``what`` needs there."""
-    return shell.script(_ROOM, what, *(word for path, size in needs.items() for word in (path, str(size // 1024))))
+def room(bytes_by_directory: Mapping[str, int], purpose: str) -> StringCommand:
+    """Return a command that fails if a directory has fewer free bytes than ``purpose`` needs there."""
+    return shell.script(_ROOM, purpose, *(word for path, size in bytes_by_directory.items() for word in (path, str(size // 1024))))
 
 
 @operation()
 def placed(files: Iterable[File]) -> Commands:
-    """Own the content, mode and owner of ``files``; directories above them are made when missing.
+    r"""Ensure that files have the desired content, mode and owner.
 
-    Makes systemd read its unit files again where one of those changed.
-    Does nothing where all three are right already. Refuses where the node cannot say (or has a directory there), and a file
-    of somebody's under that name.
+    Missing parent directories are created, and systemd is reloaded if a unit file changed. The operation refuses if it
+    cannot read a file's state, if a path is a directory, or if it would overwrite a foreign file.
+
+    + files: the desired files, as :class:`File` objects
+
+    Example::
+
+        managed_files(files=[File("/etc/sysctl.d/webha.conf", "# Written by pyinfra-webha\nvm.swappiness = 10\n")])
     """
-    wanted = list(files)
+    desired = list(files)
     states = read_or_refuse(
         Files,
-        "cannot read the state of " + ", ".join(file.path for file in wanted),
-        paths=tuple(file.path for file in wanted),
+        "cannot read the state of " + ", ".join(file.path for file in desired),
+        paths=tuple(file.path for file in desired),
     )
-    different = [file for file in wanted if file.differs(states[file.path])]
-    if not different:
-        host.noop("files are as they should be: " + ", ".join(file.path for file in wanted))
+    outdated = [file for file in desired if file.differs(states[file.path])]
+    if not outdated:
+        host.noop("files are as they should be: " + ", ".join(file.path for file in desired))
         return
-    foreign = [f.path for f in different if states[f.path].exists and not (states[f.path].ours or f.shipped)]
+    foreign = [file.path for file in outdated if states[file.path].exists and not (states[file.path].ours or file.shipped)]
     if foreign:
         raise shell.RefusedError(
             f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
         )
-    for file in different:
+    for file in outdated:
         yield place(file)
-    if new := [Path(file.path).name for file in different if file.at_boot and not states[file.path].exists]:
-        yield shell.run("systemctl", "--no-reload", "-q", "enable", "--", *new)
-    if any(file.path.startswith(f"{UNITS}/") for file in different):
+    if new_units := [Path(file.path).name for file in outdated if file.at_boot and not states[file.path].exists]:
+        yield shell.run("systemctl", "--no-reload", "-q", "enable", "--", *new_units)
+    if any(file.path.startswith(f"{UNITS}/") for file in outdated):
         yield shell.run("systemctl", "daemon-reload")
 
 
 @operation()
 def removed(paths: Iterable[str]) -> Commands:
-    """Own that the files ``paths`` of ours are not there. Does nothing where none is; leaves one that does not say that it is ours."""
-    asked = all_of(paths)
-    states = read_or_refuse(Files, "cannot read the state of " + ", ".join(asked), paths=asked)
-    if there := [path for path, one in states.items() if one.exists and one.ours]:
-        yield shell.run("rm", "-f", "--", *there)
+    """Remove managed files if they exist.
+
+    A file without the managed-file header is left in place.
+
+    + paths: paths of the files to remove
+
+    Example::
+
+        remove_managed_files(paths=["/etc/sysctl.d/webha.conf"])
+    """
+    all_paths = all_of(paths)
+    states = read_or_refuse(Files, "cannot read the state of " + ", ".join(all_paths), paths=all_paths)
+    if present := [path for path, file_state in states.items() if file_state.exists and file_state.ours]:
+        yield shell.run("rm", "-f", "--", *present)
     else:
-        host.noop("none of these is here: " + ", ".join(asked))
+        host.noop("none of these is here: " + ", ".join(all_paths))
 
 
 @operation()
 def packages(names: str | Iterable[str]) -> Commands:
-    """Install the Debian packages ``names`` (no recommended ones), with service starts blocked meanwhile.
+    """Install Debian packages without their recommendations and without starting their services.
 
-    Debian starts a daemon the moment its package is installed: corosync as a one-node cluster "debian", MariaDB as
-    a primary of its own, Apache on the cluster's port. Also finishes what an
-    interrupted dpkg left, and takes away a block that an interrupted run left. Does nothing where all are installed.
+    Debian starts a daemon as soon as its package is installed: Corosync as a one-node cluster named "debian", MariaDB
+    as a standalone primary, and Apache on the cluster's port. Service starts are therefore blocked during the
+    installation.
+
+    The operation also finishes an interrupted dpkg run and removes a block left by an interrupted deploy. Otherwise it
+    does nothing if all packages are installed.
+
+    + names: name or names of the packages
+
+    Example::
+
+        packages(names=["corosync", "pacemaker"])
     """
-    wanted = all_of(names)
-    state = read_or_refuse(Packages, "cannot read from dpkg which packages are installed", names=wanted)
-    missing = [name for name in wanted if name not in state.installed]
+    desired = all_of(names)
+    state = read_or_refuse(Packages, "cannot read from dpkg which packages are installed", names=desired)
+    missing = [name for name in desired if name not in state.installed]
     if not missing and not state.interrupted and not state.start_blocked:
-        host.noop("installed: " + " ".join(wanted))
+        host.noop("installed: " + " ".join(desired))
         return
-    for together in apt.transactions(missing):
-        yield shell.script(apt.INSTALL, *together)
+    for transaction in apt.transactions(missing):
+        yield shell.script(apt.INSTALL, *transaction)
 
 
 @operation()
@@ -187,10 +216,22 @@ def unit(
     *,
     wish: bool = False,
 ) -> Commands:
-    """Own whether the systemd unit ``unit`` runs and starts at boot; None leaves that as it is.
+    """Ensure that a systemd unit is running or stopped, and enabled or disabled at boot.
 
-    Reloads systemd's view first where unit files on disk are newer, also those of the units that this one ``starts``. Never restarts a running unit. Fails with the
-    unit's own last words when it does not start within ``seconds``. Refuses to start or enable one that somebody masked; with ``wish`` that is left as it is.
+    systemd is reloaded first if unit files have changed on disk. A running unit is never restarted. If the unit does
+    not start in time, the operation fails with the unit's last journal lines. It refuses to start or enable a masked
+    unit, unless ``wish`` is set.
+
+    + unit: name of the unit
+    + running: whether the unit should be running; None leaves this unchanged
+    + enabled: whether the unit should start at boot; None leaves this unchanged
+    + seconds: timeout for starting or stopping the unit
+    + starts: units that this one starts, whose changed unit files also trigger the reload
+    + wish: whether to leave a masked unit as it is instead of refusing
+
+    Example::
+
+        unit(unit="logrotate.timer", running=True, enabled=True, wish=True)
     """
     states = host.get_fact(Units, names=(unit, *all_of(starts)))
     if not states:
@@ -203,26 +244,34 @@ def unit(
         raise shell.RefusedError(
             f"{unit} is masked, so nothing starts it: run systemctl unmask {unit} there, then run this again"
         )
-    to_do = []
-    if any(one.stale for one in states.values()):
-        to_do.append(shell.run("systemctl", "daemon-reload"))
+    commands = []
+    if any(unit_state.stale for unit_state in states.values()):
+        commands.append(shell.run("systemctl", "daemon-reload"))
     if enabled is not None and (state.enabled in ("enabled", "static", "enabled-runtime")) != enabled:
-        to_do.append(shell.run("systemctl", "--no-reload", "-q", "enable" if enabled else "disable", unit))
-        to_do.append(shell.run("systemctl", "daemon-reload"))
+        commands.append(shell.run("systemctl", "--no-reload", "-q", "enable" if enabled else "disable", unit))
+        commands.append(shell.run("systemctl", "daemon-reload"))
     if running is not None and (state.active in ("active", "reloading")) != running:
         verb = "start" if running else "stop"
-        change = f'timeout {seconds} systemctl {verb} "$1" || {{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }}'
-        to_do.append(shell.script(change, unit))
-    if not to_do:
+        change_script = f'timeout {seconds} systemctl {verb} "$1" || {{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }}'
+        commands.append(shell.script(change_script, unit))
+    if not commands:
         host.noop(f"{unit} is {state.active}, {state.enabled}")
-    yield from to_do
+    yield from commands
 
 
 @operation()
 def daemon(unit: str, program: str) -> Commands:
-    """Own that our daemon ``unit`` is enabled and runs our ``program``, its values and its unit file as they are on disk.
+    """Ensure that a node program's service is enabled and runs the version that is on disk.
 
-    Restarted where it was started with others: it holds nothing that a restart would lose. Does nothing where it runs those.
+    The service is restarted if its program, values or unit file have changed since it started. It holds no state that a
+    restart would lose.
+
+    + unit: name of the systemd unit
+    + program: name of the node program that the unit runs
+
+    Example::
+
+        daemon(unit="webha-watch.service", program="watch")
     """
     state = host.get_fact(Daemon, unit=unit, program=program)
     if state is None or state.configured is None:
@@ -241,7 +290,7 @@ def daemon(unit: str, program: str) -> Commands:
         )
 
 
-# A folder goes with the last file in it.
+# A directory is removed together with its last file.
 _FORGET = f"""
 rm -f -- "$@"; systemctl daemon-reload
 for path do
@@ -253,18 +302,26 @@ for folder in {LIBRARY} {VALUES.rpartition("/")[0]}; do [ ! -d "$folder" ] || rm
 
 @operation()
 def former_removed(known: Iterable[str]) -> Commands:
-    """Own that the node has no program and no unit of ours but the ``known`` ones: what another version of us left goes.
+    """Remove the managed programs and units that another version of this package left behind.
 
-    A program stays while a unit of ours that stays runs it: another step brings that one's new unit. Does nothing where there is
-    nothing to remove. Units are stopped first.
+    Obsolete units are stopped first. A program is kept as long as a remaining managed unit runs it, because another
+    step installs the new version of that unit.
+
+    + known: paths of all programs and unit files that must be kept
+
+    Example::
+
+        remove_obsolete_programs(
+            known=["/usr/local/lib/webha/node.pyz", "/etc/systemd/system/webha-watch.service"],
+        )
     """
-    written = read_or_refuse(Written, f"cannot read {LIBRARY} and {UNITS}")
-    wanted = set(all_of(known))
-    units = [path.rpartition("/")[2] for path in written if path.startswith(f"{UNITS}/") and path not in wanted]
-    gone = [path for path, users in written.items() if path not in wanted and not set(users) - set(units)]
-    if not gone:
+    installed = read_or_refuse(Written, f"cannot read {LIBRARY} and {UNITS}")
+    current_paths = set(all_of(known))
+    units = [path.rpartition("/")[2] for path in installed if path.startswith(f"{UNITS}/") and path not in current_paths]
+    obsolete = [path for path, users in installed.items() if path not in current_paths and not set(users) - set(units)]
+    if not obsolete:
         host.noop("no leftovers of another version")
         return
     if units:
         yield shell.script('systemctl -q disable --now "$@" || :', *units)
-    yield shell.script(_FORGET, *gone)
+    yield shell.script(_FORGET, *obsolete)

@@ -1,4 +1,4 @@
-"""Nodes with different Debian releases are refused, except while the cluster is upgraded from one to the next."""
+"""The check that all nodes run the same Debian release, except during a release upgrade."""
 
 import sys
 from collections.abc import Iterable, Mapping
@@ -14,11 +14,17 @@ from webha.run import survey
 from webha.run.across import ask
 from webha.run.distribution import Distribution
 
-RESTORE = "restore.py"  # brings a site back whatever the nodes are, and runs the steps for it
+RESTORE = "restore.py"  # restores a site whatever releases the nodes run, and runs the steps needed for that
 
 
 class Upgrading(Probe[bool]):
-    """Whether an upgrade of the cluster is recorded on the node."""
+    """A flag that is true if the node has a record of an unfinished Debian release upgrade.
+
+    Example::
+
+        host.get_fact(UpgradeInProgress)
+        # False
+    """
 
     def command(self) -> str:
         return probe.script({"upgrade": f"[ ! -e {UPGRADE} ] || echo under way"})
@@ -28,25 +34,31 @@ class Upgrading(Probe[bool]):
 
 
 def would_begin(names: Iterable[str], release: int) -> bool:
-    """Whether an upgrade of the nodes to a Debian ``release`` would begin now: one has an older one, and none is recorded as under way."""
+    """Return True if an upgrade to ``release`` would start now, rather than resume or do nothing.
+
+    That is the case if a node runs an older release and no node has a record of an upgrade in progress.
+    """
     hosts = [inventory.get_host(name) for name in names]
-    systems = [ask(one, Distribution(), survey.SECONDS) for one in hosts]
-    older = any(one is not None and one.release is not None and one.release < release for one in systems)
-    return older and not any(ask(one, Upgrading(), survey.SECONDS) for one in hosts)
+    systems = [ask(node, Distribution(), survey.SECONDS) for node in hosts]
+    has_older_node = any(system is not None and system.release is not None and system.release < release for system in systems)
+    return has_older_node and not any(ask(node, Upgrading(), survey.SECONDS) for node in hosts)
 
 
 def refuse_mixed() -> None:
-    """Stop a run that decides something for the cluster, before any change, where :func:`not_alike` has something to say of its nodes."""
+    """Stop the run before any change if the nodes run different Debian releases.
+
+    Tasks that make decisions for the whole cluster call this. See :func:`find_release_mismatch` for the exceptions.
+    """
     survey.preflight(
-        lambda systems: not_alike({name: one.release for name, one in systems.items() if one is not None}),
+        lambda systems: not_alike({name: system.release for name, system in systems.items() if system is not None}),
         Distribution(),
     )
 
 
 def not_alike(releases: Mapping[str, int | None]) -> list[str]:
-    """Say that the nodes' Debian releases differ, but in a restore, and while an upgrade is recorded as under way."""
-    found = mixed(releases)
-    if not found or any(Path(word).name == RESTORE for word in sys.argv):
+    """Return a message if the nodes' Debian releases differ, except during a restore or an upgrade."""
+    problems = mixed(releases)
+    if not problems or any(Path(argument).name == RESTORE for argument in sys.argv):
         return []
-    told: list[bool | None] = [ask(inventory.get_host(name), Upgrading(), survey.SECONDS) for name in releases]
-    return [] if any(told) else found
+    upgrade_flags: list[bool | None] = [ask(inventory.get_host(name), Upgrading(), survey.SECONDS) for name in releases]
+    return [] if any(upgrade_flags) else problems

@@ -1,4 +1,4 @@
-"""A repository of packages besides Debian's own."""
+"""The operation that adds a third-party apt repository."""
 
 from hashlib import sha256
 from pathlib import Path
@@ -14,24 +14,40 @@ from webha.run.looks import operation, read_or_refuse
 
 
 def _unnamed(file: bytes, fingerprint: str | None) -> str:
-    """Say why this is not the key that was named; empty where it is."""
+    """Return why the key file does not match ``fingerprint``, or an empty string if it matches."""
     try:
-        found = sorted(set(openpgp.fingerprints(file)))
+        actual = sorted(set(openpgp.fingerprints(file)))
     except ValueError as error:
         return f"{error}: take it from the repository's owner again"
     if fingerprint is None:
-        return f"its fingerprint is {', '.join(found)}: compare it with the one that the repository's owner publishes, then set mariadb_repository_fingerprint to it"
-    wanted = fingerprint.replace(" ", "").upper()
-    return "" if found == [wanted] else f"it holds {', '.join(found)}, but mariadb_repository_fingerprint is {wanted}"
+        return f"its fingerprint is {', '.join(actual)}: compare it with the one that the repository's owner publishes, then set mariadb_repository_fingerprint to it"
+    expected = fingerprint.replace(" ", "").upper()
+    return "" if actual == [expected] else f"it holds {', '.join(actual)}, but mariadb_repository_fingerprint is {expected}"
 
 
 @operation()
 def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: str | None) -> Commands:
-    """Own an apt repository with its own key in /etc/apt/keyrings (apt-key, the document's way, is gone).
+    """Ensure that an apt repository is configured, with its own signing key in /etc/apt/keyrings.
 
-    ``key`` is a file on the control machine, binary or ASCII-armoured; ``fingerprint`` its key's, with or without spaces. Does nothing where
-    source and key are in place; fetches the package lists when one of them changed. Refuses to place a key that has another
-    fingerprint, or more keys in its file than that one, or one that nobody has named.
+    The how-to uses apt-key, which no longer exists. The package lists are updated if the source or the key changed. The
+    operation refuses to install a key if no fingerprint is given, if the fingerprint differs, or if the file contains
+    additional keys.
+
+    + slug: base name of the source file and the key file
+    + uri: URL of the repository
+    + suite: Debian codename to use
+    + key: path of the signing key on the control machine, binary or ASCII-armoured
+    + fingerprint: expected fingerprint of the key, with or without spaces
+
+    Example::
+
+        repository(
+            slug="mariadb",
+            uri="https://deb.mariadb.org/11.8/debian",
+            suite="trixie",
+            key="files/mariadb-keyring.pgp",
+            fingerprint="177F 4010 FE56 CA33 3630 0305 F165 6F24 C74C D1D8",
+        )
     """
     path = None if key is None else Path(key).expanduser()
     if path is None or not path.is_file():
@@ -42,17 +58,17 @@ def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: st
     stanza = f"Types: deb\nURIs: {uri}\nSuites: {suite}\nComponents: main\nSigned-By: {keyring.path}\n"
     source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {HEADER}.\n{stanza}")
     states = read_or_refuse(Files, "cannot read the state of the apt sources", paths=(keyring.path, source.path))
-    there = states[source.path]
-    # The stanza alone is ours, too: we wrote it so until 0.2.
-    if there.exists and not there.ours and there.sha256 != sha256(stanza.encode()).hexdigest():
+    source_state = states[source.path]
+    # A file with only the stanza also counts as managed, because versions up to 0.2 wrote it without the header.
+    if source_state.exists and not source_state.ours and source_state.sha256 != sha256(stanza.encode()).hexdigest():
         raise shell.RefusedError(f"{source.path} exists, but was not written by pyinfra-webha: move it away first")
-    different = [file for file in (keyring, source) if file.differs(states[file.path])]
-    held = states[keyring.path].sha256
-    if held != sha256(keyring.raw).hexdigest() and (wrong := _unnamed(keyring.raw, fingerprint)):
-        raise shell.RefusedError(f"{key}: {wrong}")
-    if not different:
+    outdated = [file for file in (keyring, source) if file.differs(states[file.path])]
+    installed_digest = states[keyring.path].sha256
+    if installed_digest != sha256(keyring.raw).hexdigest() and (problem := _unnamed(keyring.raw, fingerprint)):
+        raise shell.RefusedError(f"{key}: {problem}")
+    if not outdated:
         host.noop(f"repository {uri} is configured")
         return
-    for file in different:
+    for file in outdated:
         yield place(file)
     yield shell.run("apt-get", "-q", "update")

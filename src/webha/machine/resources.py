@@ -1,4 +1,4 @@
-"""The fact that sizing starts from."""
+"""The fact that reads a node's memory and cores, from which its service sizes are derived."""
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
@@ -10,9 +10,14 @@ from webha.settings.schema import Settings
 
 
 class NodeResources(Probe[Resources]):
-    """A node's memory and cores, and the sizes in MariaDB's ``configuration`` file.
+    """A node's memory and cores, and the sizes in its MariaDB configuration file.
 
-    Example: ``Resources(ram_mb=1967, cores=2, buffer_pool="128M", max_connections=151)``
+    + configuration: path of MariaDB's configuration file
+
+    Example::
+
+        host.get_fact(NodeResources, configuration="/etc/mysql/mariadb.conf.d/99-webha-galera.cnf")
+        # Resources(ram_mb=1967, cores=2, buffer_pool="128M", max_connections=151)
     """
 
     def command(self, configuration: str) -> str:
@@ -36,7 +41,10 @@ class NodeResources(Probe[Resources]):
 
 
 def read_sizes(data: Settings, configuration: str) -> Sizes:
-    """Return the sizes for the current host. ``configuration`` is the path of MariaDB's configuration file."""
+    """Return the database and web server sizes for the current host.
+
+    ``configuration`` is the path of MariaDB's configuration file.
+    """
     resources = host.get_fact(NodeResources, configuration=configuration)
     if resources is None:
         raise PyinfraError(f"{host.name}: cannot read its memory and cores; run tasks/status.py")

@@ -1,4 +1,7 @@
-"""Sizes of the database and the web tier, derived from a node's memory and cores (docs/decisions/0029-web-tier.md)."""
+"""Sizes of the database and the web tier, derived from a node's memory and cores.
+
+See docs/decisions/0029-web-tier.md.
+"""
 
 from dataclasses import dataclass
 from math import ceil
@@ -14,13 +17,13 @@ _BASE_MB = 1000  # an idle node with the smallest buffer pool, plus opcache and 
 _WORKER_MB = 64
 _MIN_WORKERS, _WORKERS_PER_CORE = 4, 16
 _POOL_STEP_MB = 128  # InnoDB's chunk size, and the smallest pool
-_DEFAULT_CONNECTIONS = 151  # MariaDB's own
+_DEFAULT_CONNECTIONS = 151  # MariaDB's default
 _RESERVED_CONNECTIONS = 30  # for cron, backups, health checks and administrators
 
 
 @dataclass(frozen=True)
 class Resources(AsJson):
-    """A node's memory and cores, and the sizes in its MariaDB configuration (None: not written there)."""
+    """A node's memory and cores, and the sizes in its MariaDB configuration (None if not set there)."""
 
     ram_mb: int
     cores: int
@@ -30,7 +33,7 @@ class Resources(AsJson):
 
 @dataclass(frozen=True)
 class Sizes:
-    """The sizes for one node."""
+    """The database and web server sizes for one node."""
 
     buffer_pool: str
     max_connections: int | None  # None: MariaDB's default
@@ -39,22 +42,25 @@ class Sizes:
 
     @property
     def apache_processes(self) -> int:
-        """The number of processes of the event MPM."""
+        """The number of Apache processes under the event MPM."""
         return self.apache_threads // THREADS_PER_PROCESS
 
     @property
     def php_connections(self) -> int:
-        """The limit on connections to PHP-FPM. Cacheable and other requests each have this many."""
+        """The limit on connections to PHP-FPM, which applies separately to cacheable and other requests."""
         return self.apache_processes * CONNECTIONS_PER_PROCESS
 
     @property
     def prefork_processes(self) -> int:
-        """The number of processes under mod_php: the workers, plus waiting requests and static files."""
+        """The number of Apache processes under mod_php: the workers, plus waiting and static requests."""
         return min(256, max(32, 3 * self.php_workers))
 
 
 def choose_sizes(node: Resources, data: Settings) -> Sizes:
-    """Return the configured sizes, and derive those that are unset. An existing database keeps its sizes unless they are "auto"."""
+    """Return the configured sizes, deriving those that are unset from the node's resources.
+
+    An existing database keeps its sizes unless they are set to "auto".
+    """
     has_database = node.buffer_pool is not None
     pool = data.innodb_buffer_pool_size or node.buffer_pool or AUTO
     if pool == AUTO:

@@ -1,4 +1,4 @@
-"""A Debian machine as it was found."""
+"""Types that describe the observed state of a Debian machine."""
 
 from dataclasses import dataclass
 
@@ -12,22 +12,28 @@ ACTIVE_STATES = frozenset(
 
 
 def active_states(answer: probe.Answer) -> list[str]:
-    """Read ``systemctl show -p ActiveState --value UNIT…``, a word a unit. Raises ProbeError for what systemd did not say."""
+    """Parse the output of ``systemctl show -p ActiveState --value UNIT…`` into one state per unit.
+
+    Raises ProbeError if the command failed or printed anything other than known states.
+    """
     if not answer.ok or not answer.lines or not ACTIVE_STATES.issuperset(answer.lines):
         raise probe.ProbeError(f"systemd does not say: {answer.text}")
     return answer.lines
 
 
 def dpkg_lines(answer: probe.Answer) -> list[str]:
-    """Return the lines of dpkg or dpkg-query. Raises ProbeError where it did not come to an answer."""
-    if answer.status not in (0, 1):  # 1: one of the packages is unknown to it
+    """Return the output lines of dpkg or dpkg-query; raise ProbeError if the command failed."""
+    if answer.status not in (0, 1):  # 1 means that dpkg does not know one of the packages
         raise probe.ProbeError(f"dpkg does not say: {answer.text}")
     return answer.lines
 
 
 @dataclass(frozen=True)
 class Listener:
-    """A listening socket and the name of the process behind it (empty: not visible); ``address``: where it listens, empty: not told."""
+    """A listening socket and the name of its process.
+
+    ``process`` is empty if it is not visible, and ``address`` is empty if it was not reported.
+    """
 
     port: int
     process: str
@@ -36,46 +42,53 @@ class Listener:
 
     @property
     def everywhere(self) -> bool:
-        """Whether it listens at other addresses than the machine's own, too."""
+        """True if the socket is known to listen on an address other than loopback."""
         return bool(self.address) and not self.address.startswith(("127.", "[::1]"))
 
 
 @dataclass(frozen=True)
 class Machine(AsJson):
-    """One machine before the deploy."""
+    """The state of one machine before the deploy.
+
+    ``root`` is true if commands run as root, and ``hardware`` holds the MAC addresses of its interfaces.
+    """
 
     system: str
     release: int | None
     root: bool
     ram_mb: int
-    disk_mb: int  # free below /var and /, the smaller one
-    clock_offset: float  # its clock minus this control machine's, in seconds
+    disk_mb: int  # free space on / or /var, whichever is less
+    clock_offset: float  # the node's clock minus the control machine's, in seconds
     addresses: tuple[str, ...]
     hardware: tuple[str, ...]
     listeners: tuple[Listener, ...]
-    vip_holder: str | None  # hardware address that answers for the vip from elsewhere; None: nobody does
-    vip_link: Link | None = None  # the device that has the vip or would have it; None: not told
-    reboot_time: str | None = None  # when unattended-upgrades reboots it ("now", "02:00"); None: it does not
+    vip_holder: str | None  # MAC address of another machine that answers for the virtual IP, if any
+    vip_link: Link | None = None  # the device that has or would get the virtual IP; None if unknown
+    reboot_time: str | None = None  # when unattended-upgrades reboots it ("now", "02:00"); None if never
 
 
 @dataclass(frozen=True)
 class FileState(AsJson):
-    """One path; all None when absent."""
+    """The state of one file; ``mode``, ``owner`` and ``sha256`` are None if it does not exist."""
 
-    mode: str | None  # as stat(1) has it: 644
-    owner: str | None  # root:root
-    sha256: str | None  # of its content
-    ours: bool = True  # it says so in its first lines
+    mode: str | None  # in octal, as stat(1) prints it: 644
+    owner: str | None  # user and group: root:root
+    sha256: str | None  # checksum of the content
+    ours: bool = True  # True if its first lines contain the managed-file header
 
     @property
     def exists(self) -> bool:
-        """Whether there is a regular file (a link to one counts) at the path."""
+        """True if the path is a regular file or a link to one."""
         return self.sha256 is not None
 
 
 @dataclass(frozen=True)
 class PackageState(AsJson):
-    """Which of the asked packages are installed and configured, and whether an interrupted install left traces."""
+    """The queried packages that are fully installed, and any traces of an interrupted installation.
+
+    ``interrupted`` means that dpkg has unfinished work. ``start_blocked`` means that the policy-rc.d that blocks
+    service starts is still in place.
+    """
 
     installed: frozenset[str]
     interrupted: bool
@@ -84,7 +97,10 @@ class PackageState(AsJson):
 
 @dataclass(frozen=True)
 class UnitState(AsJson):
-    """One systemd unit as systemd sees it now."""
+    """The current state of one systemd unit.
+
+    ``active`` is its ActiveState and ``enabled`` its UnitFileState. ``stale`` means that it needs a daemon-reload.
+    """
 
     loaded: bool
     active: str
@@ -94,7 +110,11 @@ class UnitState(AsJson):
 
 @dataclass(frozen=True)
 class DaemonState(AsJson):
-    """A daemon of ours: its unit, and digests of script and unit on disk (None: not there) and as it was started."""
+    """The state of a managed daemon's unit, and the digests of its program and unit file.
+
+    ``configured`` is the digest of the files on disk, and ``running`` is the digest recorded when the daemon started.
+    Each is None if it is not available.
+    """
 
     active: str
     enabled: str

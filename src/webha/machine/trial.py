@@ -1,4 +1,7 @@
-"""The one way to try a configuration before it lands: the daemon itself, or its own checker, reads the candidate beside what runs."""
+"""Validation of a configuration file before it is installed.
+
+The daemon itself, or its own checker, reads the candidate file without affecting the running service.
+"""
 
 from base64 import b64encode
 from dataclasses import dataclass
@@ -15,11 +18,14 @@ from webha.run.looks import operation
 
 @dataclass(frozen=True)
 class Trial:
-    """How ``daemon`` (its name, for a person) tries what is to land at ``path``.
+    """A script with which a daemon validates a candidate for the file at ``path``.
 
-    ``script``: shell that gets the candidate as ``$1``, a file of the same name in a folder of its own that root alone reads, and
-    ``arguments`` behind it. It ends with 0 where the daemon takes the candidate; else what it printed is the daemon's own words.
-    It leaves what runs, and what is on disk, as they are.
+    ``daemon`` is the name shown to the user. ``script`` is shell code that receives the candidate as ``$1``, followed
+    by ``arguments``. The candidate has the same file name as ``path``, in a temporary directory that only root can
+    read.
+
+    The script exits with 0 if the daemon accepts the candidate, and otherwise prints the daemon's error. It must not
+    change running services or files on disk.
     """
 
     daemon: str
@@ -38,17 +44,29 @@ fi
 """
 
 
-def tried(trial: Trial, content: bytes) -> StringCommand:
-    """Return the command that fails, with the daemon's own words, where it does not take ``content``."""
-    name = PurePosixPath(trial.path).name
-    return shell.script(_TRIED, trial.daemon, name, trial.script, *trial.arguments, stdin=b64encode(content).decode())
+def tried(validator: Trial, content: bytes) -> StringCommand:
+    """Return a command that fails with the daemon's own error message if it rejects ``content``."""
+    name = PurePosixPath(validator.path).name
+    return shell.script(_TRIED, validator.daemon, name, validator.script, *validator.arguments, stdin=b64encode(content).decode())
 
 
 @operation()
 def taken(file: File, trial: Trial) -> Commands:
-    """Assert that the trial's daemon takes ``file``, which is to land at its path; an operation of its own, so that it lands on no node where one refuses it.
+    """Check that a daemon accepts a configuration file before the file is installed.
 
-    Fails with the daemon's own words. Does nothing where the file is on the node already, or cannot be read (placing it then says so).
+    This is a separate operation, so that no node gets the file if any node rejects it. It fails with the daemon's own
+    error message. It does nothing if the file is already installed, or if its state cannot be read, which the operation
+    that installs it then reports.
+
+    + file: the candidate file
+    + trial: the :class:`ConfigValidator` that checks it
+
+    Example::
+
+        validate_config(
+            file=File("/etc/corosync/corosync.conf", content),
+            trial=ConfigValidator("Corosync", "/etc/corosync/corosync.conf", 'corosync -t -c "$1"'),
+        )
     """
     states = host.get_fact(Files, paths=(file.path,))
     if states is None or not file.differs(states[file.path]):

@@ -1,1 +1,1 @@
-"""pyinfra's context: the nodes, reading across hosts, looks that are remembered, the cluster's lock, the last words."""
+"""Integration with a pyinfra run: nodes, remote commands, fact cache, cluster lock and final summary."""

@@ -1,4 +1,4 @@
-"""Reading across hosts: one fact of all nodes, and a file of one for this run's memory alone."""
+"""Helpers that run commands and read facts or secrets on hosts other than the current one."""
 
 import json
 from collections.abc import Callable, Generator, Iterable, Mapping
@@ -23,40 +23,40 @@ from webha.ground.verdict import Verdict
 from webha.run import looks
 
 T = TypeVar("T")
-_OUTPUT_BEGINS = "@@webha-output"  # whatever precedes it is the login shell's: a greeting in .bashrc, say
+_OUTPUT_BEGINS = "@@webha-output"  # anything before it comes from the login shell, such as a greeting in .bashrc
 
 
 def facts_of_all(fact: Any, names: Iterable[str], **arguments: Any) -> dict[str, Any]:
-    """Read ``fact`` on each named host; None where a host gave no answer.
+    """Read ``fact`` on each named host; the value is None for a host that did not answer.
 
-    Privileges (``_sudo`` and the like) come from each host's own data or the command line, unless they were given to the
-    operation that asks: then they are meant for all.
+    Privileges such as ``_sudo`` come from each host's own data or from the command line. Privileges that were passed to
+    the calling operation apply to all hosts.
     """
-    more = operation_privileges()
+    extra_privileges = operation_privileges()
     return looks.each(
-        {name: partial(inventory.get_host(name).get_fact, fact, **more, **arguments) for name in all_of(names)}
+        {name: partial(inventory.get_host(name).get_fact, fact, **extra_privileges, **arguments) for name in all_of(names)}
     )
 
 
 def operation_privileges() -> dict[str, Any]:
-    """Return the privileges that this operation, or the deploy around it, was given beyond what its host has by itself."""
-    now = cast("dict[str, Any]", host.current_op_global_arguments or host.current_deploy_kwargs or {})
-    own = {key: host.data.get(key, meta.default(state.config)) for key, meta in auth_argument_meta.items()}
-    return {key: now[key] for key, without in own.items() if key in now and now[key] != without}
+    """Return the privileges of the current operation or deploy that differ from the host's defaults."""
+    current = cast("dict[str, Any]", host.current_op_global_arguments or host.current_deploy_kwargs or {})
+    defaults = {key: host.data.get(key, meta.default(state.config)) for key, meta in auth_argument_meta.items()}
+    return {key: current[key] for key, default in defaults.items() if key in current and current[key] != default}
 
 
 def read_secret(name: str, path: str) -> str:
-    """Return the file ``path`` of the host ``name`` as base64, for this run's memory alone.
+    """Return the content of the file ``path`` on the host ``name`` as base64, to be kept in memory only.
 
-    Not a fact: what a fact prints is shown at high verbosity.
+    This is not a fact, because pyinfra prints the output of facts at high verbosity.
     """
-    other = inventory.get_host(name)
+    node = inventory.get_host(name)
     with looks.harmless():
-        _, output = other.run_shell_command(
+        _, output = node.run_shell_command(
             StringCommand(probe.script({"secret": f"base64 -w0 {quote(path)}"})),
             print_output=False,
             print_input=False,
-            **(privileges(other) | operation_privileges()),
+            **(privileges(node) | operation_privileges()),
         )
     answer = probe.read(output.stdout_lines).get("secret")
     if answer is None or not answer.ok or not answer.text:
@@ -64,69 +64,74 @@ def read_secret(name: str, path: str) -> str:
     return answer.text
 
 
-def privileges(one: Host) -> dict[str, Any]:
-    """Return what a command on ``one`` is run with, from its own data, the deploy around it and the command line."""
-    arguments, _ = pop_global_arguments(state, one, {})
+def privileges(node: Host) -> dict[str, Any]:
+    """Return the connector arguments for ``node``, from its data, the deploy and the command line."""
+    arguments, _ = pop_global_arguments(state, node, {})
     return {key: value for key, value in arguments.items() if key in CONNECTOR_ARGUMENT_KEYS}
 
 
 def run_or_none(
-    one: Host, command: StringCommand, seconds: float, more: Mapping[str, Any] | None = None
+    node: Host, command: StringCommand, seconds: float, extra_privileges: Mapping[str, Any] | None = None
 ) -> list[str] | None:
-    """Run ``command`` on ``one`` and return the lines of its standard output; None where that did not end in ``seconds``.
+    """Run ``command`` on ``node`` and return its stdout lines, or None on a timeout or connection error.
 
-    ``more``: privileges beyond its own. pyinfra's own way would wait for a node that hangs, and stop the run where one fails.
+    ``extra_privileges`` are added to the node's own. pyinfra itself would wait forever for a node that hangs, and would
+    stop the run if a node fails.
     """
-    arguments = privileges(one) | dict(more or {}) | command.connector_arguments
+    arguments = privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
     with gevent.Timeout(seconds, False):
         try:
-            _, output = one.run_shell_command(command, print_output=False, print_input=False, **arguments)
+            _, output = node.run_shell_command(command, print_output=False, print_input=False, **arguments)
             return list(output.stdout_lines)
         except (PyinfraError, SSHException, OSError, EOFError):
             return None
     return None
 
 
-def run_or_raise(one: Host, command: StringCommand, seconds: float, more: Mapping[str, Any] | None = None) -> str:
-    """Run ``command`` on ``one`` and return what it printed; raise PyinfraError with its words where it fails, or does not end in ``seconds``.
+def run_or_raise(node: Host, command: StringCommand, seconds: float, extra_privileges: Mapping[str, Any] | None = None) -> str:
+    """Run ``command`` on ``node`` and return its stdout; raise PyinfraError if it fails or times out.
 
-    ``more``: as in :func:`run_or_none`.
+    The error quotes the end of the command's output. ``extra_privileges`` are added to the node's own.
     """
-    arguments = privileges(one) | dict(more or {}) | command.connector_arguments
+    arguments = privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
     try:
         with gevent.Timeout(seconds, TimeoutError(f"not within {seconds:.0f} s")):
-            marked = StringCommand("echo", f"{_OUTPUT_BEGINS};", command, **command.connector_arguments)
-            well, output = one.run_shell_command(marked, print_output=False, print_input=False, **arguments)
+            marked_command = StringCommand("echo", f"{_OUTPUT_BEGINS};", command, **command.connector_arguments)
+            succeeded, output = node.run_shell_command(marked_command, print_output=False, print_input=False, **arguments)
     except (SSHException, OSError, EOFError) as error:
-        raise PyinfraError(f"{one.name}: {error}") from error
+        raise PyinfraError(f"{node.name}: {error}") from error
     stdout = str(output.stdout).split(_OUTPUT_BEGINS, 1)[-1].removeprefix("\n")
-    if not well:
+    if not succeeded:
         errors = [line for line in output.stderr_lines if not line.startswith("sudo: unable to resolve host")]
-        raise PyinfraError(f"{one.name}: {' '.join(errors[-3:]) or stdout[-300:] or 'the connection was lost'}")
+        raise PyinfraError(f"{node.name}: {' '.join(errors[-3:]) or stdout[-300:] or 'the connection was lost'}")
     return stdout
 
 
-def run_or_refuse(work: Callable[[], object], words: Callable[[str], str] = str) -> Generator[Any, None, bool]:
-    """Yield what an operation yields to do ``work``, and where it failed a refusal with what it said, put into ``words``. Returns whether it was done.
+def run_or_refuse(work: Callable[[], object], format_error: Callable[[str], str] = str) -> Generator[Any, None, bool]:
+    """Yield a command that calls ``work``, followed by a refusal if it fails; return True on success.
 
-    An exception in an operation would end the run before it could say what is to be done.
+    ``format_error`` turns the error into the refusal's message. An exception inside an operation would end the run
+    before it could tell the user what to do.
     """
-    failed: list[str] = []
+    errors: list[str] = []
 
-    def attempt() -> None:
+    def try_work() -> None:
         try:
             work()
         except (PyinfraError, OSError, ValueError) as error:
-            failed.append(str(error))
+            errors.append(str(error))
 
-    yield FunctionCommand(attempt, (), {})
-    if failed:
-        yield shell.refusal(words(failed[0]))
-    return not failed
+    yield FunctionCommand(try_work, (), {})
+    if errors:
+        yield shell.refusal(format_error(errors[0]))
+    return not errors
 
 
 def is_due(verdict: Verdict) -> bool:
-    """Whether there is anything to do; refuses, or says that there is nothing, where ``verdict`` does."""
+    """Return True if ``verdict`` calls for an action.
+
+    Raises RefusedError if the verdict is a refusal, and logs a no-op if there is nothing to do.
+    """
     if verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason)
     if verdict.action == "nothing":
@@ -134,62 +139,72 @@ def is_due(verdict: Verdict) -> bool:
     return verdict.action != "nothing"
 
 
-def program(name: str, asked: Mapping[str, Any]) -> StringCommand:
-    """Return the command that has our program ``name`` do on its node what is ``asked``."""
-    return shell.script(f"exec /usr/bin/python3 {ARCHIVE} {name}", stdin=json.dumps(asked))
+def program(name: str, request: Mapping[str, Any]) -> StringCommand:
+    """Return the command that runs the node program ``name`` with ``request`` as JSON on stdin."""
+    return shell.script(f"exec /usr/bin/python3 {ARCHIVE} {name}", stdin=json.dumps(request))
 
 
-def program_begun(name: str, asked: Mapping[str, Any]) -> StringCommand:
-    """Return the same command, but it does not wait, and nobody hears how the program ends: for work that is asked for again later."""
+def program_begun(name: str, request: Mapping[str, Any]) -> StringCommand:
+    """Return the command that starts the node program ``name`` in the background with ``request``.
+
+    Its output and exit status are lost, so use it only for work that is requested again later.
+    """
     detached = f"setsid --fork /usr/bin/python3 {ARCHIVE} {name} > /dev/null 2>&1"
-    return shell.script(f'asked=$(cat); printf %s "$asked" | {detached}', stdin=json.dumps(asked))
+    return shell.script(f'asked=$(cat); printf %s "$asked" | {detached}', stdin=json.dumps(request))
 
 
 class Nodes:
-    """The nodes, as an operation gives them commands. Made before its first command: later pyinfra does not know whose privileges count."""
+    """A runner for commands and node programs, used by an operation to reach any node.
 
-    def __init__(self, patience: float = 24 * 3600) -> None:
-        """Wait ``patience`` seconds for one of our programs: it takes what it takes."""
-        self.patience = patience
-        self.privileges = operation_privileges()  # beyond those that a node has by itself
+    Create it before the operation yields its first command. After that, pyinfra no longer knows which operation's
+    privileges apply.
+    """
+
+    def __init__(self, timeout_seconds: float = 24 * 3600) -> None:
+        """Set the timeout for node programs. The default is a day, because their run time is unpredictable."""
+        self.patience = timeout_seconds
+        self.privileges = operation_privileges()  # in addition to each node's own privileges
 
     def run(self, name: str, command: StringCommand, seconds: float = 120) -> str:
-        """Run ``command`` on one node, as :func:`run_or_raise` does."""
+        """Run ``command`` on one node and return its stdout; see :func:`run_or_raise`."""
         return run_or_raise(inventory.get_host(name), command, seconds, self.privileges)
 
     def run_on_all(self, names: Iterable[str], command: StringCommand, seconds: float = 120) -> dict[str, str]:
-        """Run ``command`` on the nodes ``names`` at the same time; raise PyinfraError with all that failed."""
+        """Run ``command`` on the named nodes in parallel; raise one PyinfraError that lists all failures."""
         return together({name: partial(self.run, name, command, seconds) for name in names})
 
-    def call(self, name: str, of: str, asked: Mapping[str, Any]) -> str:
-        """Have our program ``of`` do on one node what is ``asked``; return what it printed."""
-        return self.run(name, program(of, asked), self.patience)
+    def call(self, name: str, program_name: str, request: Mapping[str, Any]) -> str:
+        """Run a node program with ``request`` on the node ``name`` and return its stdout."""
+        return self.run(name, program(program_name, request), self.patience)
 
-    def call_all(self, names: Iterable[str], of: str, asked: Mapping[str, Any]) -> dict[str, str]:
-        """Have our program ``of`` do on the nodes ``names`` what is ``asked``, at the same time."""
-        return self.run_on_all(names, program(of, asked), self.patience)
+    def call_all(self, names: Iterable[str], program_name: str, request: Mapping[str, Any]) -> dict[str, str]:
+        """Run a node program with ``request`` on the named nodes in parallel and return each stdout."""
+        return self.run_on_all(names, program(program_name, request), self.patience)
 
 
 def together(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:
-    """Return what each of the ``calls`` returns, made at the same time; raise PyinfraError with all that failed."""
-    failed: list[str] = []
+    """Run ``calls`` in parallel and return their results; raise one PyinfraError that lists all failures."""
+    errors: list[str] = []
 
-    def attempt(call: Callable[[], str]) -> str:
+    def try_call(call: Callable[[], str]) -> str:
         try:
             return call()
         except PyinfraError as error:
-            failed.append(str(error))
+            errors.append(str(error))
             return ""
 
-    jobs = {name: gevent.spawn(attempt, call) for name, call in calls.items()}
+    jobs = {name: gevent.spawn(try_call, call) for name, call in calls.items()}
     gevent.joinall(list(jobs.values()))
-    if failed:
-        raise PyinfraError("; ".join(sorted(failed)))
+    if errors:
+        raise PyinfraError("; ".join(sorted(errors)))
     return {name: str(job.value) for name, job in jobs.items()}
 
 
 def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) -> T | None:
-    """Parse the output of a fact's ``command``. If that fails, log why and return None: the caller decides what follows."""
+    """Parse the output of a fact's ``command``; on failure, log the reason and return None.
+
+    The caller decides how to handle the missing value.
+    """
     try:
         with name_source(node.name, command):
             return fact.process(lines)
@@ -198,16 +213,19 @@ def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) ->
         return None
 
 
-def ask(one: Host, fact: Probe[T], seconds: float, more: Mapping[str, Any] | None = None, **arguments: Any) -> T | None:
-    """Read ``fact`` on ``one`` within ``seconds``; None: no answer, or not in the expected form. ``more``: as in :func:`run_or_none`."""
+def ask(node: Host, fact: Probe[T], seconds: float, extra_privileges: Mapping[str, Any] | None = None, **arguments: Any) -> T | None:
+    """Read ``fact`` on ``node``; return None if no valid answer arrives within ``seconds``.
+
+    ``extra_privileges`` are added to the node's own.
+    """
     command = str(fact.command(**arguments))
 
-    def answer() -> T | None:
+    def fetch_value() -> T | None:
         with looks.harmless():
-            lines = run_or_none(one, StringCommand(command), seconds, more)
-        return None if lines is None else parse_or_warn(one, fact, command, lines)
+            lines = run_or_none(node, StringCommand(command), seconds, extra_privileges)
+        return None if lines is None else parse_or_warn(node, fact, command, lines)
 
-    remembered = looks.of(one)
-    if remembered is None or not fact.lasting:
-        return answer()
-    return remembered.ask(looks.question(one, type(fact), command, privileges(one) | dict(more or {})), answer)
+    cache = looks.of(node)
+    if cache is None or not fact.lasting:
+        return fetch_value()
+    return cache.ask(looks.question(node, type(fact), command, privileges(node) | dict(extra_privileges or {})), fetch_value)

@@ -1,7 +1,8 @@
-"""Questions that operations will ask are asked before, all of a node in one round trip (docs/decisions/0025-one-look.md).
+"""Prefetching of the facts that operations will read, in one round trip per node.
 
-Every operation is judged as far as remembered answers lead; what it then needs to know is asked together, and so on a few times. What goes
-wrong on this way is passed over: the operation asks again by itself.
+Each operation is evaluated as far as the cached facts allow. The facts that are still missing are then fetched
+together, and this repeats a few times. Errors are ignored here, because the operation will read the fact again itself.
+See docs/decisions/0025-one-look.md.
 """
 
 import sys
@@ -23,34 +24,37 @@ from webha.run.across import privileges
 from webha.run.extending import extend
 from webha.run.looks import Judgement, Looks, Question, Unanswered
 
-ROUNDS = 3  # most operations ask one question, some three, one after the other
-EACH = 10  # seconds for a question; an operation that needs its answer gives it the time that it takes
-PATIENCE = 40  # seconds for all
+ROUNDS = 3  # most operations read one fact; some read three in sequence
+EACH = 10  # per fact; an operation that needs a slower fact later waits as long as it takes
+PATIENCE = 40  # for all facts of one node
 
 Generate = Callable[[], Iterable[Any]]
 
 
 class Ahead(BaseStateCallback):
-    """What pyinfra calls before its first operation; it declares this static and calls it on the handler."""
+    """A pyinfra callback that prefetches facts before the first operation.
 
-    def __init__(self, hosts: list[Host], looks: Looks) -> None:
-        self._hosts, self._looks = hosts, looks
+    pyinfra declares its callback methods as static, but calls them on the handler instance.
+    """
+
+    def __init__(self, hosts: list[Host], cache: Looks) -> None:
+        self._hosts, self._looks = hosts, cache
         self._looked = self.postponed = False
 
     def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]  # noqa: ARG002
-        """Ask what all operations of the run will ask first."""
+        """Prefetch the facts for all operations of the run, before the first one starts."""
         if not self._looked:
             self._looked = True
             look(state, self._hosts, self._looks)
 
     def detect(self, state: State) -> None:
-        """Find out which operations would change something, where :func:`detect_later` left that for now."""
+        """Determine which operations would change something, if :func:`defer_change_detection` deferred it."""
         if not self.postponed:
             return
         self.postponed, state.check_for_changes = False, True
         look(state, self._hosts, self._looks)
 
-        def detect(host: Host) -> None:
+        def detect_host_changes(host: Host) -> None:
             with ctx_host.use(host):
                 for operation in state.ops[host].values():
                     if self._waits(host, operation):
@@ -58,107 +62,118 @@ class Ahead(BaseStateCallback):
                     else:
                         _ = operation.operation_meta.will_change
 
-        gevent.joinall([gevent.spawn(detect, one) for one in state.inventory.get_active_hosts()], raise_error=True)
+        gevent.joinall([gevent.spawn(detect_host_changes, host) for host in state.inventory.get_active_hosts()], raise_error=True)
 
     def _waits(self, host: Host, operation: StateOperationHostData) -> bool:
-        """Whether it asks what the node can tell only after an operation before it, as of a bare machine: then it will change something."""
+        """Return True if the operation needs a fact that only becomes readable after an earlier operation.
+
+        This happens on a fresh machine. Such an operation is counted as a change.
+        """
         unreadable = self._looks.unreadable
         return bool(
             unreadable and _only_asks(operation) and unreadable & set(_missing(host, operation.command_generator))
         )
 
 
-def look(state: State, hosts: Iterable[Host], looks: Looks) -> None:
-    """Remember the answers to what the prepared operations of ``hosts`` ask before they do something."""
-    waiting = [
-        (one, operation.command_generator)
-        for one in hosts
-        for operation in state.ops[one].values()
+def look(state: State, hosts: Iterable[Host], cache: Looks) -> None:
+    """Cache the facts that the prepared operations of ``hosts`` read before their first command."""
+    pending = [
+        (host, operation.command_generator)
+        for host in hosts
+        for operation in state.ops[host].values()
         if _only_asks(operation)
     ]
-    asked: set[Question] = set()
+    fetched: set[Question] = set()
     for _ in range(ROUNDS):
-        missing = [(one, generate, _missing(one, generate)) for one, generate in waiting]
-        waiting = [(one, generate) for one, generate, questions in missing if questions]
-        new = {question for _, _, questions in missing for question in questions} - asked
-        if not new:
+        missing = [(host, generate, _missing(host, generate)) for host, generate in pending]
+        pending = [(host, generate) for host, generate, queries in missing if queries]
+        new_queries = {query for _, _, queries in missing for query in queries} - fetched
+        if not new_queries:
             return
-        asked |= new
-        ask(new, looks)
+        fetched |= new_queries
+        ask(new_queries, cache)
 
 
 def _only_asks(operation: StateOperationHostData) -> bool:
-    """Whether an operation is one of :func:`webha.run.looks.operation`: of others nobody knows what they do before their first command."""
+    """Return True if the operation was defined with :func:`webha.run.looks.operation`.
+
+    Other operations may have side effects before their first command.
+    """
     generate: Any = operation.command_generator
-    inner = dict(zip(generate.__code__.co_freevars, generate.__closure__ or (), strict=True)).get("func")
-    return inner is not None and getattr(inner.cell_contents, "looks_ahead", False)
+    function_cell = dict(zip(generate.__code__.co_freevars, generate.__closure__ or (), strict=True)).get("func")
+    return function_cell is not None and getattr(function_cell.cell_contents, "looks_ahead", False)
 
 
 def _missing(host: Host, generate: Generate) -> list[Question]:
-    """Return what an operation has to know to be judged, beyond what is remembered."""
-    with ctx_host.use(host), looks.judging(Judgement(ahead=True)) as judgement:
+    """Return the fact queries that an operation needs next and that are not in the cache."""
+    with ctx_host.use(host), looks.judging(Judgement(ahead=True)) as evaluation:
         commands: Any = generate()
         try:
             next(commands, None)
-        except (Unanswered, Exception):  # the operation says by itself what is wrong
-            return judgement.missing
+        except (Unanswered, Exception):  # the operation reports the error itself when it runs
+            return evaluation.missing
         finally:
             commands.close()
     return []
 
 
-def ask(questions: Iterable[Question], looks: Looks) -> None:
-    """Ask each node its ``questions`` in one round trip, all nodes at the same time, and remember what is answered in time."""
+def ask(queries: Iterable[Question], cache: Looks) -> None:
+    """Send each node its ``queries`` in one round trip, in parallel, and cache the timely results."""
     groups: dict[tuple[Host, Any], list[Question]] = {}
-    for one in questions:
-        groups.setdefault((one.host, one.privileges), []).append(one)
-    gevent.joinall([gevent.spawn(_ask_one, host, group, looks) for (host, _), group in groups.items()])
+    for query in queries:
+        groups.setdefault((query.host, query.privileges), []).append(query)
+    gevent.joinall([gevent.spawn(_ask_one, host, group, cache) for (host, _), group in groups.items()])
 
 
-def _ask_one(host: Host, questions: list[Question], looks_: Looks) -> None:
-    script = probe.many([one.command for one in questions], EACH)
-    with gevent.Timeout(PATIENCE, False), looks_.remembering() as remember, looks.harmless():
+def _ask_one(host: Host, queries: list[Question], cache: Looks) -> None:
+    script = probe.many([query.command for query in queries], EACH)
+    with gevent.Timeout(PATIENCE, False), cache.remembering() as store, looks.harmless():
         try:
             _, output = host.run_shell_command(
                 StringCommand("sh", "-s", _stdin=script),
                 print_output=False,
                 print_input=False,
-                **{**questions[0].arguments, "_stdin": script},
+                **{**queries[0].arguments, "_stdin": script},
             )
         except (PyinfraError, SSHException, OSError, EOFError):
             return
-        for number, lines in probe.each(output.stdout_lines).items():
+        for index, lines in probe.each(output.stdout_lines).items():
             try:
-                remember(questions[number], questions[number].fact().process(lines))
+                store(queries[index], queries[index].fact().process(lines))
             except PyinfraError:
-                looks_.unreadable.add(questions[number])
+                cache.unreadable.add(queries[index])
 
 
-def facts(wanted: Mapping[Probe[Any], Mapping[str, Any]]) -> None:
-    """Ask this host for several facts (fact to its arguments) in one round trip, for deploy files that read them one after the other."""
-    this: Host = ctx_host.get()  # type: ignore[no-untyped-call]
-    if (remembered := looks.of(this)) is not None:
-        own = privileges(this)
+def facts(arguments_by_fact: Mapping[Probe[Any], Mapping[str, Any]]) -> None:
+    """Fetch several facts of the current host in one round trip and cache them.
+
+    This speeds up deploy files that would otherwise read them one after the other.
+    """
+    host: Host = ctx_host.get()  # type: ignore[no-untyped-call]
+    if (cache := looks.of(host)) is not None:
+        host_privileges = privileges(host)
         ask(
-            [looks.question(this, type(fact), str(fact.command(**some)), own) for fact, some in wanted.items()],
-            remembered,
+            [looks.question(host, type(fact), str(fact.command(**arguments)), host_privileges) for fact, arguments in arguments_by_fact.items()],
+            cache,
         )
 
 
 def begin(state: State, hosts: list[Host]) -> None:
-    """Look ahead in this run; once a run."""
-    # Where one host fails while a run is prepared pyinfra leaves the others at work: they may come here in the next run of this process.
-    if hosts[0] not in state.ops or any(isinstance(one, Ahead) for one in state.callback_handlers):
+    """Enable fact prefetching for this run. Further calls do nothing."""
+    # If one host fails while a run is being prepared, pyinfra leaves the other hosts' greenlets running. They may
+    # arrive here during the next run in the same process.
+    if hosts[0] not in state.ops or any(isinstance(handler, Ahead) for handler in state.callback_handlers):
         return
-    ahead = Ahead(hosts, looks.remember(hosts))
-    state.callback_handlers.append(ahead)
-    ahead.postponed = detect_later(state)
+    prefetcher = Ahead(hosts, looks.remember(hosts))
+    state.callback_handlers.append(prefetcher)
+    prefetcher.postponed = detect_later(state)
 
 
 def detect_later(state: State) -> bool:
-    """Have pyinfra's command line look for changes when all operations are known, not at each one: then few round trips do.
+    """Make the pyinfra CLI detect changes once all operations are known; return True if it will.
 
-    Its table of changes, which a person agrees to, comes from what :meth:`Ahead.detect` finds. Returns whether it will.
+    Detecting them for each operation separately needs many more round trips. The table of changes that the user
+    confirms then comes from :meth:`FactPrefetcher.detect_changes`.
     """
     cli: Any = sys.modules.get("pyinfra_cli.cli")
     if cli is None or not state.check_for_changes:
@@ -169,8 +184,8 @@ def detect_later(state: State) -> bool:
     return True
 
 
-def _detect_first(show: Callable[..., None], state: State, *arguments: Any, **named: Any) -> None:
-    for one in state.callback_handlers:
-        if isinstance(one, Ahead):
-            one.detect(state)
-    show(state, *arguments, **named)
+def _detect_first(show: Callable[..., None], state: State, *arguments: Any, **kwargs: Any) -> None:
+    for handler in state.callback_handlers:
+        if isinstance(handler, Ahead):
+            handler.detect(state)
+    show(state, *arguments, **kwargs)

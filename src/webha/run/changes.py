@@ -1,4 +1,4 @@
-"""Who runs this, and what its operations did, from pyinfra's own account of them at execution time."""
+"""The identity and the outcome of the current run, taken from pyinfra's operation results."""
 
 import os
 import socket
@@ -18,63 +18,69 @@ from pyinfra.api.state import State, StateStage
 from webha.ground.shell import Refusal
 from webha_node.lock import Run, printable
 
-Begun = Iterable[tuple[Host, str]]  # host and operation
+Begun = Iterable[tuple[Host, str]]  # pairs of host and operation hash
 
 
 def this_run(tasks: Iterable[str], nodes: tuple[str, ...]) -> Run:
-    """Return this run of ``tasks`` as it says of itself; the person is who called sudo, where somebody did."""
+    """Return the record that identifies this run of ``tasks``; under sudo it names the invoking user."""
     try:
-        person = os.environ.get("SUDO_USER") or getuser()
-    except (KeyError, OSError):  # no account has that number
-        person = str(os.getuid())
+        user = os.environ.get("SUDO_USER") or getuser()
+    except (KeyError, OSError):  # the user ID has no account
+        user = str(os.getuid())
     try:
-        package = version("pyinfra-webha")
+        package_version = version("pyinfra-webha")
     except PackageNotFoundError:
-        package = "no version"
+        package_version = "no version"
     return Run(
         id=uuid4().hex,
-        who=printable(f"{person}@{socket.gethostname()}"),
+        who=printable(f"{user}@{socket.gethostname()}"),
         folder=printable(str(Path.cwd())),
         task=printable(", ".join(tasks)),
-        version=printable(package),
+        version=printable(package_version),
         pid=os.getpid(),
         since=int(time.time()),
         nodes=nodes,
     )
 
 
-def changed(state: State, begun: Begun) -> dict[str, tuple[str, ...]]:
-    """Return the operations that changed something: name to hosts."""
-    return _named(state, begun, lambda meta: meta.is_complete() and meta.did_change())
+def changed(state: State, started: Begun) -> dict[str, tuple[str, ...]]:
+    """Return the operations that changed something, as a mapping from operation name to hosts."""
+    return _named(state, started, lambda meta: meta.is_complete() and meta.did_change())
 
 
-def unfinished(state: State, begun: Begun) -> dict[str, tuple[str, ...]]:
-    """Return those that failed or were cut off, and may have changed something; one that only refused did not."""
-    return _named(state, begun, lambda meta: not meta.is_complete() or (meta.did_error() and not _only_refused(meta)))
+def unfinished(state: State, started: Begun) -> dict[str, tuple[str, ...]]:
+    """Return the operations that failed or were interrupted, and so may have changed something.
+
+    An operation that did nothing but refuse is left out, because it changed nothing.
+    """
+    return _named(state, started, lambda meta: not meta.is_complete() or (meta.did_error() and not _only_refused(meta)))
 
 
-def result(state: State, begun: Begun) -> str:
-    """Say how the run ended, while it ends: done, refused, failed, or interrupted by a person."""
+def result(state: State, started: Begun) -> str:
+    """Return how the run is ending: "done", "refused", "failed" or "interrupted" (by the user)."""
     if state.current_stage >= StateStage.Disconnect:
         return "failed" if state.failed_hosts else "done"
-    if any(_refused(_meta(state, host, one)) for host, one in begun):
+    if any(_refused(_meta(state, host, op_hash)) for host, op_hash in started):
         return "refused"
     return "interrupted" if isinstance(sys.exc_info()[1], (SystemExit, KeyboardInterrupt)) else "failed"
 
 
-def _named(state: State, begun: Begun, wanted: Callable[[OperationMeta], bool]) -> dict[str, tuple[str, ...]]:
-    """Return those that are ``wanted`` by name, without the file that they stand in; host by host in the order of their beginning."""
-    found: dict[str, list[str]] = {}
-    for host, one in begun:
-        if wanted(_meta(state, host, one)):
-            (name,) = list(state.get_op_meta(one).names)[:1] or ["without a name"]
-            hosts = found.setdefault(name.split(" | ")[-1], [])
+def _named(state: State, started: Begun, predicate: Callable[[OperationMeta], bool]) -> dict[str, tuple[str, ...]]:
+    """Map the name of each operation that matches ``predicate`` to its hosts, in start order.
+
+    The names do not include the deploy file's prefix.
+    """
+    hosts_by_operation: dict[str, list[str]] = {}
+    for host, op_hash in started:
+        if predicate(_meta(state, host, op_hash)):
+            (name,) = list(state.get_op_meta(op_hash).names)[:1] or ["without a name"]
+            hosts = hosts_by_operation.setdefault(name.split(" | ")[-1], [])
             hosts += [] if host.name in hosts else [host.name]
-    return {name: tuple(sorted(hosts)) for name, hosts in found.items()}
+    return {name: tuple(sorted(hosts)) for name, hosts in hosts_by_operation.items()}
 
 
-def _meta(state: State, host: Host, one: str) -> OperationMeta:
-    return state.ops[host][one].operation_meta
+def _meta(state: State, host: Host, op_hash: str) -> OperationMeta:
+    return state.ops[host][op_hash].operation_meta
 
 
 def _commands(meta: OperationMeta) -> list[PyinfraCommand]:

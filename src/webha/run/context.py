@@ -1,4 +1,4 @@
-"""Who the nodes of this run are, and what every task refuses before it looks at any of them."""
+"""The nodes and settings of the current run, and the checks that every task makes first."""
 
 import socket
 import sys
@@ -18,12 +18,12 @@ from webha.settings import failover, schema
 
 T = TypeVar("T")
 SUPPORTED_DEBIAN = (12, 13)
-_settings: dict[str, tuple[dict[str, Any], schema.Settings]] = {}  # host to its data and what they make
-_known: dict[str, tuple[Any, ...]] = {}  # host to the command line and the data that were found to be right
+_settings: dict[str, tuple[dict[str, Any], schema.Settings]] = {}  # host name to its data and parsed settings
+_known: dict[str, tuple[Any, ...]] = {}  # host name to the command line and data that passed validation
 
 
 def settings() -> schema.Settings:
-    """Return this host's settings; :func:`nodes` has refused those that are not allowed."""
+    """Return the current host's settings; invalid ones are rejected by :func:`nodes`."""
     data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if host.name not in _settings or _settings[host.name][0] != data:
         _settings[host.name] = data, schema.Settings(data, command_line.typed())
@@ -31,37 +31,37 @@ def settings() -> schema.Settings:
 
 
 def timers() -> failover.Timers:
-    """Return the timers of the setting ``failover``, with what is set besides; refuse a failover that is not known."""
-    ours = settings()
-    single = ("corosync_token", "corosync_token_coefficient", "vip_monitor_interval", "apache_monitor_interval")
-    chosen = or_stop(
+    """Return the timers of the ``failover`` profile with any overrides; reject an unknown profile."""
+    data = settings()
+    override_keys = ("corosync_token", "corosync_token_coefficient", "vip_monitor_interval", "apache_monitor_interval")
+    selected_timers = or_stop(
         failover.timers,
-        ours.failover,
-        ours.failovers,
-        {key: getattr(ours, key) for key in single},
-        {"gluster_options": ours.gluster_options, "wsrep_provider_options": ours.wsrep_provider_options},
+        data.failover,
+        data.failovers,
+        {key: getattr(data, key) for key in override_keys},
+        {"gluster_options": data.gluster_options, "wsrep_provider_options": data.wsrep_provider_options},
     )
-    return failover.Timers(**failover.matched(chosen, len(members())))
+    return failover.Timers(**failover.matched(selected_timers, len(members())))
 
 
 def members() -> list[Host]:
-    """Return the inventory's group of the cluster's machines, in its order; its name is the setting ``nodes_group``."""
+    """Return the cluster's hosts in inventory order, from the group named by ``nodes_group``."""
     name = settings().nodes_group
-    found = list(inventory.get_group(name, []))
-    if not found:
+    hosts = list(inventory.get_group(name, []))
+    if not hosts:
         raise PyinfraError(
             f"the inventory has no group {name!r} with the cluster's machines: add it, or set nodes_group to its name"
         )
-    return found
+    return hosts
 
 
 def controllers() -> list[Host]:
-    """Return the inventory's group of the control machine, @local; its name is the setting ``control_group``."""
+    """Return the hosts of the group named by ``control_group``: the control machine, @local."""
     return list(inventory.get_group(settings().control_group, []))
 
 
 def on_a_node() -> bool:
-    """Whether this host is one of the cluster's machines; the other one is the control machine."""
+    """Return True if the current host is a cluster node rather than the control machine."""
     return host in members()
 
 
@@ -70,39 +70,45 @@ def on_control() -> bool:
 
 
 def on_first() -> bool:
-    """Whether this host does what is done once for the cluster: the first node of the inventory whose machine is not new."""
+    """Return True if the current host is the first node, which runs the once-per-cluster steps.
+
+    This is the first node in the inventory whose machine is not new.
+    """
     return bool(host.name == _in_turn()[0])
 
 
 def on_second() -> bool:
-    """Whether this host is the second one of these, which teaches the pool the first one's name."""
+    """Return True if the current host is the second node, which tells the Gluster pool the first's name."""
     return bool(host.name == _in_turn()[1])
 
 
 def _in_turn() -> list[str]:
-    """Return the nodes' names in the inventory's order, those of new machines last: they know nothing of the cluster yet."""
-    return sorted((one.name for one in members()), key=lambda name: name in new_machines())
+    """Return the node names in inventory order, with new machines last.
+
+    New machines know nothing about the cluster yet.
+    """
+    return sorted((node.name for node in members()), key=lambda name: name in new_machines())
 
 
 def change_nodes(new: Iterable[str]) -> None:
-    """Have this run take the machines of the nodes ``new`` into the cluster, and let those leave that the inventory no longer has.
+    """Let this run add the nodes ``new`` to the cluster and remove those no longer in the inventory.
 
-    Called again it adds to them.
+    Further calls add to the set of new nodes.
     """
     names = {*new_machines(), *new}
-    for one in members():
-        marked: Any = one
-        marked.is_new = one.name in names
+    for node in members():
+        untyped_node: Any = node
+        untyped_node.is_new = node.name in names
 
 
 def changes_nodes() -> bool:
-    """Whether this run may change who is in the cluster (tasks/nodes.py, tasks/replace.py)."""
-    return any(hasattr(one, "is_new") for one in members())
+    """Return True if this run may add or remove cluster nodes (tasks/nodes.py, tasks/replace.py)."""
+    return any(hasattr(node, "is_new") for node in members())
 
 
 def new_machines() -> tuple[str, ...]:
-    """Return the nodes whose machines this run takes into the cluster."""
-    return tuple(one.name for one in members() if getattr(one, "is_new", False))
+    """Return the names of the nodes whose machines this run adds to the cluster."""
+    return tuple(node.name for node in members() if getattr(node, "is_new", False))
 
 
 def on_new_machine() -> bool:
@@ -110,21 +116,24 @@ def on_new_machine() -> bool:
 
 
 def one_by_one(names: Iterable[str]) -> Iterator[tuple[str, Callable[[], bool]]]:
-    """Yield each name and whether this host has it (``_if``), for an operation that one node has at a time."""
+    """Yield each node name with an ``_if`` condition that is true only on that node.
+
+    Use it for an operation that must run on one node at a time.
+    """
     for name in host.loop(names):  # type: ignore[no-untyped-call]
         yield name, partial(lambda name: bool(host.name == name), name)
 
 
 def restores() -> bool:
-    """Whether the run brings a site from a restore point, its code included: tasks/restore.py, before this deploy file."""
-    names = (name for one in state.op_meta.values() for name in one.names)
+    """Return True if tasks/restore.py precedes this deploy file, restoring the site and its code."""
+    names = (name for op_meta in state.op_meta.values() for name in op_meta.names)
     return any(name.rpartition("| ")[2].startswith("Restore:") for name in names)
 
 
 def require_control() -> None:
-    """Refuse a run that has no control machine: what it has to do would be left out unsaid."""
+    """Raise PyinfraError if the run has no control machine, whose steps would be skipped silently."""
     active = set(inventory.get_active_hosts())
-    if not any(one in active and state.is_host_in_limit(one) for one in controllers()):
+    if not any(control_host in active and state.is_host_in_limit(control_host) for control_host in controllers()):
         raise PyinfraError(
             "this step runs on the control machine, but the inventory has none: put @local into the group "
             f"{settings().control_group!r} (inventory.py shows how), and run without --limit"
@@ -132,62 +141,65 @@ def require_control() -> None:
 
 
 def described() -> tuple[Node, ...]:
-    """Return the inventory's nodes in the inventory's order; refuse an inventory that cannot be a cluster."""
-    ours = settings()
-    found = tuple(
+    """Return the nodes in inventory order; raise PyinfraError if they cannot form a cluster."""
+    data = settings()
+    cluster_nodes = tuple(
         Node(
-            one.name,
-            str(one.data.get("address") or one.data.get("ssh_hostname") or one.name),
-            f"{one.name}.{ours.domain}",
+            node.name,
+            str(node.data.get("address") or node.data.get("ssh_hostname") or node.name),
+            f"{node.name}.{data.domain}",
         )
-        for one in members()
+        for node in members()
     )
-    wrong = problems(found, str(ours.vip), int(ours.vip_netmask))
-    if wrong:
-        raise PyinfraError("; ".join(wrong))
-    return found
+    errors = problems(cluster_nodes, str(data.vip), int(data.vip_netmask))
+    if errors:
+        raise PyinfraError("; ".join(errors))
+    return cluster_nodes
 
 
-_ORDERS = {  # of pyinfra's command line
+_ORDERS = {  # pyinfra command-line option to the reason why it is rejected
     "--no-wait": "since each step must end on all nodes before the next begins, so that only one database restarts at a time",
     "--serial": "since a step may wait for nodes that --serial would reach only later",
 }
 
 
 def validate_settings() -> None:
-    """Refuse data that are misspelt or unfit, and an order of work that no step can keep."""
+    """Raise PyinfraError for misspelt or invalid settings, and for ``--no-wait`` or ``--serial``."""
     # pyinfra has no types for these.
-    present: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]
-    given: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]
-    own: dict[str, Any] = {
+    host_data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]
+    override_data: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]
+    inventory_data: dict[str, Any] = {
         **inventory.get_data(),  # type: ignore[no-untyped-call]
         **inventory.get_groups_data(host.groups),  # type: ignore[no-untyped-call]
         **inventory.get_host_data(host.name),
     }
-    asked = (sys.argv, present, given, own)
-    if _known.get(host.name) == asked:  # every step asks
+    inputs = (sys.argv, host_data, override_data, inventory_data)
+    if _known.get(host.name) == inputs:  # every task calls this, so skip inputs that already passed
         return
-    wrong = schema.unknown(given, own) + schema.unfit(present, command_line.typed())
-    wrong += [f"{word} is not supported: run without it, {why}" for word, why in _ORDERS.items() if word in sys.argv]
-    if wrong:
-        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *wrong]))
-    _known[host.name] = (list(sys.argv), *asked[1:])
+    errors = schema.unknown(override_data, inventory_data) + schema.unfit(host_data, command_line.typed())
+    errors += [f"{option} is not supported: run without it, {reason}" for option, reason in _ORDERS.items() if option in sys.argv]
+    if errors:
+        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
+    _known[host.name] = (list(sys.argv), *inputs[1:])
 
 
 def nodes() -> tuple[Node, ...]:
-    """Return the nodes, :func:`described`, of a run that reaches all of them, and that holds the cluster's lock while it executes.
+    """Validate the run, set up the cluster lock, and return the nodes in inventory order.
 
-    Refuses a run that does not (``--limit``, a host that did not answer): with one node unseen nothing may be decided
-    for the cluster. Refuses one while another one holds the lock (:mod:`webha.run.holding`).
+    The nodes come from :func:`load_inventory_nodes`. The run holds the cluster lock while it executes.
+
+    Raises PyinfraError if the run does not reach every node (``--limit``, or a host that did not answer), because no
+    decision may be based on a partial view of the cluster. Also raises it while another run holds the lock
+    (:mod:`webha.run.holding`).
     """
     validate_settings()
-    found = described()
+    cluster_nodes = described()
     active = set(inventory.get_active_hosts())
     hosts = members()
-    unseen = [one.name for one in hosts if one not in active or not state.is_host_in_limit(one)]
-    if unseen:
+    unreachable = [node.name for node in hosts if node not in active or not state.is_host_in_limit(node)]
+    if unreachable:
         raise PyinfraError(
-            f"Cannot reach {', '.join(unseen)}. A run needs every node. "
+            f"Cannot reach {', '.join(unreachable)}. A run needs every node. "
             "Check the machine, its address and key in inventory.py, and run without --limit"
         )
     _tune_connection()
@@ -197,30 +209,31 @@ def nodes() -> tuple[Node, ...]:
     looks.remember(hosts)
     holding.hold(hosts)
     ahead.begin(state, hosts)
-    return found
+    return cluster_nodes
 
 
 def _stop_for_a_failed_node(hosts: list[Host]) -> None:
-    """Make a node that fails stop the run for all, as FAIL_PERCENT = 0 in our config.py does, under anybody's config.py.
+    """Make a failing node stop the whole run, even if config.py does not set FAIL_PERCENT = 0.
 
-    pyinfra takes back what a deploy file sets of the configuration, and would go on without the node. Without -y it asks whether to
-    (pyinfra_cli/cli.py, _set_fail_prompts), and Enter, which began the run, would be a yes.
+    pyinfra reverts configuration changes made by a deploy file, and would continue without the node. Without -y it asks
+    first (pyinfra_cli/cli.py, _set_fail_prompts), but Enter, the key that started the run, would mean yes.
     """
 
-    def together(fail: Callable[..., None], failed: set[Host], activated_count: int | None = None) -> None:
+    def fail_whole_run(fail: Callable[..., None], failed: set[Host], activated_count: int | None = None) -> None:
         if failed & set(hosts):
             state.config.FAIL_PERCENT = 0
             state.should_raise_failed_hosts = None
         fail(failed, activated_count)
 
-    extend(state, "fail_hosts", together)
+    extend(state, "fail_hosts", fail_whole_run)
 
 
 def _tune_connection() -> None:
-    """Make the kernel give this host's SSH connection up 30 s after the node has died, and send small packets at once.
+    """Make the SSH connection time out 30 s after the node dies, and send small packets immediately.
 
-    pyinfra reads without a time limit: a node that loses power during a command would hold the run for ever. paramiko leaves Nagle's
-    algorithm on, by which each command waits for the node's delayed acknowledgement (tcp(7), TCP_NODELAY).
+    pyinfra reads without a timeout, so a node that loses power during a command would block the run forever. paramiko
+    leaves Nagle's algorithm on, which makes each command wait for the node's delayed acknowledgement (tcp(7),
+    TCP_NODELAY).
     """
     connection = getattr(command_line.transport_of(host.connector), "sock", None)
     if isinstance(connection, socket.socket):
@@ -232,31 +245,31 @@ def _tune_connection() -> None:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 30_000)
 
 
-def this(among: Iterable[Node]) -> Node:
-    return next(node for node in among if node.name == host.name)
+def this(cluster_nodes: Iterable[Node]) -> Node:
+    return next(node for node in cluster_nodes if node.name == host.name)
 
 
 def debian() -> int:
-    """Return this host's Debian release (12, 13); refuse any other system."""
+    """Return the current host's Debian release (12 or 13); raise PyinfraError for any other system."""
     system = host.get_fact(Distribution)
     release = system.release if system is not None and system.name == "debian" else None
     if release not in SUPPORTED_DEBIAN:
-        found = "an unknown system" if system is None else f"{system.name} {system.release or ''}".strip()
-        raise PyinfraError(f"{host.name} runs {found}, not Debian {' or '.join(map(str, SUPPORTED_DEBIAN))}")
+        description = "an unknown system" if system is None else f"{system.name} {system.release or ''}".strip()
+        raise PyinfraError(f"{host.name} runs {description}, not Debian {' or '.join(map(str, SUPPORTED_DEBIAN))}")
     return int(release)
 
 
 def codename() -> str:
-    """Return this host's Debian release as a word (``trixie``), as an apt source has it; refuse where it is not told."""
+    """Return the current host's Debian codename, such as ``trixie``; raise PyinfraError if it has none."""
     system = host.get_fact(Distribution)
     if system is None or not system.codename:
         raise PyinfraError(f"{host.name}: /etc/os-release has no VERSION_CODENAME, so cannot tell which packages fit")
     return str(system.codename)
 
 
-def or_stop(decide: Callable[..., T], *arguments: Any) -> T:
-    """Return ``decide(*arguments)``; a ValueError of it stops the run with its sentence, before any change."""
+def or_stop(function: Callable[..., T], *arguments: Any) -> T:
+    """Return ``function(*arguments)``; if it raises ValueError, stop the run before any change."""
     try:
-        return decide(*arguments)
+        return function(*arguments)
     except ValueError as error:
         raise PyinfraError(str(error)) from error

@@ -1,4 +1,4 @@
-"""Which Debian a machine runs."""
+"""The fact that reports a machine's Linux distribution and release."""
 
 from dataclasses import dataclass
 
@@ -9,7 +9,10 @@ from webha.ground.forms import AsJson
 
 @dataclass(frozen=True)
 class System(AsJson):
-    """What os-release says: ``debian``, 13 (None: it names no number) and ``trixie`` (empty: it names none)."""
+    """The ID, version and codename from /etc/os-release, such as ``debian``, 13 and ``trixie``.
+
+    ``release`` is None if the file has no whole version number, and ``codename`` is empty if it has no codename.
+    """
 
     name: str
     release: int | None
@@ -17,7 +20,15 @@ class System(AsJson):
 
 
 class Distribution(Probe[System]):
-    """One :class:`System`. pyinfra's own LinuxDistribution takes a line that the login prints for the first file's name."""
+    """The node's distribution, as an :class:`OsRelease`.
+
+    pyinfra's own LinuxDistribution fact mistakes a line printed at login for the name of the first file.
+
+    Example::
+
+        host.get_fact(Distribution)
+        # OsRelease(name="debian", release=13, codename="trixie")
+    """
 
     def command(self) -> str:
         return probe.script(
@@ -25,6 +36,6 @@ class Distribution(Probe[System]):
         )
 
     def answer(self, answers: probe.Answers) -> System:
-        """Three words, the last of which may be missing."""
+        """Parse the ID, the version and the optional codename."""
         name, release, *codename = answers["distribution"].text.split()
         return System(name, int(release) if release.isdigit() else None, *codename[:1] or [""])

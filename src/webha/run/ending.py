@@ -1,4 +1,4 @@
-"""What a run says at its end, after pyinfra's own results: where the site is, what is at risk, and what else it found."""
+"""The summary printed after pyinfra's results: the site's address, current risks and other notes."""
 
 import atexit
 import sys
@@ -11,12 +11,12 @@ from webha.run import looks
 _ROWS = ("virtual IP", "page", "log in", "status", "sizes", "at risk", "next")
 _said: list[str] = []
 _rows: dict[str, str] = {}
-_sizes: dict[str, str] = {}  # by node
-_always = {"at risk", "sizes"}  # the others only of a run that saw the page
+_sizes: dict[str, str] = {}
+_always = {"at risk", "sizes"}  # the other rows appear only if the run saw the page being served
 
 
 def say_at_end(sentence: str) -> None:
-    """Print ``sentence`` once, on standard error, after pyinfra's own results."""
+    """Print ``sentence`` once on standard error, after pyinfra's own results."""
     if looks.postponed(lambda: say_at_end(sentence)):
         return
     _register()
@@ -25,7 +25,10 @@ def say_at_end(sentence: str) -> None:
 
 
 def close_with(**rows: str) -> None:
-    """End the run with one block of these rows: ``page``, ``log_in``, ``status``, ``next``, and ``at_risk``, which every run shows."""
+    """Set rows of the final summary: ``page``, ``log_in``, ``status``, ``next`` or ``at_risk``.
+
+    ``at_risk`` is always shown. The others appear only after :func:`report_page_served`.
+    """
     _register()
     _rows.update({name.replace("_", " "): text for name, text in rows.items()})
 
@@ -40,15 +43,16 @@ def report_sizes(node: str, sizes: str) -> None:
     close_with(sizes=f"\n{'':12}".join(lines))
 
 
-def served(address: str, holder: str) -> None:
-    """Tell that the page is served at ``address`` by the node ``holder``: only then are addresses worth showing.
+def served(address: str, active_node: str) -> None:
+    """Record that ``active_node`` serves the page at ``address``, which enables the address rows.
 
-    Passed over while pyinfra prepares: what was served before a run that fails is no news.
+    The call is ignored while pyinfra prepares the run, because the state before a run that then fails is of no
+    interest.
     """
-    if state.current_stage < StateStage.Execute or looks.postponed(lambda: served(address, holder)):
+    if state.current_stage < StateStage.Execute or looks.postponed(lambda: served(address, active_node)):
         return
     _register()
-    _rows["virtual IP"] = f"{address}, at {holder} now"
+    _rows["virtual IP"] = f"{address}, at {active_node} now"
 
 
 def end_failed_run() -> None:

@@ -1,16 +1,19 @@
-"""Functions of pyinfra's that do more while this package is at work."""
+"""A helper that wraps pyinfra's functions with extra behaviour (monkey patching)."""
 
 from collections.abc import Callable
 from typing import Any
 
 
-def extend(owner: Any, name: str, extended: Callable[..., None]) -> None:
-    """Put ``extended`` in the place of ``owner``'s function ``name``, which it gets before the arguments; once, however often this is called."""
+def extend(owner: Any, name: str, wrapper: Callable[..., None]) -> None:
+    """Replace the function ``owner.<name>`` with ``wrapper``, unless it is already wrapped.
+
+    ``wrapper`` receives the original function, followed by the arguments of the call.
+    """
     original = getattr(owner, name)
     if not getattr(original, "of_webha", False):
 
-        def new(*arguments: Any, **named: Any) -> None:  # a function, so that it also works as a method
-            extended(original, *arguments, **named)
+        def wrapped(*arguments: Any, **kwargs: Any) -> None:  # a plain function, so it also works as a method
+            wrapper(original, *arguments, **kwargs)
 
-        new.of_webha = True  # type: ignore[attr-defined]  # the mark that is read above
-        setattr(owner, name, new)
+        wrapped.of_webha = True  # type: ignore[attr-defined]  # the marker that is checked above
+        setattr(owner, name, wrapped)

@@ -1,4 +1,7 @@
-"""Ends a failed run with its cause. pyinfra's own last line only says that hosts have failed."""
+"""Reporting of the cause of a failed run, as its last output.
+
+pyinfra's own last line only says that hosts have failed.
+"""
 
 import logging
 from collections.abc import Callable
@@ -14,7 +17,7 @@ from webha.ground.fact import UnreadableFactError
 from webha.run import ending
 from webha.run.extending import extend
 
-_EDGE_LINES = 5  # of a long error: the cause is at its beginning (a timeout, then a diagnosis) or at its end (apt)
+_EDGE_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
 _WITHOUT_CAUSE = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
 _ERRORS = (
     exceptions.WrappedError,
@@ -25,7 +28,7 @@ _ERRORS = (
 
 
 class ErrorRecorder(logging.Handler, BaseStateCallback):
-    """Keeps the errors that pyinfra logs during the current operation."""
+    """A log handler that keeps the errors pyinfra logs during the current operation."""
 
     def __init__(self) -> None:
         super().__init__(logging.ERROR)

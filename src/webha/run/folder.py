@@ -1,4 +1,4 @@
-"""What the thin task files of a folder of one's own call (``webha init``)."""
+"""The entry point for the stub task files in a folder created by ``webha init``."""
 
 from pyinfra.context import host
 from pyinfra_cli.util import exec_file
@@ -10,9 +10,10 @@ _MISSING = object()
 
 
 def task(name: str) -> None:
-    """Run the package's task ``name`` for this host.
+    """Run the package's task ``name`` on the current host.
 
-    A setting that its data do not have is there from now on, with the default: operations of one's own read it as ``host.data.KEY``.
+    Settings that the host's data lack are first set to their defaults, so that your own operations can read them as
+    ``host.data.KEY``.
     """
     for key in VALIDATORS:
         if host.data.get(key, _MISSING) is _MISSING:

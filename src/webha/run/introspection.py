@@ -1,7 +1,8 @@
-"""What pyinfra asks of itself for every operation on every host, answered cheaply; it was half of the time of a run that changes nothing.
+"""Faster replacements for the introspection that pyinfra does for every operation on every host.
 
-pyinfra tells operations apart by the lines of their call stack (docs/decisions/0001-pyinfra-3.10.md). ``inspect.stack()`` also reads the
-source around each line, which nobody looks at. Its arguments' types are worked out from annotations, the same ones each time.
+That introspection takes half the time of a run without changes. pyinfra identifies operations by the line numbers of
+their call stack (docs/decisions/0001-pyinfra-3.10.md), but ``inspect.stack()`` also reads the source around each line,
+which is never used. pyinfra also derives its arguments' types from the same annotations again each time.
 """
 
 import sys
@@ -15,20 +16,20 @@ import pyinfra.api.util
 
 
 class Place(NamedTuple):
-    """Where a frame is: what pyinfra takes of ``inspect.getframeinfo``."""
+    """The file and line of a stack frame, which is all that pyinfra uses of ``inspect.getframeinfo``."""
 
     filename: str
     lineno: int
 
 
 def stack() -> list[tuple[FrameType]]:
-    """Return the frames of who calls, the innermost first, as ``inspect.stack()`` does."""
+    """Return the caller's stack frames, innermost first, like ``inspect.stack()``."""
     frame: FrameType | None = sys._getframe(1)
-    found = []
+    frames = []
     while frame is not None:
-        found.append((frame,))
+        frames.append((frame,))
         frame = frame.f_back
-    return found
+    return frames
 
 
 def place(frame: FrameType) -> Place:
@@ -36,7 +37,7 @@ def place(frame: FrameType) -> Place:
 
 
 def shorten() -> None:
-    """Have pyinfra ask these; only in the release that this is written for."""
+    """Patch pyinfra to use the fast replacements. They only fit the pyinfra release they were written for."""
     util: Any = pyinfra.api.util
     util.stack, util.getframeinfo = stack, place
     arguments = cache(pyinfra.api.arguments.all_global_arguments)

@@ -1,8 +1,11 @@
-"""One look at a node serves every operation, until something changes on any node (docs/decisions/0025-one-look.md).
+"""A cache of facts that all operations share until something changes on any node.
 
-What a node answered is remembered from the preparation of a run to its end, and all of it is forgotten as soon as a command that is no
-question goes to any node. An operation is judged by remembered answers first. Only "nothing to do" may rest on them: where it wants to
-change or refuse something, it is judged again, and asks all its questions anew, before its first command is sent.
+Facts are cached from the preparation of a run to its end. The whole cache is cleared as soon as a command that is not
+read-only is sent to any node.
+
+An operation is first evaluated against the cache, but only the result "nothing to do" may rely on cached facts. If the
+operation would change or refuse something, it is evaluated again with fresh facts before its first command is sent. See
+docs/decisions/0025-one-look.md.
 """
 
 import time
@@ -28,16 +31,22 @@ P = ParamSpec("P")
 T = TypeVar("T")
 Commands = Generator[PyinfraCommand, None, None]
 
-LASTS = 60.0  # seconds: a person may think for long before a run begins, and things change by themselves
+LASTS = 60.0  # the user may take long to confirm a run, and nodes also change on their own
 
 
 class Unanswered(BaseException):
-    """A judgement that may not ask needs an answer that is not remembered. No Exception: operations catch those."""
+    """The signal that a cache-only evaluation needs a fact that is not cached.
+
+    It does not derive from Exception, because operations catch that.
+    """
 
 
 @dataclass(frozen=True)
 class Question:
-    """A fact's ``command`` for one node, run with these ``privileges`` (pyinfra's connector arguments)."""
+    """A cache key: a fact's ``command`` for the node ``name``, run with certain ``privileges``.
+
+    ``arguments`` holds pyinfra's connector arguments, and ``privileges`` is their hashable form.
+    """
 
     host: Host = field(compare=False, hash=False)
     name: str
@@ -48,18 +57,26 @@ class Question:
 
 
 def question(host: Host, fact: type[Probe[Any]], command: str, arguments: Mapping[str, Any]) -> Question:
-    """Return the question that ``command`` is; ``arguments``: pyinfra's own, of which the privileges are some."""
-    chosen = {key: arguments[key] for key in CONNECTOR_ARGUMENT_KEYS if key in arguments}
-    return Question(host, host.name, fact, command, tuple((key, repr(chosen[key])) for key in sorted(chosen)), chosen)
+    """Return the cache key for running ``command`` on ``host``.
+
+    ``arguments`` are pyinfra's global arguments, of which only the connector arguments are used.
+    """
+    connector_arguments = {key: arguments[key] for key in CONNECTOR_ARGUMENT_KEYS if key in arguments}
+    return Question(host, host.name, fact, command, tuple((key, repr(connector_arguments[key])) for key in sorted(connector_arguments)), connector_arguments)
 
 
 @dataclass
 class Judgement:
-    """An operation on its way to its first command. ``fresh``: by no remembered answer; ``ahead``: by them alone, nothing is asked."""
+    """The state of an operation while it is evaluated up to its first command.
+
+    With ``fresh``, the cache is bypassed. With ``ahead``, only the cache is used and nothing is sent to a node; the
+    queries that miss it are collected in ``missing``. ``said`` holds the output callbacks that run once the evaluation
+    is final.
+    """
 
     fresh: bool = False
     ahead: bool = False
-    remembered: bool = False  # whether it rests on a remembered answer
+    remembered: bool = False  # True if the result relies on a cached fact
     missing: list[Question] = field(default_factory=list)
     said: list[Callable[[], None]] = field(default_factory=list)
 
@@ -70,7 +87,7 @@ _harmless: ContextVar[bool] = ContextVar("harmless", default=False)
 
 @contextmanager
 def harmless() -> Iterator[None]:
-    """Say of all commands sent in here that they change nothing that a remembered answer tells."""
+    """Mark the commands sent inside the block as read-only, so that they do not clear the fact cache."""
     token = _harmless.set(True)
     try:
         yield
@@ -79,100 +96,110 @@ def harmless() -> Iterator[None]:
 
 
 @contextmanager
-def judging(one: Judgement) -> Iterator[Judgement]:
-    """Have the facts that are read in here answered as ``one`` may be."""
-    token = _judgement.set(one)
+def judging(evaluation: Judgement) -> Iterator[Judgement]:
+    """Apply the cache rules of ``evaluation`` to the facts that are read inside the block."""
+    token = _judgement.set(evaluation)
     try:
-        yield one
+        yield evaluation
     finally:
         _judgement.reset(token)
 
 
-def postponed(say: Callable[[], None]) -> bool:
-    """Have ``say`` called when the judgement around it stands; False where there is none, and it may be said at once."""
-    judgement = _judgement.get()
-    if judgement is None:
+def postponed(callback: Callable[[], None]) -> bool:
+    """Defer ``callback`` until the current evaluation is final, and return True.
+
+    Outside an evaluation, return False: the caller can then produce its output immediately.
+    """
+    evaluation = _judgement.get()
+    if evaluation is None:
         return False
-    judgement.said.append(say)
+    evaluation.said.append(callback)
     return True
 
 
 class Looks:
-    """What the nodes of a run answered."""
+    """The cached facts of all nodes in a run."""
 
     def __init__(self) -> None:
         self._answers: dict[Question, tuple[float, Any]] = {}
-        self.unreadable: set[Question] = set()  # what a node cannot tell yet: the program that would is not installed
+        self.unreadable: set[Question] = set()  # not readable yet, because a program is not installed
         self._own: dict[str, Mapping[str, Any]] = {}
-        self._changes = 0  # begun, and ended
-        self._changing = 0  # under way, or given up: those may be under way, too
+        self._changes = 0  # incremented when a change starts and when it ends
+        self._changing = 0  # includes abandoned commands, which may still be running
 
-    def recall(self, question: Question) -> Any:
-        """Return the remembered answer, None where there is none."""
-        when, answer = self._answers.get(question, (0.0, None))
-        return answer if answer is not None and time.monotonic() - when < LASTS else None
+    def recall(self, query: Question) -> Any:
+        """Return the cached value for ``query``, or None if it is missing or has expired."""
+        stored_at, value = self._answers.get(query, (0.0, None))
+        return value if value is not None and time.monotonic() - stored_at < LASTS else None
 
-    def ask(self, question: Question, ask: Callable[[], T]) -> T:
-        """Return what is remembered, where the judgement around this may rest on it, else what ``ask`` returns."""
-        judgement = _judgement.get()
-        # What deploy files read changes nothing; in an operation that has begun to change something only the present counts.
-        may = not judgement.fresh if judgement else state.current_stage < StateStage.Execute
-        if may and (known := self.recall(question)) is not None:
-            if judgement:
-                judgement.remembered = True
-            return cast("T", known)
-        if judgement and judgement.ahead:
-            judgement.missing.append(question)
+    def ask(self, query: Question, fetch: Callable[[], T]) -> T:
+        """Return the cached value if the current evaluation may use it; otherwise call ``fetch``."""
+        evaluation = _judgement.get()
+        # Deploy files only read, so they may use the cache. An operation that has started to make changes needs current
+        # values.
+        can_use_cache = not evaluation.fresh if evaluation else state.current_stage < StateStage.Execute
+        if can_use_cache and (cached := self.recall(query)) is not None:
+            if evaluation:
+                evaluation.remembered = True
+            return cast("T", cached)
+        if evaluation and evaluation.ahead:
+            evaluation.missing.append(query)
             raise Unanswered
-        with self.remembering() as remember, harmless():
-            answer = ask()
-            remember(question, answer)
-        return answer
+        with self.remembering() as store, harmless():
+            value = fetch()
+            store(query, value)
+        return value
 
     @contextmanager
     def remembering(self) -> Iterator[Callable[[Question, Any], None]]:
-        """Remember answers that are asked for in here, but None, and none beside which something changed."""
-        before, quiet = self._changes, not self._changing
+        """Yield a function that caches a value fetched inside the block.
 
-        def remember(question: Question, answer: Any) -> None:
-            if answer is not None and quiet and before == self._changes:
-                self._answers[question] = (time.monotonic(), answer)
+        The function ignores None, and any value that was fetched while a change was in progress.
+        """
+        initial_count, was_idle = self._changes, not self._changing
 
-        yield remember
+        def store(query: Question, value: Any) -> None:
+            if value is not None and was_idle and initial_count == self._changes:
+                self._answers[query] = (time.monotonic(), value)
 
-    def get_fact(self, host: Host, original: Callable[..., Any], fact: Any, *arguments: Any, **named: Any) -> Any:
-        """Read a fact as ``original``, pyinfra's own way, does, or remember it."""
-        read = partial(original, fact, *arguments, **named)
+        yield store
+
+    def get_fact(self, host: Host, original: Callable[..., Any], fact: Any, *arguments: Any, **kwargs: Any) -> Any:
+        """Read a fact through the cache; ``original`` is pyinfra's own ``get_fact``."""
+        read = partial(original, fact, *arguments, **kwargs)
         if not issubclass(fact, Probe):
             return _read_uncached(read)
-        general = self._general(host)
-        own = {key: value for key, value in named.items() if key not in general}
-        command = str(fact().command(*arguments, **own))
+        global_arguments = self._general(host)
+        fact_arguments = {key: value for key, value in kwargs.items() if key not in global_arguments}
+        command = str(fact().command(*arguments, **fact_arguments))
         with name_source(host.name, command):
             if not fact.lasting:
                 return _read_uncached(read)
-            return self.ask(question(host, fact, command, {**general, **named}), read)
+            return self.ask(question(host, fact, command, {**global_arguments, **kwargs}), read)
 
     def _general(self, host: Host) -> Mapping[str, Any]:
-        """Return pyinfra's own arguments of what is run on ``host`` now: those of its operation, else what it has by itself."""
+        """Return pyinfra's global arguments for ``host``: the current operation's, or else the defaults."""
         if host.current_op_global_arguments is not None:
             return cast("Mapping[str, Any]", host.current_op_global_arguments)
         if host.name in self._own and not host.current_deploy_kwargs:
             return self._own[host.name]
-        own = cast("Mapping[str, Any]", pop_global_arguments(host.state, host, {})[0])
+        defaults = cast("Mapping[str, Any]", pop_global_arguments(host.state, host, {})[0])
         if host.state.current_stage >= StateStage.Execute and not host.current_deploy_kwargs:
-            self._own[host.name] = own  # deploy files may change it before
-        return own
+            self._own[host.name] = defaults  # cached only now, because deploy files may still change them earlier
+        return defaults
 
-    def send(self, original: Callable[..., T], *arguments: Any, **named: Any) -> T:
-        """Send something to a node; what is no question makes all answers of all nodes old, when it begins and when it has ended."""
+    def send(self, original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
+        """Send a command or file with ``original``, and clear the whole cache unless it is read-only.
+
+        The cache is cleared both before and after the call.
+        """
         _may_ask()
         if _harmless.get():
-            return _sent(original, *arguments, **named)
+            return _sent(original, *arguments, **kwargs)
         self._changing += 1
         self._forget()
-        result = _sent(original, *arguments, **named)
-        # Not after an exception: what was given up may still be at work there.
+        result = _sent(original, *arguments, **kwargs)
+        # Deliberately skipped after an exception: an abandoned command may still be running on the node.
         self._changing -= 1
         self._forget()
         return result
@@ -189,77 +216,84 @@ def _read_uncached(read: Callable[[], T]) -> T:
         return read()
 
 
-def _sent(original: Callable[..., T], *arguments: Any, **named: Any) -> T:
+def _sent(original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
     try:
-        return original(*arguments, **named)
+        return original(*arguments, **kwargs)
     except EOFError as error:
-        # Paramiko's, of a node that is gone. pyinfra would take it for a fault of its own, and end with a traceback.
+        # paramiko raises this when a node is gone. pyinfra would treat it as an internal error and print a traceback.
         raise ConnectionError("the connection ended: the node is off or out of reach") from error
 
 
 def _may_ask() -> None:
-    judgement = _judgement.get()
-    if judgement and judgement.ahead:
+    evaluation = _judgement.get()
+    if evaluation and evaluation.ahead:
         raise Unanswered
 
 
 def of(host: Host) -> Looks | None:
-    """Return what the run remembers; None where it remembers nothing."""
+    """Return the fact cache of ``host``, or None if this run has none."""
     return cast("Looks | None", getattr(host, "looks", None))
 
 
 def remember(hosts: list[Host]) -> Looks:
-    """Have this run remember what ``hosts`` answer, and notice all that is sent to them; once a run."""
-    looks = of(hosts[0])
-    if looks is None:
-        looks = Looks()
-        for one in hosts:
-            shadow: Any = one
-            shadow.looks = looks
-            shadow.get_fact = partial(looks.get_fact, one, one.get_fact)
+    """Attach one fact cache to ``hosts`` and make it observe everything that is sent to them.
+
+    Further calls return the same cache.
+    """
+    cache = of(hosts[0])
+    if cache is None:
+        cache = Looks()
+        for node in hosts:
+            untyped_node: Any = node
+            untyped_node.looks = cache
+            untyped_node.get_fact = partial(cache.get_fact, node, node.get_fact)
             for name in ("run_shell_command", "put_file", "rsync"):
-                setattr(one, name, partial(looks.send, getattr(one, name)))
-    return looks
+                setattr(node, name, partial(cache.send, getattr(node, name)))
+    return cache
 
 
 def each(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
-    """Return what each call returns; of a judgement that may not ask all questions are noted, not only the first one."""
-    found, missing = {}, None
+    """Run all ``calls`` and return their results by name.
+
+    A :class:`CacheMiss` is raised only after the last call, so that a cache-only evaluation records every missing query
+    and not just the first.
+    """
+    results, cache_miss = {}, None
     for name, call in calls.items():
         try:
-            found[name] = call()
-        except Unanswered as one:
-            missing = one
-    if missing is not None:
-        raise missing
-    return found
+            results[name] = call()
+        except Unanswered as error:
+            cache_miss = error
+    if cache_miss is not None:
+        raise cache_miss
+    return results
 
 
 def operation() -> Callable[[Callable[P, Generator[Any, None, None]]], PyinfraOperation[P]]:
-    """Make an operation as pyinfra's decorator of this name does, one that remembered answers can judge.
+    """Define an operation like pyinfra's ``@operation``, but one that can use the fact cache.
 
-    What stands before its first command only asks, and may run several times.
+    The code before the operation's first command must only read, because it may run several times.
     """
 
-    def decorate(work: Callable[P, Generator[Any, None, None]]) -> PyinfraOperation[P]:
-        @wraps(work)
-        def judged(*arguments: P.args, **named: P.kwargs) -> Commands:
-            # What can be gone through once only is not judged twice.
-            once = any(isinstance(one, Iterator) for one in (*arguments, *named.values()))
-            return _judged(lambda: _or_refusal(work(*arguments, **named)), once=once)
+    def decorate(function: Callable[P, Generator[Any, None, None]]) -> PyinfraOperation[P]:
+        @wraps(function)
+        def run_operation(*arguments: P.args, **kwargs: P.kwargs) -> Commands:
+            # An iterator can be consumed only once, so such an operation is not evaluated twice.
+            has_iterator = any(isinstance(argument, Iterator) for argument in (*arguments, *kwargs.values()))
+            return _judged(lambda: _or_refusal(function(*arguments, **kwargs)), once=has_iterator)
 
-        judged.looks_ahead = True  # type: ignore[attr-defined]  # a mark: see webha.run.ahead
-        return pyinfra_operation()(judged)
+        run_operation.looks_ahead = True  # type: ignore[attr-defined]  # a marker that webha.run.ahead checks
+        return pyinfra_operation()(run_operation)
 
     return decorate
 
 
-def read_or_refuse(fact: type[Probe[T]], words: str, **arguments: Any) -> T:
-    """Return what this operation's node answers; refuse with ``words`` where it cannot say."""
-    answer = host.get_fact(fact, **arguments)
-    if answer is None:
-        raise shell.RefusedError(words)
-    return cast("T", answer)
+def read_or_refuse(fact: type[Probe[T]], message: str, **arguments: Any) -> T:
+    """Return a fact of the current host; raise RefusedError with ``message`` if it cannot be read."""
+    value = host.get_fact(fact, **arguments)
+    if value is None:
+        raise shell.RefusedError(message)
+    return cast("T", value)
 
 
 def _or_refusal(commands: Commands) -> Commands:
@@ -269,23 +303,23 @@ def _or_refusal(commands: Commands) -> Commands:
         yield shell.refusal(str(error))
 
 
-def _judged(work: Callable[[], Commands], *, once: bool) -> Commands:
-    """Yield the commands of ``work``, of which the first rests on no remembered answer."""
-    if (around := _judgement.get()) is not None:  # an operation within another one, which judges for both
-        if once and around.ahead:
+def _judged(generate_commands: Callable[[], Commands], *, once: bool) -> Commands:
+    """Yield an operation's commands, making sure that none is executed on the basis of cached facts."""
+    if (outer_evaluation := _judgement.get()) is not None:  # nested operation: the outer evaluation covers both
+        if once and outer_evaluation.ahead:
             raise Unanswered
-        yield from work()
+        yield from generate_commands()
         return
-    commands = work()
-    with judging(Judgement(fresh=once)) as judgement:
-        first = next(commands, None)
-    if first is not None and judgement.remembered and state.is_executing:
+    commands = generate_commands()
+    with judging(Judgement(fresh=once)) as evaluation:
+        first_command = next(commands, None)
+    if first_command is not None and evaluation.remembered and state.is_executing:
         commands.close()
-        commands = work()
-        with judging(Judgement(fresh=True)) as judgement:
-            first = next(commands, None)
-    for say in judgement.said:
-        say()
-    if first is not None:
-        yield first
+        commands = generate_commands()
+        with judging(Judgement(fresh=True)) as evaluation:
+            first_command = next(commands, None)
+    for callback in evaluation.said:
+        callback()
+    if first_command is not None:
+        yield first_command
         yield from commands

@@ -1,4 +1,4 @@
-"""The Python files that a person writes, inventory.py and group_data: what keeps Python from reading one, said with its line."""
+"""Encoding and syntax checks for the user's Python files: inventory.py and group_data."""
 
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -8,16 +8,22 @@ _MARK = b"\xef\xbb\xbf"
 
 
 def data_files(inventory: str, folders: Iterable[str]) -> Iterator[Path]:
-    """Yield the files that pyinfra reads for an inventory (pyinfra_cli/inventory.py, make_inventory_from_files)."""
-    own = Path(inventory)
-    if own.is_file():
-        yield own
-    for folder in dict.fromkeys((Path(GROUP_DATA), own.parent / GROUP_DATA, *map(Path, folders))):
+    """Yield the files that pyinfra reads for an inventory.
+
+    This follows make_inventory_from_files in pyinfra_cli/inventory.py.
+    """
+    inventory_path = Path(inventory)
+    if inventory_path.is_file():
+        yield inventory_path
+    for folder in dict.fromkeys((Path(GROUP_DATA), inventory_path.parent / GROUP_DATA, *map(Path, folders))):
         yield from sorted(folder.glob("*.py") if folder.is_dir() else [folder] if folder.is_file() else [])
 
 
 def unreadable(path: Path) -> str:
-    """Say why Python cannot read a file, and what helps; empty where it can. Nothing of a line is shown: it may hold a secret."""
+    """Return why Python cannot read the file and how to fix it, or an empty string if it can.
+
+    The message gives the line number but never quotes the line, which may contain a secret.
+    """
     raw = path.read_bytes()
     if b"\0" in raw:
         line = raw[: raw.index(b"\0")].count(b"\n") + 1

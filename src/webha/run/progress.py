@@ -1,4 +1,7 @@
-"""Says of an operation that takes long, while it lasts, for how long already and on which nodes: pyinfra is silent meanwhile."""
+"""Progress lines for slow operations, during which pyinfra itself prints nothing.
+
+Each line gives the elapsed time and the nodes that are still busy.
+"""
 
 import sys
 import time
@@ -8,13 +11,14 @@ import gevent
 from pyinfra.api.host import Host
 from pyinfra.api.state import BaseStateCallback, State
 
-FIRST, LONGEST = 5.0, 30.0  # seconds until the first line, and between two at most
+FIRST, LONGEST = 5.0, 30.0
 
 
 class Progress(BaseStateCallback):
-    """What pyinfra calls as operations begin and end; it declares these static and calls them on the handler.
+    """A pyinfra callback that tracks the current operation and the nodes that are still running it.
 
-    ``how_far``: what the operation at work says of itself, where it knows: "34 % sent".
+    An operation can set ``detail`` to add its own progress to the line, such as "34 % sent". pyinfra declares its
+    callback methods as static, but calls them on the handler instance.
     """
 
     how_far = ""
@@ -31,7 +35,7 @@ class Progress(BaseStateCallback):
         Progress.how_far = ""
 
     def operation_host_start(self, state: State, host: Host, op_hash: str) -> None:  # type: ignore[override]
-        """It begins on one; pyinfra says so of those too that have nothing to do with it."""
+        """Mark ``host`` as busy if it runs the operation; pyinfra also calls this for uninvolved hosts."""
         if op_hash in state.ops[host]:
             self.at_work.add(host.name)
 
@@ -45,18 +49,18 @@ class Progress(BaseStateCallback):
         self.operation, self.at_work = "", set()
 
     def line(self, now: float) -> str | None:
-        """Return what is to be said now, if anything: after 5 s, 10, 20, 40, then every 30."""
-        lasted = now - self.begun
-        if not self.operation or not self.at_work or lasted < self.due:
+        """Return a progress line if one is due: after 5, 10, 20 and 40 s, and then every 30 s."""
+        elapsed = now - self.begun
+        if not self.operation or not self.at_work or elapsed < self.due:
             return None
         self.due += min(self.due, LONGEST)
-        far = f", {self.how_far}" if self.how_far else ""
-        return f"    {lasted:.0f} s: {self.operation} ({', '.join(sorted(self.at_work))}){far}"
+        suffix = f", {self.how_far}" if self.how_far else ""
+        return f"    {elapsed:.0f} s: {self.operation} ({', '.join(sorted(self.at_work))}){suffix}"
 
 
 def show(state: State) -> None:
-    """Begin to tell how long the operations of this run take; once a run."""
-    if any(isinstance(one, Progress) for one in state.callback_handlers):
+    """Start printing progress lines for this run's slow operations. Further calls do nothing."""
+    if any(isinstance(handler, Progress) for handler in state.callback_handlers):
         return
     progress = Progress()
     state.callback_handlers.append(progress)
@@ -66,6 +70,6 @@ def show(state: State) -> None:
 def _tell(progress: Progress) -> None:
     while True:
         gevent.sleep(1)
-        said = progress.line(time.monotonic())
-        if said is not None:
-            print(said, file=sys.stderr, flush=True)
+        line = progress.line(time.monotonic())
+        if line is not None:
+            print(line, file=sys.stderr, flush=True)

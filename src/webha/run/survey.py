@@ -1,4 +1,7 @@
-"""A look at all nodes at once that ends in time, whatever is broken; run while pyinfra loads a deploy file."""
+"""Fact queries to all nodes that finish in bounded time, even if nodes are broken.
+
+They run while pyinfra loads a deploy file.
+"""
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -18,20 +21,21 @@ from webha.run.command_line import transport_of
 from webha.run.context import members
 
 T = TypeVar("T")
-SECONDS = 60  # for a look that the run depends on
-REACHED = 3  # more than the node takes for its answers, until they are here
+SECONDS = 60  # for a fact that the run depends on
+REACHED = 3  # added to the node's own time limit, for the output to arrive
 _SLOW_FACTOR = 6
 _SESSION_TIMEOUT = 30  # pam_systemd waits 25 s for logind
 _seen: dict[tuple[type, str], dict[str, Any]] = {}
-_outputs: dict[type, dict[str, list[str]]] = {}  # raw output of look(), by fact and node
-_remembered: set[type] = set()  # facts of which an answer was not asked for just then
+_outputs: dict[type, dict[str, list[str]]] = {}  # output of collect_from_nodes(), by fact and node
+_remembered: set[type] = set()  # facts for which at least one value came from the cache
 
 
 def look(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None] | None:
-    """Read ``fact`` on this host, if it is a node; return all nodes' answers to the host that comes last, None to the others.
+    """Read ``fact`` on the current host; return all nodes' values to the last host that calls.
 
-    None in the answers: not reached, no answer within ``seconds``, or not in the expected form. pyinfra's own way to a fact
-    would wait for a node that hangs, and stop the run where one fails.
+    Earlier callers get None, and a host that is not a node reads nothing. A node's value is None if it was unreachable,
+    did not answer within ``seconds``, or sent unexpected output. pyinfra's own ``get_fact`` would wait forever for a
+    node that hangs, and would stop the run if a node fails.
     """
     answers = _gathered(fact, "look", seconds, arguments, set())
     if answers is None:
@@ -45,70 +49,74 @@ def look(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None
 
 
 def preflight(
-    judge: Callable[[dict[str, T | None]], list[str]],
+    find_problems: Callable[[dict[str, T | None]], list[str]],
     fact: Probe[T],
     heading: str = "nothing was changed on any node:",
     **arguments: Any,
 ) -> None:
-    """Stop the run before any change where ``judge`` has something to say of all nodes' answers (None: unknown).
+    """Stop the run before any change if ``find_problems`` reports problems in the nodes' facts.
 
-    Called for each node while the run is prepared; the last one to come judges them all. The operations look again: what
-    is true now may not be when they come.
+    ``find_problems`` receives each node's value of ``fact``, or None if it is unknown. Call this function for every
+    node while the run is prepared; the last call checks them all. Operations still read their facts again, because the
+    state may change before they run.
     """
-    control = {one.name for one in inventory.get_active_hosts()} - {one.name for one in members()}
-    with looks.judging(looks.Judgement()) as judgement:
-        answers = _gathered(fact, "preflight", SECONDS, arguments, control)
-    if judgement.remembered:
+    control_hosts = {other_host.name for other_host in inventory.get_active_hosts()} - {other_host.name for other_host in members()}
+    with looks.judging(looks.Judgement()) as evaluation:
+        answers = _gathered(fact, "preflight", SECONDS, arguments, control_hosts)
+    if evaluation.remembered:
         _remembered.add(type(fact))
-    if answers is None or not (found := judge(answers)):
+    if answers is None or not (problems := find_problems(answers)):
         return
-    if type(fact) in _remembered:  # nothing is refused for what was so a while ago
+    if type(fact) in _remembered:  # never refuse on the basis of cached facts
         with looks.judging(looks.Judgement(fresh=True)):
-            found = judge(of_all(fact, **arguments))
-    if found:
-        raise PyinfraError("\n    ".join([heading, *found]))
+            problems = find_problems(of_all(fact, **arguments))
+    if problems:
+        raise PyinfraError("\n    ".join([heading, *problems]))
 
 
 def of_all(fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
-    """Return what each node answers, for a deploy file that needs to know it; None: unknown."""
-    return {one.name: ask(one, fact, SECONDS, **arguments) for one in members()}
+    """Return each node's value of ``fact``, or None where it is unknown, for use in a deploy file."""
+    return {node.name: ask(node, fact, SECONDS, **arguments) for node in members()}
 
 
 def _gathered(
-    fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any], without: set[str]
+    fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any], excluded: set[str]
 ) -> dict[str, T | None] | None:
-    """Read ``fact`` here; return the answers once all hosts of this run but those ``without`` it have been here."""
-    names = [one.name for one in members()]
-    seen = _seen.setdefault((type(fact), purpose), {})
-    ask_ = _patiently if purpose == "look" else ask
-    # Not pyinfra's "host", which is another one in each greenlet.
-    this = next((one for one in members() if one.name == host.name), None)
-    seen[host.name] = ask_(this, fact, seconds, **arguments) if this is not None else None
-    expected = {one.name for one in inventory.get_active_hosts() if state.is_host_in_limit(one)}
-    return {name: seen.get(name) for name in names} if set(seen) >= expected - without else None
+    """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
+    names = [node.name for node in members()]
+    answers = _seen.setdefault((type(fact), purpose), {})
+    query = _patiently if purpose == "look" else ask
+    # Use the real Host object: pyinfra's "host" is a proxy that refers to a different host in each greenlet.
+    current_node = next((node for node in members() if node.name == host.name), None)
+    answers[host.name] = query(current_node, fact, seconds, **arguments) if current_node is not None else None
+    expected = {active_host.name for active_host in inventory.get_active_hosts() if state.is_host_in_limit(active_host)}
+    return {name: answers.get(name) for name in names} if set(answers) >= expected - excluded else None
 
 
-def _patiently(one: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
-    """Read ``fact`` on ``one`` within ``seconds``; for longer, and again for what is missing, where the node is only slow."""
+def _patiently(node: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
+    """Read ``fact`` on ``node``; if the node is merely slow, wait longer and retry the missing parts."""
     script = str(fact.command(**arguments))
-    lines = _lines(one, StringCommand(script), seconds)
+    lines = _lines(node, StringCommand(script), seconds)
     if lines is None:
         return None
-    asked: Mapping[str, Any] = {}
-    while more := fact.again(lines, asked):
-        asked = more
-        command = StringCommand(str(fact.command(**arguments | dict(more))))
-        lines += _lines(one, command, more["seconds"] + REACHED) or []
-    _outputs.setdefault(type(fact), {})[one.name] = lines
-    return parse_or_warn(one, fact, script, lines)
+    last_retry: Mapping[str, Any] = {}
+    while retry := fact.again(lines, last_retry):
+        last_retry = retry
+        command = StringCommand(str(fact.command(**arguments | dict(retry))))
+        lines += _lines(node, command, retry["seconds"] + REACHED) or []
+    _outputs.setdefault(type(fact), {})[node.name] = lines
+    return parse_or_warn(node, fact, script, lines)
 
 
-def _lines(one: Host, command: StringCommand, seconds: float) -> list[str] | None:
-    """Return what ``one`` says within ``seconds``; a node that shows a sign of life gets several times as long."""
-    job = gevent.spawn(run_or_none, one, command, _SLOW_FACTOR * seconds)
+def _lines(node: Host, command: StringCommand, seconds: float) -> list[str] | None:
+    """Run ``command`` on ``node`` and return its output lines, or None on a timeout.
+
+    The timeout is ``seconds``, or several times that if the node shows signs of life.
+    """
+    job = gevent.spawn(run_or_none, node, command, _SLOW_FACTOR * seconds)
     job.join(0.6 * seconds)
     if not job.ready():
-        job.join((_SLOW_FACTOR - 0.6) * seconds if _is_alive(one, 0.4 * seconds) else 0)
+        job.join((_SLOW_FACTOR - 0.6) * seconds if _is_alive(node, 0.4 * seconds) else 0)
     if not job.ready():
         job.kill(block=False)
         return None
@@ -116,14 +124,15 @@ def _lines(one: Host, command: StringCommand, seconds: float) -> list[str] | Non
 
 
 def _is_alive(node: Host, seconds: float) -> bool:
-    """Whether the node's sshd answers. A keepalive needs no new process, which takes seconds through sudo on a busy node.
+    """Return True if the node's sshd answers a keepalive.
 
-    Right after the login sshd answers nothing until PAM has opened the session, so the keepalive gets longer than ``seconds``.
+    A keepalive needs no new process, which can take seconds through sudo on a busy node. Right after login, sshd
+    answers nothing until PAM has opened the session, so the keepalive may take longer than ``seconds``.
     """
     transport = transport_of(getattr(node, "connector", None))
     if transport is None:
         return run_or_none(node, StringCommand("true"), seconds) is not None
     with gevent.Timeout(max(seconds, _SESSION_TIMEOUT), False), suppress(SSHException, OSError, EOFError):
-        transport.global_request("keepalive@openssh.com", wait=True)  # a refusal is an answer, too
+        transport.global_request("keepalive@openssh.com", wait=True)  # a rejection also counts as an answer
         return transport.is_active()
     return False
