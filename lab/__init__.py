@@ -1,4 +1,4 @@
-"""Three real Debian nodes on this one machine, and faults to put them through.
+"""A test lab of three real Debian nodes on one machine, with fault injection.
 
-The lab belongs to the machine, not to a clone of the repository: every clone sees and drives the same one.
+There is one lab per machine. All clones of the repository see and control the same lab.
 """

@@ -1,4 +1,4 @@
-"""The verbs of script/lab."""
+"""The subcommands of script/lab."""
 
 import argparse
 import contextlib
@@ -13,27 +13,27 @@ from lab import access, cloud, gateway, lifecycle, loss, network, node, saves, v
 from lab.layout import CLOUD, FLOATING_IP, NODES, SPARES, SUITES, LabError, Node, has_kvm
 from lab.variant import PLAIN, VARIANTS, chosen
 
-_BY_NAME = {one.name: one for one in (*NODES, *SPARES, CLOUD)}
+_BY_NAME = {lab_node.name: lab_node for lab_node in (*NODES, *SPARES, CLOUD)}
 
 
 def up(suite: str | None, variant: str | None, with_cloud: bool, vms: list[tuple[str, str]]) -> None:
     lifecycle.require_host()
     with lifecycle.locked():
-        current = lifecycle.running()
-        wanted = (suite or current or SUITES[0], variant or chosen().name)
+        running_suite = lifecycle.running()
+        desired = (suite or running_suite or SUITES[0], variant or chosen().name)
         kinds = dict(vms) if vms or suite or variant else vm.get_kinds()
         kinds = {name: kind for name, kind in kinds.items() if kind != vm.CONTAINER}
-        if current is None:
-            lifecycle.up(wanted[0], VARIANTS[variant or PLAIN], dict(vms))
-        elif wanted == (current, chosen().name) and kinds == vm.get_kinds():
+        if running_suite is None:
+            lifecycle.up(desired[0], VARIANTS[variant or PLAIN], dict(vms))
+        elif desired == (running_suite, chosen().name) and kinds == vm.get_kinds():
             lifecycle.restore()
-        elif wanted == (current, chosen().name):
+        elif desired == (running_suite, chosen().name):
             print("lab: switching to other kinds of machine: the current nodes are deleted", file=sys.stderr)
-            lifecycle.up(wanted[0], VARIANTS[wanted[1]], kinds)
+            lifecycle.up(desired[0], VARIANTS[desired[1]], kinds)
         else:
-            before, after = (" ".join(one for one in two if one != PLAIN) for two in ((current, chosen().name), wanted))
+            before, after = (" ".join(name for name in names if name != PLAIN) for names in ((running_suite, chosen().name), desired))
             print(f"lab: switching from {before} to {after}: the {before} nodes are gone", file=sys.stderr)
-            lifecycle.up(wanted[0], VARIANTS[wanted[1]], kinds)
+            lifecycle.up(desired[0], VARIANTS[desired[1]], kinds)
         if with_cloud and not cloud.up():
             lifecycle.add_cloud()
     status()
@@ -48,26 +48,26 @@ def down() -> None:
 
 def reset() -> None:
     with _lab():
-        began = time.monotonic()
+        start_time = time.monotonic()
         lifecycle.reset(str(lifecycle.running()))
-    print(f"lab: three bare nodes in {time.monotonic() - began:.1f} s")
+    print(f"lab: three bare nodes in {time.monotonic() - start_time:.1f} s")
 
 
-def save(called: str | None) -> None:
+def save(requested_name: str | None) -> None:
     with _lab():
-        began = time.monotonic()
-        name = called or saves.name(str(lifecycle.running()), chosen().name)
+        start_time = time.monotonic()
+        name = requested_name or saves.name(str(lifecycle.running()), chosen().name)
         lifecycle.save(name)
-    print(f"lab: kept as {name}, and started from it, in {time.monotonic() - began:.1f} s")
+    print(f"lab: kept as {name}, and started from it, in {time.monotonic() - start_time:.1f} s")
 
 
-def load(called: str | None) -> None:
+def load(requested_name: str | None) -> None:
     lifecycle.require_host()
     with lifecycle.locked():
-        began = time.monotonic()
-        name = called or saves.name(lifecycle.running() or SUITES[0], chosen().name)
+        start_time = time.monotonic()
+        name = requested_name or saves.name(lifecycle.running() or SUITES[0], chosen().name)
         lifecycle.load(name)
-    print(f"lab: the nodes of {name} in {time.monotonic() - began:.1f} s")
+    print(f"lab: the nodes of {name} in {time.monotonic() - start_time:.1f} s")
 
 
 def status() -> int:
@@ -78,104 +78,105 @@ def status() -> int:
         return 1
     variant = chosen()
     print(f"lab: up, Debian {suite}" + (f", {variant.name}: {variant.about}" if variant.name != PLAIN else ""))
-    for one in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.up()):
-        print(f"  {one.name:8} {one.address}  {_condition(one)}")
+    for lab_node in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.up()):
+        print(f"  {lab_node.name:8} {lab_node.address}  {_condition(lab_node)}")
     print(f"page: {gateway.page()}")
     if cloud.up():
         print(f"from outside: ip netns exec {network.CLIENT} curl http://{FLOATING_IP}/")
     return 0
 
 
-def _condition(one: Node) -> str:
-    if not node.is_on(one):
+def _condition(lab_node: Node) -> str:
+    if not node.is_on(lab_node):
         return "off"
-    words = ["paused" if node.machine(one).frozen() else "on", "unplugged" if one.isolated.exists() else "plugged in"]
-    if one.vm_kind:
-        words.append(f"{one.vm_kind} VM ({'KVM' if has_kvm() else 'emulated'})")
-    return ", ".join([*words, "loses packets"] if loss.concerns(one) else words)
+    labels = ["paused" if node.machine(lab_node).frozen() else "on", "unplugged" if lab_node.isolated.exists() else "plugged in"]
+    if lab_node.vm_kind:
+        labels.append(f"{lab_node.vm_kind} VM ({'KVM' if has_kvm() else 'emulated'})")
+    return ", ".join([*labels, "loses packets"] if loss.concerns(lab_node) else labels)
 
 
-def cut(one: Node) -> None:
-    with _lab(one):
-        node.switch_off(one)
-    print(f"lab: {one.name} has lost power")
+def cut(lab_node: Node) -> None:
+    with _lab(lab_node):
+        node.switch_off(lab_node)
+    print(f"lab: {lab_node.name} has lost power")
 
 
-def boot(one: Node) -> None:
-    with _lab(one):
-        lifecycle.boot(one)
-    print(f"lab: {one.name} is on")
+def boot(lab_node: Node) -> None:
+    with _lab(lab_node):
+        lifecycle.boot(lab_node)
+    print(f"lab: {lab_node.name} is on")
 
 
-def renew(one: Node, kind: str | None) -> None:
-    with _lab(one):
-        began = time.monotonic()
-        lifecycle.renew(one, kind)
-    print(f"lab: {one.name} is another machine, and bare, after {time.monotonic() - began:.1f} s")
+def renew(lab_node: Node, kind: str | None) -> None:
+    with _lab(lab_node):
+        start_time = time.monotonic()
+        lifecycle.renew(lab_node, kind)
+    print(f"lab: {lab_node.name} is another machine, and bare, after {time.monotonic() - start_time:.1f} s")
 
 
-def isolate(one: Node) -> None:
-    with _lab(one):
-        node.set_cable(one, plugged=False)
-    print(f"lab: {one.name} is unplugged from the network")
+def isolate(lab_node: Node) -> None:
+    with _lab(lab_node):
+        node.set_cable(lab_node, plugged=False)
+    print(f"lab: {lab_node.name} is unplugged from the network")
 
 
-def rejoin(one: Node) -> None:
-    with _lab(one):
-        node.set_cable(one, plugged=True)
-    print(f"lab: {one.name} is plugged into the network")
+def rejoin(lab_node: Node) -> None:
+    with _lab(lab_node):
+        node.set_cable(lab_node, plugged=True)
+    print(f"lab: {lab_node.name} is plugged into the network")
 
 
-def pause(one: Node) -> None:
-    with _lab(one):
-        if not node.is_on(one):
-            raise LabError(f"{one.name} is off: script/lab boot {one.name}")
-        node.pause(one)
-    print(f"lab: {one.name} stands still")
+def pause(lab_node: Node) -> None:
+    with _lab(lab_node):
+        if not node.is_on(lab_node):
+            raise LabError(f"{lab_node.name} is off: script/lab boot {lab_node.name}")
+        node.pause(lab_node)
+    print(f"lab: {lab_node.name} stands still")
 
 
-def resume(one: Node) -> None:
-    with _lab(one):
-        node.resume(one)
-    print(f"lab: {one.name} goes on")
+def resume(lab_node: Node) -> None:
+    with _lab(lab_node):
+        node.resume(lab_node)
+    print(f"lab: {lab_node.name} goes on")
 
 
-def drop(lost: loss.Loss) -> None:
+def drop(rule: loss.Loss) -> None:
     with _lab():
-        for one in _BY_NAME.values():
-            access.let_go(one)
-        loss.drop(lost)
-    print(f"lab: packets from {lost.source} to {lost.target} get lost")
+        for lab_node in _BY_NAME.values():
+            access.let_go(lab_node)
+        loss.drop(rule)
+    print(f"lab: packets from {rule.source} to {rule.target} get lost")
 
 
-def undrop(one: Node) -> None:
+def undrop(lab_node: Node) -> None:
     with _lab():
-        loss.undrop(one)
-    print(f"lab: packets from and to {one.name} arrive")
+        loss.undrop(lab_node)
+    print(f"lab: packets from and to {lab_node.name} arrive")
 
 
 @contextlib.contextmanager
-def _lab(one: Node | None = None) -> Iterator[None]:
-    """Work on a lab that is up, alone on all of it or on one node."""
+def _lab(lab_node: Node | None = None) -> Iterator[None]:
+    """Lock the whole lab, or only one node, and raise LabError if the lab is down."""
     lifecycle.require_host()
-    with lifecycle.locked(one):
+    with lifecycle.locked(lab_node):
         if lifecycle.running() is None:
             raise LabError("the lab is down: script/lab up")
-        if one is CLOUD and not cloud.up():
+        if lab_node is CLOUD and not cloud.up():
             raise LabError("the lab has no cloud: script/lab up --cloud")
-        if one:
-            access.let_go(one)
+        if lab_node:
+            access.let_go(lab_node)
         yield
 
 
 def run(command: list[str], environment: dict[str, str] | None = None) -> None:
-    """Become COMMAND, which is given as a whole command line; does not return."""
+    """Replace this process with ``command``, a complete argument list. Never returns."""
     lifecycle.require_host()
     network.require()
-    os.execvpe(command[0], command, environment or dict(os.environ))  # noqa: S606 -- the user's own command
+    os.execvpe(command[0], command, environment or dict(os.environ))  # noqa: S606  # the user supplies the command
 
 
-_OF_A_NODE = {one.__name__: one for one in (cut, boot, isolate, rejoin, pause, resume, undrop)}
+# These functions are looked up by name, so each must be named after its subcommand.
+_OF_A_NODE = {handler.__name__: handler for handler in (cut, boot, isolate, rejoin, pause, resume, undrop)}
 
 
 def _parse_vm_option(text: str) -> tuple[str, str]:
@@ -188,12 +189,12 @@ def _parse_vm_option(text: str) -> tuple[str, str]:
 
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="script/lab", description="Three real Debian nodes on this machine.")
-    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
-    verb = verbs.add_parser("up", help="build the lab, or bring back what is off or unplugged")
-    verb.add_argument("--suite", choices=SUITES, help=f"default: what is up, or {SUITES[0]}")
-    verb.add_argument("--variant", choices=VARIANTS, help=f"machines of another kind; default: what is up, or {PLAIN}")
-    verb.add_argument("--cloud", action="store_true", help="and an OpenStack: Debian's own Keystone and Neutron")
-    verb.add_argument(
+    subparsers = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    subparser = subparsers.add_parser("up", help="build the lab, or bring back what is off or unplugged")
+    subparser.add_argument("--suite", choices=SUITES, help=f"default: what is up, or {SUITES[0]}")
+    subparser.add_argument("--variant", choices=VARIANTS, help=f"machines of another kind; default: what is up, or {PLAIN}")
+    subparser.add_argument("--cloud", action="store_true", help="and an OpenStack: Debian's own Keystone and Neutron")
+    subparser.add_argument(
         "--vm",
         type=_parse_vm_option,
         action="append",
@@ -201,17 +202,17 @@ def _arguments() -> argparse.Namespace:
         metavar="NODE=KIND",
         help=f"run NODE as a virtual machine ({' or '.join(vm.KINDS)}); repeatable; the other nodes are containers",
     )
-    verbs.add_parser("down", help="leave nothing running; images, packages and keys are kept for the next time")
-    verbs.add_parser("status", help="what is up; exit code 1 if the lab is down")
-    verbs.add_parser("reset", help="three bare nodes again, of the same suite and variant")
-    verb = verbs.add_parser("run", help="run a command in the lab's network with the project's virtual environment")
-    verb.add_argument("command", nargs=argparse.REMAINDER)
-    for name, text in (
+    subparsers.add_parser("down", help="leave nothing running; images, packages and keys are kept for the next time")
+    subparsers.add_parser("status", help="what is up; exit code 1 if the lab is down")
+    subparsers.add_parser("reset", help="three bare nodes again, of the same suite and variant")
+    subparser = subparsers.add_parser("run", help="run a command in the lab's network with the project's virtual environment")
+    subparser.add_argument("command", nargs=argparse.REMAINDER)
+    for name, help_text in (
         ("save", "keep the cluster that is deployed; NAME: by default what this checkout deploys"),
         ("load", "have a cluster that was kept, by a boot in place of a deploy"),
     ):
-        verbs.add_parser(name, help=text).add_argument("name", nargs="?", metavar="NAME")
-    helps = {
+        subparsers.add_parser(name, help=help_text).add_argument("name", nargs="?", metavar="NAME")
+    node_command_help = {
         "ssh": "log in to a node as root, or run a command there",
         "cut": "cut a node's power",
         "boot": "turn a node on",
@@ -222,20 +223,20 @@ def _arguments() -> argparse.Namespace:
         "resume": "let it go on",
         "undrop": "lose no more packets from or to a node (so does boot)",
     }
-    for name, text in helps.items():
-        verb = verbs.add_parser(name, help=text)
-        verb.add_argument("node", choices=_BY_NAME, metavar="NODE")
+    for name, help_text in node_command_help.items():
+        subparser = subparsers.add_parser(name, help=help_text)
+        subparser.add_argument("node", choices=_BY_NAME, metavar="NODE")
         if name == "renew":
-            verb.add_argument(
+            subparser.add_argument(
                 "--vm", choices=(*vm.KINDS, vm.CONTAINER), help="the new machine's kind; default: the same"
             )
         if name == "ssh":
-            verb.add_argument("command", nargs=argparse.REMAINDER)
-    verb = verbs.add_parser("drop", help="lose the packets from a node to another, not those the other way")
+            subparser.add_argument("command", nargs=argparse.REMAINDER)
+    subparser = subparsers.add_parser("drop", help="lose the packets from a node to another, not those the other way")
     for name in ("node", "other"):
-        verb.add_argument(name, choices=(*_BY_NAME, loss.ALL), metavar=name.upper(), help=f"a node or {loss.ALL}")
-    verb.add_argument("--port", type=int, help="only UDP packets to this port")
-    verb.add_argument("--percent", type=int, choices=range(1, 101), default=100, metavar="N", help="only so many")
+        subparser.add_argument(name, choices=(*_BY_NAME, loss.ALL), metavar=name.upper(), help=f"a node or {loss.ALL}")
+    subparser.add_argument("--port", type=int, help="only UDP packets to this port")
+    subparser.add_argument("--percent", type=int, choices=range(1, 101), default=100, metavar="N", help="only so many")
     arguments = parser.parse_args()
     if arguments.verb == "drop" and arguments.node == arguments.other:
         parser.error("drop what? NODE and OTHER are the same")
@@ -244,39 +245,39 @@ def _arguments() -> argparse.Namespace:
     return arguments
 
 
-def _dispatch(given: argparse.Namespace) -> int:
-    match given.verb:
+def _dispatch(arguments: argparse.Namespace) -> int:
+    match arguments.verb:
         case "up":
-            up(given.suite, given.variant, given.cloud, given.vm)
+            up(arguments.suite, arguments.variant, arguments.cloud, arguments.vm)
         case "down" | "reset":
-            {"down": down, "reset": reset}[given.verb]()
+            {"down": down, "reset": reset}[arguments.verb]()
         case "status":
             return status()
         case "save":
-            save(given.name)
+            save(arguments.name)
         case "load":
-            load(given.name)
+            load(arguments.name)
         case "run":
-            run(network.inside(*given.command), access.environment())
+            run(network.inside(*arguments.command), access.environment())
         case "ssh":
-            run(access.ssh(_BY_NAME[given.node], *given.command))
+            run(access.ssh(_BY_NAME[arguments.node], *arguments.command))
         case "renew":
-            renew(_BY_NAME[given.node], given.vm)
+            renew(_BY_NAME[arguments.node], arguments.vm)
         case "drop":
-            drop(loss.Loss(given.node, given.other, given.port, given.percent))
+            drop(loss.Loss(arguments.node, arguments.other, arguments.port, arguments.percent))
         case verb:
-            _OF_A_NODE[verb](_BY_NAME[given.node])
+            _OF_A_NODE[verb](_BY_NAME[arguments.node])
     return 0
 
 
-def _interrupted(number: int, _frame: FrameType | None) -> None:
-    """A polite end runs the clean-up too."""
-    sys.exit(128 + number)
+def _interrupted(signal_number: int, _frame: FrameType | None) -> None:
+    """Raise SystemExit on a termination signal, so that cleanup handlers still run."""
+    sys.exit(128 + signal_number)
 
 
 def main() -> int:
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, _interrupted)
+    for signal_number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(signal_number, _interrupted)
     try:
         return _dispatch(_arguments())
     except LabError as error:
@@ -284,7 +285,7 @@ def main() -> int:
         return 1
     except KeyboardInterrupt:
         return 130
-    except BrokenPipeError:  # whoever read what is printed has had enough of it (`| head`)
+    except BrokenPipeError:  # the reader closed the pipe, as `| head` does
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 0
 

@@ -1,4 +1,7 @@
-"""Who may log in where: the lab's one client key and the nodes' host keys, made once and kept across resets."""
+"""SSH access to the lab: the client key, the nodes' host keys and ssh command lines.
+
+The keys are generated once and survive resets.
+"""
 
 import os
 import subprocess
@@ -13,80 +16,83 @@ from lab.variant import chosen
 
 KEY = STATE / "keys" / "id_ed25519"
 KNOWN_HOSTS = RUN / "known_hosts"
-CLOUDS_YAML = RUN / "clouds.yaml"  # there while the lab has a cloud
+CLOUDS_YAML = RUN / "clouds.yaml"  # exists only while the lab has a cloud
 _MACHINES = (*NODES, *SPARES, CLOUD)
 
 
 def prepare() -> None:
-    """Make the keys that are missing, and write the known_hosts that tells what the nodes' keys are."""
+    """Generate any missing keys and write a known_hosts file with the nodes' host keys."""
     KEY.parent.mkdir(mode=0o700, exist_ok=True)
     for key in (KEY, *map(host_key, _MACHINES)):
         if not key.with_suffix(".pub").exists():
             key.unlink(missing_ok=True)
             call("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "webha-lab", "-f", str(key))
-    lines = [f"{n.name},{n.address} {host_key(n).with_suffix('.pub').read_text().strip()}\n" for n in _MACHINES]
+    lines = [f"{node.name},{node.address} {host_key(node).with_suffix('.pub').read_text().strip()}\n" for node in _MACHINES]
     KNOWN_HOSTS.write_text("".join(lines))
 
 
 def host_key(node: Node) -> Path:
-    """The key that the node has on its disk: its own of always, or that of the machine that took its place."""
-    new = renewed(node)
-    return new if new.exists() else KEY.with_name(new.name)
+    """Return the path of the node's current host key: the replacement's if any, else the original."""
+    replacement_key = renewed(node)
+    return replacement_key if replacement_key.exists() else KEY.with_name(replacement_key.name)
 
 
 def renewed(node: Node) -> Path:
-    """Where the key of a machine is that took the node's place."""
+    """Return the path of the host key for a machine that has replaced the node."""
     return RUN / f"{node.name}_host_ed25519"
 
 
 def new_host_key(node: Node) -> None:
-    """Give the node a key that nobody has seen, as another machine has it, until the lab is reset."""
+    """Give the node a new host key, as a replacement machine would have, until the lab is reset."""
     renewed(node).touch()
     renewed(node).with_suffix(".pub").unlink(missing_ok=True)
     prepare()
 
 
 def former_host_keys() -> None:
-    """Take back what :func:`new_host_key` gave."""
+    """Restore the original host keys of all nodes, undoing :func:`replace_host_key`."""
     for node in _MACHINES:
         for path in (renewed(node), renewed(node).with_suffix(".pub")):
             path.unlink(missing_ok=True)
     prepare()
 
 
-def ssh(node: Node, *command: str, user: str = "root", **more: object) -> list[str]:
-    """The command line of an ssh to NODE, with further options; the user's own ssh configuration has no say in it."""
+def ssh(node: Node, *command: str, user: str = "root", **extra_options: object) -> list[str]:
+    """Return the ssh command line for a node. The user's own ssh configuration is ignored."""
     options = {
         "IdentityFile": KEY,
         "IdentitiesOnly": "yes",
         "UserKnownHostsFile": KNOWN_HOSTS,
         "StrictHostKeyChecking": "yes",
         "ConnectTimeout": int(patient(5, node)) if node.vm_kind else 5,
-        "KexAlgorithms": "curve25519-sha256",  # the default of OpenSSH 9.2, sntrup761, takes a third of a second
+        "KexAlgorithms": "curve25519-sha256",  # OpenSSH 9.2's default, sntrup761, takes a third of a second
         "LogLevel": "ERROR",
         "SetEnv": "WEBHA_LAB=1",
-        **more,
+        **extra_options,
     }
     flags = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
     return inside("ssh", "-F", "none", *flags, f"{user}@{node.address}", *command)
 
 
 def kept(node: Node, *command: str) -> list[str]:
-    """The same over one connection, which the next command finds. It ends with the lab, and with `let_go`."""
-    line = ssh(
+    """Return an ssh command line that uses one shared, persistent connection to the node.
+
+    The connection lasts until the lab stops or :func:`close_shared_connection` is called.
+    """
+    ssh_command = ssh(
         node, *command, ControlMaster="auto", ControlPath=socket(node), ControlPersist="yes",
         ServerAliveInterval=5, ServerAliveCountMax=int(patient(4, node)),
     )  # fmt: skip
-    return _connections(node).wrap(*line)
+    return _connections(node).wrap(*ssh_command)
 
 
 def socket(node: Node) -> Path:
-    """Where the node's kept connection is."""
+    """Return the path of the control socket for the node's shared SSH connection."""
     return RUN / f"{node.name}.ssh"
 
 
 def let_go(node: Node) -> None:
-    """End the kept connection: what happens to the node next would leave it hanging."""
+    """Close the node's shared SSH connection, which would hang after a fault is injected."""
     _connections(node).kill()
     socket(node).unlink(missing_ok=True)
 
@@ -96,7 +102,7 @@ def _connections(node: Node) -> Group:
 
 
 def answers(node: Node, command: str, user: str = "root", timeout: float = 5) -> bool:
-    """Whether COMMAND succeeds on the node, over ssh."""
+    """Run a command on the node over SSH and return True if it succeeds in time."""
     try:
         return (
             subprocess.run(
@@ -113,14 +119,14 @@ def answers(node: Node, command: str, user: str = "root", timeout: float = 5) ->
 
 
 def environment() -> dict[str, str]:
-    """What a command of `run` finds in its environment."""
+    """Return the environment variables for a command started by ``script/lab run``."""
     user = "debian" if any(node.vm_kind == "cloud" for node in _MACHINES) else chosen().login
-    login = {} if user == "root" else {"WEBHA_SSH_USER": user}
-    cloud = {"OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)} if CLOUDS_YAML.exists() else {}
+    login_variables = {} if user == "root" else {"WEBHA_SSH_USER": user}
+    cloud_variables = {"OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)} if CLOUDS_YAML.exists() else {}
     return {
-        **login,
+        **login_variables,
         **os.environ,
-        **cloud,
+        **cloud_variables,
         "PATH": f"{Path(sys.prefix) / 'bin'}:{os.environ.get('PATH', os.defpath)}",
         "WEBHA_LAB": "1",
         "WEBHA_SSH_KEY": str(KEY),

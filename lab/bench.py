@@ -1,4 +1,4 @@
-"""Measurements of the deploy in the lab: seconds and changes, as one JSON object."""
+"""A benchmark that prints the durations and change counts of lab deploys as one JSON object."""
 
 import argparse
 import contextlib
@@ -19,77 +19,83 @@ from lab.patience import patient
 
 ROOT = Path(__file__).parents[1]
 LAB = str(ROOT / "script" / "lab")
-LONGEST = 3600  # seconds for one run: what takes longer hangs
+LONGEST = 3600  # a run that takes longer is considered hung
 
 
 def timed(*arguments: str, checkout: Path = ROOT) -> tuple[float, dict[str, int]]:
-    """Run a checkout's pyinfra in the lab, with its own tasks and packages; return its seconds and totals."""
+    """Run a checkout's pyinfra in the lab and return the elapsed seconds and the result totals.
+
+    The run uses that checkout's own tasks and Python packages.
+    """
     program = checkout / ".venv" / "bin" / "pyinfra"
-    known = access.environment()
-    known["PATH"] = f"{program.parent}:{known['PATH']}"
+    environment = access.environment()
+    environment["PATH"] = f"{program.parent}:{environment['PATH']}"
     command = inside(str(program), "inventory.py", *arguments, "--json")
-    seconds, said = clocked(f"pyinfra {' '.join(arguments)} of {checkout}", command, checkout, known)
-    return seconds, json.loads(said).get("results", {}).get("totals", {})
+    seconds, output = clocked(f"pyinfra {' '.join(arguments)} of {checkout}", command, checkout, environment)
+    return seconds, json.loads(output).get("results", {}).get("totals", {})
 
 
-def clocked(what: str, command: Sequence[str], folder: Path, environment: Mapping[str, str]) -> tuple[float, str]:
-    """Run a command to its end; return its seconds and its standard output. Where it fails, its last lines are in the error."""
-    with tempfile.NamedTemporaryFile("w+", prefix="webha-bench-", suffix=".log", delete=False) as errors:
-        print(f"bench: {what} begins; it can be followed in {errors.name}", file=sys.stderr, flush=True)
-        begin = time.monotonic()
+def clocked(description: str, command: Sequence[str], folder: Path, environment: Mapping[str, str]) -> tuple[float, str]:
+    """Run a command and return the elapsed seconds and its standard output.
+
+    If the command fails, raise LabError with the last lines of its output.
+    """
+    with tempfile.NamedTemporaryFile("w+", prefix="webha-bench-", suffix=".log", delete=False) as stderr_file:
+        print(f"bench: {description} begins; it can be followed in {stderr_file.name}", file=sys.stderr, flush=True)
+        start_time = time.monotonic()
         process = subprocess.Popen(
-            command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors,
+            command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr_file,
             text=True, start_new_session=True,
         )  # fmt: skip
         try:
-            said, _ = process.communicate(timeout=patient(LONGEST))
+            stdout, _ = process.communicate(timeout=patient(LONGEST))
         finally:
-            with contextlib.suppress(ProcessLookupError):  # what it left in the background, or all of it after Ctrl+C
+            with contextlib.suppress(ProcessLookupError):  # leftover children, or everything after Ctrl+C
                 os.killpg(process.pid, signal.SIGTERM)
-        seconds = round(time.monotonic() - begin, 1)
-        errors.seek(0)
-        told = errors.read()
-    log = Path(errors.name)
+        seconds = round(time.monotonic() - start_time, 1)
+        stderr_file.seek(0)
+        stderr = stderr_file.read()
+    log = Path(stderr_file.name)
     if process.returncode != 0:
-        log.write_text(f"{said}\n{told}")
+        log.write_text(f"{stdout}\n{stderr}")
         raise LabError(
-            f"{what} failed with exit code {process.returncode} after {seconds} s (all it said: {log}). Its last lines:\n"
-            f"{last_lines(told if said.startswith('{') else f'{said}{told}')}"
+            f"{description} failed with exit code {process.returncode} after {seconds} s (all it said: {log}). Its last lines:\n"
+            f"{last_lines(stderr if stdout.startswith('{') else f'{stdout}{stderr}')}"
         )
     log.unlink()
-    return seconds, said
+    return seconds, stdout
 
 
 def last_lines(text: str, count: int = 40) -> str:
-    """Return the end of what a program said, indented."""
+    """Return the last ``count`` lines of a program's output, indented."""
     return "\n".join(f"    {line}" for line in text.rstrip().splitlines()[-count:])
 
 
 def deploy(suite: str) -> dict[str, object]:
-    """Measure a first run on bare nodes, a second, a dry one and a whole reset."""
+    """Time a first deploy on bare nodes, a second deploy, a dry run and a full reset."""
     call(LAB, "up", "--suite", suite, "--variant", "plain")
-    begin = time.monotonic()
+    start_time = time.monotonic()
     call(LAB, "reset")
-    lab_reset = round(time.monotonic() - begin, 1)
-    first, first_totals = timed("deploy.py", "-y")
-    second, second_totals = timed("deploy.py", "-y")
-    dry, _ = timed("deploy.py", "--dry")
-    reset, _ = timed("tasks/reset.py", "-y", "--data", "confirm=hacloud")
+    lab_reset_seconds = round(time.monotonic() - start_time, 1)
+    first_seconds, first_totals = timed("deploy.py", "-y")
+    second_seconds, second_totals = timed("deploy.py", "-y")
+    dry_seconds, _ = timed("deploy.py", "--dry")
+    reset_seconds, _ = timed("tasks/reset.py", "-y", "--data", "confirm=hacloud")
     return {
         "suite": suite,
         "release": Path(os.environ.get("WEBHA_DRUPAL_ARCHIVE", "default release")).name,
-        "lab_reset_s": lab_reset,
-        "first_run_s": first,
+        "lab_reset_s": lab_reset_seconds,
+        "first_run_s": first_seconds,
         "first_run_changes": first_totals.get("success"),
-        "second_run_s": second,
+        "second_run_s": second_seconds,
         "second_run_changes": second_totals.get("success"),
-        "dry_run_s": dry,
-        "reset_s": reset,
+        "dry_run_s": dry_seconds,
+        "reset_s": reset_seconds,
     }
 
 
 def main() -> int:
-    """Take the bench's name from the command line and print its result."""
+    """Run the benchmark named on the command line and print its result."""
     parser = argparse.ArgumentParser(prog="script/bench")
     parser.add_argument("name", choices=["deploy"])
     parser.add_argument("--suite", choices=SUITES, default="trixie")

@@ -1,7 +1,8 @@
-"""The lab's OpenStack: one more node with Debian's own Keystone and Neutron API, made once and kept as an image.
+"""The lab's OpenStack: an extra node that runs Debian's Keystone and Neutron API.
 
-The API is Neutron's. What passes packets is the lab's: a namespace ``client`` outside, and in the hub what a Neutron
-router would do for an associated floating IP. It does so whatever Neutron has been told.
+The node is built once and cached as an image. Only the API is real; the lab forwards the packets itself. It provides an
+external network namespace, ``client``, and NAT rules in the hub that do what a Neutron router does for an associated
+floating IP. These rules apply regardless of Neutron's configuration.
 """
 
 import hashlib
@@ -23,21 +24,21 @@ _PORTS = (5000, 9696)
 
 
 def up() -> bool:
-    """Whether the lab that runs has a cloud."""
+    """Return True if the running lab has a cloud."""
     return CLOUDS_YAML.exists()
 
 
 def create() -> None:
-    """Give the lab that runs a fresh cloud that answers."""
-    made = _ensure()
-    _switch_on(made, image.ensure(_SUITE))
+    """Add a fresh cloud to the running lab and wait until its APIs respond."""
+    cloud_image = _ensure()
+    _switch_on(cloud_image, image.ensure(_SUITE))
     _wait_for_the_api()
     network.create_client()
     _write_clouds_yaml()
 
 
 def restore() -> None:
-    """Turn the cloud of a lab that runs on again."""
+    """Boot the cloud node of the running lab if it is off."""
     if not node.is_on(CLOUD):
         node.switch_on(CLOUD)
         node.wait_until_reachable(CLOUD, bare=False)
@@ -45,7 +46,7 @@ def restore() -> None:
 
 
 def remove() -> None:
-    """Leave nothing of the cloud but its image."""
+    """Remove the cloud from the lab, keeping only its cached image."""
     CLOUDS_YAML.unlink(missing_ok=True)
     node.switch_off(CLOUD)
     node.discard_disk(CLOUD)
@@ -60,7 +61,7 @@ def _switch_on(*layers: Path) -> None:
 
 
 def _write_clouds_yaml() -> None:
-    from lab import tenant  # noqa: PLC0415 -- openstacksdk takes half a second, and every verb would wait for it
+    from lab import tenant  # noqa: PLC0415  # openstacksdk would delay every subcommand by half a second
 
     CLOUDS_YAML.write_text(tenant.clouds_yaml())
     CLOUDS_YAML.chmod(0o600)
@@ -69,46 +70,46 @@ def _write_clouds_yaml() -> None:
 def _ensure() -> Path:
     base = image.ensure(_SUITE)
     recipe = "\n".join([base.name, _SCRIPT.read_text(), _TENANT.read_text()])
-    made = STATE / "images" / f"cloud-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
-    if not made.exists():
+    cloud_image = STATE / "images" / f"cloud-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
+    if not cloud_image.exists():
         print("lab: building the cloud (once on this machine, about two minutes)", file=sys.stderr)
-        _build(base, made)
-    return made
+        _build(base, cloud_image)
+    return cloud_image
 
 
-def _build(base: Path, made: Path) -> None:
-    """Install it on a bare node, fill it, and keep what that node wrote to its disk."""
-    from lab import tenant  # noqa: PLC0415 -- as above
+def _build(base: Path, cloud_image: Path) -> None:
+    """Install and populate OpenStack on a bare node, and keep the node's writable layer as the image."""
+    from lab import tenant  # noqa: PLC0415  # openstacksdk is slow to import
 
     _switch_on(base)
     log = RUN / "cloud.log"
-    with log.open("ab") as out, _SCRIPT.open("rb") as script:
-        installed = subprocess.run(
+    with log.open("ab") as log_file, _SCRIPT.open("rb") as script:
+        install_result = subprocess.run(
             access.ssh(CLOUD, "sh", "-s", CLOUD.address, tenant.PASSWORD),
             stdin=script,
-            stdout=out,
-            stderr=out,
+            stdout=log_file,
+            stderr=log_file,
             check=False,
         )
-        if installed.returncode != 0:
+        if install_result.returncode != 0:
             raise LabError(f"Keystone and Neutron could not be installed: {_last_line(log)} (all of it: {log})")
         _wait_for_the_api()
         _write_clouds_yaml()
-        filled = subprocess.run(
+        tenant_result = subprocess.run(
             inside(sys.executable, "-P", "-m", "lab.tenant"),
             env={**os.environ, "OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)},
             stdin=subprocess.DEVNULL,
-            stdout=out,
-            stderr=out,
+            stdout=log_file,
+            stderr=log_file,
             check=False,
         )
     CLOUDS_YAML.unlink()
-    if filled.returncode != 0:
+    if tenant_result.returncode != 0:
         raise LabError(f"{_last_line(log)} (all of it: {log})")
     access.answers(CLOUD, "apt-get clean; systemctl poweroff", timeout=10)
     wait(lambda: not node.is_on(CLOUD), 60, f"the cloud's node does not shut down: see {CLOUD.console}")
     call("umount", str(CLOUD.root))
-    (CLOUD.disk / "upper").rename(made)
+    (CLOUD.disk / "upper").rename(cloud_image)
 
 
 def _last_line(log: Path) -> str:
@@ -116,6 +117,6 @@ def _last_line(log: Path) -> str:
 
 
 def _wait_for_the_api() -> None:
-    asked = " && ".join(f"curl -s -o /dev/null -m 5 http://{CLOUD.address}:{port}/" for port in _PORTS)
-    silent = f"Keystone or Neutron does not answer at {CLOUD.address}: script/lab ssh cloud journalctl -n 30"
-    wait(lambda: subprocess.run(inside("sh", "-c", asked), check=False).returncode == 0, 90, silent)
+    check_script = " && ".join(f"curl -s -o /dev/null -m 5 http://{CLOUD.address}:{port}/" for port in _PORTS)
+    error_message = f"Keystone or Neutron does not answer at {CLOUD.address}: script/lab ssh cloud journalctl -n 30"
+    wait(lambda: subprocess.run(inside("sh", "-c", check_script), check=False).returncode == 0, 90, error_message)

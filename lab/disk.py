@@ -1,6 +1,7 @@
-"""A disk that ends somewhere: an ext4 of the node's own on a loop device, in place of a folder on this machine's disk.
+"""Size-limited node disks: an ext4 file system on a loop device instead of a host directory.
 
-What fills it, or makes it fail, is the node's alone then. The node keeps it until it is bare again (`node.discard_disk`).
+Filling or breaking such a disk affects only that node. The node keeps the disk until :func:`lab.node.discard_disk`
+makes it bare again.
 """
 
 import subprocess
@@ -9,14 +10,14 @@ from pathlib import Path
 from lab.layout import LabError, Node, call
 from lab.node import images, is_on, mount_images
 
-_OVERHEAD = 1.15  # what ext4 needs beside the files
-_JOURNAL = 192  # MB
+_OVERHEAD = 1.15  # allows for ext4's metadata on top of the files
+_JOURNAL = 192
 
 
-def limit(node: Node, free: int) -> None:
-    """Move the disk of a node that is off to one with about FREE MB left; nothing where it has one already.
+def limit(node: Node, free_mb: int) -> None:
+    """Move a powered-off node's data to a disk with about ``free_mb`` MB of free space.
 
-    As on a real machine, ext4 keeps a twentieth of it for root.
+    Does nothing if the node already has such a disk. As on a real machine, ext4 reserves 5% of it for root.
     """
     if node.vm_kind:
         raise LabError(f"{node.name} is a VM: its disk has a fixed size already")
@@ -25,10 +26,10 @@ def limit(node: Node, free: int) -> None:
     if node.own_disk.exists():
         return
     upper = node.disk / "upper"
-    used = int(call("du", "-sm", str(upper)).split()[0])
-    size = int(used * _OVERHEAD + free * 1.05) + _JOURNAL
+    used_mb = int(call("du", "-sm", str(upper)).split()[0])
+    size_mb = int(used_mb * _OVERHEAD + free_mb * 1.05) + _JOURNAL
     node.own_disk.mkdir()
-    call("truncate", "-s", f"{size}M", str(_image(node)))
+    call("truncate", "-s", f"{size_mb}M", str(_image(node)))
     call("mkfs.ext4", "-q", "-F", str(_image(node)))
     layers = images(node)
     call("umount", str(node.root))
@@ -40,36 +41,37 @@ def limit(node: Node, free: int) -> None:
 
 
 def give_brick(node: Node, megabytes: int = 4096) -> None:
-    """Make the /gluster of a node that is off a file system of its own, as machines with a disk for their data have it."""
-    file = node.disk / "brick.img"
+    """Give a powered-off node a separate file system for /gluster, like a machine with a data disk."""
+    brick_image = node.disk / "brick.img"
     node.brick.mkdir()
-    call("truncate", "-s", f"{megabytes}M", str(file))
-    call("mkfs.ext4", "-q", "-F", str(file))
-    call("mount", "-o", "loop,discard", str(file), str(node.brick))
+    call("truncate", "-s", f"{megabytes}M", str(brick_image))
+    call("mkfs.ext4", "-q", "-F", str(brick_image))
+    call("mount", "-o", "loop,discard", str(brick_image), str(node.brick))
 
 
 def fail(node: Node) -> None:
-    """Let the disk become read-only, open files and all, as ext4 does after an I/O error."""
+    """Make the node's disk read-only, even for open files, as ext4 does after an I/O error."""
     call("mount", "-o", "remount,abort", str(node.own_disk))
 
 
 def check(node: Node) -> None:
-    """Repair the file system of a node that is off, as a boot does.
+    """Repair the file system of a powered-off node, as fsck does at boot.
 
-    In a copy: the kernel may keep the failed one for as long as any mount namespace that was made meanwhile has it,
-    the other nodes' among them, and would give the failed one back.
+    The repair works on a copy of the image. The kernel may keep the failed file system alive while any mount namespace
+    created in the meantime holds it, including those of the other nodes. Mounting the same image would then return the
+    failed file system.
     """
-    image, fresh = _image(node), node.disk / "own.new"
+    image, image_copy = _image(node), node.disk / "own.new"
     layers = images(node)
     call("umount", str(node.root))
     call("umount", str(node.own_disk))
-    call("cp", str(image), str(fresh))
-    done = subprocess.run(
-        ["e2fsck", "-f", "-y", str(fresh)], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    call("cp", str(image), str(image_copy))
+    result = subprocess.run(
+        ["e2fsck", "-f", "-y", str(image_copy)], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
-    if done.returncode > 1:  # 1: there was something to repair, and it is
-        raise LabError(f"e2fsck ended with {done.returncode} for {node.name}: {done.stdout.strip()[-300:]}")
-    fresh.replace(image)
+    if result.returncode > 1:  # 1 means that errors were found and corrected
+        raise LabError(f"e2fsck ended with {result.returncode} for {node.name}: {result.stdout.strip()[-300:]}")
+    image_copy.replace(image)
     call("mount", "-o", "loop,discard", str(image), str(node.own_disk))
     mount_images(node, layers, node.own_disk)
 

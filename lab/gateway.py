@@ -1,7 +1,7 @@
-"""What passes between the host and the lab: Debian's packages inwards, the cluster's web page outwards.
+"""Relays between the host and the lab: Debian packages going in, the site's pages coming out.
 
-Two relays through a unix socket each, since unix sockets cross network namespaces and nothing else does. The package
-cache answers for Debian's archives only, so a node cannot reach anything else through it.
+Each of the two relays uses a Unix socket, the only kind of socket that crosses network namespaces. The package cache
+serves only Debian's archives, so a node cannot reach anything else through it.
 """
 
 import socket
@@ -33,19 +33,19 @@ def _free_port(candidates: Iterable[int]) -> int:
 
 
 def _relay(name: str, listen: str, connect: str, *, from_host: bool) -> None:
-    """Pass connections on from one side to the other over RUN/NAME.sock."""
-    door = RUN / f"{name}.sock"
+    """Start a relay that forwards connections between host and lab through ``<name>.sock``."""
+    socket_path = RUN / f"{name}.sock"
     log = RUN / f"{name}.log"
-    far = ["socat", f"UNIX-LISTEN:{door},fork,unlink-early,mode=600", connect]
-    near = ["socat", listen, f"UNIX-CONNECT:{door}"]
-    _GROUP.start(*(inside(*far) if from_host else far), log=log)
-    _GROUP.start(*(near if from_host else inside(*near)), log=log)
+    target_side = ["socat", f"UNIX-LISTEN:{socket_path},fork,unlink-early,mode=600", connect]
+    client_side = ["socat", listen, f"UNIX-CONNECT:{socket_path}"]
+    _GROUP.start(*(inside(*target_side) if from_host else target_side), log=log)
+    _GROUP.start(*(client_side if from_host else inside(*client_side)), log=log)
 
 
 def start() -> None:
-    port = _free_port(range(3142, 3200))
-    config = RUN / "apt-cacher-ng"
-    config.mkdir(exist_ok=True)
+    cache_port = _free_port(range(3142, 3200))
+    config_dir = RUN / "apt-cacher-ng"
+    config_dir.mkdir(exist_ok=True)
     (STATE / "packages").mkdir(exist_ok=True)
     (STATE / "packages.log").mkdir(exist_ok=True)
     remaps = [f"Remap-{name}: {mirror} /{name} ; http://{mirror}" for name, mirror in MIRRORS.items()]
@@ -54,7 +54,7 @@ def start() -> None:
         f"LogDir: {STATE}/packages.log",
         "SupportDir: /usr/lib/apt-cacher-ng",
         "BindAddress: 127.0.0.1",
-        f"Port: {port}",
+        f"Port: {cache_port}",
         "SocketPath:",  # its own unix socket (3.7.4) accepts connections and never answers
         "ForeGround: 1",
         "ForceManaged: 1",
@@ -62,20 +62,20 @@ def start() -> None:
         "ExThreshold: 30",
         *remaps,
     ]
-    (config / "acng.conf").write_text("\n".join([*settings, ""]))
-    _GROUP.start("apt-cacher-ng", "-c", str(config), log=RUN / "apt-cacher-ng.log")
-    _relay("packages", f"TCP-LISTEN:3142,bind={GATEWAY},fork,reuseaddr", f"TCP:127.0.0.1:{port}", from_host=False)
-    page = _free_port([8080, *range(8081, 8100)])
+    (config_dir / "acng.conf").write_text("\n".join([*settings, ""]))
+    _GROUP.start("apt-cacher-ng", "-c", str(config_dir), log=RUN / "apt-cacher-ng.log")
+    _relay("packages", f"TCP-LISTEN:3142,bind={GATEWAY},fork,reuseaddr", f"TCP:127.0.0.1:{cache_port}", from_host=False)
+    page_port = _free_port([8080, *range(8081, 8100)])
     _relay(
-        "page", f"TCP-LISTEN:{page},bind=127.0.0.1,fork,reuseaddr", f"TCP:{VIP}:80,connect-timeout=5", from_host=True
+        "page", f"TCP-LISTEN:{page_port},bind=127.0.0.1,fork,reuseaddr", f"TCP:{VIP}:80,connect-timeout=5", from_host=True
     )
-    _PAGE_PORT.write_text(str(page))
-    _wait([("127.0.0.1", port), ("127.0.0.1", page)], [RUN / "packages.sock", RUN / "page.sock"])
+    _PAGE_PORT.write_text(str(page_port))
+    _wait([("127.0.0.1", cache_port), ("127.0.0.1", page_port)], [RUN / "packages.sock", RUN / "page.sock"])
 
 
-def _wait(ports: list[tuple[str, int]], doors: list[Path]) -> None:
+def _wait(addresses: list[tuple[str, int]], socket_paths: list[Path]) -> None:
     wait(
-        lambda: all(door.exists() for door in doors) and all(map(_listens, ports)),
+        lambda: all(socket_path.exists() for socket_path in socket_paths) and all(map(_listens, addresses)),
         10,
         f"the package cache or a relay did not start: see the logs in {RUN}",
     )

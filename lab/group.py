@@ -1,7 +1,8 @@
-"""The lab's processes, each in a control group of its own.
+"""Control groups that hold the lab's processes.
 
-A group is how the lab finds and ends exactly what it started: membership is inherited and kept by the kernel, so
-there is no stale pid, no name to match and no child that gets away, the nodes' own processes included.
+The lab uses cgroups to find and stop exactly the processes it started. The kernel tracks membership and children
+inherit it, so there are no stale PIDs, no names to match and no escaped children. This includes the processes inside
+the nodes.
 """
 
 import contextlib
@@ -17,25 +18,25 @@ from lab.patience import wait
 NAME = "webha-lab"
 
 
-def mounts(kind: str) -> list[Path]:
-    """Where file systems of that kind are mounted."""
+def mounts(fs_type: str) -> list[Path]:
+    """Return the mount points of all file systems of the given type."""
     lines = (line.split() for line in Path("/proc/self/mounts").read_text().splitlines())
-    return [Path(fields[1]) for fields in lines if fields[2] == kind]
+    return [Path(fields[1]) for fields in lines if fields[2] == fs_type]
 
 
 def hierarchy() -> Path:
-    """The mount of cgroup2, the only hierarchy the lab uses itself."""
-    found = mounts("cgroup2")
-    if not found:
+    """Return the mount point of cgroup2, the only hierarchy that the lab itself uses."""
+    mount_points = mounts("cgroup2")
+    if not mount_points:
         raise LabError(
             "cgroup2 is not mounted: mount -t cgroup2 none /sys/fs/cgroup (Debian's systemd does it at boot)"
         )
-    return found[0]
+    return mount_points[0]
 
 
 @dataclass(frozen=True)
 class Group:
-    name: str  # "" is the group of the whole lab; "nodoha/machine" lies inside "nodoha"
+    name: str  # relative path, such as "nodoha/machine"; "" is the cgroup of the whole lab
 
     @property
     def path(self) -> Path:
@@ -48,30 +49,30 @@ class Group:
             return False
 
     def wrap(self, *command: str) -> list[str]:
-        """The command that joins this group before it becomes COMMAND."""
+        """Return a command line that joins this cgroup and then executes ``command``."""
         self.path.mkdir(parents=True, exist_ok=True)
         return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(self.path / "cgroup.procs"), *command]
 
     def start(self, *command: str, log: Path) -> None:
-        """Start a process that outlives this one, with nothing of the caller's terminal or pipes in its hands."""
-        with log.open("ab") as out:
-            subprocess.Popen(  # its end is seen in the group, never waited for
-                self.wrap(*command), stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True, cwd="/"
+        """Start a background process in this cgroup, detached from the caller's terminal and pipes."""
+        with log.open("ab") as log_file:
+            subprocess.Popen(  # never waited for; the cgroup shows when it has exited
+                self.wrap(*command), stdin=subprocess.DEVNULL, stdout=log_file, stderr=log_file, start_new_session=True, cwd="/"
             )
 
     def processes(self) -> list[int]:
-        """The ids of all processes in it and in the groups inside it."""
-        found: list[int] = []
-        for folder, _, _ in os.walk(self.path):  # which passes over what ends while it is looked at
+        """Return the PIDs of all processes in this cgroup and its descendants."""
+        pids: list[int] = []
+        for folder, _, _ in os.walk(self.path):  # os.walk skips cgroups that disappear during the walk
             with contextlib.suppress(OSError):
-                found += map(int, (Path(folder) / "cgroup.procs").read_text().split())
-        return found
+                pids += map(int, (Path(folder) / "cgroup.procs").read_text().split())
+        return pids
 
     def freeze(self) -> None:
-        """Let none of its processes run on.
+        """Freeze all processes in this cgroup.
 
-        Returns after a second even if the kernel does not call all of them frozen: one that waits for a frozen
-        file system's answer is not, and does not run either.
+        Returns after one second even if the kernel does not report the cgroup as frozen. A process that waits for a
+        frozen file system never counts as frozen, but it does not run either.
         """
         (self.path / "cgroup.freeze").write_text("1")
         deadline = time.monotonic() + 1
@@ -79,28 +80,31 @@ class Group:
             time.sleep(0.005)
 
     def thaw(self) -> None:
-        """Let them run again."""
+        """Unfreeze the processes in this cgroup."""
         with contextlib.suppress(FileNotFoundError):
             (self.path / "cgroup.freeze").write_text("0")
 
     def frozen(self) -> bool:
-        """Whether they were told to stand still."""
+        """Return True if this cgroup has been ordered to freeze."""
         try:
             return (self.path / "cgroup.freeze").read_text().strip() == "1"
         except FileNotFoundError:
             return False
 
     def kill(self) -> None:
-        """SIGKILL all of it at once, wait until the kernel has let go of the last one, and remove the group."""
+        """Kill all processes in this cgroup with SIGKILL, wait until they are gone, and remove it."""
         with contextlib.suppress(FileNotFoundError):
             (self.path / "cgroup.kill").write_text("1")
-        survivors = f"processes in {self.path} survive SIGKILL: see its cgroup.procs and /proc/PID/stack"
-        wait(lambda: not self.alive(), 15, survivors, pause=0.01)
+        error_message = f"processes in {self.path} survive SIGKILL: see its cgroup.procs and /proc/PID/stack"
+        wait(lambda: not self.alive(), 15, error_message, pause=0.01)
         self.remove()
 
     def remove(self) -> None:
-        """Remove the empty group from every hierarchy: on a host of both kinds nspawn leaves twins in cgroup v1."""
-        for top in [*mounts("cgroup2"), *mounts("cgroup")]:
-            for folder, _, _ in os.walk(top / NAME / self.name, topdown=False):
+        """Remove this empty cgroup from every hierarchy.
+
+        On a host with both cgroup versions, systemd-nspawn leaves groups of the same name in cgroup v1.
+        """
+        for mount_point in [*mounts("cgroup2"), *mounts("cgroup")]:
+            for folder, _, _ in os.walk(mount_point / NAME / self.name, topdown=False):
                 with contextlib.suppress(OSError):
                     Path(folder).rmdir()

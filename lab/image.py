@@ -1,4 +1,7 @@
-"""Base images: a minimal Debian as a cloud image has it, built once per suite and recipe, never written to again."""
+"""Base images of a minimal Debian system that resembles a cloud image.
+
+Each image is built once per suite and recipe, and is never modified afterwards.
+"""
 
 import hashlib
 import shutil
@@ -16,9 +19,9 @@ _PACKAGES = [
     *("openssh-server", "procps", "python3-minimal", "sudo", "systemd", "systemd-sysv", "udev"),
 ]
 
-# A reset or a boot must not depend on the time of day, so Debian's own timers that take the package lock are off.
-# The nodes' network is given from outside, as a cloud gives it; nothing inside may touch it or wait for it.
-# The kernel's debug and trace files are the host's.
+# Debian's timers that take the package lock are masked, so that a reset or boot does not depend on the time of day. The
+# nodes' network is configured from outside, as in a cloud, so nothing inside may change it or wait for it. The kernel's
+# debug and trace file systems belong to the host.
 _CUSTOMIZE = r"""
 set -eu
 cd "$1"
@@ -52,7 +55,10 @@ Signed-By: /usr/share/keyrings/debian-archive-keyring.gpg
 
 
 def _apt_settings() -> list[str]:
-    """The gateway as proxy; and a machine that accepts an archive frozen in the past has nodes that do so too."""
+    """Return the nodes' APT settings: the gateway as proxy, plus the host's date check options.
+
+    If the host accepts an archive snapshot from the past, so do the nodes.
+    """
     dump = call("apt-config", "dump", "--format", "%f %v%n", "Acquire::Check-Valid-Until", "Acquire::Check-Date")
     inherited = [
         f'{name} "{value}";' for name, _, value in (line.partition(" ") for line in dump.splitlines()) if value
@@ -61,7 +67,7 @@ def _apt_settings() -> list[str]:
 
 
 def ensure(suite: str) -> Path:
-    """Return the base image of SUITE, building it if this machine has not yet. The gateway must be running."""
+    """Return the base image of ``suite``, building it if necessary. The gateway must be running."""
     settings = _apt_settings()
     sources = _SOURCES.format(suite=suite, **MIRRORS)
     recipe = "\n".join([suite, *_PACKAGES, *settings, sources, _CUSTOMIZE])
@@ -92,11 +98,11 @@ def _build(suite: str, image: Path, settings: list[str], sources: str) -> None:
         f"deb http://{MIRRORS['debian']} {suite}-updates main",
         f"deb http://{MIRRORS['security']} {suite}-security main",
     ]
-    done = subprocess.run(
+    result = subprocess.run(
         Group("build").wrap(*inside(*command)), stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
-    if done.returncode != 0:
-        errors = [line for line in done.stderr.splitlines() if line.startswith("E: ")] or done.stderr.splitlines()
+    if result.returncode != 0:
+        errors = [line for line in result.stderr.splitlines() if line.startswith("E: ")] or result.stderr.splitlines()
         shutil.rmtree(partial, ignore_errors=True)
         raise LabError(f"mmdebstrap could not build {suite} from http://{MIRRORS['debian']}: {'; '.join(errors[:3])}")
     (partial / "etc/apt/sources.list.d/debian.sources").write_text(sources)

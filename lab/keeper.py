@@ -1,7 +1,8 @@
-"""The power supply of one node: boots it, boots it again when it reboots, ends when it powers off.
+"""The supervisor of one node: boots it, starts it again on reboot, and exits when it powers off.
 
-systemd-nspawn leaves a reboot to its caller (exit code 133). Each boot gets a new network namespace, because a
-machine that reboots forgets its addresses: a virtual IP must not outlive the reboot of the node that held it.
+systemd-nspawn leaves a reboot to its caller by exiting with code 133. Each boot gets a new network namespace, because a
+real machine loses its addresses when it reboots. In particular, the virtual IP must not survive a reboot of the active
+node.
 """
 
 import contextlib
@@ -17,22 +18,23 @@ from lab.node import machine
 _REBOOT = 133
 _VM_NICENESS = -5
 _ENVIRONMENT = {
-    "UNIFIED_CGROUP_HIERARCHY": "1",  # systemd 257 boots on nothing else
-    "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",  # sysctl net.*: the namespace is the node's own
+    "UNIFIED_CGROUP_HIERARCHY": "1",  # systemd 257 boots only with cgroup v2
+    "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",  # allows sysctl net.* in the node's own namespace
 }
 
 
 def run_vm(node: Node) -> int:
     """Run a VM node until it powers off. QEMU handles reboots itself."""
-    # Gluster's daemons spin while a TLS handshake waits for a starting glusterd. At equal priority those in the containers
-    # starve the very VM that they wait for. With autogroups only the session's priority counts (sched(7)).
+    # Gluster's daemons busy-wait while a TLS handshake waits for a starting glusterd. At equal priority, the daemons in
+    # the containers would starve the VM that they are waiting for. With autogroups, only the session's priority counts
+    # (sched(7)).
     os.nice(_VM_NICENESS)
     with contextlib.suppress(OSError):
         Path("/proc/self/autogroup").write_text(str(_VM_NICENESS))
     network.plug(node)
-    code = subprocess.run(machine(node).wrap(*vm.build_qemu_command(node)), check=False).returncode
+    exit_code = subprocess.run(machine(node).wrap(*vm.build_qemu_command(node)), check=False).returncode
     network.unplug(node)
-    return code
+    return exit_code
 
 
 def keep(node: Node) -> int:
@@ -49,7 +51,7 @@ def keep(node: Node) -> int:
         "--register=no",
         "--keep-unit",
         "--capability=all",
-        "--drop-capability=CAP_SYS_TIME,CAP_SYS_MODULE",  # the clock and the kernel are the host's
+        "--drop-capability=CAP_SYS_TIME,CAP_SYS_MODULE",  # the clock and the kernel belong to the host
         "--bind=/dev/fuse",
         *([f"--bind={SHARE}:/srv/share"] if node is not CLOUD else []),
         *([f"--bind={node.brick}:/gluster"] if node.brick.is_mount() else []),
@@ -61,15 +63,15 @@ def keep(node: Node) -> int:
     SHARE.mkdir(mode=0o700, exist_ok=True)
     while True:
         network.plug(node)
-        code = subprocess.run(
+        exit_code = subprocess.run(
             group.wrap(*command),
             env={**os.environ, **_ENVIRONMENT},
             check=False,
         ).returncode
         group.remove()
-        if code != _REBOOT:
+        if exit_code != _REBOOT:
             network.unplug(node)
-            return code
+            return exit_code
 
 
 if __name__ == "__main__":

@@ -1,4 +1,7 @@
-"""What lies below a node's own disk: the suite's image, and above it the layers of a variant, each made once and kept."""
+"""The read-only layers under a node's disk: the base image, and the variant's layers on top.
+
+Each layer is built once and cached.
+"""
 
 import hashlib
 import runpy
@@ -16,7 +19,8 @@ from lab.variant import Variant
 _SCRIPTS = Path(__file__).with_name("variants")
 _ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
 
-# In a mount namespace that ends with it: what is interrupted leaves no mount. $1: the images below, $2: a folder for the rest.
+# Runs in a private mount namespace, so an interrupted build leaves no mounts behind. $1 lists the lower images, and $2
+# is the working directory.
 _INSIDE = """
 cd "$2"
 mount -t overlay -o "lowerdir=$1,upperdir=upper,workdir=work" webha-lab root
@@ -27,7 +31,7 @@ mount -t tmpfs tmpfs root/tmp
 exec chroot root sh -eu -s
 """
 
-# No daemon starts while its package is installed; the lists would only grow old.
+# Keeps daemons from starting during package installation. The package lists are deleted because they would go stale.
 _PRELUDE = """
 umask 022
 install_packages() {
@@ -42,15 +46,18 @@ install_packages() {
 
 
 def below(suite: str, variant: Variant) -> dict[Node, tuple[Path, ...]]:
-    """Return each node's images, the uppermost first, making those that this machine lacks. The gateway must be running."""
+    """Return each node's images, uppermost first, building any that are missing.
+
+    The gateway must be running.
+    """
     base = (image.ensure(suite),)
-    common = _over(base, variant.everywhere)
-    first = _over(common, variant.first)
-    return {one: _add_vm_layer(one, first if one == NODES[0] else common) for one in (*NODES, *SPARES)}
+    common_images = _over(base, variant.everywhere)
+    first_node_images = _over(common_images, variant.first)
+    return {node: _add_vm_layer(node, first_node_images if node == NODES[0] else common_images) for node in (*NODES, *SPARES)}
 
 
 def _add_vm_layer(node: Node, images: tuple[Path, ...]) -> tuple[Path, ...]:
-    """Add the kernel, boot loader and network setup of a VM node; a container's images stay as they are."""
+    """Add a layer with kernel, boot loader and network setup if the node is a VM."""
     if node.vm_kind is None:
         return images
     return (_layer(f"vm-{node.vm_kind}", images, (_SCRIPTS / "vm.sh").read_text()), *images)
@@ -64,30 +71,30 @@ def _over(images: tuple[Path, ...], scripts: tuple[str, ...]) -> tuple[Path, ...
 
 def _layer(name: str, images: tuple[Path, ...], preamble: str = "") -> Path:
     script = _PRELUDE + preamble + (_SCRIPTS / f"{name}.sh").read_text().replace("@packages@", " ".join(_packages()))
-    recipe = "\n".join([*(one.name for one in images), _INSIDE, script])
-    made = STATE / "images" / f"{name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
-    if not made.exists():
+    recipe = "\n".join([*(lower.name for lower in images), _INSIDE, script])
+    layer_path = STATE / "images" / f"{name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
+    if not layer_path.exists():
         print(f"lab: making the layer {name} (once on this machine)", file=sys.stderr)
-        _build(name, made, images, script)
-    return made
+        _build(name, layer_path, images, script)
+    return layer_path
 
 
 def _packages() -> list[str]:
-    """Return what a deploy of this checkout installs."""
+    """Return the Debian packages that a deploy from this checkout installs."""
     settings = runpy.run_path(str(Path(__file__).parents[1] / "group_data/all.py"))
-    listed = {package for name, packages in settings.items() if name.endswith("_packages") for package in packages}
-    return sorted({*listed, "php-fpm"})
+    package_names = {package for name, packages in settings.items() if name.endswith("_packages") for package in packages}
+    return sorted({*package_names, "php-fpm"})
 
 
-def _build(name: str, made: Path, images: tuple[Path, ...], script: str) -> None:
-    partial = made.with_name(f"{made.name}.partial")
+def _build(name: str, layer_path: Path, images: tuple[Path, ...], script: str) -> None:
+    partial = layer_path.with_name(f"{layer_path.name}.partial")
     if partial.exists():
         shutil.rmtree(partial)
     for folder in ("upper", "work", "root"):
         (partial / folder).mkdir(parents=True)
     (partial / "upper").chmod(0o755)
     command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-euc", _INSIDE, "layer"]
-    done = subprocess.run(
+    result = subprocess.run(
         Group("build").wrap(*inside(*command, ":".join(map(str, images)), str(partial))),
         input=script,
         capture_output=True,
@@ -96,10 +103,10 @@ def _build(name: str, made: Path, images: tuple[Path, ...], script: str) -> None
         env=_ENVIRONMENT,
         check=False,
     )
-    if done.returncode != 0:
-        lines = (done.stderr.strip() or done.stdout.strip()).splitlines()
-        errors = [line for line in lines if line.startswith("E: ")] or lines[-3:] or [f"exit code {done.returncode}"]
+    if result.returncode != 0:
+        lines = (result.stderr.strip() or result.stdout.strip()).splitlines()
+        errors = [line for line in lines if line.startswith("E: ")] or lines[-3:] or [f"exit code {result.returncode}"]
         shutil.rmtree(partial, ignore_errors=True)
         raise LabError(f"the layer {name} could not be made: {'; '.join(errors)}")
-    (partial / "upper").rename(made)
+    (partial / "upper").rename(layer_path)
     shutil.rmtree(partial)

@@ -1,4 +1,4 @@
-"""Names, addresses and paths of the lab, and its one kind of error."""
+"""Names, addresses and paths of the lab, and its exception class."""
 
 import os
 import re
@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-STATE = Path("/var/lib/webha-lab")  # kept: base images, packages, keys; and the nodes' disks while the lab is up
-RUN = Path("/run/webha-lab")  # only while the lab is up
-READY = RUN / "suite"  # written last by `up`: what it holds is the suite that runs
+STATE = Path("/var/lib/webha-lab")  # persistent images, packages and keys; node disks while the lab is up
+RUN = Path("/run/webha-lab")  # exists only while the lab is up
+READY = RUN / "suite"  # names the running suite; written as the last step of `up`
 
-VARIANT = RUN / "variant"  # of the nodes (lab/variant.py)
+VARIANT = RUN / "variant"  # names the nodes' variant (lab/variant.py)
 
-HUB = "webha-lab"  # the network namespace with the bridge; the nodes' namespaces bear the nodes' names
+HUB = "webha-lab"  # network namespace of the bridge; each node's namespace is named after the node
 GATEWAY = "10.0.0.1"
 VIP = "10.0.0.250"
 FLOATING_IP = "172.22.206.1"
@@ -22,14 +22,14 @@ SUITES = ("trixie", "bookworm")
 
 
 class LabError(Exception):
-    """One line for a person: what was found and what to do."""
+    """A lab failure, with a one-line message that says what is wrong and what to do."""
 
 
 @dataclass(frozen=True)
 class Node:
     name: str
     address: str
-    mac: str  # fixed, so that a node that comes back does not look like another machine to its peers' ARP caches
+    mac: str  # fixed, so that the peers' ARP caches stay valid when the node comes back
 
     @property
     def disk(self) -> Path:
@@ -41,17 +41,17 @@ class Node:
 
     @property
     def own_disk(self) -> Path:
-        """Where the disk of a node is mounted that was given one which ends somewhere (lab/disk.py)."""
+        """The mount point of the node's size-limited disk, if it has one (lab/disk.py)."""
         return self.disk / "own"
 
     @property
     def brick(self) -> Path:
-        """Where the node's /gluster is mounted, if it is a file system of its own (lab/disk.py)."""
+        """The host's mount point of the node's /gluster, if that is a separate disk (lab/disk.py)."""
         return self.disk / "brick"
 
     @property
     def vm_record(self) -> Path:
-        """The file that holds the node's kind while it is a virtual machine (lab/vm.py)."""
+        """The file that records the node's VM kind. It exists only for VM nodes (lab/vm.py)."""
         return RUN / f"{self.name}.vm"
 
     @property
@@ -69,13 +69,13 @@ class Node:
 
     @property
     def isolated(self) -> Path:
-        """Exists while the node's cable is unplugged on purpose: a reboot must not plug it in again."""
+        """A marker file that keeps the node's network cable unplugged across reboots."""
         return RUN / f"{self.name}.isolated"
 
 
 SHARE = (
     STATE / "share"
-)  # a folder that all nodes have at /srv/share, as of a file server: a reset leaves it, `down` empties it
+)  # mounted at /srv/share on all nodes, like a file server; survives a reset, deleted by `down`
 
 NODES = (
     Node("nodoha", "10.0.0.133", "02:00:0a:00:00:85"),
@@ -83,29 +83,33 @@ NODES = (
     Node("nodoha3", "10.0.0.135", "02:00:0a:00:00:87"),
 )
 
-# Further machines, off and without a disk until `renew` gives them one: a cluster that grows has use for them.
+# Spare nodes for growing the cluster. They are off and have no disk until `script/lab renew` creates one.
 SPARES = (
     Node("nodoha4", "10.0.0.136", "02:00:0a:00:00:88"),
     Node("nodoha5", "10.0.0.137", "02:00:0a:00:00:89"),
 )
 
-CLOUD = Node("cloud", "10.0.0.2", "02:00:0a:00:00:02")  # Keystone and Neutron, only with `up --cloud`
+CLOUD = Node("cloud", "10.0.0.2", "02:00:0a:00:00:02")  # Keystone and Neutron; needs `up --cloud`
 
 
 @cache
 def has_kvm() -> bool:
-    """Whether VM nodes get hardware virtualisation.
+    """Return True if VM nodes can use hardware virtualisation.
 
-    /dev/kvm alone does not tell: the PVM module provides it without vmx or svm, and cannot boot Debian's kernel.
+    /dev/kvm alone is not enough: the PVM module provides it without the vmx or svm CPU flag, and cannot boot Debian's
+    kernel.
     """
     flags = Path("/proc/cpuinfo").read_text()
     return os.access("/dev/kvm", os.R_OK | os.W_OK) and re.search(r"\b(vmx|svm)\b", flags) is not None
 
 
 def call(*command: str, stdin: str | None = None) -> str:
-    """Run a command to its end and return what it printed; if it fails, its own last words are the error."""
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        words = (done.stderr.strip() or done.stdout.strip() or f"exit code {done.returncode}").splitlines()[-1]
-        raise LabError(f"`{' '.join(command)}` failed: {words}")
-    return done.stdout
+    """Run a command and return its standard output.
+
+    If the command fails, raise LabError with the last line of its output.
+    """
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        last_line = (result.stderr.strip() or result.stdout.strip() or f"exit code {result.returncode}").splitlines()[-1]
+        raise LabError(f"`{' '.join(command)}` failed: {last_line}")
+    return result.stdout

@@ -1,4 +1,4 @@
-"""The lab as a whole: what must be there for it, building it up, taking it down to nothing, and who may do so when."""
+"""The lifecycle of the whole lab: host requirements, locking, start, reset and teardown."""
 
 import contextlib
 import fcntl
@@ -32,39 +32,48 @@ _PROGRAMS = (
 
 
 def require_host() -> None:
-    """Refuse where a program is missing; what this machine's kernel and rights lack, script/can-lab says."""
+    """Raise LabError if a program that the lab needs is not installed.
+
+    script/can-lab checks the kernel features and privileges.
+    """
     missing = [name for name in _PROGRAMS if shutil.which(name, path=f"{os.defpath}:/usr/sbin:/sbin") is None]
     if missing:
         raise LabError(f"not installed: {', '.join(missing)}: run script/setup")
 
 
 @contextlib.contextmanager
-def locked(one: Node | None = None) -> Iterator[None]:
-    """One change at a time: the whole lab's, or one node's beside other nodes'. Whoever comes second waits and says so."""
+def locked(lab_node: Node | None = None) -> Iterator[None]:
+    """Lock the whole lab, or one node, for a change. If it is already locked, print a note and wait.
+
+    Different nodes can be locked at the same time.
+    """
     STATE.mkdir(mode=0o700, parents=True, exist_ok=True)
     with contextlib.ExitStack() as stack:
-        _lock(stack, STATE / "lock", fcntl.LOCK_SH if one else fcntl.LOCK_EX)
-        if one:
-            _lock(stack, STATE / f"lock.{one.name}", fcntl.LOCK_EX)
+        _lock(stack, STATE / "lock", fcntl.LOCK_SH if lab_node else fcntl.LOCK_EX)
+        if lab_node:
+            _lock(stack, STATE / f"lock.{lab_node.name}", fcntl.LOCK_EX)
         yield
 
 
-def _lock(stack: contextlib.ExitStack, path: Path, kind: int) -> None:
+def _lock(stack: contextlib.ExitStack, path: Path, lock_mode: int) -> None:
     file = stack.enter_context(path.open("a"))
     try:
-        fcntl.flock(file, kind | fcntl.LOCK_NB)
+        fcntl.flock(file, lock_mode | fcntl.LOCK_NB)
     except BlockingIOError:
         print("lab: another script/lab is at work on this machine's lab; waiting for it", file=sys.stderr)
-        fcntl.flock(file, kind)
+        fcntl.flock(file, lock_mode)
 
 
 def running() -> str | None:
-    """The suite of the lab that is up, if one is."""
+    """Return the Debian suite of the running lab, or None if the lab is down."""
     return READY.read_text().strip() if READY.exists() and network.exists(HUB) else None
 
 
-def up(suite: str, variant: Variant, vm_kinds: Mapping[str, str], saved: str | None = None) -> None:
-    """Three nodes, reachable, bare or those of a save; or nothing at all, if that fails."""
+def up(suite: str, variant: Variant, vm_kinds: Mapping[str, str], save_name: str | None = None) -> None:
+    """Start a new lab with three reachable nodes, either bare or loaded from a save.
+
+    If that fails, the lab is torn down completely.
+    """
     _check_vm_kinds(vm_kinds, variant)
     _tear_down()
     try:
@@ -74,7 +83,7 @@ def up(suite: str, variant: Variant, vm_kinds: Mapping[str, str], saved: str | N
         access.prepare()
         network.create_hub()
         gateway.start()
-        _boot(suite, variant, saved)
+        _boot(suite, variant, save_name)
         READY.write_text(suite)
     except BaseException:
         down()
@@ -89,21 +98,21 @@ def _check_vm_kinds(vm_kinds: Mapping[str, str], variant: Variant) -> None:
             raise LabError(f"the variant {variant.name} has a second disk, which VM nodes do not support")
 
 
-def reset(suite: str, saved: str | None = None) -> None:
-    """The same lab with bare nodes of the same variant, or with those of a save."""
-    layers.below(suite, chosen())  # what has to be made first is made while the nodes are still there
-    READY.unlink()  # a reset that is killed leaves a lab that `up` builds anew
+def reset(suite: str, save_name: str | None = None) -> None:
+    """Replace the lab's nodes with bare ones of the same variant, or with those of a save."""
+    layers.below(suite, chosen())  # build missing layers while the old nodes still exist
+    READY.unlink()  # if this reset is killed, the next `up` rebuilds the lab
     had_cloud = cloud.up()
     each(node.switch_off)
-    for one in SPARES:
-        node.switch_off(one)
-    for one in (*NODES, *SPARES):
-        one.isolated.unlink(missing_ok=True)
-        loss.undrop(one)
-        node.discard_disk(one)
+    for lab_node in SPARES:
+        node.switch_off(lab_node)
+    for lab_node in (*NODES, *SPARES):
+        lab_node.isolated.unlink(missing_ok=True)
+        loss.undrop(lab_node)
+        node.discard_disk(lab_node)
     access.former_host_keys()
     try:
-        _boot(suite, chosen(), saved)
+        _boot(suite, chosen(), save_name)
         if had_cloud:
             cloud.create()
         READY.write_text(suite)
@@ -113,60 +122,64 @@ def reset(suite: str, saved: str | None = None) -> None:
     node.empty_trash(wait=False)
 
 
-def renew(one: Node, kind: str | None = None) -> None:
-    """Put another machine in the place of a node: bare, with host keys of its own, under the old name and address; or switch a spare one on."""
-    if one not in (*NODES, *SPARES):
-        raise LabError(f"{one.name} is no node of the cluster")
-    vm_kinds = {one.name: kind} if kind else {}
+def renew(lab_node: Node, kind: str | None = None) -> None:
+    """Replace a node with a bare machine, or start a spare node.
+
+    The new machine has the same name and address, but its own host keys.
+    """
+    if lab_node not in (*NODES, *SPARES):
+        raise LabError(f"{lab_node.name} is no node of the cluster")
+    vm_kinds = {lab_node.name: kind} if kind else {}
     _check_vm_kinds(vm_kinds, chosen())
-    node.switch_off(one)
-    one.isolated.unlink(missing_ok=True)
-    node.discard_disk(one)
+    node.switch_off(lab_node)
+    lab_node.isolated.unlink(missing_ok=True)
+    node.discard_disk(lab_node)
     vm.set_kinds(vm_kinds)
-    images = layers.below(str(running()), chosen())[one]
-    access.new_host_key(one)
-    _new_disk(one, images, chosen())
-    node.switch_on(one)
-    node.wait_until_reachable(one, bare=True)
+    images = layers.below(str(running()), chosen())[lab_node]
+    access.new_host_key(lab_node)
+    _new_disk(lab_node, images, chosen())
+    node.switch_on(lab_node)
+    node.wait_until_reachable(lab_node, bare=True)
     node.empty_trash(wait=False)
 
 
-def save(called: str) -> None:
-    """Keep the cluster of the lab that is up, and start it from what was kept.
+def save(save_name: str) -> None:
+    """Save the running lab's cluster, then start it again from the save.
 
-    To the cluster it is a power cut of all nodes at once: after that it is whole in half the time that it takes after a
-    clean stop, for no node waits for one that may know more. What was acknowledged is on the disks either way.
+    The cluster experiences a simultaneous power cut of all nodes. It recovers from that in half the time it needs after
+    a clean stop, because no node waits for another that may have newer data. Acknowledged writes are on disk in both
+    cases.
     """
-    owners = [one.name for one in NODES if one.own_disk.exists() or one.brick.is_mount()]
-    if owners:
-        raise LabError(f"{', '.join(owners)}: a disk of its own is not kept: script/lab reset")
-    off = [one.name for one in NODES if not node.is_on(one)]
-    if off:
-        raise LabError(f"{', '.join(off)} is off: script/lab up")
-    if new := [one.name for one in NODES if access.renewed(one).exists()]:
-        raise LabError(f"{', '.join(new)} has host keys that no save keeps: script/lab reset")
+    with_own_disk = [lab_node.name for lab_node in NODES if lab_node.own_disk.exists() or lab_node.brick.is_mount()]
+    if with_own_disk:
+        raise LabError(f"{', '.join(with_own_disk)}: a disk of its own is not kept: script/lab reset")
+    powered_off = [lab_node.name for lab_node in NODES if not node.is_on(lab_node)]
+    if powered_off:
+        raise LabError(f"{', '.join(powered_off)} is off: script/lab up")
+    if replaced := [lab_node.name for lab_node in NODES if access.renewed(lab_node).exists()]:
+        raise LabError(f"{', '.join(replaced)} has host keys that no save keeps: script/lab reset")
     suite, variant = str(running()), chosen()
-    for one in NODES:
-        if one.vm_kind:  # or the save would lack what is still in the guest's page cache
-            access.answers(one, "sync", timeout=60)
+    for lab_node in NODES:
+        if lab_node.vm_kind:  # otherwise the save would miss data in the guest's page cache
+            access.answers(lab_node, "sync", timeout=60)
     each(node.switch_off)
-    saves.save(called, suite, variant.name)
-    load(called)
+    saves.save(save_name, suite, variant.name)
+    load(save_name)
 
 
-def load(called: str) -> None:
-    """Have the nodes of a save, in the place of those that there are."""
-    saves.check(called)
-    suite, variant = saves.kind(called)
-    vm_kinds = saves.get_vm_kinds(called)
+def load(save_name: str) -> None:
+    """Replace the current nodes with those of a save."""
+    saves.check(save_name)
+    suite, variant = saves.kind(save_name)
+    vm_kinds = saves.get_vm_kinds(save_name)
     if (running(), chosen().name, vm.get_kinds()) != (suite, variant, vm_kinds):
-        up(suite, VARIANTS[variant], vm_kinds, called)
+        up(suite, VARIANTS[variant], vm_kinds, save_name)
     else:
-        reset(suite, called)
+        reset(suite, save_name)
 
 
 def add_cloud() -> None:
-    """Give the lab that is up a cloud; or take the cloud away again, if that fails."""
+    """Add a cloud to the running lab, and remove it again if the setup fails."""
     try:
         cloud.create()
     except BaseException:
@@ -174,63 +187,64 @@ def add_cloud() -> None:
         raise
 
 
-def _boot(suite: str, variant: Variant, saved: str | None) -> None:
-    if saved is None:
+def _boot(suite: str, variant: Variant, save_name: str | None) -> None:
+    if save_name is None:
         images = layers.below(suite, variant)
-        for one in NODES:
-            _new_disk(one, images[one], variant)
+        for lab_node in NODES:
+            _new_disk(lab_node, images[lab_node], variant)
     else:
-        saves.load(saved)
+        saves.load(save_name)
     try:
-        _switch_on(bare=saved is None)
+        _switch_on(bare=save_name is None)
     except LabError as error:
-        if saved is None:
+        if save_name is None:
             raise
-        # To GlusterFS this is a power cut of all nodes. Seldom its daemons then take all processors, and no boot comes to its end.
+        # To GlusterFS, loading a save is a power cut of all nodes. In rare cases its daemons then use all the CPUs, and
+        # no node finishes booting.
         print(f"lab: {error}. All nodes are switched off and on once more", file=sys.stderr)
         each(node.switch_off)
         _switch_on(bare=False)
 
 
 def _switch_on(*, bare: bool) -> None:
-    for one in NODES:
-        node.switch_on(one)
-    each(lambda one: node.wait_until_reachable(one, bare=bare))
+    for lab_node in NODES:
+        node.switch_on(lab_node)
+    each(lambda lab_node: node.wait_until_reachable(lab_node, bare=bare))
 
 
-def _new_disk(one: Node, images: tuple[Path, ...], variant: Variant) -> None:
-    node.new_disk(one, *images)
+def _new_disk(lab_node: Node, images: tuple[Path, ...], variant: Variant) -> None:
+    node.new_disk(lab_node, *images)
     if variant.own_brick:
-        disk.give_brick(one)
+        disk.give_brick(lab_node)
 
 
 def restore() -> None:
-    """Bring back what is off, paused, unplugged or hard to reach in a lab that is up."""
-    for one in NODES:
-        node.resume(one)
-        limits.relax(one)
-        limits.unpin(one)
-        if one.isolated.exists():
-            node.set_cable(one, plugged=True)
+    """Undo power cuts, pauses, unplugged cables, packet loss, memory limits and CPU pinning."""
+    for lab_node in NODES:
+        node.resume(lab_node)
+        limits.relax(lab_node)
+        limits.unpin(lab_node)
+        if lab_node.isolated.exists():
+            node.set_cable(lab_node, plugged=True)
     each(boot)
     if cloud.up():
         cloud.restore()
 
 
-def boot(one: Node) -> None:
-    """Turn the node on, on a network that loses nothing."""
-    loss.undrop(one)
-    if node.is_on(one):
+def boot(lab_node: Node) -> None:
+    """Remove the node's packet loss rules and boot it if it is off."""
+    loss.undrop(lab_node)
+    if node.is_on(lab_node):
         return
-    Group(one.name).kill()
-    node.switch_on(one)
-    wait(lambda: node.is_on(one), 5, f"{one.name} does not start: see {one.console}")
-    if not one.isolated.exists():
-        node.wait_until_reachable(one, bare=False)
+    Group(lab_node.name).kill()
+    node.switch_on(lab_node)
+    wait(lambda: node.is_on(lab_node), 5, f"{lab_node.name} does not start: see {lab_node.console}")
+    if not lab_node.isolated.exists():
+        node.wait_until_reachable(lab_node, bare=False)
 
 
 def down() -> None:
-    """Leave nothing of a lab that runs, or of one that was half made: no process, mount, namespace or group."""
+    """Remove all processes, mounts, namespaces and cgroups of a running or half-built lab."""
     _tear_down()
     shutil.rmtree(SHARE, ignore_errors=True)
     node.empty_trash(wait=True)
@@ -239,9 +253,9 @@ def down() -> None:
 def _tear_down() -> None:
     READY.unlink(missing_ok=True)
     Group("").kill()
-    for one in (*NODES, *SPARES, CLOUD):
-        network.unplug(one)
-        node.discard_disk(one)
+    for lab_node in (*NODES, *SPARES, CLOUD):
+        network.unplug(lab_node)
+        node.discard_disk(lab_node)
     network.remove_client()
     for guest in visitor.GUESTS:
         visitor.leave(guest)
@@ -250,7 +264,7 @@ def _tear_down() -> None:
         shutil.rmtree(RUN)
 
 
-def each(act: Callable[[Node], None]) -> None:
+def each(action: Callable[[Node], None]) -> None:
     with ThreadPoolExecutor(len(NODES)) as pool:
-        for done in [pool.submit(act, one) for one in NODES]:
-            done.result()
+        for future in [pool.submit(action, lab_node) for lab_node in NODES]:
+            future.result()

@@ -1,7 +1,8 @@
-"""A node that has little memory left, some of the machine's processors, or a part of one.
+"""Memory and CPU limits for a node.
 
-Of memory, what the node holds already is not counted: the limit is what is left to it, and the kernel's OOM killer chooses there. On a host with
-cgroup v1's controllers (the lab's own groups are v2's) the node's processes join a group there; children follow their parents.
+A memory limit does not count memory that the node already uses. It sets how much remains, and the kernel's OOM killer
+acts within the node. The lab's own cgroups are v2. If the host has the controllers in cgroup v1, the node's processes
+also join a group there, which their children inherit.
 """
 
 import contextlib
@@ -12,53 +13,53 @@ from pathlib import Path
 from lab.group import NAME, Group, hierarchy, mounts
 from lab.layout import LabError, Node
 
-_ROUNDS = 3  # what was born while its parent moved
-_PERIOD = 100_000  # microseconds
-_SIGNS = {"memory": "memory.limit_in_bytes", "cpu": "cpu.cfs_quota_us"}  # by which cgroup v1's hierarchies are known
+_ROUNDS = 3  # later passes catch children that were forked while their parent was being moved
+_PERIOD = 100_000
+_SIGNS = {"memory": "memory.limit_in_bytes", "cpu": "cpu.cfs_quota_us"}  # identify the v1 hierarchies
 
 
 def squeeze(node: Node, megabytes: int) -> None:
-    """Leave the node so many MB."""
-    old = _old_group(node, "memory")
-    if old is None:
+    """Limit the memory that remains for the node to ``megabytes`` MB."""
+    v1_cgroup = _old_group(node, "memory")
+    if v1_cgroup is None:
         _hand_down("memory")
         (Group(node.name).path / "memory.max").write_text(f"{megabytes << 20}")
         return
-    _limit(node, old / "memory.limit_in_bytes", megabytes << 20)
+    _limit(node, v1_cgroup / "memory.limit_in_bytes", megabytes << 20)
 
 
 def relax(node: Node) -> None:
-    """Give the node all of the machine's memory again."""
-    old = _old_group(node, "memory")
-    folder, name, all_of_it = (
-        (Group(node.name).path, "memory.max", "max") if old is None else (old, "memory.limit_in_bytes", "-1")
+    """Remove the node's memory limit."""
+    v1_cgroup = _old_group(node, "memory")
+    folder, file_name, unlimited = (
+        (Group(node.name).path, "memory.max", "max") if v1_cgroup is None else (v1_cgroup, "memory.limit_in_bytes", "-1")
     )
-    if (folder / name).exists():
-        (folder / name).write_text(all_of_it)
+    if (folder / file_name).exists():
+        (folder / file_name).write_text(unlimited)
 
 
 def throttle(node: Node, share: float | None) -> None:
-    """Leave the node this share of one processor; None: all that there are."""
+    """Limit the node to ``share`` of one CPU, or remove the limit if ``share`` is None."""
     quota = round(share * _PERIOD) if share else None
-    old = _old_group(node, "cpu")
-    if old is None:
+    v1_cgroup = _old_group(node, "cpu")
+    if v1_cgroup is None:
         _hand_down("cpu")
         (Group(node.name).path / "cpu.max").write_text(f"{quota or 'max'} {_PERIOD}")
     else:
-        _limit(node, old / "cpu.cfs_quota_us", quota or -1)
+        _limit(node, v1_cgroup / "cpu.cfs_quota_us", quota or -1)
 
 
 def pin(node: Node, processors: Iterable[int]) -> None:
-    """Have the node compute on these of the machine's processors alone."""
+    """Restrict all of the node's threads to the given host CPUs."""
     for _ in range(_ROUNDS):
-        for process in _processes(node):
-            for thread in Path(f"/proc/{process}/task").glob("*"):
+        for pid in _processes(node):
+            for thread in Path(f"/proc/{pid}/task").glob("*"):
                 with contextlib.suppress(OSError):
                     os.sched_setaffinity(int(thread.name), processors)
 
 
 def unpin(node: Node) -> None:
-    """Have the node compute on all of them again."""
+    """Allow the node to run on all host CPUs again."""
     pin(node, range(os.cpu_count() or 1))
 
 
@@ -67,23 +68,23 @@ def _processes(node: Node) -> list[int]:
 
 
 def _old_group(node: Node, controller: str) -> Path | None:
-    """Return the node's group in cgroup v1's hierarchy of that controller; None where v2 has it."""
-    tops = [one for one in mounts("cgroup") if (one / _SIGNS[controller]).exists()]
-    return tops[0] / NAME / node.name if tops else None
+    """Return the node's cgroup v1 directory for a controller, or None if the controller is in v2."""
+    hierarchies = [mount_point for mount_point in mounts("cgroup") if (mount_point / _SIGNS[controller]).exists()]
+    return hierarchies[0] / NAME / node.name if hierarchies else None
 
 
 def _limit(node: Node, file: Path, value: int) -> None:
-    """Set a limit of a group of cgroup v1, and move the node's processes into that."""
+    """Write a limit to a cgroup v1 control file and move the node's processes into that cgroup."""
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text(str(value))
     for _ in range(_ROUNDS):
-        for process in _processes(node):
-            with contextlib.suppress(OSError):  # it has ended, or is the kernel's
-                file.with_name("cgroup.procs").write_text(str(process))
+        for pid in _processes(node):
+            with contextlib.suppress(OSError):  # the process has exited or is a kernel thread
+                file.with_name("cgroup.procs").write_text(str(pid))
 
 
 def _hand_down(controller: str) -> None:
-    """Let a controller reach the nodes' groups."""
+    """Enable a cgroup v2 controller for the nodes' cgroups."""
     for folder in (hierarchy(), Group("").path):
         if controller not in (folder / "cgroup.controllers").read_text().split():
             raise LabError(f"no {controller} controller in {folder}: this machine cannot limit a node's {controller}")

@@ -1,7 +1,8 @@
-"""Packets that get lost on the bridge, in one direction: what a broken switch port, a bad route or a full link does.
+"""One-way packet loss on the bridge, as caused by a broken switch port, bad route or full link.
 
-The rules lie in the hub and match the bridge's ports, which bear the nodes' names: a node neither sees nor undoes them.
-The kernel keeps the list; each rule's comment says whom it concerns.
+The nftables rules are in the hub namespace and match the bridge ports, which are named after the nodes. A node can
+neither see nor remove them. The kernel holds the only list of rules, and each rule's comment names its source and
+target.
 """
 
 import json
@@ -24,7 +25,11 @@ table bridge {_TABLE[1]} {{
 
 @dataclass(frozen=True)
 class Loss:
-    """Which packets get lost; ``ALL`` is every port of the bridge, the visitors' included."""
+    """A rule that drops ``percent`` of the packets from node ``source`` to node ``target``.
+
+    ``ALL_NODES`` stands for every bridge port, including those of the test clients. If ``port`` is set, only UDP
+    packets to that port are dropped.
+    """
 
     source: str
     target: str
@@ -33,37 +38,37 @@ class Loss:
 
     @property
     def match(self) -> str:
-        """The rule in nft's words."""
-        words = [
+        """The rule in nft syntax."""
+        conditions = [
             f'iifname "{self.source}"' if self.source != ALL else "",
             f'oifname "{self.target}"' if self.target != ALL else "",
             f"udp dport {self.port}" if self.port else "",
             f"numgen random mod 100 < {self.percent}" if self.percent < EVERY else "",
         ]
-        return " ".join([*filter(None, words), "drop", f'comment "{self.source} {self.target}"'])
+        return " ".join([*filter(None, conditions), "drop", f'comment "{self.source} {self.target}"'])
 
 
 def drop(loss: Loss) -> None:
-    """Lose such packets from now on."""
+    """Start dropping the packets that match the rule."""
     rule = f"add rule {' '.join(_TABLE)} forward {loss.match}\n"
     call(*inside("nft", "-f", "-"), stdin=f"{_CHAIN}{rule}")
 
 
-def handles(listing: str, name: str) -> list[int]:
-    """Return the handles of the rules in nft's JSON that concern the node."""
-    rules = [one["rule"] for one in json.loads(listing)["nftables"] if "rule" in one]
-    return [rule["handle"] for rule in rules if name in rule.get("comment", "").split()]
+def handles(listing: str, node_name: str) -> list[int]:
+    """Return the handles of the rules in nft's JSON listing that name the node."""
+    rules = [entry["rule"] for entry in json.loads(listing)["nftables"] if "rule" in entry]
+    return [rule["handle"] for rule in rules if node_name in rule.get("comment", "").split()]
 
 
 def undrop(node: Node) -> None:
-    """Lose no more packets from or to the node."""
+    """Stop dropping packets from or to the node."""
     listing = _listing()
     for handle in handles(listing, node.name) if listing else ():
         call(*inside("nft", "delete", "rule", *_TABLE, "forward", "handle", str(handle)))
 
 
 def concerns(node: Node) -> bool:
-    """Whether packets from or to the node get lost."""
+    """Return True if a rule drops packets from or to the node."""
     listing = _listing()
     return bool(listing and handles(listing, node.name))
 

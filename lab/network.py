@@ -1,6 +1,6 @@
-"""The lab's network: a bridge in a namespace of its own, and one cable from it to each node.
+"""The lab's network: a bridge in its own namespace, the hub, with one link to each node.
 
-Nothing of it exists in the host's namespace, and the hub has no default route: no packet can leave.
+No part of it is in the host's namespace. The hub has no default route, so no packet can leave the lab.
 """
 
 from pathlib import Path
@@ -9,10 +9,10 @@ from lab.layout import CLOUD, DOMAIN, FLOATING_IP, GATEWAY, HUB, NODES, SPARES, 
 from lab.patience import wait
 
 BRIDGE = "hub"
-CLIENT = "client"  # the namespace of somebody outside, in the floating IPs' network
+CLIENT = "client"  # namespace of an external client in the floating IP network
 OUTSIDE = "172.22.0.0/16"
 _ROUTER, _CLIENT_ADDRESS = "172.22.0.1", "172.22.0.10"
-_FILES = Path("/etc/netns") / HUB  # `ip netns exec` lays these over /etc for the command it runs
+_FILES = Path("/etc/netns") / HUB  # `ip netns exec` mounts these files over those in /etc
 
 
 def exists(namespace: str) -> bool:
@@ -20,12 +20,12 @@ def exists(namespace: str) -> bool:
 
 
 def has_cable(name: str) -> bool:
-    """Whether the hub has a link of that name: a container's veth or a VM's tap."""
+    """Return True if the hub has a link with this name: a container's veth or a VM's tap device."""
     return exists(HUB) and name in call("ip", "-n", HUB, "-brief", "link", "show").replace("@", " ").split()
 
 
 def inside(*command: str) -> list[str]:
-    """The command line that runs COMMAND inside the lab's namespace."""
+    """Return a command line that runs ``command`` in the hub's network namespace."""
     return ["ip", "netns", "exec", HUB, *command]
 
 
@@ -35,9 +35,9 @@ def create_hub() -> None:
     call("ip", "-n", HUB, "link", "add", BRIDGE, "address", "02:00:0a:00:00:01", "type", "bridge", "forward_delay", "0")
     call("ip", "-n", HUB, "address", "add", f"{GATEWAY}/24", "dev", BRIDGE)
     call("ip", "-n", HUB, "link", "set", BRIDGE, "up")
-    names = [f"{node.address} {node.name}.{DOMAIN} {node.name}" for node in (*NODES, *SPARES, CLOUD)]
+    hosts_lines = [f"{node.address} {node.name}.{DOMAIN} {node.name}" for node in (*NODES, *SPARES, CLOUD)]
     _FILES.mkdir(parents=True, exist_ok=True)
-    (_FILES / "hosts").write_text("\n".join([Path("/etc/hosts").read_text().rstrip(), *names, ""]))
+    (_FILES / "hosts").write_text("\n".join([Path("/etc/hosts").read_text().rstrip(), *hosts_lines, ""]))
     (_FILES / "resolv.conf").write_text("# no name server: names come from /etc/hosts\n")
 
 
@@ -51,7 +51,10 @@ def remove_hub() -> None:
 
 
 def plug(node: Node) -> None:
-    """Give a node that is off a new, clean network: like a machine's, it forgets addresses and sockets with the power."""
+    """Create a fresh network link for a node that is off.
+
+    Like a real machine, the node loses its addresses and sockets when it loses power.
+    """
     unplug(node)
     if node.vm_kind:
         call("ip", "-n", HUB, "tuntap", "add", "dev", node.name, "mode", "tap")
@@ -66,21 +69,25 @@ def _create_namespace(node: Node) -> None:
     """Create a container's network namespace, with its address and a veth pair to the hub."""
     call("ip", "netns", "add", node.name)
     call("ip", "-n", node.name, "link", "set", "lo", "up")
-    cable = ["type", "veth", "peer", "name", "eth0", "address", node.mac, "netns", node.name]
-    call("ip", "-n", HUB, "link", "add", node.name, *cable)
+    veth_arguments = ["type", "veth", "peer", "name", "eth0", "address", node.mac, "netns", node.name]
+    call("ip", "-n", HUB, "link", "add", node.name, *veth_arguments)
     call("ip", "-n", node.name, "address", "add", f"{node.address}/24", "broadcast", "+", "dev", "eth0")
     call("ip", "-n", node.name, "link", "set", "eth0", "up")
-    # As a router's DNAT would: clients outside are answered through the gateway. No default route: no packet can leave.
+    # External clients are answered through the gateway, as behind a router's DNAT. There is no default route, so no
+    # packet can leave the lab.
     call("ip", "-n", node.name, "route", "add", OUTSIDE, "via", GATEWAY)
 
 
 def unplug(node: Node) -> None:
-    """Remove a node's cable and namespace."""
+    """Remove a node's network link and namespace."""
     detach(node.name)
 
 
 def detach(name: str) -> None:
-    """Remove the cable and the namespace of that name. The cable goes first: deleting a namespace takes its links only later."""
+    """Remove the hub link and the network namespace with this name.
+
+    The link is deleted first, because the kernel removes a deleted namespace's links only after a delay.
+    """
     if has_cable(name):
         call("ip", "-n", HUB, "link", "delete", name)
     if exists(name):
@@ -106,7 +113,7 @@ table ip webha-lab {{
 
 
 def create_client() -> None:
-    """A client outside, and in the hub what a Neutron router does for an associated floating IP."""
+    """Create the external client, and NAT rules that imitate a Neutron router with a floating IP."""
     remove_client()
     call("ip", "netns", "add", CLIENT)
     call("ip", "-n", CLIENT, "link", "set", "lo", "up")
@@ -132,13 +139,16 @@ def cable_down(node: Node) -> None:
 
 
 def cable_up(node: Node) -> None:
-    """Plug in, and wait until packets pass: the kernel takes up to a second to notice a carrier."""
+    """Bring the node's link up and wait until packets pass.
+
+    The kernel takes up to a second to notice the carrier.
+    """
     call("ip", "-n", HUB, "link", "set", node.name, "up")
-    if node.vm_kind:  # the other end is the guest's (vm.set_carrier)
+    if node.vm_kind:  # the other end belongs to the guest (see vm.set_carrier)
         return
     ends = ((HUB, node.name), (node.name, "eth0"))
     wait(
-        lambda: all("state UP" in call("ip", "-n", where, "-o", "link", "show", link) for where, link in ends),
+        lambda: all("state UP" in call("ip", "-n", namespace, "-o", "link", "show", link) for namespace, link in ends),
         5,
         f"{node.name} is plugged in but its link stays down (in the node: ip link show eth0)",
         pause=0.02,

@@ -1,4 +1,4 @@
-"""One node: its disk (an overlay over the base image), its power, and what an outsider sees of it."""
+"""Control of a single node: its disk (an overlay on the base image), power and network cable."""
 
 import os
 import shutil
@@ -25,7 +25,7 @@ ff02::2 ip6-allrouters
 
 
 def new_disk(node: Node, *images: Path) -> None:
-    """A bare disk: the image (several: the uppermost first), and what tells this machine from the others."""
+    """Create a bare disk from ``images`` (uppermost first) and write the node's identity to it."""
     if node.vm_kind:
         with vm.create_disk(node, images):
             _write_identity(node)
@@ -36,8 +36,8 @@ def new_disk(node: Node, *images: Path) -> None:
 
 
 def _write_identity(node: Node) -> None:
-    """Write the machine's id, name and keys to its mounted disk."""
-    # Without a machine-id of its own systemd takes the boot for the first one and enables every unit by preset.
+    """Write the machine ID, host name and SSH keys to the node's mounted disk."""
+    # Without a machine-id, systemd treats the boot as a first boot and enables all units according to the presets.
     (node.root / "etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
     if node.vm_kind == "cloud":
         vm.write_cloud_seed(node)
@@ -49,49 +49,52 @@ def _write_identity(node: Node) -> None:
         target = node.root / f"etc/ssh/ssh_host_ed25519_key{source.suffix}"
         shutil.copyfile(source, target)
         target.chmod(0o644 if source.suffix else 0o600)
-    for home in (node.root / "root", node.root / "home/debian"):
-        authorized = home / ".ssh/authorized_keys"
-        authorized.parent.mkdir(mode=0o700, exist_ok=True)
-        shutil.copyfile(access.KEY.with_suffix(".pub"), authorized)
-        owner = home.stat()
-        for path in (authorized.parent, authorized):
+    for home_dir in (node.root / "root", node.root / "home/debian"):
+        authorized_keys = home_dir / ".ssh/authorized_keys"
+        authorized_keys.parent.mkdir(mode=0o700, exist_ok=True)
+        shutil.copyfile(access.KEY.with_suffix(".pub"), authorized_keys)
+        owner = home_dir.stat()
+        for path in (authorized_keys.parent, authorized_keys):
             os.chown(path, owner.st_uid, owner.st_gid)
 
 
 def make_folders(node: Node) -> None:
-    """Make room for a disk: what the node writes, and where all of it is mounted."""
+    """Create the upper, work and root directories for the node's overlay file system."""
     for layer in ("upper", "work", "root"):
         (node.disk / layer).mkdir(parents=True)
 
 
 def mount_images(node: Node, images: Iterable[Path], writable: Path | None = None) -> None:
-    """Mount the node's root: the images, the uppermost first, below what it writes (to WRITABLE, or its own folder)."""
+    """Mount the node's root file system as an overlay on ``images`` (uppermost first).
+
+    The writable layer is stored in ``writable``, by default in the node's own directory.
+    """
     folder = writable or node.disk
-    layers = f"lowerdir={':'.join(map(str, images))},upperdir={folder}/upper,workdir={folder}/work"
-    call("mount", "-t", "overlay", "-o", layers, "webha-lab", str(node.root))
+    options = f"lowerdir={':'.join(map(str, images))},upperdir={folder}/upper,workdir={folder}/work"
+    call("mount", "-t", "overlay", "-o", options, "webha-lab", str(node.root))
 
 
 def images(node: Node) -> tuple[Path, ...]:
-    """Return what lies below the node's own disk, as its mount has it, the uppermost first."""
+    """Return the read-only layers of the node's mounted overlay, uppermost first."""
     for line in Path("/proc/self/mounts").read_text().splitlines():
-        _, where, _, options, *_ = line.split()
-        if where == str(node.root):
-            lower = next(one for one in options.split(",") if one.startswith("lowerdir="))
+        _, mount_point, _, options, *_ = line.split()
+        if mount_point == str(node.root):
+            lower = next(option for option in options.split(",") if option.startswith("lowerdir="))
             return tuple(map(Path, lower.removeprefix("lowerdir=").split(":")))
     raise LabError(f"{node.root} is not mounted")
 
 
 def discard_disk(node: Node) -> None:
-    """Take the disk of a node that is off out of use; `empty_trash` deletes it when there is time for it."""
+    """Unmount the disk of a powered-off node and move it to the trash for :func:`empty_trash`."""
     mounts = {line.split()[1] for line in Path("/proc/self/mounts").read_text().splitlines()}
-    nspawn = [f"/run/systemd/nspawn/{kind}/{node.name}" for kind in ("unix-export", "propagate")]
+    nspawn_dirs = [f"/run/systemd/nspawn/{kind}/{node.name}" for kind in ("unix-export", "propagate")]
     if str(node.root) in mounts:
-        at = node.root.stat()
-        Path(f"/run/systemd/nspawn/locks/inode-{at.st_dev}:{at.st_ino}").unlink(missing_ok=True)
-    for mount in (str(node.root), str(node.own_disk), str(node.brick), *nspawn):
+        root_stat = node.root.stat()
+        Path(f"/run/systemd/nspawn/locks/inode-{root_stat.st_dev}:{root_stat.st_ino}").unlink(missing_ok=True)
+    for mount in (str(node.root), str(node.own_disk), str(node.brick), *nspawn_dirs):
         if mount in mounts:
             call("umount", mount)
-    for leftover in map(Path, nspawn):
+    for leftover in map(Path, nspawn_dirs):
         if leftover.exists():
             leftover.rmdir()
     if node.disk.exists():
@@ -101,10 +104,13 @@ def discard_disk(node: Node) -> None:
 
 
 def empty_trash(*, wait: bool) -> None:
-    """Delete discarded disks, 10 s for a deployed node's: in the background unless nothing may stay running."""
+    """Delete the discarded disks, in the background unless ``wait`` is set.
+
+    Deleting the disk of a deployed node takes about 10 s.
+    """
     disks = [str(disk) for disk in (STATE / "trash").glob("*")]
     if disks and wait:
-        with ThreadPoolExecutor(len(disks)) as pool:  # each rm waits for the disk most of the time
+        with ThreadPoolExecutor(len(disks)) as pool:  # each rm spends most of its time waiting for I/O
             list(pool.map(lambda disk: call("rm", "-rf", disk), disks))
     elif disks:
         Group("trash").start("nice", "-n", "19", "rm", "-rf", *disks, log=RUN / "trash.log")
@@ -115,39 +121,42 @@ def is_on(node: Node) -> bool:
 
 
 def machine(node: Node) -> Group:
-    """The group of all that runs inside the node; the keeper, its power supply, is outside of it."""
+    """Return the cgroup of all processes inside the node, which excludes its supervisor."""
     return Group(f"{node.name}/machine")
 
 
 def switch_on(node: Node) -> None:
-    """Start the keeper, which boots the node and boots it again when it reboots (lab/keeper.py)."""
+    """Start the supervisor process, which boots the node and handles its reboots (lab/keeper.py)."""
     if node.vm_kind:
         vm.start_dhcp_server()
-    keeper = [sys.executable, "-P", "-m", "lab.keeper", node.name]
-    Group(f"{node.name}/keeper").start(*keeper, log=node.console)
+    keeper_command = [sys.executable, "-P", "-m", "lab.keeper", node.name]
+    Group(f"{node.name}/keeper").start(*keeper_command, log=node.console)
 
 
 def wait_until_reachable(node: Node, *, bare: bool) -> None:
-    """Wait until an ordinary user may log in, which /run/nologin refuses until the boot is over.
+    """Wait until the node accepts logins from ordinary users, which /run/nologin blocks during boot.
 
-    Root asks: who is refused is shut out for 15 s by OpenSSH 10 (sshd_config(5), PerSourcePenalties).
-
-    A BARE node is also waited for until all its units are up; one that carries the stack may not get there by itself.
+    The check logs in as root, because OpenSSH 10 blocks a refused client for 15 s (sshd_config(5), PerSourcePenalties).
+    With ``bare``, also wait until all units have started. A deployed node may not reach that state on its own.
     """
-    patience = patient(60, node)
-    deadline = time.monotonic() + patience
+    timeout = patient(60, node)
+    deadline = time.monotonic() + timeout
     while not access.answers(node, "test ! -e /run/nologin"):
         if not is_on(node):
             raise LabError(f"{node.name} went off while booting: see {node.console}")
         if time.monotonic() > deadline:
-            raise LabError(f"{node.name} is on but gives no ssh login after {patience:.0f} s: see {node.console}")
+            raise LabError(f"{node.name} is on but gives no ssh login after {timeout:.0f} s: see {node.console}")
         time.sleep(2 if node.vm_kind else 0.1)  # each login attempt slows an emulated boot
     if bare:
         access.answers(node, "systemctl is-system-running --wait", timeout=30)
 
 
 def switch_off(node: Node) -> None:
-    """A power cut. The cable goes first: a kernel that still could would close its connections, and peers would know."""
+    """Cut the node's power.
+
+    The link goes down first. Otherwise the kernel would close the node's connections, and its peers would notice at
+    once.
+    """
     if network.has_cable(node.name):
         network.cable_down(node)
     access.let_go(node)
@@ -156,7 +165,7 @@ def switch_off(node: Node) -> None:
 
 
 def set_cable(node: Node, *, plugged: bool) -> None:
-    """Plug or unplug the node's cable. It stays so through reboots."""
+    """Plug in or unplug the node's network cable. The state persists across reboots."""
     if plugged:
         node.isolated.unlink(missing_ok=True)
     else:
@@ -168,12 +177,15 @@ def set_cable(node: Node, *, plugged: bool) -> None:
 
 
 def pause(node: Node) -> None:
-    """Freeze every process at once, as a hypervisor does that stops or moves a virtual machine. Its network stays."""
+    """Freeze all of the node's processes, as a hypervisor does when it pauses or migrates a VM.
+
+    The network link stays up.
+    """
     machine(node).freeze()
 
 
 def resume(node: Node) -> None:
-    """Let it go on where it was."""
+    """Resume a paused node."""
     machine(node).thaw()
-    if node.vm_kind:  # the cable may have changed meanwhile
+    if node.vm_kind:  # the cable may have been plugged in or unplugged during the pause
         vm.set_carrier(node, up=not node.isolated.exists())

@@ -1,4 +1,7 @@
-"""How much slower this machine is than the usual one of the project: every time-out of lab and tests is multiplied by it."""
+"""Scaling of all lab and test timeouts to the speed of this machine.
+
+Speed is measured relative to the project's reference machine, which has two cores of an AMD EPYC.
+"""
 
 import os
 import time
@@ -7,65 +10,74 @@ from functools import cache
 
 from lab.layout import NODES, SPARES, LabError, Node, has_kvm
 
-# Rounds that Debian 12's Python makes in a quarter of a second on each processor of the usual machine, two cores of an AMD EPYC.
+# On the reference machine, Debian 12's Python runs this many loop iterations per CPU in a quarter of a second.
 _WORK = 3_000_000
 _USUAL = 0.25
 _STARVED = 2.0
-# How many times longer than a container a VM node takes: it boots a kernel, and may be emulated.
+# Slowdown of a VM node compared with a container. A VM boots its own kernel and may be emulated.
 _KVM, _EMULATED = 2.0, 10.0
 
 
 @cache
 def slowness() -> float:
-    """Return how many times as long as the usual machine this one takes now: 4 where it has a quarter left, 0.5 on one twice as fast."""
+    """Return this machine's current slowdown relative to the reference machine.
+
+    For example, 4 means a quarter of the reference speed, and 0.5 means twice the speed.
+    """
     seconds = _measured()
-    if seconds > _USUAL:  # it may have been busy for a moment only
+    if seconds > _USUAL:  # measure again, in case the machine was only briefly busy
         seconds = min(seconds, _measured())
     return round(seconds / _USUAL, 1)
 
 
 def factor() -> float:
-    """Return what time-outs are multiplied by: WEBHA_PATIENCE, or the slowness; never less than 1 by that."""
-    given = os.environ.get("WEBHA_PATIENCE")
-    return float(given) if given else max(1.0, slowness())
+    """Return the multiplier for timeouts: WEBHA_PATIENCE if set, else the slowdown but at least 1."""
+    override = os.environ.get("WEBHA_PATIENCE")
+    return float(override) if override else max(1.0, slowness())
 
 
 def starved() -> bool:
-    """Whether the machine is so slow that the lab alone keeps all of its processors busy."""
+    """Return True if the machine is so slow that the lab alone keeps all its CPUs busy."""
     return factor() >= _STARVED
 
 
 def patient(seconds: float, node: Node | None = None) -> float:
-    """Return the timeout for this machine and this node; without a node, for the lab's slowest one."""
+    """Return ``seconds`` scaled for this machine and for ``node``, by default the slowest node."""
     if any(candidate.vm_kind for candidate in ([node] if node else (*NODES, *SPARES))):
         seconds *= _KVM if has_kvm() else _EMULATED
     return seconds * factor()
 
 
-def wait(condition: Callable[[], bool], seconds: float, complaint: str, pause: float = 0.05) -> None:
-    """Wait until it is so; raise a LabError with the complaint if that takes longer than so many seconds of the usual machine."""
+def wait(condition: Callable[[], bool], seconds: float, error_message: str, pause: float = 0.05) -> None:
+    """Poll until ``condition`` returns True, or raise LabError with ``error_message`` on timeout.
+
+    ``seconds`` is the timeout on the reference machine. It is scaled with :func:`scale_timeout`.
+    """
     deadline = time.monotonic() + patient(seconds)
     while not condition():
         if time.monotonic() > deadline:
-            raise LabError(complaint)
+            raise LabError(error_message)
         time.sleep(pause)
 
 
 def _measured() -> float:
-    """Return how long a fixed piece of work takes on all processors at once: neighbours and quotas count."""
-    begin = time.monotonic()
-    workers = []
+    """Return the seconds that a fixed workload takes when it runs on all CPUs at once.
+
+    The result reflects both competing load and CPU quotas.
+    """
+    start_time = time.monotonic()
+    worker_pids = []
     for _ in range(os.cpu_count() or 1):
-        worker = os.fork()
-        if not worker:
-            left = _WORK
-            while left:
-                left -= 1
+        pid = os.fork()
+        if not pid:
+            remaining = _WORK
+            while remaining:
+                remaining -= 1
             os._exit(0)
-        workers.append(worker)
-    for worker in workers:
-        os.waitpid(worker, 0)
-    return time.monotonic() - begin
+        worker_pids.append(pid)
+    for pid in worker_pids:
+        os.waitpid(pid, 0)
+    return time.monotonic() - start_time
 
 
 if __name__ == "__main__":

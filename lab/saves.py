@@ -1,9 +1,11 @@
-"""Deployed clusters that are kept, and come back by a boot in place of a deploy.
+"""Saved copies of deployed clusters, which are restored by booting instead of deploying again.
 
-What the nodes wrote to their disks becomes a layer over their images, as a variant's is (lab/layers.py). The database and
-the brick are copied instead: they are changed in place, and a file of an overlay's lower layer loses its hard links when
-it is changed, by which Gluster finds files. To the cluster it is a power cut of all nodes at once and their
-return: disks, names, addresses, machine-ids and host keys are the same, and the clock is the host's, which goes on.
+Each node's writable layer becomes a read-only layer on top of its images, like a variant's layer (lab/layers.py). The
+database and the brick are copied instead, because they are modified in place. A file in an overlay's lower layer loses
+its hard links when it is modified, and Gluster finds files through hard links.
+
+The cluster experiences a simultaneous power cut and restart of all nodes. Disks, names, addresses, machine IDs and host
+keys stay the same. The clock is the host's and keeps running.
 """
 
 import filecmp
@@ -18,140 +20,146 @@ from lab import node, vm
 from lab.layout import NODES, STATE, LabError, Node, call
 
 SAVES = STATE / "saves"
-KEPT = 2  # the newest ones
+KEPT = 2  # older saves are deleted
 ROOT = Path(__file__).parents[1]
 SECRETS = ROOT / "secrets"
-IN_PLACE = ("var/lib/mysql", "gluster")  # what is changed in place, or has hard links
+IN_PLACE = ("var/lib/mysql", "gluster")  # modified in place, or contain hard links
 _RECORD, _PARTIAL = "save.json", ".partial"
 _DECIDES = ("src", "tasks", "templates", "group_data", "inventory.py", "deploy.py", "config.py")
 
 
 def name(suite: str, variant: str) -> str:
-    """Return what a cluster is called that this checkout deploys on such nodes."""
+    """Return the default save name, derived from the node type and a hash of the deploy's inputs."""
     digest = hashlib.sha256()
-    for top in _DECIDES:
-        found = [ROOT / top, *sorted((ROOT / top).rglob("*"))]
-        for path in (one for one in found if one.is_file() and one.suffix != ".pyc"):
+    for input_path in _DECIDES:
+        candidates = [ROOT / input_path, *sorted((ROOT / input_path).rglob("*"))]
+        for path in (candidate for candidate in candidates if candidate.is_file() and candidate.suffix != ".pyc"):
             digest.update(f"{path.relative_to(ROOT)} {hashlib.sha256(path.read_bytes()).hexdigest()}\n".encode())
     archive = os.environ.get("WEBHA_DRUPAL_ARCHIVE")
     digest.update(Path(archive).read_bytes() if archive else b"")
-    vms = "".join(f"-{name}={kind}" for name, kind in vm.get_kinds().items())
+    vms = "".join(f"-{compute_save_name}={kind}" for compute_save_name, kind in vm.get_kinds().items())
     return f"{suite}-{variant}{vms}-{digest.hexdigest()[:12]}"
 
 
-def save(called: str, suite: str, variant: str) -> None:
-    """Keep the disks of nodes that are off, and the secrets of this checkout; the oldest saves go."""
-    partial = SAVES / f"{called}{_PARTIAL}"
+def save(save_name: str, suite: str, variant: str) -> None:
+    """Save the disks of the powered-off nodes and this checkout's secrets; delete the oldest saves."""
+    partial = SAVES / f"{save_name}{_PARTIAL}"
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
-    protected = {one.name: _protected(one.disk / "upper") for one in NODES}
-    below = {one.name: _keep(one, partial / one.name) for one in NODES}
+    immutable_paths = {lab_node.name: _protected(lab_node.disk / "upper") for lab_node in NODES}
+    lower_images = {lab_node.name: _keep(lab_node, partial / lab_node.name) for lab_node in NODES}
     if SECRETS.is_dir():
         shutil.copytree(SECRETS, partial / "secrets")
         (partial / "secrets").chmod(0o700)
-    known = {"suite": suite, "variant": variant, "images": below, "protected": protected, "vms": vm.get_kinds()}
-    (partial / _RECORD).write_text(json.dumps(known))
-    shutil.rmtree(SAVES / called, ignore_errors=True)
-    partial.rename(SAVES / called)
-    for old in listed()[KEPT:]:
-        shutil.rmtree(SAVES / old)
+    record = {"suite": suite, "variant": variant, "images": lower_images, "protected": immutable_paths, "vms": vm.get_kinds()}
+    (partial / _RECORD).write_text(json.dumps(record))
+    shutil.rmtree(SAVES / save_name, ignore_errors=True)
+    partial.rename(SAVES / save_name)
+    for old_name in listed()[KEPT:]:
+        shutil.rmtree(SAVES / old_name)
 
 
-def _keep(one: Node, folder: Path) -> list[str]:
-    """Copy what is changed in place, keep the rest of what the node wrote as a layer; return the images below it."""
+def _keep(lab_node: Node, folder: Path) -> list[str]:
+    """Save one node's disk in ``folder`` and return the paths of the images it is based on.
+
+    Directories that are modified in place are copied. The rest of the node's writable layer is kept as a layer.
+    """
     (folder / "data").mkdir(parents=True)
-    if one.vm_kind:
-        one.vm_disk.rename(folder / one.vm_disk.name)
+    if lab_node.vm_kind:
+        lab_node.vm_disk.rename(folder / lab_node.vm_disk.name)
         return []
-    there = [path for path in IN_PLACE if (one.root / path).is_dir()]
-    if there:
-        copied = ["cp", "-a", "--sparse=always", "--parents", *there, str(folder / "data")]
-        call("env", f"--chdir={one.root}", *copied)
-    for path in there:  # nothing of the layers below shows through
+    existing_dirs = [path for path in IN_PLACE if (lab_node.root / path).is_dir()]
+    if existing_dirs:
+        copy_command = ["cp", "-a", "--sparse=always", "--parents", *existing_dirs, str(folder / "data")]
+        call("env", f"--chdir={lab_node.root}", *copy_command)
+    for path in existing_dirs:  # opaque directories hide the contents of the lower layers
         os.setxattr(folder / "data" / path, "trusted.overlay.opaque", b"y")
-    below = node.images(one)
-    call("umount", str(one.root))
-    (one.disk / "upper").rename(folder / "layer-0")
-    for path in there:
+    lower_images = node.images(lab_node)
+    call("umount", str(lab_node.root))
+    (lab_node.disk / "upper").rename(folder / "layer-0")
+    for path in existing_dirs:
         shutil.rmtree(folder / "layer-0" / path, ignore_errors=True)
-    # Layers of the save that this cluster came from: nobody writes to them, so a second name is enough.
-    of_a_save = [image for image in below if image.is_relative_to(SAVES)]
-    for number, image in enumerate(of_a_save, 1):
+    # Layers from the save that this cluster was loaded from are never modified, so hard links are enough.
+    saved_layers = [image for image in lower_images if image.is_relative_to(SAVES)]
+    for number, image in enumerate(saved_layers, 1):
         call("cp", "-al", str(image), str(folder / f"layer-{number}"))
-    return [str(image) for image in below if image not in of_a_save]
+    return [str(image) for image in lower_images if image not in saved_layers]
 
 
 def _protected(upper: Path) -> list[str]:
-    """Return what is immutable: an overlay keeps that beside the file, and asks its uppermost layer alone."""
-    found = []
+    """Return the paths in an overlay's upper layer that are marked immutable.
+
+    overlayfs stores this flag in an extended attribute, and honours it only in the uppermost layer.
+    """
+    immutable_paths = []
     for folder, folders, files in os.walk(upper):
         for name in (*folders, *files):
             path = Path(folder, name)
             if "trusted.overlay.protattr" in os.listxattr(path, follow_symlinks=False):
-                found.append(str(path.relative_to(upper)))
-    return found
+                immutable_paths.append(str(path.relative_to(upper)))
+    return immutable_paths
 
 
-def load(called: str) -> None:
-    """Give nodes that are off and have no disk those of the save, and the checkout its secrets."""
-    known = _record(called)
-    give_back_secrets(called)
-    for one in NODES:
-        kept = SAVES / called / one.name
-        if one.vm_kind:
-            vm.copy_disk(kept / one.vm_disk.name, one)
+def load(save_name: str) -> None:
+    """Restore the disks and secrets of a save. The nodes must be off and have no disks."""
+    record = _record(save_name)
+    give_back_secrets(save_name)
+    for lab_node in NODES:
+        saved_dir = SAVES / save_name / lab_node.name
+        if lab_node.vm_kind:
+            vm.copy_disk(saved_dir / lab_node.vm_disk.name, lab_node)
             continue
-        node.make_folders(one)
-        call("cp", "-a", "--sparse=always", f"{kept}/data/.", str(one.disk / "upper"))
-        node.mount_images(one, [*sorted(kept.glob("layer-*")), *map(Path, known["images"][one.name])])
-        for path in known["protected"][one.name]:
-            call("chattr", "+i", str(one.root / path))
+        node.make_folders(lab_node)
+        call("cp", "-a", "--sparse=always", f"{saved_dir}/data/.", str(lab_node.disk / "upper"))
+        node.mount_images(lab_node, [*sorted(saved_dir.glob("layer-*")), *map(Path, record["images"][lab_node.name])])
+        for path in record["protected"][lab_node.name]:
+            call("chattr", "+i", str(lab_node.root / path))
 
 
-def kind(called: str) -> tuple[str, str]:
+def kind(save_name: str) -> tuple[str, str]:
     """Return the save's suite and variant."""
-    known = _record(called)
-    return known["suite"], known["variant"]
+    record = _record(save_name)
+    return record["suite"], record["variant"]
 
 
-def get_vm_kinds(called: str) -> dict[str, str]:
+def get_vm_kinds(save_name: str) -> dict[str, str]:
     """Return the kind of each VM node in the save."""
-    return dict(_record(called).get("vms", {}))
+    return dict(_record(save_name).get("vms", {}))
 
 
-def check(called: str) -> None:
-    """Refuse a save that cannot be loaded here, before anything of the lab that runs is touched."""
-    known = _record(called)
-    gone = [image for images in known["images"].values() for image in images if not Path(image).is_dir()]
-    if gone:
-        raise LabError(f"the save {called} stands on {gone[0]}, which is gone: deploy and save anew")
-    if SECRETS.is_dir() and any(SECRETS.iterdir()) and not _same_secrets(called):
-        raise LabError(f"{SECRETS} is another cluster's: move it away first, the save {called} brings its own")
+def check(save_name: str) -> None:
+    """Raise LabError if the save cannot be loaded here. Call this before changing the running lab."""
+    record = _record(save_name)
+    missing_images = [image for images in record["images"].values() for image in images if not Path(image).is_dir()]
+    if missing_images:
+        raise LabError(f"the save {save_name} stands on {missing_images[0]}, which is gone: deploy and save anew")
+    if SECRETS.is_dir() and any(SECRETS.iterdir()) and not _same_secrets(save_name):
+        raise LabError(f"{SECRETS} is another cluster's: move it away first, the save {save_name} brings its own")
 
 
-def give_back_secrets(called: str) -> None:
-    """Put the secrets of the save into this checkout."""
-    kept = SAVES / called / "secrets"
-    if kept.is_dir() and not _same_secrets(called):
-        shutil.copytree(kept, SECRETS, dirs_exist_ok=True)
+def give_back_secrets(save_name: str) -> None:
+    """Copy the save's secrets into this checkout."""
+    saved_secrets = SAVES / save_name / "secrets"
+    if saved_secrets.is_dir() and not _same_secrets(save_name):
+        shutil.copytree(saved_secrets, SECRETS, dirs_exist_ok=True)
         SECRETS.chmod(0o700)
 
 
-def _same_secrets(called: str) -> bool:
-    """Whether this checkout has every secret of the save as it is there; it may have more."""
-    kept = SAVES / called / "secrets"
-    files = [one.relative_to(kept) for one in kept.rglob("*") if one.is_file()]
-    return all((SECRETS / one).is_file() and filecmp.cmp(SECRETS / one, kept / one, shallow=False) for one in files)
+def _same_secrets(save_name: str) -> bool:
+    """Return True if this checkout has an identical copy of every secret in the save."""
+    saved_secrets = SAVES / save_name / "secrets"
+    files = [path.relative_to(saved_secrets) for path in saved_secrets.rglob("*") if path.is_file()]
+    return all((SECRETS / path).is_file() and filecmp.cmp(SECRETS / path, saved_secrets / path, shallow=False) for path in files)
 
 
-def _record(called: str) -> dict[str, Any]:
-    if called not in listed():
-        known = ", ".join(listed()) or "none"
-        raise LabError(f"there is no save {called!r}; there is: {known}")
-    return dict(json.loads((SAVES / called / _RECORD).read_text()))
+def _record(save_name: str) -> dict[str, Any]:
+    if save_name not in listed():
+        record = ", ".join(listed()) or "none"
+        raise LabError(f"there is no save {save_name!r}; there is: {record}")
+    return dict(json.loads((SAVES / save_name / _RECORD).read_text()))
 
 
 def listed() -> list[str]:
-    """Return the saves, the newest first."""
-    found = {one.parent.name: one.stat().st_mtime for one in SAVES.glob(f"*/{_RECORD}")}
-    return sorted((name for name in found if not name.endswith(_PARTIAL)), key=found.__getitem__, reverse=True)
+    """Return the names of all saves, newest first."""
+    mtimes = {record_path.parent.name: record_path.stat().st_mtime for record_path in SAVES.glob(f"*/{_RECORD}")}
+    return sorted((name for name in mtimes if not name.endswith(_PARTIAL)), key=mtimes.__getitem__, reverse=True)

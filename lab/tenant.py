@@ -1,7 +1,8 @@
-"""Who and what is in the lab's cloud: two projects that know nothing of each other, each with the nodes' network.
+"""The contents of the lab's cloud: two isolated projects, each with a copy of the nodes' network.
 
-Run once, inside the lab's namespace and with :func:`clouds_yaml` as OS_CLIENT_CONFIG_FILE, when the cloud's image is made. What an OpenStack would do on the side when it
-starts three machines (ports that belong to instances) is done here by its administrator.
+This module runs once, when the cloud image is built. It runs in the hub namespace, with OS_CLIENT_CONFIG_FILE pointing
+to the output of :func:`render_clouds_yaml`. A real OpenStack creates the instances' ports when it starts the three
+machines; here the administrator account creates them.
 """
 
 import sys
@@ -15,7 +16,7 @@ from openstack.identity.v3._proxy import Proxy as IdentityV3
 
 from lab.layout import CLOUD, FLOATING_IP, GATEWAY, NODES
 
-PASSWORD = "lab-secret-4711"  # noqa: S105 -- of a cloud that only this lab can reach; the tests look for it in all output
+PASSWORD = "lab-secret-4711"  # noqa: S105  # only the lab can reach this cloud; tests search all output for it
 _AUTH = f"http://{CLOUD.address}:5000/v3"
 _PROJECTS = {"lab": "webha", "lab-other": "other"}
 
@@ -32,12 +33,18 @@ def clouds_yaml() -> str:
 
 
 def _administrator() -> Connection:
-    """A connection that tries again: Keystone's workers load one by one, and uwsgi resets what comes too early."""
+    """Connect to the cloud as its administrator, with retries.
+
+    Keystone's workers load one at a time, and uwsgi resets connections that arrive too early.
+    """
     return openstack.connect(cloud="lab-admin", connect_retries=5)
 
 
 def _identity(admin: Connection) -> dict[str, str]:
-    """Keystone's part: the services, the service user, and a member (no administrator) for each project."""
+    """Register Neutron in Keystone, create the projects, and return the project IDs by name.
+
+    Neutron gets a service user. Each project gets one user with the member role, who is not an administrator.
+    """
     identity = cast(IdentityV3, admin.identity)
     roles = {role.name: role for role in identity.roles()}
     network = identity.create_service(name="neutron", type="network")
@@ -67,37 +74,37 @@ def _external(admin: Connection) -> str:
     return str(network.id)
 
 
-def _project(admin: Connection, project: str, external: str) -> None:
-    """A network with the three nodes' ports and a router towards the outside."""
+def _project(admin: Connection, project_id: str, external_network_id: str) -> None:
+    """Create a project's network, with the three nodes' ports and a router to the external network."""
     api = admin.network
-    network = api.create_network(name="red", project_id=project)
+    network = api.create_network(name="red", project_id=project_id)
     subnet = api.create_subnet(
-        network_id=network.id, name="red", project_id=project, ip_version=4, cidr="10.0.0.0/24", gateway_ip=GATEWAY
+        network_id=network.id, name="red", project_id=project_id, ip_version=4, cidr="10.0.0.0/24", gateway_ip=GATEWAY
     )
     for node in NODES:
         api.create_port(
             network_id=network.id,
-            project_id=project,
+            project_id=project_id,
             name=node.name,
             mac_address=node.mac,
             fixed_ips=[{"subnet_id": subnet.id, "ip_address": node.address}],
             device_owner="compute:nova",
             device_id=str(uuid.uuid4()),
         )
-    router = api.create_router(name="salida", project_id=project, external_gateway_info={"network_id": external})
+    router = api.create_router(name="salida", project_id=project_id, external_gateway_info={"network_id": external_network_id})
     api.add_interface_to_router(router, subnet=subnet.id)
 
 
 def main() -> int:
     try:
         projects = _identity(_administrator())
-        admin = _administrator()  # whose token knows the network service
-        external = _external(admin)
-        for project in projects.values():
-            _project(admin, project, external)
-        # "La ip flotante elegida": the project has it, and nothing uses it.
+        admin = _administrator()  # reconnect, so that the token's catalog lists the network service
+        external_network_id = _external(admin)
+        for project_id in projects.values():
+            _project(admin, project_id, external_network_id)
+        # The how-to's "La ip flotante elegida": a floating IP that is allocated to the project but not associated.
         admin.network.create_ip(
-            floating_network_id=external, floating_ip_address=FLOATING_IP, project_id=projects["webha"]
+            floating_network_id=external_network_id, floating_ip_address=FLOATING_IP, project_id=projects["webha"]
         )
     except (HttpException, SDKException) as error:
         print(f"the lab's cloud does not take its tenants: {error}", file=sys.stderr)

@@ -1,8 +1,8 @@
-"""Machines that are not as Debian's image leaves them: what an organisation, a country or a past has made of one.
+"""Node variants: machines that differ from Debian's image through policy, locale or earlier use.
 
-Each is layers over the suite's image, made once by the scripts in lab/variants (lab/layers.py), so a reset costs what it costs
-without. The lab's own hands say who they are (``WEBHA_LAB``, which a hardened sshd here accepts): what is tested is how a
-deploy fares there, not whether the tests do.
+A variant is a set of layers on the base image, built once by the scripts in lab/variants (lab/layers.py), so a reset
+takes no longer than without it. The lab's own SSH logins identify themselves with ``WEBHA_LAB``, which the hardened
+sshd accepts. The aim is to test the deploy on such machines, not the tests' own commands.
 """
 
 from dataclasses import dataclass
@@ -10,15 +10,21 @@ from dataclasses import dataclass
 from lab.layout import VARIANT
 
 PLAIN = "plain"
-PACKAGED = "packaged"  # of the lab's tests alone: nobody's machines are like that
+PACKAGED = "packaged"  # only for the lab's tests; real machines are not like this
 
 
 @dataclass(frozen=True)
 class Variant:
-    """``everywhere``: the scripts of every node's layers, from the bottom up; ``first``: those on top of them on the first node.
+    """A customised kind of node.
 
-    ``login``: whom ``script/lab run`` has pyinfra log in as; ``own_brick``: /gluster is a file system of its own; ``by_hand``: what a
-    deploy there refuses to do, and says, as node and command; ``farewell``: the same before a reset.
+    + name: the name used with ``--variant``
+    + about: a one-line description
+    + everywhere: scripts that build the layers of every node, lowest first
+    + first: scripts that build additional layers for the first node
+    + login: the SSH user for pyinfra under ``script/lab run``
+    + own_brick: whether /gluster is a separate file system
+    + by_hand: (node, command) pairs for manual steps that a deploy asks for instead of doing them
+    + farewell: (node, command) pairs for the manual steps needed before a reset
     """
 
     name: str
@@ -32,8 +38,8 @@ class Variant:
 
 
 VARIANTS = {
-    one.name: one
-    for one in (
+    variant.name: variant
+    for variant in (
         Variant(PLAIN, "as the image leaves it"),
         Variant(
             "hardened",
@@ -57,5 +63,5 @@ VARIANTS = {
 
 
 def chosen() -> Variant:
-    """Return the variant of the lab that runs, the plain one where none does."""
+    """Return the variant of the running lab, or the plain variant if the lab is down."""
     return VARIANTS[VARIANT.read_text().strip() if VARIANT.exists() else PLAIN]

@@ -1,4 +1,4 @@
-"""Those in the nodes' network who are no nodes: the client that the fault tests look with, and a stranger."""
+"""Other hosts on the nodes' network: the fault tests' client and an untrusted host."""
 
 from dataclasses import dataclass
 
@@ -8,7 +8,7 @@ from lab.network import BRIDGE, detach
 
 @dataclass(frozen=True)
 class Guest:
-    """Somebody with a namespace, a cable and an address of their own."""
+    """A host that is not a node, with its own network namespace, link and address."""
 
     namespace: str
     address: str
@@ -22,17 +22,17 @@ NAMESPACE = VISITOR.namespace
 
 
 def arrive(guest: Guest = VISITOR) -> None:
-    """Plug the guest in."""
+    """Create the guest's network namespace and connect it to the bridge."""
     leave(guest)
     call("ip", "netns", "add", guest.namespace)
     call("ip", "-n", guest.namespace, "link", "set", "lo", "up")
-    cable = ["type", "veth", "peer", "name", "eth0", "address", guest.mac, "netns", guest.namespace]
-    call("ip", "-n", HUB, "link", "add", guest.namespace, *cable)
+    veth_arguments = ["type", "veth", "peer", "name", "eth0", "address", guest.mac, "netns", guest.namespace]
+    call("ip", "-n", HUB, "link", "add", guest.namespace, *veth_arguments)
     call("ip", "-n", HUB, "link", "set", guest.namespace, "master", BRIDGE, "up")
     call("ip", "-n", guest.namespace, "address", "add", guest.address, "dev", "eth0")
     call("ip", "-n", guest.namespace, "link", "set", "eth0", "up")
 
 
 def leave(guest: Guest = VISITOR) -> None:
-    """Remove the guest, if it is there."""
+    """Remove the guest's link and namespace, if they exist."""
     detach(guest.namespace)

@@ -1,4 +1,4 @@
-"""Nodes that are QEMU machines: their disk, command line, network link and DHCP server."""
+"""Nodes that run as QEMU virtual machines: their disk, command line, network link and DHCP server."""
 
 import contextlib
 import json
@@ -23,7 +23,7 @@ _PROGRAMS = ("qemu-system-x86_64", "dnsmasq", "sfdisk", "mkfs.vfat")
 
 
 def require_host() -> None:
-    """Refuse on a machine that cannot run VM nodes."""
+    """Raise LabError if this machine cannot run VM nodes."""
     if platform.machine() != "x86_64":
         raise LabError(f"VM nodes need an x86_64 machine, this one is {platform.machine()}")
     missing = [name for name in _PROGRAMS if shutil.which(name, path=f"{os.defpath}:/usr/sbin:/sbin") is None]
@@ -37,7 +37,7 @@ def get_kinds() -> dict[str, str]:
 
 
 def set_kinds(kinds: Mapping[str, str]) -> None:
-    """Record what these nodes are from their next disk on."""
+    """Record the VM kind of the given nodes, which applies from their next disk on."""
     for node in (*NODES, *SPARES):
         if kinds.get(node.name) == CONTAINER:
             node.vm_record.unlink(missing_ok=True)
@@ -85,7 +85,7 @@ def write_cloud_seed(node: Node) -> None:
 
 def build_qemu_command(node: Node) -> list[str]:
     """Return the command that runs the node until it powers off, with its console on standard output."""
-    # The emulator's own "max" model has vector instructions that it runs more slowly than plain code.
+    # QEMU's "max" CPU model has vector instructions, which are slower to emulate than plain code.
     processor = ("-accel", "kvm", "-cpu", "host") if has_kvm() else ("-accel", "tcg", "-cpu", "Westmere")
     return inside(
         *("qemu-system-x86_64", "-name", node.name, "-nodefaults", "-display", "none", "-serial", "stdio"),
@@ -94,7 +94,7 @@ def build_qemu_command(node: Node) -> list[str]:
         *("-monitor", f"unix:{_get_monitor_path(node)},server,nowait"),
         *("-netdev", f"tap,id=cable,ifname={node.name},script=no,downscript=no"),
         *("-device", f"virtio-net-pci,netdev=cable,mac={node.mac},addr=3,romfile="),
-        # A power cut kills QEMU, not the host. Whatever the guest has written out survives without a host sync.
+        # A power cut kills QEMU, not the host, so data that the guest has written survives without a sync on the host.
         *("-drive", f"if=none,id=disk,file={node.vm_disk},format=raw,cache=unsafe,discard=unmap"),
         *("-device", "virtio-blk-pci,drive=disk,serial=webha-lab,addr=4"),
         *("-device", "virtio-rng-pci", "-device", "VGA"),  # the cloud image's GRUB does not boot without a screen
@@ -102,7 +102,7 @@ def build_qemu_command(node: Node) -> list[str]:
 
 
 def set_carrier(node: Node, *, up: bool) -> None:
-    """Show the guest whether its cable is plugged in. A paused or starting machine may not answer."""
+    """Tell the guest whether its cable is plugged in. A paused or starting VM may not respond."""
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as monitor:
         monitor.settimeout(2)
         monitor.connect(str(_get_monitor_path(node)))
@@ -117,9 +117,9 @@ def _get_monitor_path(node: Node) -> Path:
 
 
 def start_dhcp_server() -> None:
-    """Serve the nodes' fixed addresses on the bridge, the time, and a DNS that knows only the NTP pool.
+    """Start the DHCP, DNS and NTP servers for VM nodes, unless they are already running.
 
-    Does nothing if they are running.
+    DHCP assigns the nodes' fixed addresses on the bridge. DNS resolves only the NTP pool's names.
     """
     group = Group("dhcp")
     if group.alive():

@@ -31,7 +31,7 @@ def _build_disk_image(image: Path, layers: tuple[Path, ...]) -> None:
     call("sfdisk", "--quiet", str(image), stdin=_PARTITIONS)
     call("mkfs.vfat", "-F", "16", "-s", "4", "-n", "EFI", "--offset", str(_MIB // _SECTOR), str(image), str(64 * 1024))
     with tempfile.TemporaryDirectory() as root:
-        # The mount ends with its namespace, also when the build is interrupted.
+        # The mount disappears with its namespace, even if the build is interrupted.
         script = 'mount -t overlay -o "lowerdir=$1" webha-lab "$2" && shift 2 && exec "$@"'
         mkfs = (
             "mkfs.ext4",
@@ -45,7 +45,7 @@ def _build_disk_image(image: Path, layers: tuple[Path, ...]) -> None:
         )
         lower = ":".join(map(str, layers))
         call("unshare", "--mount", "sh", "-c", script, "sh", lower, root, *mkfs, str(image), f"{_ROOT_MIB}M")
-    # Unpatched, boot.img loads core.img from the second sector, which is where grub-install puts it, too.
+    # An unpatched boot.img loads core.img from the second sector, which is also where grub-install puts it.
     grub = layers[0] / "boot/grub/i386-pc"
     with image.open("r+b") as disk:
         disk.write((grub / "boot.img").read_bytes()[:_BOOT_CODE_BYTES])
