@@ -12,7 +12,7 @@ local.include("tasks/packages.py")
 last_join.leave_to_the_site()  # the last two databases join while Apache, Pacemaker and the volume are made
 local.include("tasks/galera.py")
 local.include("tasks/apache.py")
-election.leave_to_the_last_step()  # Pacemaker elects its coordinator while the volume and the site are made
+election.defer_wait_to_last_step()  # Pacemaker elects its coordinator while the volume and the site are made
 local.include("tasks/cluster.py")
 local.include("tasks/gluster.py")
 local.include("tasks/drupal.py")

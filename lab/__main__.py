@@ -9,174 +9,182 @@ import time
 from collections.abc import Iterator
 from types import FrameType
 
-from lab import access, cloud, gateway, lifecycle, loss, network, node, saves, vm
+from lab import access, cloud, gateway, lifecycle, network, node, packet_loss, saves, vm
 from lab.layout import CLOUD, FLOATING_IP, NODES, SPARES, SUITES, LabError, Node, has_kvm
-from lab.variant import PLAIN, VARIANTS, chosen
+from lab.variant import PLAIN, VARIANTS, get_current_variant
 
-_BY_NAME = {lab_node.name: lab_node for lab_node in (*NODES, *SPARES, CLOUD)}
+_NODES_BY_NAME = {lab_node.name: lab_node for lab_node in (*NODES, *SPARES, CLOUD)}
 
 
-def up(suite: str | None, variant: str | None, with_cloud: bool, vms: list[tuple[str, str]]) -> None:
-    lifecycle.require_host()
-    with lifecycle.locked():
-        running_suite = lifecycle.running()
-        desired = (suite or running_suite or SUITES[0], variant or chosen().name)
+def start_lab(suite: str | None, variant: str | None, with_cloud: bool, vms: list[tuple[str, str]]) -> None:
+    lifecycle.require_host_programs()
+    with lifecycle.lock_lab():
+        running_suite = lifecycle.get_running_suite()
+        desired = (suite or running_suite or SUITES[0], variant or get_current_variant().name)
         kinds = dict(vms) if vms or suite or variant else vm.get_kinds()
         kinds = {name: kind for name, kind in kinds.items() if kind != vm.CONTAINER}
         if running_suite is None:
-            lifecycle.up(desired[0], VARIANTS[variant or PLAIN], dict(vms))
-        elif desired == (running_suite, chosen().name) and kinds == vm.get_kinds():
-            lifecycle.restore()
-        elif desired == (running_suite, chosen().name):
+            lifecycle.create_lab(desired[0], VARIANTS[variant or PLAIN], dict(vms))
+        elif desired == (running_suite, get_current_variant().name) and kinds == vm.get_kinds():
+            lifecycle.clear_faults()
+        elif desired == (running_suite, get_current_variant().name):
             print("lab: switching to other kinds of machine: the current nodes are deleted", file=sys.stderr)
-            lifecycle.up(desired[0], VARIANTS[desired[1]], kinds)
+            lifecycle.create_lab(desired[0], VARIANTS[desired[1]], kinds)
         else:
-            before, after = (" ".join(name for name in names if name != PLAIN) for names in ((running_suite, chosen().name), desired))
+            before, after = (
+                " ".join(name for name in names if name != PLAIN)
+                for names in ((running_suite, get_current_variant().name), desired)
+            )
             print(f"lab: switching from {before} to {after}: the {before} nodes are gone", file=sys.stderr)
-            lifecycle.up(desired[0], VARIANTS[desired[1]], kinds)
-        if with_cloud and not cloud.up():
+            lifecycle.create_lab(desired[0], VARIANTS[desired[1]], kinds)
+        if with_cloud and not cloud.is_enabled():
             lifecycle.add_cloud()
-    status()
+    print_status()
 
 
-def down() -> None:
-    lifecycle.require_host()
-    with lifecycle.locked():
-        lifecycle.down()
+def stop_lab() -> None:
+    lifecycle.require_host_programs()
+    with lifecycle.lock_lab():
+        lifecycle.destroy_lab()
     print("lab: down")
 
 
-def reset() -> None:
-    with _lab():
+def reset_lab() -> None:
+    with _lock_running_lab():
         start_time = time.monotonic()
-        lifecycle.reset(str(lifecycle.running()))
+        lifecycle.reset_nodes(str(lifecycle.get_running_suite()))
     print(f"lab: three bare nodes in {time.monotonic() - start_time:.1f} s")
 
 
-def save(requested_name: str | None) -> None:
-    with _lab():
+def save_cluster(requested_name: str | None) -> None:
+    with _lock_running_lab():
         start_time = time.monotonic()
-        name = requested_name or saves.name(str(lifecycle.running()), chosen().name)
-        lifecycle.save(name)
+        name = requested_name or saves.compute_save_name(str(lifecycle.get_running_suite()), get_current_variant().name)
+        lifecycle.save_cluster(name)
     print(f"lab: kept as {name}, and started from it, in {time.monotonic() - start_time:.1f} s")
 
 
-def load(requested_name: str | None) -> None:
-    lifecycle.require_host()
-    with lifecycle.locked():
+def load_cluster(requested_name: str | None) -> None:
+    lifecycle.require_host_programs()
+    with lifecycle.lock_lab():
         start_time = time.monotonic()
-        name = requested_name or saves.name(lifecycle.running() or SUITES[0], chosen().name)
-        lifecycle.load(name)
+        name = requested_name or saves.compute_save_name(
+            lifecycle.get_running_suite() or SUITES[0], get_current_variant().name
+        )
+        lifecycle.load_cluster(name)
     print(f"lab: the nodes of {name} in {time.monotonic() - start_time:.1f} s")
 
 
-def status() -> int:
-    lifecycle.require_host()
-    suite = lifecycle.running()
+def print_status() -> int:
+    lifecycle.require_host_programs()
+    suite = lifecycle.get_running_suite()
     if suite is None:
         print("lab: down (script/lab up)")
         return 1
-    variant = chosen()
+    variant = get_current_variant()
     print(f"lab: up, Debian {suite}" + (f", {variant.name}: {variant.about}" if variant.name != PLAIN else ""))
-    for lab_node in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.up()):
-        print(f"  {lab_node.name:8} {lab_node.address}  {_condition(lab_node)}")
-    print(f"page: {gateway.page()}")
-    if cloud.up():
-        print(f"from outside: ip netns exec {network.CLIENT} curl http://{FLOATING_IP}/")
+    for lab_node in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.is_enabled()):
+        print(f"  {lab_node.name:8} {lab_node.address}  {_describe_node_state(lab_node)}")
+    print(f"page: {gateway.get_page_url()}")
+    if cloud.is_enabled():
+        print(f"from outside: ip netns exec {network.CLIENT_NAMESPACE} curl http://{FLOATING_IP}/")
     return 0
 
 
-def _condition(lab_node: Node) -> str:
+def _describe_node_state(lab_node: Node) -> str:
     if not node.is_on(lab_node):
         return "off"
-    labels = ["paused" if node.machine(lab_node).frozen() else "on", "unplugged" if lab_node.isolated.exists() else "plugged in"]
+    labels = [
+        "paused" if node.get_machine_cgroup(lab_node).is_frozen() else "on",
+        "unplugged" if lab_node.isolation_marker.exists() else "plugged in",
+    ]
     if lab_node.vm_kind:
         labels.append(f"{lab_node.vm_kind} VM ({'KVM' if has_kvm() else 'emulated'})")
-    return ", ".join([*labels, "loses packets"] if loss.concerns(lab_node) else labels)
+    return ", ".join([*labels, "loses packets"] if packet_loss.has_loss_rules(lab_node) else labels)
 
 
 def cut(lab_node: Node) -> None:
-    with _lab(lab_node):
+    with _lock_running_lab(lab_node):
         node.switch_off(lab_node)
     print(f"lab: {lab_node.name} has lost power")
 
 
 def boot(lab_node: Node) -> None:
-    with _lab(lab_node):
-        lifecycle.boot(lab_node)
+    with _lock_running_lab(lab_node):
+        lifecycle.boot_node(lab_node)
     print(f"lab: {lab_node.name} is on")
 
 
-def renew(lab_node: Node, kind: str | None) -> None:
-    with _lab(lab_node):
+def replace_node(lab_node: Node, kind: str | None) -> None:
+    with _lock_running_lab(lab_node):
         start_time = time.monotonic()
-        lifecycle.renew(lab_node, kind)
+        lifecycle.replace_node(lab_node, kind)
     print(f"lab: {lab_node.name} is another machine, and bare, after {time.monotonic() - start_time:.1f} s")
 
 
 def isolate(lab_node: Node) -> None:
-    with _lab(lab_node):
+    with _lock_running_lab(lab_node):
         node.set_cable(lab_node, plugged=False)
     print(f"lab: {lab_node.name} is unplugged from the network")
 
 
 def rejoin(lab_node: Node) -> None:
-    with _lab(lab_node):
+    with _lock_running_lab(lab_node):
         node.set_cable(lab_node, plugged=True)
     print(f"lab: {lab_node.name} is plugged into the network")
 
 
 def pause(lab_node: Node) -> None:
-    with _lab(lab_node):
+    with _lock_running_lab(lab_node):
         if not node.is_on(lab_node):
             raise LabError(f"{lab_node.name} is off: script/lab boot {lab_node.name}")
-        node.pause(lab_node)
+        node.pause_node(lab_node)
     print(f"lab: {lab_node.name} stands still")
 
 
 def resume(lab_node: Node) -> None:
-    with _lab(lab_node):
-        node.resume(lab_node)
+    with _lock_running_lab(lab_node):
+        node.resume_node(lab_node)
     print(f"lab: {lab_node.name} goes on")
 
 
-def drop(rule: loss.Loss) -> None:
-    with _lab():
-        for lab_node in _BY_NAME.values():
-            access.let_go(lab_node)
-        loss.drop(rule)
+def drop_packets(rule: packet_loss.LossRule) -> None:
+    with _lock_running_lab():
+        for lab_node in _NODES_BY_NAME.values():
+            access.close_shared_connection(lab_node)
+        packet_loss.add_loss_rule(rule)
     print(f"lab: packets from {rule.source} to {rule.target} get lost")
 
 
 def undrop(lab_node: Node) -> None:
-    with _lab():
-        loss.undrop(lab_node)
+    with _lock_running_lab():
+        packet_loss.remove_loss_rules(lab_node)
     print(f"lab: packets from and to {lab_node.name} arrive")
 
 
 @contextlib.contextmanager
-def _lab(lab_node: Node | None = None) -> Iterator[None]:
+def _lock_running_lab(lab_node: Node | None = None) -> Iterator[None]:
     """Lock the whole lab, or only one node, and raise LabError if the lab is down."""
-    lifecycle.require_host()
-    with lifecycle.locked(lab_node):
-        if lifecycle.running() is None:
+    lifecycle.require_host_programs()
+    with lifecycle.lock_lab(lab_node):
+        if lifecycle.get_running_suite() is None:
             raise LabError("the lab is down: script/lab up")
-        if lab_node is CLOUD and not cloud.up():
+        if lab_node is CLOUD and not cloud.is_enabled():
             raise LabError("the lab has no cloud: script/lab up --cloud")
         if lab_node:
-            access.let_go(lab_node)
+            access.close_shared_connection(lab_node)
         yield
 
 
-def run(command: list[str], environment: dict[str, str] | None = None) -> None:
+def exec_command(command: list[str], environment: dict[str, str] | None = None) -> None:
     """Replace this process with ``command``, a complete argument list. Never returns."""
-    lifecycle.require_host()
-    network.require()
+    lifecycle.require_host_programs()
+    network.require_hub()
     os.execvpe(command[0], command, environment or dict(os.environ))  # noqa: S606  # the user supplies the command
 
 
 # These functions are looked up by name, so each must be named after its subcommand.
-_OF_A_NODE = {handler.__name__: handler for handler in (cut, boot, isolate, rejoin, pause, resume, undrop)}
+_NODE_COMMANDS = {handler.__name__: handler for handler in (cut, boot, isolate, rejoin, pause, resume, undrop)}
 
 
 def _parse_vm_option(text: str) -> tuple[str, str]:
@@ -187,12 +195,14 @@ def _parse_vm_option(text: str) -> tuple[str, str]:
     return name, kind
 
 
-def _arguments() -> argparse.Namespace:
+def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="script/lab", description="Three real Debian nodes on this machine.")
     subparsers = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     subparser = subparsers.add_parser("up", help="build the lab, or bring back what is off or unplugged")
     subparser.add_argument("--suite", choices=SUITES, help=f"default: what is up, or {SUITES[0]}")
-    subparser.add_argument("--variant", choices=VARIANTS, help=f"machines of another kind; default: what is up, or {PLAIN}")
+    subparser.add_argument(
+        "--variant", choices=VARIANTS, help=f"machines of another kind; default: what is up, or {PLAIN}"
+    )
     subparser.add_argument("--cloud", action="store_true", help="and an OpenStack: Debian's own Keystone and Neutron")
     subparser.add_argument(
         "--vm",
@@ -205,7 +215,9 @@ def _arguments() -> argparse.Namespace:
     subparsers.add_parser("down", help="leave nothing running; images, packages and keys are kept for the next time")
     subparsers.add_parser("status", help="what is up; exit code 1 if the lab is down")
     subparsers.add_parser("reset", help="three bare nodes again, of the same suite and variant")
-    subparser = subparsers.add_parser("run", help="run a command in the lab's network with the project's virtual environment")
+    subparser = subparsers.add_parser(
+        "run", help="run a command in the lab's network with the project's virtual environment"
+    )
     subparser.add_argument("command", nargs=argparse.REMAINDER)
     for name, help_text in (
         ("save", "keep the cluster that is deployed; NAME: by default what this checkout deploys"),
@@ -225,7 +237,7 @@ def _arguments() -> argparse.Namespace:
     }
     for name, help_text in node_command_help.items():
         subparser = subparsers.add_parser(name, help=help_text)
-        subparser.add_argument("node", choices=_BY_NAME, metavar="NODE")
+        subparser.add_argument("node", choices=_NODES_BY_NAME, metavar="NODE")
         if name == "renew":
             subparser.add_argument(
                 "--vm", choices=(*vm.KINDS, vm.CONTAINER), help="the new machine's kind; default: the same"
@@ -234,7 +246,12 @@ def _arguments() -> argparse.Namespace:
             subparser.add_argument("command", nargs=argparse.REMAINDER)
     subparser = subparsers.add_parser("drop", help="lose the packets from a node to another, not those the other way")
     for name in ("node", "other"):
-        subparser.add_argument(name, choices=(*_BY_NAME, loss.ALL), metavar=name.upper(), help=f"a node or {loss.ALL}")
+        subparser.add_argument(
+            name,
+            choices=(*_NODES_BY_NAME, packet_loss.ALL_NODES),
+            metavar=name.upper(),
+            help=f"a node or {packet_loss.ALL_NODES}",
+        )
     subparser.add_argument("--port", type=int, help="only UDP packets to this port")
     subparser.add_argument("--percent", type=int, choices=range(1, 101), default=100, metavar="N", help="only so many")
     arguments = parser.parse_args()
@@ -245,41 +262,41 @@ def _arguments() -> argparse.Namespace:
     return arguments
 
 
-def _dispatch(arguments: argparse.Namespace) -> int:
+def _dispatch_subcommand(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "up":
-            up(arguments.suite, arguments.variant, arguments.cloud, arguments.vm)
+            start_lab(arguments.suite, arguments.variant, arguments.cloud, arguments.vm)
         case "down" | "reset":
-            {"down": down, "reset": reset}[arguments.verb]()
+            {"down": stop_lab, "reset": reset_lab}[arguments.verb]()
         case "status":
-            return status()
+            return print_status()
         case "save":
-            save(arguments.name)
+            save_cluster(arguments.name)
         case "load":
-            load(arguments.name)
+            load_cluster(arguments.name)
         case "run":
-            run(network.inside(*arguments.command), access.environment())
+            exec_command(network.build_hub_command(*arguments.command), access.build_environment())
         case "ssh":
-            run(access.ssh(_BY_NAME[arguments.node], *arguments.command))
+            exec_command(access.build_ssh_command(_NODES_BY_NAME[arguments.node], *arguments.command))
         case "renew":
-            renew(_BY_NAME[arguments.node], arguments.vm)
+            replace_node(_NODES_BY_NAME[arguments.node], arguments.vm)
         case "drop":
-            drop(loss.Loss(arguments.node, arguments.other, arguments.port, arguments.percent))
+            drop_packets(packet_loss.LossRule(arguments.node, arguments.other, arguments.port, arguments.percent))
         case verb:
-            _OF_A_NODE[verb](_BY_NAME[arguments.node])
+            _NODE_COMMANDS[verb](_NODES_BY_NAME[arguments.node])
     return 0
 
 
-def _interrupted(signal_number: int, _frame: FrameType | None) -> None:
+def _exit_on_signal(signal_number: int, _frame: FrameType | None) -> None:
     """Raise SystemExit on a termination signal, so that cleanup handlers still run."""
     sys.exit(128 + signal_number)
 
 
 def main() -> int:
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(signal_number, _interrupted)
+        signal.signal(signal_number, _exit_on_signal)
     try:
-        return _dispatch(_arguments())
+        return _dispatch_subcommand(_parse_arguments())
     except LabError as error:
         print(f"lab: {error}", file=sys.stderr)
         return 1

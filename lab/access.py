@@ -8,108 +8,111 @@ import subprocess
 import sys
 from pathlib import Path
 
-from lab.group import Group
-from lab.layout import CLOUD, NODES, RUN, SPARES, STATE, Node, call
-from lab.network import inside
-from lab.patience import patient
-from lab.variant import chosen
+from lab.cgroup import Cgroup
+from lab.layout import CLOUD, NODES, RUN_DIR, SPARES, STATE_DIR, Node, run_command
+from lab.network import build_hub_command
+from lab.patience import scale_timeout
+from lab.variant import get_current_variant
 
-KEY = STATE / "keys" / "id_ed25519"
-KNOWN_HOSTS = RUN / "known_hosts"
-CLOUDS_YAML = RUN / "clouds.yaml"  # exists only while the lab has a cloud
+CLIENT_KEY = STATE_DIR / "keys" / "id_ed25519"
+KNOWN_HOSTS = RUN_DIR / "known_hosts"
+CLOUDS_YAML = RUN_DIR / "clouds.yaml"  # exists only while the lab has a cloud
 _MACHINES = (*NODES, *SPARES, CLOUD)
 
 
-def prepare() -> None:
+def prepare_keys() -> None:
     """Generate any missing keys and write a known_hosts file with the nodes' host keys."""
-    KEY.parent.mkdir(mode=0o700, exist_ok=True)
-    for key in (KEY, *map(host_key, _MACHINES)):
+    CLIENT_KEY.parent.mkdir(mode=0o700, exist_ok=True)
+    for key in (CLIENT_KEY, *map(get_host_key_path, _MACHINES)):
         if not key.with_suffix(".pub").exists():
             key.unlink(missing_ok=True)
-            call("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "webha-lab", "-f", str(key))
-    lines = [f"{node.name},{node.address} {host_key(node).with_suffix('.pub').read_text().strip()}\n" for node in _MACHINES]
+            run_command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "webha-lab", "-f", str(key))
+    lines = [
+        f"{node.name},{node.address} {get_host_key_path(node).with_suffix('.pub').read_text().strip()}\n"
+        for node in _MACHINES
+    ]
     KNOWN_HOSTS.write_text("".join(lines))
 
 
-def host_key(node: Node) -> Path:
+def get_host_key_path(node: Node) -> Path:
     """Return the path of the node's current host key: the replacement's if any, else the original."""
-    replacement_key = renewed(node)
-    return replacement_key if replacement_key.exists() else KEY.with_name(replacement_key.name)
+    replacement_key = get_replacement_key_path(node)
+    return replacement_key if replacement_key.exists() else CLIENT_KEY.with_name(replacement_key.name)
 
 
-def renewed(node: Node) -> Path:
+def get_replacement_key_path(node: Node) -> Path:
     """Return the path of the host key for a machine that has replaced the node."""
-    return RUN / f"{node.name}_host_ed25519"
+    return RUN_DIR / f"{node.name}_host_ed25519"
 
 
-def new_host_key(node: Node) -> None:
+def replace_host_key(node: Node) -> None:
     """Give the node a new host key, as a replacement machine would have, until the lab is reset."""
-    renewed(node).touch()
-    renewed(node).with_suffix(".pub").unlink(missing_ok=True)
-    prepare()
+    get_replacement_key_path(node).touch()
+    get_replacement_key_path(node).with_suffix(".pub").unlink(missing_ok=True)
+    prepare_keys()
 
 
-def former_host_keys() -> None:
+def restore_host_keys() -> None:
     """Restore the original host keys of all nodes, undoing :func:`replace_host_key`."""
     for node in _MACHINES:
-        for path in (renewed(node), renewed(node).with_suffix(".pub")):
+        for path in (get_replacement_key_path(node), get_replacement_key_path(node).with_suffix(".pub")):
             path.unlink(missing_ok=True)
-    prepare()
+    prepare_keys()
 
 
-def ssh(node: Node, *command: str, user: str = "root", **extra_options: object) -> list[str]:
+def build_ssh_command(node: Node, *command: str, user: str = "root", **extra_options: object) -> list[str]:
     """Return the ssh command line for a node. The user's own ssh configuration is ignored."""
     options = {
-        "IdentityFile": KEY,
+        "IdentityFile": CLIENT_KEY,
         "IdentitiesOnly": "yes",
         "UserKnownHostsFile": KNOWN_HOSTS,
         "StrictHostKeyChecking": "yes",
-        "ConnectTimeout": int(patient(5, node)) if node.vm_kind else 5,
+        "ConnectTimeout": int(scale_timeout(5, node)) if node.vm_kind else 5,
         "KexAlgorithms": "curve25519-sha256",  # OpenSSH 9.2's default, sntrup761, takes a third of a second
         "LogLevel": "ERROR",
         "SetEnv": "WEBHA_LAB=1",
         **extra_options,
     }
     flags = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
-    return inside("ssh", "-F", "none", *flags, f"{user}@{node.address}", *command)
+    return build_hub_command("ssh", "-F", "none", *flags, f"{user}@{node.address}", *command)
 
 
-def kept(node: Node, *command: str) -> list[str]:
+def build_shared_ssh_command(node: Node, *command: str) -> list[str]:
     """Return an ssh command line that uses one shared, persistent connection to the node.
 
     The connection lasts until the lab stops or :func:`close_shared_connection` is called.
     """
-    ssh_command = ssh(
-        node, *command, ControlMaster="auto", ControlPath=socket(node), ControlPersist="yes",
-        ServerAliveInterval=5, ServerAliveCountMax=int(patient(4, node)),
+    ssh_command = build_ssh_command(
+        node, *command, ControlMaster="auto", ControlPath=get_control_socket_path(node), ControlPersist="yes",
+        ServerAliveInterval=5, ServerAliveCountMax=int(scale_timeout(4, node)),
     )  # fmt: skip
-    return _connections(node).wrap(*ssh_command)
+    return _get_ssh_cgroup(node).wrap_command(*ssh_command)
 
 
-def socket(node: Node) -> Path:
+def get_control_socket_path(node: Node) -> Path:
     """Return the path of the control socket for the node's shared SSH connection."""
-    return RUN / f"{node.name}.ssh"
+    return RUN_DIR / f"{node.name}.ssh"
 
 
-def let_go(node: Node) -> None:
+def close_shared_connection(node: Node) -> None:
     """Close the node's shared SSH connection, which would hang after a fault is injected."""
-    _connections(node).kill()
-    socket(node).unlink(missing_ok=True)
+    _get_ssh_cgroup(node).kill()
+    get_control_socket_path(node).unlink(missing_ok=True)
 
 
-def _connections(node: Node) -> Group:
-    return Group(f"ssh/{node.name}")
+def _get_ssh_cgroup(node: Node) -> Cgroup:
+    return Cgroup(f"ssh/{node.name}")
 
 
-def answers(node: Node, command: str, user: str = "root", timeout: float = 5) -> bool:
+def try_ssh_command(node: Node, command: str, user: str = "root", timeout: float = 5) -> bool:
     """Run a command on the node over SSH and return True if it succeeds in time."""
     try:
         return (
             subprocess.run(
-                ssh(node, command, user=user),
+                build_ssh_command(node, command, user=user),
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
-                timeout=patient(timeout, node),
+                timeout=scale_timeout(timeout, node),
                 check=False,
             ).returncode
             == 0
@@ -118,9 +121,9 @@ def answers(node: Node, command: str, user: str = "root", timeout: float = 5) ->
         return False
 
 
-def environment() -> dict[str, str]:
+def build_environment() -> dict[str, str]:
     """Return the environment variables for a command started by ``script/lab run``."""
-    user = "debian" if any(node.vm_kind == "cloud" for node in _MACHINES) else chosen().login
+    user = "debian" if any(node.vm_kind == "cloud" for node in _MACHINES) else get_current_variant().login
     login_variables = {} if user == "root" else {"WEBHA_SSH_USER": user}
     cloud_variables = {"OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)} if CLOUDS_YAML.exists() else {}
     return {
@@ -129,7 +132,7 @@ def environment() -> dict[str, str]:
         **cloud_variables,
         "PATH": f"{Path(sys.prefix) / 'bin'}:{os.environ.get('PATH', os.defpath)}",
         "WEBHA_LAB": "1",
-        "WEBHA_SSH_KEY": str(KEY),
+        "WEBHA_SSH_KEY": str(CLIENT_KEY),
         "WEBHA_SSH_KNOWN_HOSTS": str(KNOWN_HOSTS),
         "PYINFRA_PROGRESS": "off",
     }

@@ -13,29 +13,31 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from lab import access
-from lab.layout import SUITES, LabError, call
-from lab.network import inside
-from lab.patience import patient
+from lab.layout import SUITES, LabError, run_command
+from lab.network import build_hub_command
+from lab.patience import scale_timeout
 
 ROOT = Path(__file__).parents[1]
-LAB = str(ROOT / "script" / "lab")
-LONGEST = 3600  # a run that takes longer is considered hung
+LAB_SCRIPT = str(ROOT / "script" / "lab")
+RUN_TIMEOUT_SECONDS = 3600  # a run that takes longer is considered hung
 
 
-def timed(*arguments: str, checkout: Path = ROOT) -> tuple[float, dict[str, int]]:
+def time_pyinfra_run(*arguments: str, checkout: Path = ROOT) -> tuple[float, dict[str, int]]:
     """Run a checkout's pyinfra in the lab and return the elapsed seconds and the result totals.
 
     The run uses that checkout's own tasks and Python packages.
     """
     program = checkout / ".venv" / "bin" / "pyinfra"
-    environment = access.environment()
+    environment = access.build_environment()
     environment["PATH"] = f"{program.parent}:{environment['PATH']}"
-    command = inside(str(program), "inventory.py", *arguments, "--json")
-    seconds, output = clocked(f"pyinfra {' '.join(arguments)} of {checkout}", command, checkout, environment)
+    command = build_hub_command(str(program), "inventory.py", *arguments, "--json")
+    seconds, output = time_command(f"pyinfra {' '.join(arguments)} of {checkout}", command, checkout, environment)
     return seconds, json.loads(output).get("results", {}).get("totals", {})
 
 
-def clocked(description: str, command: Sequence[str], folder: Path, environment: Mapping[str, str]) -> tuple[float, str]:
+def time_command(
+    description: str, command: Sequence[str], folder: Path, environment: Mapping[str, str]
+) -> tuple[float, str]:
     """Run a command and return the elapsed seconds and its standard output.
 
     If the command fails, raise LabError with the last lines of its output.
@@ -48,7 +50,7 @@ def clocked(description: str, command: Sequence[str], folder: Path, environment:
             text=True, start_new_session=True,
         )  # fmt: skip
         try:
-            stdout, _ = process.communicate(timeout=patient(LONGEST))
+            stdout, _ = process.communicate(timeout=scale_timeout(RUN_TIMEOUT_SECONDS))
         finally:
             with contextlib.suppress(ProcessLookupError):  # leftover children, or everything after Ctrl+C
                 os.killpg(process.pid, signal.SIGTERM)
@@ -60,27 +62,27 @@ def clocked(description: str, command: Sequence[str], folder: Path, environment:
         log.write_text(f"{stdout}\n{stderr}")
         raise LabError(
             f"{description} failed with exit code {process.returncode} after {seconds} s (all it said: {log}). Its last lines:\n"
-            f"{last_lines(stderr if stdout.startswith('{') else f'{stdout}{stderr}')}"
+            f"{format_last_lines(stderr if stdout.startswith('{') else f'{stdout}{stderr}')}"
         )
     log.unlink()
     return seconds, stdout
 
 
-def last_lines(text: str, count: int = 40) -> str:
+def format_last_lines(text: str, count: int = 40) -> str:
     """Return the last ``count`` lines of a program's output, indented."""
     return "\n".join(f"    {line}" for line in text.rstrip().splitlines()[-count:])
 
 
-def deploy(suite: str) -> dict[str, object]:
+def measure_deploy(suite: str) -> dict[str, object]:
     """Time a first deploy on bare nodes, a second deploy, a dry run and a full reset."""
-    call(LAB, "up", "--suite", suite, "--variant", "plain")
+    run_command(LAB_SCRIPT, "up", "--suite", suite, "--variant", "plain")
     start_time = time.monotonic()
-    call(LAB, "reset")
+    run_command(LAB_SCRIPT, "reset")
     lab_reset_seconds = round(time.monotonic() - start_time, 1)
-    first_seconds, first_totals = timed("deploy.py", "-y")
-    second_seconds, second_totals = timed("deploy.py", "-y")
-    dry_seconds, _ = timed("deploy.py", "--dry")
-    reset_seconds, _ = timed("tasks/reset.py", "-y", "--data", "confirm=hacloud")
+    first_seconds, first_totals = time_pyinfra_run("deploy.py", "-y")
+    second_seconds, second_totals = time_pyinfra_run("deploy.py", "-y")
+    dry_seconds, _ = time_pyinfra_run("deploy.py", "--dry")
+    reset_seconds, _ = time_pyinfra_run("tasks/reset.py", "-y", "--data", "confirm=hacloud")
     return {
         "suite": suite,
         "release": Path(os.environ.get("WEBHA_DRUPAL_ARCHIVE", "default release")).name,
@@ -101,7 +103,7 @@ def main() -> int:
     parser.add_argument("--suite", choices=SUITES, default="trixie")
     arguments = parser.parse_args()
     try:
-        print(json.dumps(deploy(arguments.suite)))
+        print(json.dumps(measure_deploy(arguments.suite)))
     except LabError as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1

@@ -13,49 +13,49 @@ from pathlib import Path
 
 from lab import access, image, network, node
 from lab.access import CLOUDS_YAML
-from lab.layout import CLOUD, RUN, STATE, LabError, call
-from lab.network import inside
-from lab.patience import wait
+from lab.layout import CLOUD, RUN_DIR, STATE_DIR, LabError, run_command
+from lab.network import build_hub_command
+from lab.patience import wait_for_condition
 
 _SUITE = "trixie"
-_SCRIPT = Path(__file__).with_name("cloud.sh")
-_TENANT = Path(__file__).with_name("tenant.py")
-_PORTS = (5000, 9696)
+_INSTALL_SCRIPT = Path(__file__).with_name("cloud.sh")
+_TENANT_SCRIPT = Path(__file__).with_name("tenant.py")
+_API_PORTS = (5000, 9696)
 
 
-def up() -> bool:
+def is_enabled() -> bool:
     """Return True if the running lab has a cloud."""
     return CLOUDS_YAML.exists()
 
 
-def create() -> None:
+def create_cloud() -> None:
     """Add a fresh cloud to the running lab and wait until its APIs respond."""
-    cloud_image = _ensure()
-    _switch_on(cloud_image, image.ensure(_SUITE))
-    _wait_for_the_api()
-    network.create_client()
+    cloud_image = _ensure_cloud_image()
+    _boot_from_layers(cloud_image, image.ensure_base_image(_SUITE))
+    _wait_for_api()
+    network.create_external_client()
     _write_clouds_yaml()
 
 
-def restore() -> None:
+def ensure_running() -> None:
     """Boot the cloud node of the running lab if it is off."""
     if not node.is_on(CLOUD):
         node.switch_on(CLOUD)
         node.wait_until_reachable(CLOUD, bare=False)
-        _wait_for_the_api()
+        _wait_for_api()
 
 
-def remove() -> None:
+def remove_cloud() -> None:
     """Remove the cloud from the lab, keeping only its cached image."""
     CLOUDS_YAML.unlink(missing_ok=True)
     node.switch_off(CLOUD)
     node.discard_disk(CLOUD)
-    network.remove_client()
+    network.remove_external_client()
 
 
-def _switch_on(*layers: Path) -> None:
+def _boot_from_layers(*layers: Path) -> None:
     node.discard_disk(CLOUD)
-    node.new_disk(CLOUD, *layers)
+    node.create_bare_disk(CLOUD, *layers)
     node.switch_on(CLOUD)
     node.wait_until_reachable(CLOUD, bare=True)
 
@@ -63,40 +63,40 @@ def _switch_on(*layers: Path) -> None:
 def _write_clouds_yaml() -> None:
     from lab import tenant  # noqa: PLC0415  # openstacksdk would delay every subcommand by half a second
 
-    CLOUDS_YAML.write_text(tenant.clouds_yaml())
+    CLOUDS_YAML.write_text(tenant.render_clouds_yaml())
     CLOUDS_YAML.chmod(0o600)
 
 
-def _ensure() -> Path:
-    base = image.ensure(_SUITE)
-    recipe = "\n".join([base.name, _SCRIPT.read_text(), _TENANT.read_text()])
-    cloud_image = STATE / "images" / f"cloud-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
+def _ensure_cloud_image() -> Path:
+    base = image.ensure_base_image(_SUITE)
+    recipe = "\n".join([base.name, _INSTALL_SCRIPT.read_text(), _TENANT_SCRIPT.read_text()])
+    cloud_image = STATE_DIR / "images" / f"cloud-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
     if not cloud_image.exists():
         print("lab: building the cloud (once on this machine, about two minutes)", file=sys.stderr)
-        _build(base, cloud_image)
+        _build_cloud_image(base, cloud_image)
     return cloud_image
 
 
-def _build(base: Path, cloud_image: Path) -> None:
+def _build_cloud_image(base: Path, cloud_image: Path) -> None:
     """Install and populate OpenStack on a bare node, and keep the node's writable layer as the image."""
     from lab import tenant  # noqa: PLC0415  # openstacksdk is slow to import
 
-    _switch_on(base)
-    log = RUN / "cloud.log"
-    with log.open("ab") as log_file, _SCRIPT.open("rb") as script:
+    _boot_from_layers(base)
+    log = RUN_DIR / "cloud.log"
+    with log.open("ab") as log_file, _INSTALL_SCRIPT.open("rb") as script:
         install_result = subprocess.run(
-            access.ssh(CLOUD, "sh", "-s", CLOUD.address, tenant.PASSWORD),
+            access.build_ssh_command(CLOUD, "sh", "-s", CLOUD.address, tenant.PASSWORD),
             stdin=script,
             stdout=log_file,
             stderr=log_file,
             check=False,
         )
         if install_result.returncode != 0:
-            raise LabError(f"Keystone and Neutron could not be installed: {_last_line(log)} (all of it: {log})")
-        _wait_for_the_api()
+            raise LabError(f"Keystone and Neutron could not be installed: {_read_last_line(log)} (all of it: {log})")
+        _wait_for_api()
         _write_clouds_yaml()
         tenant_result = subprocess.run(
-            inside(sys.executable, "-P", "-m", "lab.tenant"),
+            build_hub_command(sys.executable, "-P", "-m", "lab.tenant"),
             env={**os.environ, "OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)},
             stdin=subprocess.DEVNULL,
             stdout=log_file,
@@ -105,18 +105,22 @@ def _build(base: Path, cloud_image: Path) -> None:
         )
     CLOUDS_YAML.unlink()
     if tenant_result.returncode != 0:
-        raise LabError(f"{_last_line(log)} (all of it: {log})")
-    access.answers(CLOUD, "apt-get clean; systemctl poweroff", timeout=10)
-    wait(lambda: not node.is_on(CLOUD), 60, f"the cloud's node does not shut down: see {CLOUD.console}")
-    call("umount", str(CLOUD.root))
+        raise LabError(f"{_read_last_line(log)} (all of it: {log})")
+    access.try_ssh_command(CLOUD, "apt-get clean; systemctl poweroff", timeout=10)
+    wait_for_condition(lambda: not node.is_on(CLOUD), 60, f"the cloud's node does not shut down: see {CLOUD.console}")
+    run_command("umount", str(CLOUD.root))
     (CLOUD.disk / "upper").rename(cloud_image)
 
 
-def _last_line(log: Path) -> str:
+def _read_last_line(log: Path) -> str:
     return (log.read_text(errors="replace").strip().splitlines() or ["no output"])[-1]
 
 
-def _wait_for_the_api() -> None:
-    check_script = " && ".join(f"curl -s -o /dev/null -m 5 http://{CLOUD.address}:{port}/" for port in _PORTS)
+def _wait_for_api() -> None:
+    check_script = " && ".join(f"curl -s -o /dev/null -m 5 http://{CLOUD.address}:{port}/" for port in _API_PORTS)
     error_message = f"Keystone or Neutron does not answer at {CLOUD.address}: script/lab ssh cloud journalctl -n 30"
-    wait(lambda: subprocess.run(inside("sh", "-c", check_script), check=False).returncode == 0, 90, error_message)
+    wait_for_condition(
+        lambda: subprocess.run(build_hub_command("sh", "-c", check_script), check=False).returncode == 0,
+        90,
+        error_message,
+    )

@@ -8,19 +8,19 @@ import socket
 from collections.abc import Iterable
 from pathlib import Path
 
-from lab.group import Group
-from lab.layout import GATEWAY, RUN, STATE, VIP, LabError
-from lab.network import inside
-from lab.patience import wait
+from lab.cgroup import Cgroup
+from lab.layout import GATEWAY, RUN_DIR, STATE_DIR, VIP, LabError
+from lab.network import build_hub_command
+from lab.patience import wait_for_condition
 
 MIRRORS = {"debian": "deb.debian.org/debian", "security": "deb.debian.org/debian-security"}
-PROXY = f"http://{GATEWAY}:3142"
+PROXY_URL = f"http://{GATEWAY}:3142"
 
-_GROUP = Group("gateway")
-_PAGE_PORT = RUN / "page.port"
+_CGROUP = Cgroup("gateway")
+_PAGE_PORT_FILE = RUN_DIR / "page.port"
 
 
-def _free_port(candidates: Iterable[int]) -> int:
+def _find_free_port(candidates: Iterable[int]) -> int:
     for port in candidates:
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -32,26 +32,26 @@ def _free_port(candidates: Iterable[int]) -> int:
     raise LabError(f"no free port on 127.0.0.1 among {candidates}: stop what listens there (ss -ltnp)")
 
 
-def _relay(name: str, listen: str, connect: str, *, from_host: bool) -> None:
+def _start_relay(name: str, listen: str, connect: str, *, from_host: bool) -> None:
     """Start a relay that forwards connections between host and lab through ``<name>.sock``."""
-    socket_path = RUN / f"{name}.sock"
-    log = RUN / f"{name}.log"
+    socket_path = RUN_DIR / f"{name}.sock"
+    log = RUN_DIR / f"{name}.log"
     target_side = ["socat", f"UNIX-LISTEN:{socket_path},fork,unlink-early,mode=600", connect]
     client_side = ["socat", listen, f"UNIX-CONNECT:{socket_path}"]
-    _GROUP.start(*(inside(*target_side) if from_host else target_side), log=log)
-    _GROUP.start(*(client_side if from_host else inside(*client_side)), log=log)
+    _CGROUP.start(*(build_hub_command(*target_side) if from_host else target_side), log=log)
+    _CGROUP.start(*(client_side if from_host else build_hub_command(*client_side)), log=log)
 
 
-def start() -> None:
-    cache_port = _free_port(range(3142, 3200))
-    config_dir = RUN / "apt-cacher-ng"
+def start_gateway() -> None:
+    cache_port = _find_free_port(range(3142, 3200))
+    config_dir = RUN_DIR / "apt-cacher-ng"
     config_dir.mkdir(exist_ok=True)
-    (STATE / "packages").mkdir(exist_ok=True)
-    (STATE / "packages.log").mkdir(exist_ok=True)
+    (STATE_DIR / "packages").mkdir(exist_ok=True)
+    (STATE_DIR / "packages.log").mkdir(exist_ok=True)
     remaps = [f"Remap-{name}: {mirror} /{name} ; http://{mirror}" for name, mirror in MIRRORS.items()]
     settings = [
-        f"CacheDir: {STATE}/packages",
-        f"LogDir: {STATE}/packages.log",
+        f"CacheDir: {STATE_DIR}/packages",
+        f"LogDir: {STATE_DIR}/packages.log",
         "SupportDir: /usr/lib/apt-cacher-ng",
         "BindAddress: 127.0.0.1",
         f"Port: {cache_port}",
@@ -63,28 +63,35 @@ def start() -> None:
         *remaps,
     ]
     (config_dir / "acng.conf").write_text("\n".join([*settings, ""]))
-    _GROUP.start("apt-cacher-ng", "-c", str(config_dir), log=RUN / "apt-cacher-ng.log")
-    _relay("packages", f"TCP-LISTEN:3142,bind={GATEWAY},fork,reuseaddr", f"TCP:127.0.0.1:{cache_port}", from_host=False)
-    page_port = _free_port([8080, *range(8081, 8100)])
-    _relay(
-        "page", f"TCP-LISTEN:{page_port},bind=127.0.0.1,fork,reuseaddr", f"TCP:{VIP}:80,connect-timeout=5", from_host=True
+    _CGROUP.start("apt-cacher-ng", "-c", str(config_dir), log=RUN_DIR / "apt-cacher-ng.log")
+    _start_relay(
+        "packages", f"TCP-LISTEN:3142,bind={GATEWAY},fork,reuseaddr", f"TCP:127.0.0.1:{cache_port}", from_host=False
     )
-    _PAGE_PORT.write_text(str(page_port))
-    _wait([("127.0.0.1", cache_port), ("127.0.0.1", page_port)], [RUN / "packages.sock", RUN / "page.sock"])
+    page_port = _find_free_port([8080, *range(8081, 8100)])
+    _start_relay(
+        "page",
+        f"TCP-LISTEN:{page_port},bind=127.0.0.1,fork,reuseaddr",
+        f"TCP:{VIP}:80,connect-timeout=5",
+        from_host=True,
+    )
+    _PAGE_PORT_FILE.write_text(str(page_port))
+    _wait_for_listeners(
+        [("127.0.0.1", cache_port), ("127.0.0.1", page_port)], [RUN_DIR / "packages.sock", RUN_DIR / "page.sock"]
+    )
 
 
-def _wait(addresses: list[tuple[str, int]], socket_paths: list[Path]) -> None:
-    wait(
-        lambda: all(socket_path.exists() for socket_path in socket_paths) and all(map(_listens, addresses)),
+def _wait_for_listeners(addresses: list[tuple[str, int]], socket_paths: list[Path]) -> None:
+    wait_for_condition(
+        lambda: all(socket_path.exists() for socket_path in socket_paths) and all(map(_is_listening, addresses)),
         10,
-        f"the package cache or a relay did not start: see the logs in {RUN}",
+        f"the package cache or a relay did not start: see the logs in {RUN_DIR}",
     )
 
 
-def _listens(address: tuple[str, int]) -> bool:
+def _is_listening(address: tuple[str, int]) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex(address) == 0
 
 
-def page() -> str:
-    return f"http://localhost:{_PAGE_PORT.read_text()}/"
+def get_page_url() -> str:
+    return f"http://localhost:{_PAGE_PORT_FILE.read_text()}/"

@@ -9,10 +9,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from lab.gateway import MIRRORS, PROXY
-from lab.group import Group
-from lab.layout import STATE, LabError, call
-from lab.network import inside
+from lab.cgroup import Cgroup
+from lab.gateway import MIRRORS, PROXY_URL
+from lab.layout import STATE_DIR, LabError, run_command
+from lab.network import build_hub_command
 
 _PACKAGES = [
     *("ca-certificates", "dbus", "iproute2", "iputils-ping", "kmod", "less", "libpam-systemd", "netbase"),
@@ -22,7 +22,7 @@ _PACKAGES = [
 # Debian's timers that take the package lock are masked, so that a reset or boot does not depend on the time of day. The
 # nodes' network is configured from outside, as in a cloud, so nothing inside may change it or wait for it. The kernel's
 # debug and trace file systems belong to the host.
-_CUSTOMIZE = r"""
+_CUSTOMIZE_SCRIPT = r"""
 set -eu
 cd "$1"
 rm -f etc/ssh/ssh_host_* etc/hostname etc/resolv.conf
@@ -39,7 +39,7 @@ systemctl --root "$1" --quiet mask console-getty.service getty.target systemd-ne
 rm -f etc/apt/sources.list etc/apt/sources.list.d/* etc/apt/apt.conf.d/99mmdebstrap
 """
 
-_SOURCES = """\
+_SOURCES_TEMPLATE = """\
 Types: deb
 URIs: http://{debian}
 Suites: {suite} {suite}-updates
@@ -54,31 +54,31 @@ Signed-By: /usr/share/keyrings/debian-archive-keyring.gpg
 """
 
 
-def _apt_settings() -> list[str]:
+def _build_apt_settings() -> list[str]:
     """Return the nodes' APT settings: the gateway as proxy, plus the host's date check options.
 
     If the host accepts an archive snapshot from the past, so do the nodes.
     """
-    dump = call("apt-config", "dump", "--format", "%f %v%n", "Acquire::Check-Valid-Until", "Acquire::Check-Date")
+    dump = run_command("apt-config", "dump", "--format", "%f %v%n", "Acquire::Check-Valid-Until", "Acquire::Check-Date")
     inherited = [
         f'{name} "{value}";' for name, _, value in (line.partition(" ") for line in dump.splitlines()) if value
     ]
-    return [f'Acquire::http::Proxy "{PROXY}";', *inherited]
+    return [f'Acquire::http::Proxy "{PROXY_URL}";', *inherited]
 
 
-def ensure(suite: str) -> Path:
+def ensure_base_image(suite: str) -> Path:
     """Return the base image of ``suite``, building it if necessary. The gateway must be running."""
-    settings = _apt_settings()
-    sources = _SOURCES.format(suite=suite, **MIRRORS)
-    recipe = "\n".join([suite, *_PACKAGES, *settings, sources, _CUSTOMIZE])
-    image = STATE / "images" / f"{suite}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
+    settings = _build_apt_settings()
+    sources = _SOURCES_TEMPLATE.format(suite=suite, **MIRRORS)
+    recipe = "\n".join([suite, *_PACKAGES, *settings, sources, _CUSTOMIZE_SCRIPT])
+    image = STATE_DIR / "images" / f"{suite}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
     if not image.exists():
         print(f"lab: building the base image of {suite} (once on this machine)", file=sys.stderr)
-        _build(suite, image, settings, sources)
+        _build_base_image(suite, image, settings, sources)
     return image
 
 
-def _build(suite: str, image: Path, settings: list[str], sources: str) -> None:
+def _build_base_image(suite: str, image: Path, settings: list[str], sources: str) -> None:
     image.parent.mkdir(parents=True, exist_ok=True)
     for leftover in image.parent.glob("*.partial"):
         shutil.rmtree(leftover)
@@ -89,7 +89,7 @@ def _build(suite: str, image: Path, settings: list[str], sources: str) -> None:
         "--mode=root",
         "--variant=minbase",
         f"--include={','.join(_PACKAGES)}",
-        f"--customize-hook={_CUSTOMIZE}",
+        f"--customize-hook={_CUSTOMIZE_SCRIPT}",
         "--dpkgopt=force-unsafe-io",
         *(f"--aptopt={setting}" for setting in settings),
         suite,
@@ -99,7 +99,11 @@ def _build(suite: str, image: Path, settings: list[str], sources: str) -> None:
         f"deb http://{MIRRORS['security']} {suite}-security main",
     ]
     result = subprocess.run(
-        Group("build").wrap(*inside(*command)), stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        Cgroup("build").wrap_command(*build_hub_command(*command)),
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
     )
     if result.returncode != 0:
         errors = [line for line in result.stderr.splitlines() if line.startswith("E: ")] or result.stderr.splitlines()

@@ -12,12 +12,12 @@ import sys
 from pathlib import Path
 
 from lab import network, vm
-from lab.layout import CLOUD, NODES, SHARE, SPARES, Node
-from lab.node import machine
+from lab.layout import CLOUD, NODES, SHARE_DIR, SPARES, Node
+from lab.node import get_machine_cgroup
 
-_REBOOT = 133
+_REBOOT_EXIT_CODE = 133
 _VM_NICENESS = -5
-_ENVIRONMENT = {
+_NSPAWN_ENVIRONMENT = {
     "UNIFIED_CGROUP_HIERARCHY": "1",  # systemd 257 boots only with cgroup v2
     "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",  # allows sysctl net.* in the node's own namespace
 }
@@ -31,16 +31,18 @@ def run_vm(node: Node) -> int:
     os.nice(_VM_NICENESS)
     with contextlib.suppress(OSError):
         Path("/proc/self/autogroup").write_text(str(_VM_NICENESS))
-    network.plug(node)
-    exit_code = subprocess.run(machine(node).wrap(*vm.build_qemu_command(node)), check=False).returncode
-    network.unplug(node)
+    network.create_node_network(node)
+    exit_code = subprocess.run(
+        get_machine_cgroup(node).wrap_command(*vm.build_qemu_command(node)), check=False
+    ).returncode
+    network.remove_node_network(node)
     return exit_code
 
 
-def keep(node: Node) -> int:
+def supervise_node(node: Node) -> int:
     if node.vm_kind:
         return run_vm(node)
-    group = machine(node)
+    group = get_machine_cgroup(node)
     command = [
         "systemd-nspawn",
         "--quiet",
@@ -53,26 +55,26 @@ def keep(node: Node) -> int:
         "--capability=all",
         "--drop-capability=CAP_SYS_TIME,CAP_SYS_MODULE",  # the clock and the kernel belong to the host
         "--bind=/dev/fuse",
-        *([f"--bind={SHARE}:/srv/share"] if node is not CLOUD else []),
+        *([f"--bind={SHARE_DIR}:/srv/share"] if node is not CLOUD else []),
         *([f"--bind={node.brick}:/gluster"] if node.brick.is_mount() else []),
         "--resolv-conf=off",
         "--timezone=off",
         "--link-journal=no",
         "--console=pipe",
     ]
-    SHARE.mkdir(mode=0o700, exist_ok=True)
+    SHARE_DIR.mkdir(mode=0o700, exist_ok=True)
     while True:
-        network.plug(node)
+        network.create_node_network(node)
         exit_code = subprocess.run(
-            group.wrap(*command),
-            env={**os.environ, **_ENVIRONMENT},
+            group.wrap_command(*command),
+            env={**os.environ, **_NSPAWN_ENVIRONMENT},
             check=False,
         ).returncode
         group.remove()
-        if exit_code != _REBOOT:
-            network.unplug(node)
+        if exit_code != _REBOOT_EXIT_CODE:
+            network.remove_node_network(node)
             return exit_code
 
 
 if __name__ == "__main__":
-    sys.exit(keep(next(node for node in (*NODES, *SPARES, CLOUD) if node.name == sys.argv[1])))
+    sys.exit(supervise_node(next(node for node in (*NODES, *SPARES, CLOUD) if node.name == sys.argv[1])))

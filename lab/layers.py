@@ -11,17 +11,17 @@ import sys
 from pathlib import Path
 
 from lab import image
-from lab.group import Group
-from lab.layout import NODES, SPARES, STATE, LabError, Node
-from lab.network import inside
+from lab.cgroup import Cgroup
+from lab.layout import NODES, SPARES, STATE_DIR, LabError, Node
+from lab.network import build_hub_command
 from lab.variant import Variant
 
-_SCRIPTS = Path(__file__).with_name("variants")
-_ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
+_SCRIPTS_DIR = Path(__file__).with_name("variants")
+_BUILD_ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
 
 # Runs in a private mount namespace, so an interrupted build leaves no mounts behind. $1 lists the lower images, and $2
 # is the working directory.
-_INSIDE = """
+_CHROOT_SCRIPT = """
 cd "$2"
 mount -t overlay -o "lowerdir=$1,upperdir=upper,workdir=work" webha-lab root
 mount -t proc proc root/proc
@@ -32,7 +32,7 @@ exec chroot root sh -eu -s
 """
 
 # Keeps daemons from starting during package installation. The package lists are deleted because they would go stale.
-_PRELUDE = """
+_SCRIPT_PRELUDE = """
 umask 022
 install_packages() {
     printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
@@ -45,62 +45,71 @@ install_packages() {
 """
 
 
-def below(suite: str, variant: Variant) -> dict[Node, tuple[Path, ...]]:
+def ensure_node_images(suite: str, variant: Variant) -> dict[Node, tuple[Path, ...]]:
     """Return each node's images, uppermost first, building any that are missing.
 
     The gateway must be running.
     """
-    base = (image.ensure(suite),)
-    common_images = _over(base, variant.everywhere)
-    first_node_images = _over(common_images, variant.first)
-    return {node: _add_vm_layer(node, first_node_images if node == NODES[0] else common_images) for node in (*NODES, *SPARES)}
+    base = (image.ensure_base_image(suite),)
+    common_images = _stack_layers(base, variant.everywhere)
+    first_node_images = _stack_layers(common_images, variant.first)
+    return {
+        node: _add_vm_layer(node, first_node_images if node == NODES[0] else common_images)
+        for node in (*NODES, *SPARES)
+    }
 
 
 def _add_vm_layer(node: Node, images: tuple[Path, ...]) -> tuple[Path, ...]:
     """Add a layer with kernel, boot loader and network setup if the node is a VM."""
     if node.vm_kind is None:
         return images
-    return (_layer(f"vm-{node.vm_kind}", images, (_SCRIPTS / "vm.sh").read_text()), *images)
+    return (_ensure_layer(f"vm-{node.vm_kind}", images, (_SCRIPTS_DIR / "vm.sh").read_text()), *images)
 
 
-def _over(images: tuple[Path, ...], scripts: tuple[str, ...]) -> tuple[Path, ...]:
+def _stack_layers(images: tuple[Path, ...], scripts: tuple[str, ...]) -> tuple[Path, ...]:
     for name in scripts:
-        images = (_layer(name, images), *images)
+        images = (_ensure_layer(name, images), *images)
     return images
 
 
-def _layer(name: str, images: tuple[Path, ...], preamble: str = "") -> Path:
-    script = _PRELUDE + preamble + (_SCRIPTS / f"{name}.sh").read_text().replace("@packages@", " ".join(_packages()))
-    recipe = "\n".join([*(lower.name for lower in images), _INSIDE, script])
-    layer_path = STATE / "images" / f"{name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
+def _ensure_layer(name: str, images: tuple[Path, ...], preamble: str = "") -> Path:
+    script = (
+        _SCRIPT_PRELUDE
+        + preamble
+        + (_SCRIPTS_DIR / f"{name}.sh").read_text().replace("@packages@", " ".join(_list_deploy_packages()))
+    )
+    recipe = "\n".join([*(lower.name for lower in images), _CHROOT_SCRIPT, script])
+    layer_path = STATE_DIR / "images" / f"{name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
     if not layer_path.exists():
         print(f"lab: making the layer {name} (once on this machine)", file=sys.stderr)
-        _build(name, layer_path, images, script)
+        _build_layer(name, layer_path, images, script)
     return layer_path
 
 
-def _packages() -> list[str]:
+def _list_deploy_packages() -> list[str]:
     """Return the Debian packages that a deploy from this checkout installs."""
     settings = runpy.run_path(str(Path(__file__).parents[1] / "group_data/all.py"))
-    package_names = {package for name, packages in settings.items() if name.endswith("_packages") for package in packages}
+    package_names = {
+        package for name, packages in settings.items() if name.endswith("_packages") for package in packages
+    }
     return sorted({*package_names, "php-fpm"})
 
 
-def _build(name: str, layer_path: Path, images: tuple[Path, ...], script: str) -> None:
+def _build_layer(name: str, layer_path: Path, images: tuple[Path, ...], script: str) -> None:
     partial = layer_path.with_name(f"{layer_path.name}.partial")
     if partial.exists():
         shutil.rmtree(partial)
     for folder in ("upper", "work", "root"):
         (partial / folder).mkdir(parents=True)
     (partial / "upper").chmod(0o755)
-    command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-euc", _INSIDE, "layer"]
+    command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-euc", _CHROOT_SCRIPT, "layer"]
     result = subprocess.run(
-        Group("build").wrap(*inside(*command, ":".join(map(str, images)), str(partial))),
+        Cgroup("build").wrap_command(*build_hub_command(*command, ":".join(map(str, images)), str(partial))),
         input=script,
         capture_output=True,
         text=True,
         errors="replace",
-        env=_ENVIRONMENT,
+        env=_BUILD_ENVIRONMENT,
         check=False,
     )
     if result.returncode != 0:

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-STATE = Path("/var/lib/webha-lab")  # persistent images, packages and keys; node disks while the lab is up
-RUN = Path("/run/webha-lab")  # exists only while the lab is up
-READY = RUN / "suite"  # names the running suite; written as the last step of `up`
+STATE_DIR = Path("/var/lib/webha-lab")  # persistent images, packages and keys; node disks while the lab is up
+RUN_DIR = Path("/run/webha-lab")  # exists only while the lab is up
+READY_FILE = RUN_DIR / "suite"  # names the running suite; written as the last step of `up`
 
-VARIANT = RUN / "variant"  # names the nodes' variant (lab/variant.py)
+VARIANT_FILE = RUN_DIR / "variant"  # names the nodes' variant (lab/variant.py)
 
-HUB = "webha-lab"  # network namespace of the bridge; each node's namespace is named after the node
+HUB_NAMESPACE = "webha-lab"  # network namespace of the bridge; each node's namespace is named after the node
 GATEWAY = "10.0.0.1"
 VIP = "10.0.0.250"
 FLOATING_IP = "172.22.206.1"
@@ -33,14 +33,14 @@ class Node:
 
     @property
     def disk(self) -> Path:
-        return STATE / "nodes" / self.name
+        return STATE_DIR / "nodes" / self.name
 
     @property
     def root(self) -> Path:
         return self.disk / "root"
 
     @property
-    def own_disk(self) -> Path:
+    def limited_disk_mount(self) -> Path:
         """The mount point of the node's size-limited disk, if it has one (lab/disk.py)."""
         return self.disk / "own"
 
@@ -50,14 +50,14 @@ class Node:
         return self.disk / "brick"
 
     @property
-    def vm_record(self) -> Path:
+    def vm_kind_file(self) -> Path:
         """The file that records the node's VM kind. It exists only for VM nodes (lab/vm.py)."""
-        return RUN / f"{self.name}.vm"
+        return RUN_DIR / f"{self.name}.vm"
 
     @property
     def vm_kind(self) -> str | None:
         """The kind of virtual machine, or None for a container."""
-        return self.vm_record.read_text() if os.access(self.vm_record, os.R_OK) else None
+        return self.vm_kind_file.read_text() if os.access(self.vm_kind_file, os.R_OK) else None
 
     @property
     def vm_disk(self) -> Path:
@@ -65,16 +65,16 @@ class Node:
 
     @property
     def console(self) -> Path:
-        return RUN / f"{self.name}.console"
+        return RUN_DIR / f"{self.name}.console"
 
     @property
-    def isolated(self) -> Path:
+    def isolation_marker(self) -> Path:
         """A marker file that keeps the node's network cable unplugged across reboots."""
-        return RUN / f"{self.name}.isolated"
+        return RUN_DIR / f"{self.name}.isolated"
 
 
-SHARE = (
-    STATE / "share"
+SHARE_DIR = (
+    STATE_DIR / "share"
 )  # mounted at /srv/share on all nodes, like a file server; survives a reset, deleted by `down`
 
 NODES = (
@@ -103,13 +103,15 @@ def has_kvm() -> bool:
     return os.access("/dev/kvm", os.R_OK | os.W_OK) and re.search(r"\b(vmx|svm)\b", flags) is not None
 
 
-def call(*command: str, stdin: str | None = None) -> str:
+def run_command(*command: str, stdin: str | None = None) -> str:
     """Run a command and return its standard output.
 
     If the command fails, raise LabError with the last line of its output.
     """
     result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
     if result.returncode != 0:
-        last_line = (result.stderr.strip() or result.stdout.strip() or f"exit code {result.returncode}").splitlines()[-1]
+        last_line = (result.stderr.strip() or result.stdout.strip() or f"exit code {result.returncode}").splitlines()[
+            -1
+        ]
         raise LabError(f"`{' '.join(command)}` failed: {last_line}")
     return result.stdout

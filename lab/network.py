@@ -5,96 +5,124 @@ No part of it is in the host's namespace. The hub has no default route, so no pa
 
 from pathlib import Path
 
-from lab.layout import CLOUD, DOMAIN, FLOATING_IP, GATEWAY, HUB, NODES, SPARES, VIP, LabError, Node, call
-from lab.patience import wait
+from lab.layout import (
+    CLOUD,
+    DOMAIN,
+    FLOATING_IP,
+    GATEWAY,
+    HUB_NAMESPACE,
+    NODES,
+    SPARES,
+    VIP,
+    LabError,
+    Node,
+    run_command,
+)
+from lab.patience import wait_for_condition
 
 BRIDGE = "hub"
-CLIENT = "client"  # namespace of an external client in the floating IP network
-OUTSIDE = "172.22.0.0/16"
-_ROUTER, _CLIENT_ADDRESS = "172.22.0.1", "172.22.0.10"
-_FILES = Path("/etc/netns") / HUB  # `ip netns exec` mounts these files over those in /etc
+CLIENT_NAMESPACE = "client"  # namespace of an external client in the floating IP network
+EXTERNAL_NETWORK = "172.22.0.0/16"
+_ROUTER_ADDRESS, _CLIENT_ADDRESS = "172.22.0.1", "172.22.0.10"
+_HUB_ETC_DIR = Path("/etc/netns") / HUB_NAMESPACE  # `ip netns exec` mounts these files over those in /etc
 
 
-def exists(namespace: str) -> bool:
+def has_namespace(namespace: str) -> bool:
     return (Path("/run/netns") / namespace).exists()
 
 
 def has_cable(name: str) -> bool:
     """Return True if the hub has a link with this name: a container's veth or a VM's tap device."""
-    return exists(HUB) and name in call("ip", "-n", HUB, "-brief", "link", "show").replace("@", " ").split()
+    return (
+        has_namespace(HUB_NAMESPACE)
+        and name in run_command("ip", "-n", HUB_NAMESPACE, "-brief", "link", "show").replace("@", " ").split()
+    )
 
 
-def inside(*command: str) -> list[str]:
+def build_hub_command(*command: str) -> list[str]:
     """Return a command line that runs ``command`` in the hub's network namespace."""
-    return ["ip", "netns", "exec", HUB, *command]
+    return ["ip", "netns", "exec", HUB_NAMESPACE, *command]
 
 
 def create_hub() -> None:
-    call("ip", "netns", "add", HUB)
-    call("ip", "-n", HUB, "link", "set", "lo", "up")
-    call("ip", "-n", HUB, "link", "add", BRIDGE, "address", "02:00:0a:00:00:01", "type", "bridge", "forward_delay", "0")
-    call("ip", "-n", HUB, "address", "add", f"{GATEWAY}/24", "dev", BRIDGE)
-    call("ip", "-n", HUB, "link", "set", BRIDGE, "up")
+    run_command("ip", "netns", "add", HUB_NAMESPACE)
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", "lo", "up")
+    run_command(
+        "ip",
+        "-n",
+        HUB_NAMESPACE,
+        "link",
+        "add",
+        BRIDGE,
+        "address",
+        "02:00:0a:00:00:01",
+        "type",
+        "bridge",
+        "forward_delay",
+        "0",
+    )
+    run_command("ip", "-n", HUB_NAMESPACE, "address", "add", f"{GATEWAY}/24", "dev", BRIDGE)
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", BRIDGE, "up")
     hosts_lines = [f"{node.address} {node.name}.{DOMAIN} {node.name}" for node in (*NODES, *SPARES, CLOUD)]
-    _FILES.mkdir(parents=True, exist_ok=True)
-    (_FILES / "hosts").write_text("\n".join([Path("/etc/hosts").read_text().rstrip(), *hosts_lines, ""]))
-    (_FILES / "resolv.conf").write_text("# no name server: names come from /etc/hosts\n")
+    _HUB_ETC_DIR.mkdir(parents=True, exist_ok=True)
+    (_HUB_ETC_DIR / "hosts").write_text("\n".join([Path("/etc/hosts").read_text().rstrip(), *hosts_lines, ""]))
+    (_HUB_ETC_DIR / "resolv.conf").write_text("# no name server: names come from /etc/hosts\n")
 
 
 def remove_hub() -> None:
-    if exists(HUB):
-        call("ip", "netns", "delete", HUB)
+    if has_namespace(HUB_NAMESPACE):
+        run_command("ip", "netns", "delete", HUB_NAMESPACE)
     for file in ("hosts", "resolv.conf"):
-        (_FILES / file).unlink(missing_ok=True)
-    if _FILES.exists():
-        _FILES.rmdir()
+        (_HUB_ETC_DIR / file).unlink(missing_ok=True)
+    if _HUB_ETC_DIR.exists():
+        _HUB_ETC_DIR.rmdir()
 
 
-def plug(node: Node) -> None:
+def create_node_network(node: Node) -> None:
     """Create a fresh network link for a node that is off.
 
     Like a real machine, the node loses its addresses and sockets when it loses power.
     """
-    unplug(node)
+    remove_node_network(node)
     if node.vm_kind:
-        call("ip", "-n", HUB, "tuntap", "add", "dev", node.name, "mode", "tap")
+        run_command("ip", "-n", HUB_NAMESPACE, "tuntap", "add", "dev", node.name, "mode", "tap")
     else:
         _create_namespace(node)
-    call("ip", "-n", HUB, "link", "set", node.name, "master", BRIDGE)
-    if not node.isolated.exists():
-        call("ip", "-n", HUB, "link", "set", node.name, "up")
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "master", BRIDGE)
+    if not node.isolation_marker.exists():
+        run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "up")
 
 
 def _create_namespace(node: Node) -> None:
     """Create a container's network namespace, with its address and a veth pair to the hub."""
-    call("ip", "netns", "add", node.name)
-    call("ip", "-n", node.name, "link", "set", "lo", "up")
+    run_command("ip", "netns", "add", node.name)
+    run_command("ip", "-n", node.name, "link", "set", "lo", "up")
     veth_arguments = ["type", "veth", "peer", "name", "eth0", "address", node.mac, "netns", node.name]
-    call("ip", "-n", HUB, "link", "add", node.name, *veth_arguments)
-    call("ip", "-n", node.name, "address", "add", f"{node.address}/24", "broadcast", "+", "dev", "eth0")
-    call("ip", "-n", node.name, "link", "set", "eth0", "up")
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "add", node.name, *veth_arguments)
+    run_command("ip", "-n", node.name, "address", "add", f"{node.address}/24", "broadcast", "+", "dev", "eth0")
+    run_command("ip", "-n", node.name, "link", "set", "eth0", "up")
     # External clients are answered through the gateway, as behind a router's DNAT. There is no default route, so no
     # packet can leave the lab.
-    call("ip", "-n", node.name, "route", "add", OUTSIDE, "via", GATEWAY)
+    run_command("ip", "-n", node.name, "route", "add", EXTERNAL_NETWORK, "via", GATEWAY)
 
 
-def unplug(node: Node) -> None:
+def remove_node_network(node: Node) -> None:
     """Remove a node's network link and namespace."""
-    detach(node.name)
+    remove_link_and_namespace(node.name)
 
 
-def detach(name: str) -> None:
+def remove_link_and_namespace(name: str) -> None:
     """Remove the hub link and the network namespace with this name.
 
     The link is deleted first, because the kernel removes a deleted namespace's links only after a delay.
     """
     if has_cable(name):
-        call("ip", "-n", HUB, "link", "delete", name)
-    if exists(name):
-        call("ip", "netns", "delete", name)
+        run_command("ip", "-n", HUB_NAMESPACE, "link", "delete", name)
+    if has_namespace(name):
+        run_command("ip", "netns", "delete", name)
 
 
-_FLOATING = f"""
+_FLOATING_IP_RULES = f"""
 table ip webha-lab {{
     chain arriving {{
         type nat hook prerouting priority dstnat;
@@ -106,55 +134,77 @@ table ip webha-lab {{
     }}
     chain leaving {{
         type nat hook postrouting priority srcnat;
-        ip saddr {VIP} oifname "{CLIENT}" snat to {FLOATING_IP}
+        ip saddr {VIP} oifname "{CLIENT_NAMESPACE}" snat to {FLOATING_IP}
     }}
 }}
 """
 
 
-def create_client() -> None:
+def create_external_client() -> None:
     """Create the external client, and NAT rules that imitate a Neutron router with a floating IP."""
-    remove_client()
-    call("ip", "netns", "add", CLIENT)
-    call("ip", "-n", CLIENT, "link", "set", "lo", "up")
-    call("ip", "-n", HUB, "link", "add", CLIENT, "type", "veth", "peer", "name", "eth0", "netns", CLIENT)
-    for namespace, link, address in ((HUB, CLIENT, _ROUTER), (CLIENT, "eth0", _CLIENT_ADDRESS)):
-        call("ip", "-n", namespace, "address", "add", f"{address}/16", "dev", link)
-        call("ip", "-n", namespace, "link", "set", link, "up")
-    call("ip", "-n", HUB, "address", "add", f"{FLOATING_IP}/32", "dev", CLIENT)
-    call(*inside("sysctl", "-q", "-w", "net.ipv4.ip_forward=1"))
-    call(*inside("nft", "-f", "-"), stdin=_FLOATING)
+    remove_external_client()
+    run_command("ip", "netns", "add", CLIENT_NAMESPACE)
+    run_command("ip", "-n", CLIENT_NAMESPACE, "link", "set", "lo", "up")
+    run_command(
+        "ip",
+        "-n",
+        HUB_NAMESPACE,
+        "link",
+        "add",
+        CLIENT_NAMESPACE,
+        "type",
+        "veth",
+        "peer",
+        "name",
+        "eth0",
+        "netns",
+        CLIENT_NAMESPACE,
+    )
+    for namespace, link, address in (
+        (HUB_NAMESPACE, CLIENT_NAMESPACE, _ROUTER_ADDRESS),
+        (CLIENT_NAMESPACE, "eth0", _CLIENT_ADDRESS),
+    ):
+        run_command("ip", "-n", namespace, "address", "add", f"{address}/16", "dev", link)
+        run_command("ip", "-n", namespace, "link", "set", link, "up")
+    run_command("ip", "-n", HUB_NAMESPACE, "address", "add", f"{FLOATING_IP}/32", "dev", CLIENT_NAMESPACE)
+    run_command(*build_hub_command("sysctl", "-q", "-w", "net.ipv4.ip_forward=1"))
+    run_command(*build_hub_command("nft", "-f", "-"), stdin=_FLOATING_IP_RULES)
 
 
-def remove_client() -> None:
-    if exists(HUB) and "table ip webha-lab" in call(*inside("nft", "list", "tables")).splitlines():
-        call(*inside("nft", "delete", "table", "ip", "webha-lab"))
-        call("ip", "-n", HUB, "link", "delete", CLIENT)
-    if exists(CLIENT):
-        call("ip", "netns", "delete", CLIENT)
+def remove_external_client() -> None:
+    if (
+        has_namespace(HUB_NAMESPACE)
+        and "table ip webha-lab" in run_command(*build_hub_command("nft", "list", "tables")).splitlines()
+    ):
+        run_command(*build_hub_command("nft", "delete", "table", "ip", "webha-lab"))
+        run_command("ip", "-n", HUB_NAMESPACE, "link", "delete", CLIENT_NAMESPACE)
+    if has_namespace(CLIENT_NAMESPACE):
+        run_command("ip", "netns", "delete", CLIENT_NAMESPACE)
 
 
-def cable_down(node: Node) -> None:
-    call("ip", "-n", HUB, "link", "set", node.name, "down")
+def set_link_down(node: Node) -> None:
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "down")
 
 
-def cable_up(node: Node) -> None:
+def set_link_up(node: Node) -> None:
     """Bring the node's link up and wait until packets pass.
 
     The kernel takes up to a second to notice the carrier.
     """
-    call("ip", "-n", HUB, "link", "set", node.name, "up")
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "up")
     if node.vm_kind:  # the other end belongs to the guest (see vm.set_carrier)
         return
-    ends = ((HUB, node.name), (node.name, "eth0"))
-    wait(
-        lambda: all("state UP" in call("ip", "-n", namespace, "-o", "link", "show", link) for namespace, link in ends),
+    ends = ((HUB_NAMESPACE, node.name), (node.name, "eth0"))
+    wait_for_condition(
+        lambda: all(
+            "state UP" in run_command("ip", "-n", namespace, "-o", "link", "show", link) for namespace, link in ends
+        ),
         5,
         f"{node.name} is plugged in but its link stays down (in the node: ip link show eth0)",
-        pause=0.02,
+        poll_interval=0.02,
     )
 
 
-def require() -> None:
-    if not exists(HUB):
+def require_hub() -> None:
+    if not has_namespace(HUB_NAMESPACE):
         raise LabError("the lab is down: script/lab up")

@@ -10,11 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab import access, network, vm
-from lab.group import Group
-from lab.layout import DOMAIN, RUN, STATE, LabError, Node, call
-from lab.patience import patient
+from lab.cgroup import Cgroup
+from lab.layout import DOMAIN, RUN_DIR, STATE_DIR, LabError, Node, run_command
+from lab.patience import scale_timeout
 
-_HOSTS = """\
+_HOSTS_TEMPLATE = """\
 127.0.0.1 localhost
 127.0.1.1 {name}.{domain} {name}
 
@@ -24,13 +24,13 @@ ff02::2 ip6-allrouters
 """
 
 
-def new_disk(node: Node, *images: Path) -> None:
+def create_bare_disk(node: Node, *images: Path) -> None:
     """Create a bare disk from ``images`` (uppermost first) and write the node's identity to it."""
     if node.vm_kind:
         with vm.create_disk(node, images):
             _write_identity(node)
     else:
-        make_folders(node)
+        create_overlay_dirs(node)
         mount_images(node, images)
         _write_identity(node)
 
@@ -43,8 +43,8 @@ def _write_identity(node: Node) -> None:
         vm.write_cloud_seed(node)
         return
     (node.root / "etc/hostname").write_text(f"{node.name}\n")
-    (node.root / "etc/hosts").write_text(_HOSTS.format(name=node.name, domain=DOMAIN))
-    key = access.host_key(node)
+    (node.root / "etc/hosts").write_text(_HOSTS_TEMPLATE.format(name=node.name, domain=DOMAIN))
+    key = access.get_host_key_path(node)
     for source in (key, key.with_suffix(".pub")):
         target = node.root / f"etc/ssh/ssh_host_ed25519_key{source.suffix}"
         shutil.copyfile(source, target)
@@ -52,13 +52,13 @@ def _write_identity(node: Node) -> None:
     for home_dir in (node.root / "root", node.root / "home/debian"):
         authorized_keys = home_dir / ".ssh/authorized_keys"
         authorized_keys.parent.mkdir(mode=0o700, exist_ok=True)
-        shutil.copyfile(access.KEY.with_suffix(".pub"), authorized_keys)
+        shutil.copyfile(access.CLIENT_KEY.with_suffix(".pub"), authorized_keys)
         owner = home_dir.stat()
         for path in (authorized_keys.parent, authorized_keys):
             os.chown(path, owner.st_uid, owner.st_gid)
 
 
-def make_folders(node: Node) -> None:
+def create_overlay_dirs(node: Node) -> None:
     """Create the upper, work and root directories for the node's overlay file system."""
     for layer in ("upper", "work", "root"):
         (node.disk / layer).mkdir(parents=True)
@@ -71,10 +71,10 @@ def mount_images(node: Node, images: Iterable[Path], writable: Path | None = Non
     """
     folder = writable or node.disk
     options = f"lowerdir={':'.join(map(str, images))},upperdir={folder}/upper,workdir={folder}/work"
-    call("mount", "-t", "overlay", "-o", options, "webha-lab", str(node.root))
+    run_command("mount", "-t", "overlay", "-o", options, "webha-lab", str(node.root))
 
 
-def images(node: Node) -> tuple[Path, ...]:
+def list_mounted_images(node: Node) -> tuple[Path, ...]:
     """Return the read-only layers of the node's mounted overlay, uppermost first."""
     for line in Path("/proc/self/mounts").read_text().splitlines():
         _, mount_point, _, options, *_ = line.split()
@@ -91,14 +91,14 @@ def discard_disk(node: Node) -> None:
     if str(node.root) in mounts:
         root_stat = node.root.stat()
         Path(f"/run/systemd/nspawn/locks/inode-{root_stat.st_dev}:{root_stat.st_ino}").unlink(missing_ok=True)
-    for mount in (str(node.root), str(node.own_disk), str(node.brick), *nspawn_dirs):
+    for mount in (str(node.root), str(node.limited_disk_mount), str(node.brick), *nspawn_dirs):
         if mount in mounts:
-            call("umount", mount)
+            run_command("umount", mount)
     for leftover in map(Path, nspawn_dirs):
         if leftover.exists():
             leftover.rmdir()
     if node.disk.exists():
-        trash = STATE / "trash"
+        trash = STATE_DIR / "trash"
         trash.mkdir(exist_ok=True)
         node.disk.rename(trash / uuid.uuid4().hex)
 
@@ -108,21 +108,21 @@ def empty_trash(*, wait: bool) -> None:
 
     Deleting the disk of a deployed node takes about 10 s.
     """
-    disks = [str(disk) for disk in (STATE / "trash").glob("*")]
+    disks = [str(disk) for disk in (STATE_DIR / "trash").glob("*")]
     if disks and wait:
         with ThreadPoolExecutor(len(disks)) as pool:  # each rm spends most of its time waiting for I/O
-            list(pool.map(lambda disk: call("rm", "-rf", disk), disks))
+            list(pool.map(lambda disk: run_command("rm", "-rf", disk), disks))
     elif disks:
-        Group("trash").start("nice", "-n", "19", "rm", "-rf", *disks, log=RUN / "trash.log")
+        Cgroup("trash").start("nice", "-n", "19", "rm", "-rf", *disks, log=RUN_DIR / "trash.log")
 
 
 def is_on(node: Node) -> bool:
-    return Group(node.name).alive()
+    return Cgroup(node.name).is_populated()
 
 
-def machine(node: Node) -> Group:
+def get_machine_cgroup(node: Node) -> Cgroup:
     """Return the cgroup of all processes inside the node, which excludes its supervisor."""
-    return Group(f"{node.name}/machine")
+    return Cgroup(f"{node.name}/machine")
 
 
 def switch_on(node: Node) -> None:
@@ -130,7 +130,7 @@ def switch_on(node: Node) -> None:
     if node.vm_kind:
         vm.start_dhcp_server()
     keeper_command = [sys.executable, "-P", "-m", "lab.keeper", node.name]
-    Group(f"{node.name}/keeper").start(*keeper_command, log=node.console)
+    Cgroup(f"{node.name}/keeper").start(*keeper_command, log=node.console)
 
 
 def wait_until_reachable(node: Node, *, bare: bool) -> None:
@@ -139,16 +139,16 @@ def wait_until_reachable(node: Node, *, bare: bool) -> None:
     The check logs in as root, because OpenSSH 10 blocks a refused client for 15 s (sshd_config(5), PerSourcePenalties).
     With ``bare``, also wait until all units have started. A deployed node may not reach that state on its own.
     """
-    timeout = patient(60, node)
+    timeout = scale_timeout(60, node)
     deadline = time.monotonic() + timeout
-    while not access.answers(node, "test ! -e /run/nologin"):
+    while not access.try_ssh_command(node, "test ! -e /run/nologin"):
         if not is_on(node):
             raise LabError(f"{node.name} went off while booting: see {node.console}")
         if time.monotonic() > deadline:
             raise LabError(f"{node.name} is on but gives no ssh login after {timeout:.0f} s: see {node.console}")
         time.sleep(2 if node.vm_kind else 0.1)  # each login attempt slows an emulated boot
     if bare:
-        access.answers(node, "systemctl is-system-running --wait", timeout=30)
+        access.try_ssh_command(node, "systemctl is-system-running --wait", timeout=30)
 
 
 def switch_off(node: Node) -> None:
@@ -158,34 +158,34 @@ def switch_off(node: Node) -> None:
     once.
     """
     if network.has_cable(node.name):
-        network.cable_down(node)
-    access.let_go(node)
-    Group(node.name).kill()
-    network.unplug(node)
+        network.set_link_down(node)
+    access.close_shared_connection(node)
+    Cgroup(node.name).kill()
+    network.remove_node_network(node)
 
 
 def set_cable(node: Node, *, plugged: bool) -> None:
     """Plug in or unplug the node's network cable. The state persists across reboots."""
     if plugged:
-        node.isolated.unlink(missing_ok=True)
+        node.isolation_marker.unlink(missing_ok=True)
     else:
-        node.isolated.touch()
+        node.isolation_marker.touch()
     if network.has_cable(node.name):
-        (network.cable_up if plugged else network.cable_down)(node)
+        (network.set_link_up if plugged else network.set_link_down)(node)
         if node.vm_kind:
             vm.set_carrier(node, up=plugged)
 
 
-def pause(node: Node) -> None:
+def pause_node(node: Node) -> None:
     """Freeze all of the node's processes, as a hypervisor does when it pauses or migrates a VM.
 
     The network link stays up.
     """
-    machine(node).freeze()
+    get_machine_cgroup(node).freeze()
 
 
-def resume(node: Node) -> None:
+def resume_node(node: Node) -> None:
     """Resume a paused node."""
-    machine(node).thaw()
+    get_machine_cgroup(node).thaw()
     if node.vm_kind:  # the cable may have been plugged in or unplugged during the pause
-        vm.set_carrier(node, up=not node.isolated.exists())
+        vm.set_carrier(node, up=not node.isolation_marker.exists())

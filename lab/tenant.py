@@ -17,10 +17,10 @@ from openstack.identity.v3._proxy import Proxy as IdentityV3
 from lab.layout import CLOUD, FLOATING_IP, GATEWAY, NODES
 
 PASSWORD = "lab-secret-4711"  # noqa: S105  # only the lab can reach this cloud; tests search all output for it
-_AUTH = f"http://{CLOUD.address}:5000/v3"
+_AUTH_URL = f"http://{CLOUD.address}:5000/v3"
 _PROJECTS = {"lab": "webha", "lab-other": "other"}
 
-_CLOUDS = """\
+_CLOUDS_YAML_TEMPLATE = """\
 clouds:
   lab-admin: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: admin, password: {password}, project_name: admin, user_domain_name: Default, project_domain_name: Default}}}}
   lab: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: webha, password: {password}, project_name: webha, user_domain_name: Default, project_domain_name: Default}}}}
@@ -28,11 +28,11 @@ clouds:
 """
 
 
-def clouds_yaml() -> str:
-    return _CLOUDS.format(url=_AUTH, password=PASSWORD)
+def render_clouds_yaml() -> str:
+    return _CLOUDS_YAML_TEMPLATE.format(url=_AUTH_URL, password=PASSWORD)
 
 
-def _administrator() -> Connection:
+def _connect_as_admin() -> Connection:
     """Connect to the cloud as its administrator, with retries.
 
     Keystone's workers load one at a time, and uwsgi resets connections that arrive too early.
@@ -40,7 +40,7 @@ def _administrator() -> Connection:
     return openstack.connect(cloud="lab-admin", connect_retries=5)
 
 
-def _identity(admin: Connection) -> dict[str, str]:
+def _populate_keystone(admin: Connection) -> dict[str, str]:
     """Register Neutron in Keystone, create the projects, and return the project IDs by name.
 
     Neutron gets a service user. Each project gets one user with the member role, who is not an administrator.
@@ -64,7 +64,7 @@ def _identity(admin: Connection) -> dict[str, str]:
     return projects
 
 
-def _external(admin: Connection) -> str:
+def _create_external_network(admin: Connection) -> str:
     network = admin.network.create_network(
         name="externa", is_router_external=True, provider_network_type="flat", provider_physical_network="external"
     )
@@ -74,7 +74,7 @@ def _external(admin: Connection) -> str:
     return str(network.id)
 
 
-def _project(admin: Connection, project_id: str, external_network_id: str) -> None:
+def _create_project_network(admin: Connection, project_id: str, external_network_id: str) -> None:
     """Create a project's network, with the three nodes' ports and a router to the external network."""
     api = admin.network
     network = api.create_network(name="red", project_id=project_id)
@@ -91,17 +91,19 @@ def _project(admin: Connection, project_id: str, external_network_id: str) -> No
             device_owner="compute:nova",
             device_id=str(uuid.uuid4()),
         )
-    router = api.create_router(name="salida", project_id=project_id, external_gateway_info={"network_id": external_network_id})
+    router = api.create_router(
+        name="salida", project_id=project_id, external_gateway_info={"network_id": external_network_id}
+    )
     api.add_interface_to_router(router, subnet=subnet.id)
 
 
 def main() -> int:
     try:
-        projects = _identity(_administrator())
-        admin = _administrator()  # reconnect, so that the token's catalog lists the network service
-        external_network_id = _external(admin)
+        projects = _populate_keystone(_connect_as_admin())
+        admin = _connect_as_admin()  # reconnect, so that the token's catalog lists the network service
+        external_network_id = _create_external_network(admin)
         for project_id in projects.values():
-            _project(admin, project_id, external_network_id)
+            _create_project_network(admin, project_id, external_network_id)
         # The how-to's "La ip flotante elegida": a floating IP that is allocated to the project but not associated.
         admin.network.create_ip(
             floating_network_id=external_network_id, floating_ip_address=FLOATING_IP, project_id=projects["webha"]

@@ -7,7 +7,7 @@ sshd accepts. The aim is to test the deploy on such machines, not the tests' own
 
 from dataclasses import dataclass
 
-from lab.layout import VARIANT
+from lab.layout import VARIANT_FILE
 
 PLAIN = "plain"
 PACKAGED = "packaged"  # only for the lab's tests; real machines are not like this
@@ -62,6 +62,6 @@ VARIANTS = {
 }
 
 
-def chosen() -> Variant:
+def get_current_variant() -> Variant:
     """Return the variant of the running lab, or the plain variant if the lab is down."""
-    return VARIANTS[VARIANT.read_text().strip() if VARIANT.exists() else PLAIN]
+    return VARIANTS[VARIANT_FILE.read_text().strip() if VARIANT_FILE.exists() else PLAIN]

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-from lab.layout import HUB, call
-from lab.network import BRIDGE, detach
+from lab.layout import HUB_NAMESPACE, run_command
+from lab.network import BRIDGE, remove_link_and_namespace
 
 
 @dataclass(frozen=True)
@@ -18,21 +18,21 @@ class Guest:
 VISITOR = Guest("visitor", "10.0.0.9/24", "02:00:0a:00:00:09")
 STRANGER = Guest("stranger", "10.0.0.66/24", "02:00:0a:00:00:42")
 GUESTS = (VISITOR, STRANGER)
-NAMESPACE = VISITOR.namespace
+VISITOR_NAMESPACE = VISITOR.namespace
 
 
-def arrive(guest: Guest = VISITOR) -> None:
+def connect_guest(guest: Guest = VISITOR) -> None:
     """Create the guest's network namespace and connect it to the bridge."""
-    leave(guest)
-    call("ip", "netns", "add", guest.namespace)
-    call("ip", "-n", guest.namespace, "link", "set", "lo", "up")
+    remove_guest(guest)
+    run_command("ip", "netns", "add", guest.namespace)
+    run_command("ip", "-n", guest.namespace, "link", "set", "lo", "up")
     veth_arguments = ["type", "veth", "peer", "name", "eth0", "address", guest.mac, "netns", guest.namespace]
-    call("ip", "-n", HUB, "link", "add", guest.namespace, *veth_arguments)
-    call("ip", "-n", HUB, "link", "set", guest.namespace, "master", BRIDGE, "up")
-    call("ip", "-n", guest.namespace, "address", "add", guest.address, "dev", "eth0")
-    call("ip", "-n", guest.namespace, "link", "set", "eth0", "up")
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "add", guest.namespace, *veth_arguments)
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", guest.namespace, "master", BRIDGE, "up")
+    run_command("ip", "-n", guest.namespace, "address", "add", guest.address, "dev", "eth0")
+    run_command("ip", "-n", guest.namespace, "link", "set", "eth0", "up")
 
 
-def leave(guest: Guest = VISITOR) -> None:
+def remove_guest(guest: Guest = VISITOR) -> None:
     """Remove the guest's link and namespace, if they exist."""
-    detach(guest.namespace)
+    remove_link_and_namespace(guest.namespace)

@@ -12,21 +12,21 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from lab import access
-from lab.group import Group
-from lab.layout import DOMAIN, GATEWAY, NODES, RUN, SPARES, LabError, Node, call, has_kvm
-from lab.network import BRIDGE, inside
-from lab.vm_image import ROOT_OFFSET, ensure_disk_image
+from lab.cgroup import Cgroup
+from lab.layout import DOMAIN, GATEWAY, NODES, RUN_DIR, SPARES, LabError, Node, has_kvm, run_command
+from lab.network import BRIDGE, build_hub_command
+from lab.vm_image import ROOT_OFFSET_BYTES, ensure_disk_image
 
 KINDS = ("cloud", "installer")
 CONTAINER = "container"
-_PROGRAMS = ("qemu-system-x86_64", "dnsmasq", "sfdisk", "mkfs.vfat")
+_REQUIRED_PROGRAMS = ("qemu-system-x86_64", "dnsmasq", "sfdisk", "mkfs.vfat")
 
 
-def require_host() -> None:
+def require_vm_support() -> None:
     """Raise LabError if this machine cannot run VM nodes."""
     if platform.machine() != "x86_64":
         raise LabError(f"VM nodes need an x86_64 machine, this one is {platform.machine()}")
-    missing = [name for name in _PROGRAMS if shutil.which(name, path=f"{os.defpath}:/usr/sbin:/sbin") is None]
+    missing = [name for name in _REQUIRED_PROGRAMS if shutil.which(name, path=f"{os.defpath}:/usr/sbin:/sbin") is None]
     if missing:
         raise LabError(f"not installed: {', '.join(missing)}: run script/setup --vm")
 
@@ -40,38 +40,38 @@ def set_kinds(kinds: Mapping[str, str]) -> None:
     """Record the VM kind of the given nodes, which applies from their next disk on."""
     for node in (*NODES, *SPARES):
         if kinds.get(node.name) == CONTAINER:
-            node.vm_record.unlink(missing_ok=True)
+            node.vm_kind_file.unlink(missing_ok=True)
         elif node.name in kinds:
-            node.vm_record.write_text(kinds[node.name])
+            node.vm_kind_file.write_text(kinds[node.name])
 
 
 def copy_disk(source: Path, node: Node) -> None:
     """Give the node a copy of a disk image."""
     node.root.mkdir(parents=True)
-    call("cp", "--sparse=always", "--reflink=auto", str(source), str(node.vm_disk))
+    run_command("cp", "--sparse=always", "--reflink=auto", str(source), str(node.vm_disk))
 
 
 @contextlib.contextmanager
 def create_disk(node: Node, layers: tuple[Path, ...]) -> Iterator[None]:
     """Give the node a bare disk, mounted at ``node.root`` until the block ends."""
     copy_disk(ensure_disk_image(layers), node)
-    call("mount", "-o", f"loop,offset={ROOT_OFFSET}", str(node.vm_disk), str(node.root))
+    run_command("mount", "-o", f"loop,offset={ROOT_OFFSET_BYTES}", str(node.vm_disk), str(node.root))
     try:
         yield
     finally:
-        call("umount", str(node.root))
+        run_command("umount", str(node.root))
 
 
 def write_cloud_seed(node: Node) -> None:
     """Write the NoCloud data from which cloud-init sets the host name, the keys and the user ``debian``."""
-    host_key = access.host_key(node)
+    host_key = access.get_host_key_path(node)
     user_data = {
         "manage_etc_hosts": True,
         "fqdn": f"{node.name}.{DOMAIN}",
         "hostname": node.name,
         "locale": False,  # cloud-init 22 fails to set its default locale, which the image has not generated
         "disable_root": False,  # for script/lab itself; pyinfra logs in as debian
-        "ssh_authorized_keys": [access.KEY.with_suffix(".pub").read_text().strip()],
+        "ssh_authorized_keys": [access.CLIENT_KEY.with_suffix(".pub").read_text().strip()],
         "ssh_keys": {
             "ed25519_private": host_key.read_text(),
             "ed25519_public": host_key.with_suffix(".pub").read_text(),
@@ -87,7 +87,7 @@ def build_qemu_command(node: Node) -> list[str]:
     """Return the command that runs the node until it powers off, with its console on standard output."""
     # QEMU's "max" CPU model has vector instructions, which are slower to emulate than plain code.
     processor = ("-accel", "kvm", "-cpu", "host") if has_kvm() else ("-accel", "tcg", "-cpu", "Westmere")
-    return inside(
+    return build_hub_command(
         *("qemu-system-x86_64", "-name", node.name, "-nodefaults", "-display", "none", "-serial", "stdio"),
         *processor,
         *("-smp", os.environ.get("WEBHA_LAB_VM_CPUS", "1"), "-m", os.environ.get("WEBHA_LAB_VM_MEMORY", "2048")),
@@ -113,7 +113,7 @@ def set_carrier(node: Node, *, up: bool) -> None:
 
 
 def _get_monitor_path(node: Node) -> Path:
-    return RUN / f"{node.name}.monitor"
+    return RUN_DIR / f"{node.name}.monitor"
 
 
 def start_dhcp_server() -> None:
@@ -121,15 +121,15 @@ def start_dhcp_server() -> None:
 
     DHCP assigns the nodes' fixed addresses on the bridge. DNS resolves only the NTP pool's names.
     """
-    group = Group("dhcp")
-    if group.alive():
+    group = Cgroup("dhcp")
+    if group.is_populated():
         return
-    command = inside(
+    command = build_hub_command(
         *("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file=", "--log-facility=-"),
         *(f"--interface={BRIDGE}", "--bind-interfaces", "--no-resolv", "--no-hosts", "--address=/#/"),
         f"--address=/pool.ntp.org/{GATEWAY}",
         *(f"--dhcp-range={GATEWAY},static,12h", "--dhcp-authoritative", "--leasefile-ro", "--no-ping"),
         *(f"--dhcp-host={node.mac},{node.address}" for node in (*NODES, *SPARES)),
     )
-    group.start(*command, log=RUN / "dnsmasq.log")
-    Group("ntp").start(*inside(sys.executable, "-P", "-m", "lab.ntp"), log=RUN / "ntp.log")
+    group.start(*command, log=RUN_DIR / "dnsmasq.log")
+    Cgroup("ntp").start(*build_hub_command(sys.executable, "-P", "-m", "lab.ntp"), log=RUN_DIR / "ntp.log")

@@ -4,14 +4,14 @@ import sys
 import tempfile
 from pathlib import Path
 
-from lab.layout import call
+from lab.layout import run_command
 
 _MIB = 1 << 20
-ROOT_OFFSET = 65 * _MIB  # GRUB's core image is in the first MiB, the EFI system partition in the next 64
+ROOT_OFFSET_BYTES = 65 * _MIB  # GRUB's core image is in the first MiB, the EFI system partition in the next 64
 _ROOT_MIB = 12 * 1024
-_PARTITIONS = f"label: dos\nstart=65MiB, size={_ROOT_MIB}MiB, type=83, bootable\nstart=1MiB, size=64MiB, type=ef\n"
+_SFDISK_SCRIPT = f"label: dos\nstart=65MiB, size={_ROOT_MIB}MiB, type=83, bootable\nstart=1MiB, size=64MiB, type=ef\n"
 _BOOT_CODE_BYTES = 440  # the disk's signature and partition table follow
-_SECTOR = 512
+_SECTOR_BYTES = 512
 
 
 def ensure_disk_image(layers: tuple[Path, ...]) -> Path:
@@ -27,9 +27,21 @@ def ensure_disk_image(layers: tuple[Path, ...]) -> Path:
 
 
 def _build_disk_image(image: Path, layers: tuple[Path, ...]) -> None:
-    call("truncate", "-s", str(ROOT_OFFSET + _ROOT_MIB * _MIB), str(image))
-    call("sfdisk", "--quiet", str(image), stdin=_PARTITIONS)
-    call("mkfs.vfat", "-F", "16", "-s", "4", "-n", "EFI", "--offset", str(_MIB // _SECTOR), str(image), str(64 * 1024))
+    run_command("truncate", "-s", str(ROOT_OFFSET_BYTES + _ROOT_MIB * _MIB), str(image))
+    run_command("sfdisk", "--quiet", str(image), stdin=_SFDISK_SCRIPT)
+    run_command(
+        "mkfs.vfat",
+        "-F",
+        "16",
+        "-s",
+        "4",
+        "-n",
+        "EFI",
+        "--offset",
+        str(_MIB // _SECTOR_BYTES),
+        str(image),
+        str(64 * 1024),
+    )
     with tempfile.TemporaryDirectory() as root:
         # The mount disappears with its namespace, even if the build is interrupted.
         script = 'mount -t overlay -o "lowerdir=$1" webha-lab "$2" && shift 2 && exec "$@"'
@@ -39,15 +51,15 @@ def _build_disk_image(image: Path, layers: tuple[Path, ...]) -> None:
             "-L",
             "root",
             "-E",
-            f"offset={ROOT_OFFSET},nodiscard,lazy_itable_init=0",
+            f"offset={ROOT_OFFSET_BYTES},nodiscard,lazy_itable_init=0",
             "-d",
             root,
         )
         lower = ":".join(map(str, layers))
-        call("unshare", "--mount", "sh", "-c", script, "sh", lower, root, *mkfs, str(image), f"{_ROOT_MIB}M")
+        run_command("unshare", "--mount", "sh", "-c", script, "sh", lower, root, *mkfs, str(image), f"{_ROOT_MIB}M")
     # An unpatched boot.img loads core.img from the second sector, which is also where grub-install puts it.
     grub = layers[0] / "boot/grub/i386-pc"
     with image.open("r+b") as disk:
         disk.write((grub / "boot.img").read_bytes()[:_BOOT_CODE_BYTES])
-        disk.seek(_SECTOR)
+        disk.seek(_SECTOR_BYTES)
         disk.write((grub / "core.img").read_bytes())

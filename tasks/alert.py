@@ -10,7 +10,9 @@ from webha.run import context
 
 local.include("tasks/watch.py")
 
-if context.on_a_node():
-    operations.tested(
-        name="Alert: test message from each node", nodes=[node.name for node in context.nodes()], _if=context.on_first
+if context.is_cluster_node():
+    operations.send_test_alert(
+        name="Alert: test message from each node",
+        nodes=[node.name for node in context.nodes()],
+        _if=context.is_first_node,
     )

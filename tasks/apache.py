@@ -9,101 +9,112 @@ from pyinfra.context import host
 
 from webha.apache import fpm, limits, manifest, php, virtual_hosts
 from webha.apache import operations as apache
-from webha.apache.facts import PID
-from webha.apache.state import AGENT, modules, own_rules
+from webha.apache.facts import APACHE_PID_FILE
+from webha.apache.state import RESOURCE_AGENT_PATH, list_required_modules, read_owner_rules
 from webha.apache.tier import read_web_tier
-from webha.apache.trial import TLS, build_fpm_trial
-from webha.apache.trial import php as php_of
+from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator
+from webha.apache.validation import build_php_validator as php_of
 from webha.cluster.facts import Cluster
-from webha.galera.facts import CONFIGURATION
-from webha.ground.inventory import certified_for
+from webha.galera.facts import GALERA_CONF_PATH
+from webha.ground.inventory import list_certificate_names
 from webha.ground.render import render
 from webha.machine import operations as node
-from webha.machine import packages, trial
-from webha.machine.logs import logs
+from webha.machine import packages, validation
+from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
-from webha.programs.values import files
-from webha.run import context, ending, survey
+from webha.programs.values import build_program_files
+from webha.run import context, summary, survey
 from webha.secrets import certificates, keys, status_page
-from webha.secrets.decisions import without_signer
+from webha.secrets.decisions import describe_missing_issuer
 from webha.site import preflight
 from webha.upkeep import decisions as turns
 from webha.upkeep import operations as upkeep
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
     names = [member.name for member in nodes]
-    data = context.settings()
-    debian = context.debian()
+    data = context.get_settings()
+    debian = context.get_debian_release()
 
-    preflight.same_application(data)
+    preflight.require_same_application(data)
 
     tier = read_web_tier(data)
-    sizes = read_sizes(data, CONFIGURATION)
-    ending.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
+    sizes = read_sizes(data, GALERA_CONF_PATH)
+    summary.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
 
     node.packages(
-        name="Apache: packages", names=packages.of_layers(data, tier.get_handler_to_install(host.name))["apache"]
+        name="Apache: packages",
+        names=packages.get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
     )
 
-    logs(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.LOGS)
+    log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
 
-    certificate = context.or_stop(
-        keys.site,
+    certificate = context.call_or_abort(
+        keys.build_site_pem,
         data.https,
         data.cluster_name,
-        certified_for(data.server_name, data.vip, data.floating_ip),
+        list_certificate_names(data.server_name, data.vip, data.floating_ip),
         data.https_certificate,
         data.https_key,
     )
-    custom_certificates = certificates.read(certificate) if certificate and data.https == "files" else []
-    if context.on_first():
-        for warning in filter(None, (without_signer(custom_certificates), limits.useless(data.php_settings))):
-            ending.say_at_end(warning)
+    custom_certificates = (
+        certificates.parse_pem_certificates(certificate) if certificate and data.https == "files" else []
+    )
+    if context.is_first_node():
+        for warning in filter(
+            None, (describe_missing_issuer(custom_certificates), limits.upload_limit_warning(data.php_settings))
+        ):
+            summary.add_final_note(warning)
 
-    status_htpasswd = context.or_stop(status_page.htpasswd, data.https) if data.status_page else ""
+    status_htpasswd = context.call_or_abort(status_page.build_htpasswd, data.https) if data.status_page else ""
 
-    web_php_ini, cli_php_ini = context.or_stop(lambda: php.settings(data, debian, is_fpm=tier.is_fpm))
+    web_php_ini, cli_php_ini = context.call_or_abort(lambda: php.render_php_settings(data, debian, is_fpm=tier.is_fpm))
 
-    trial.taken(name="Apache: PHP accepts its settings", file=web_php_ini, trial=php_of(debian))
+    validation.validate_config(name="Apache: PHP accepts its settings", file=web_php_ini, trial=php_of(debian))
 
-    fpm.create_state_folders(name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.on_first)
+    fpm.create_state_folders(
+        name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.is_first_node
+    )
 
-    node.placed(
+    node.managed_files(
         name="Apache: PHP settings, health page, resource agent",
         files=[
             web_php_ini,
             cli_php_ini,
-            php.render_prepend(data, tier, sizes),
-            node.File(AGENT, render("apache/agent.sh.j2"), mode="755"),
-            node.File(f"{manifest.HEALTH}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)),
-            node.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=PID)),
+            php.render_prepend_script(data, tier, sizes),
+            node.File(RESOURCE_AGENT_PATH, render("apache/agent.sh.j2"), mode="755"),
+            node.File(f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)),
+            node.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
         ],
     )
 
     if tier.is_fpm:
         pools, drop_in = php.render_fpm_files(data, debian, sizes)
 
-        trial.taken(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_trial(debian))
+        validation.validate_config(
+            name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian)
+        )
 
-        node.placed(name="Apache: PHP-FPM pools", files=[pools, drop_in])
+        node.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
 
         node.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
 
         fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
     if certificate:
-        certificate_file = node.File(manifest.CERTIFICATE, certificate, mode="600")
+        certificate_file = node.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
 
-        trial.taken(name="Apache: OpenSSL accepts the site's certificate", file=certificate_file, trial=TLS)
+        validation.validate_config(
+            name="Apache: OpenSSL accepts the site's certificate", file=certificate_file, trial=TLS_VALIDATOR
+        )
 
-        node.placed(name="Apache: site's key and certificate", files=[certificate_file])
+        node.managed_files(name="Apache: site's key and certificate", files=[certificate_file])
 
     if status_htpasswd:
-        node.placed(
+        node.managed_files(
             name="Apache: status page's password",
-            files=[node.File(manifest.STATUS_USERS, status_htpasswd, mode="640", owner="root:www-data")],
+            files=[node.File(manifest.STATUS_HTPASSWD_PATH, status_htpasswd, mode="640", owner="root:www-data")],
         )
 
     apache.webroot(name="Apache: web root", docroot=data.drupal_root)
@@ -113,12 +124,12 @@ if context.on_a_node():
             data,
             nodes,
             tier,
-            rules=context.or_stop(own_rules, data.apache_rules),
-            redirected=custom_certificates[0].patterns if custom_certificates else (),
-            hsts=context.or_stop(keys.lasting, data.https, data.https_hsts),
+            rules=context.call_or_abort(read_owner_rules, data.apache_rules),
+            redirected=custom_certificates[0].host_name_patterns if custom_certificates else (),
+            hsts=context.call_or_abort(keys.validate_hsts, data.https, data.https_hsts),
         ),
         "protections": virtual_hosts.render_server_configuration(data, tier, sizes),
-        "modules": modules(
+        "modules": list_required_modules(
             data.apache_modules,
             debian,
             encrypted=bool(certificate),
@@ -131,46 +142,50 @@ if context.on_a_node():
 
     # Changing the MPM needs a restart, so the nodes leave service one at a time, the active node last.
     if tier.to_switch:
-        peers = survey.of_all(Cluster())
+        peers = survey.query_all_nodes(Cluster())
 
         if tier.is_fpm:
             apache.sites(name="Apache: the new handler's configuration is valid", **configuration, check_only=True)
 
-        node.placed(name="Apache: programs on the nodes", files=files(nodes))
+        node.managed_files(name="Apache: programs on the nodes", files=build_program_files(nodes))
 
-        for name, is_here in context.one_by_one(
-            turns.order(tier.to_switch, turns.out_of_service(peers), turns.holders(peers))
+        for name, is_here in context.iterate_node_turns(
+            turns.sort_nodes_for_update(
+                tier.to_switch, turns.find_out_of_service_nodes(peers), turns.find_active_nodes(peers)
+            )
         ):
             step = f"Apache: {name} switches to {tier.handler}"
 
-            fpm.mark_switch(name=f"{step}: begin", present=True, _if=is_here)
+            fpm.handler_switch_marker(name=f"{step}: begin", present=True, _if=is_here)
 
-            upkeep.out_of_service(name=f"{step}: leave", node=name, nodes=names, reason="PHP switch", _if=is_here)
+            upkeep.take_out_of_service(name=f"{step}: leave", node=name, nodes=names, reason="PHP switch", _if=is_here)
 
-            node.packages(name=f"{step}: install", names=packages.of_layers(data, tier.handler)["apache"], _if=is_here)
+            node.packages(
+                name=f"{step}: install", names=packages.get_packages_by_layer(data, tier.handler)["apache"], _if=is_here
+            )
 
             apache.sites(name=f"{step}: configure", **configuration, _if=is_here)
 
-            upkeep.in_service(name=f"{step}: return", node=name, nodes=names, _if=is_here)
+            upkeep.return_to_service(name=f"{step}: return", node=name, nodes=names, _if=is_here)
 
-            fpm.mark_switch(name=f"{step}: end", present=False, _if=is_here)
+            fpm.handler_switch_marker(name=f"{step}: end", present=False, _if=is_here)
 
     apache.sites(name="Apache: virtual hosts and modules", **configuration)
 
     # This fixes the how-to's second error, where both systemd and Pacemaker manage Apache. Afterwards the systemd unit
     # only serves to reload the Apache that Pacemaker runs.
-    apache.handed_over(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
+    apache.hand_over_to_pacemaker(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
 
-    apache.configuration_in_force(name="Apache: current configuration is active", health_port=data.health_port)
+    apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
     if not tier.is_fpm:
         fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
 
-    node.removed(
+    node.remove_managed_files(
         name="Apache: unused files removed",
         paths=(
-            *((manifest.php_settings(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),
-            *(() if certificate else (manifest.CERTIFICATE,)),
-            *(() if status_htpasswd else (manifest.STATUS_USERS,)),
+            *((manifest.get_php_ini_path(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),
+            *(() if certificate else (manifest.SITE_CERTIFICATE_PATH,)),
+            *(() if status_htpasswd else (manifest.STATUS_HTPASSWD_PATH,)),
         ),
     )

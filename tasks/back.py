@@ -5,15 +5,17 @@ Options:
 """
 
 from webha.machine import operations as machine
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
 from webha.upkeep import decisions, operations
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
     names = [member.name for member in nodes]
-    node = context.or_stop(decisions.chosen, context.settings().node, names)
+    node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
 
-    machine.placed(name="Maintenance: programs on the nodes", files=files(nodes))
+    machine.managed_files(name="Maintenance: programs on the nodes", files=build_program_files(nodes))
 
-    operations.in_service(name=f"Maintenance: {node} is in service", node=node, nodes=names, _if=context.on_first)
+    operations.return_to_service(
+        name=f"Maintenance: {node} is in service", node=node, nodes=names, _if=context.is_first_node
+    )

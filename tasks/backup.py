@@ -7,17 +7,17 @@ from pyinfra import local
 
 from webha.backup import operations
 from webha.run import context
-from webha.site.state import Where
+from webha.site.state import SiteLocation
 
 local.include("tasks/backups.py")
 
-if context.on_a_node():
-    data = context.settings()
+if context.is_cluster_node():
+    data = context.get_settings()
 
-    operations.backup_created(
+    operations.create_backup(
         name="Backup: new restore point",
         target=data.backup_target,
         nodes=[node.name for node in context.nodes()],
-        where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
-        _if=context.on_first,
+        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        _if=context.is_first_node,
     )

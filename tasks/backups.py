@@ -4,55 +4,62 @@ This task does not create a restore point itself.
 """
 
 from webha.backup import access, manifest, operations
-from webha.ground.manifest import HEADER, UNITS, program
+from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.machine import operations as node
 from webha.machine import packages
 from webha.programs import rights
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
-from webha.secrets.credentials import secret, where
-from webha.site.state import Where
+from webha.secrets.credentials import describe_password_location, get_or_create_secret
+from webha.site.state import SiteLocation
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
-    gate_content = f"# {HEADER}: pages go through here"
+    data = context.get_settings()
+    gate_content = f"# {MANAGED_HEADER}: pages go through here"
 
     if data.backup_target is None:
-        operations.off(name="Backup: disabled", parts=manifest.PARTS, why=operations.OFF)
+        operations.disable_backups(
+            name="Backup: disabled", parts=manifest.PARTS, why=operations.BACKUPS_DISABLED_MESSAGE
+        )
     else:
-        node.packages(name="Backup: restic", names=packages.of_layers(data)["backup"])
+        node.packages(name="Backup: restic", names=packages.get_packages_by_layer(data)["backup"])
 
-        node.placed(
+        node.managed_files(
             name="Backup: credentials, page gate and timers",
             files=[
-                *files(nodes),
+                *build_program_files(nodes),
                 node.File(
-                    manifest.ENVIRONMENT,
+                    manifest.ENVIRONMENT_PATH,
                     render(
                         "backup/backup.env.j2",
                         target=data.backup_target,
-                        password=context.or_stop(secret, "backup_password"),
-                        more=context.or_stop(access.variables, data.backup_target),
+                        password=context.call_or_abort(get_or_create_secret, "backup_password"),
+                        more=context.call_or_abort(access.build_target_environment, data.backup_target),
                     ),
                     mode="600",
                 ),
                 *(
                     node.File(path, text, mode="600")
-                    for path, text in context.or_stop(access.files, data.backup_target, data.backup_host_key).items()
+                    for path, text in context.call_or_abort(
+                        access.build_ssh_files, data.backup_target, data.backup_host_key
+                    ).items()
                 ),
-                node.File(manifest.TMPFILES, render("backup/tmpfiles.conf.j2", gates=manifest.GATES, content=gate_content)),
-                *(node.File(path, gate_content) for path in manifest.GATES),
+                node.File(
+                    manifest.TMPFILES_PATH,
+                    render("backup/tmpfiles.conf.j2", gates=manifest.GATE_LOCK_PATHS, content=gate_content),
+                ),
+                *(node.File(path, gate_content) for path in manifest.GATE_LOCK_PATHS),
                 *(
                     node.File(
-                        f"{UNITS}/{unit}",
+                        f"{UNIT_DIR}/{unit}",
                         render(
                             "backup/points.service.j2",
                             description=description,
                             action=action,
-                            program=program("backup"),
-                            rights=rights.of("backup"),
+                            program=build_program_command("backup"),
+                            rights=rights.get_program_rights("backup"),
                             docroot=data.drupal_root,
                         ),
                     )
@@ -66,7 +73,9 @@ if context.on_a_node():
                     )
                 ),
                 *(
-                    node.File(f"{UNITS}/{unit}", render("backup/points.timer.j2", description=description, at=schedule))
+                    node.File(
+                        f"{UNIT_DIR}/{unit}", render("backup/points.timer.j2", description=description, at=schedule)
+                    )
                     for unit, description, schedule in (
                         (manifest.BACKUP_TIMER, "A restore point every day", f"*-*-* {data.backup_at}"),
                         (manifest.DRILL_TIMER, "A restore point is tried every week", data.backup_drill_at),
@@ -90,16 +99,20 @@ if context.on_a_node():
         if data.galera_binlog:
             node.unit(name="Backup: binary log timer", unit=manifest.LOGS_TIMER, starts=(manifest.LOGS_SERVICE,))
         else:
-            operations.off(
-                name="Backup: binary logs disabled", parts=(manifest.LOGS,), why="galera_binlog is False: none are kept"
+            operations.disable_backups(
+                name="Backup: binary logs disabled",
+                parts=(manifest.BINLOGS_PART,),
+                why="galera_binlog is False: none are kept",
             )
 
-        operations.repository_initialised(
+        operations.restic_repository(
             name="Backup: repository exists",
             target=data.backup_target,
             nodes=[member.name for member in nodes],
-            where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
-            password=where("backup_password").removeprefix("with "),
-            second=context.or_stop(secret, "backup_second_password") if data.backup_second_password else "",
-            _if=context.on_first,
+            where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+            password=describe_password_location("backup_password").removeprefix("with "),
+            second=context.call_or_abort(get_or_create_secret, "backup_second_password")
+            if data.backup_second_password
+            else "",
+            _if=context.is_first_node,
         )

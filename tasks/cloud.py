@@ -4,28 +4,28 @@ Manages a port for the virtual IP, the nodes' allowed address pairs and the floa
 """
 
 from webha.cloud import operations as cloud
-from webha.cloud.decisions import wanted as cloud_wanted
-from webha.run import context, ending
+from webha.cloud.decisions import build_desired_cloud as cloud_wanted
+from webha.run import context, summary
 
 context.validate_settings()
-data = context.settings()
+data = context.get_settings()
 cloud_name = data.openstack_cloud
 
 if cloud_name is None:
-    ending.say_at_end("openstack_cloud is None: the cloud step (port, address pairs, floating IP) is skipped.")
+    summary.add_final_note("openstack_cloud is None: the cloud step (port, address pairs, floating IP) is skipped.")
 else:
-    context.require_control()
-    desired = cloud_wanted(data, context.described())
+    context.require_control_host()
+    desired = cloud_wanted(data, context.load_inventory_nodes())
 
-    cloud.port(name="Cloud: port for the virtual IP", cloud_name=cloud_name, wanted=desired)
+    cloud.vip_port(name="Cloud: port for the virtual IP", cloud_name=cloud_name, wanted=desired)
 
     cloud.address_pairs(name="Cloud: virtual IP allowed on every port", cloud_name=cloud_name, wanted=desired)
 
     if desired.security_group is not None:
         cloud.security_group(name="Cloud: security group", cloud_name=cloud_name, wanted=desired)
 
-        cloud.security_group_attached(name="Cloud: security group on every port", cloud_name=cloud_name, wanted=desired)
+        cloud.attach_security_group(name="Cloud: security group on every port", cloud_name=cloud_name, wanted=desired)
 
     cloud.floating_ip(name="Cloud: floating IP", cloud_name=cloud_name, wanted=desired)
 
-    cloud.former_vip_removed(name="Cloud: former virtual IP removed", cloud_name=cloud_name, wanted=desired)
+    cloud.remove_previous_vip(name="Cloud: former virtual IP removed", cloud_name=cloud_name, wanted=desired)

@@ -5,34 +5,40 @@ All nodes get the same key and the same configuration, and come online.
 
 from webha.cluster import decisions, election, safety
 from webha.cluster import operations as cluster
-from webha.cluster.cib import Wanted
-from webha.cluster.facts import CONFIGURATION, KEY, RUNNING_CONFIGURATION, RUNNING_KEY, Cluster
-from webha.cluster.manifest import ASIDE_UNIT, COROSYNC_DROP_IN, LOGS, PACEMAKER_DROP_IN, TMPFILES
-from webha.cluster.trial import COROSYNC
+from webha.cluster.cib import DesiredCib
+from webha.cluster.facts import AUTHKEY_PATH, COROSYNC_CONF_PATH, RUNNING_CONF_PATH, RUNNING_KEY_DIGEST_PATH, Cluster
+from webha.cluster.manifest import (
+    COROSYNC_DROP_IN,
+    LOG_DIRECTORIES,
+    PACEMAKER_DROP_IN,
+    SELF_ISOLATION_UNIT,
+    TMPFILES_PATH,
+)
+from webha.cluster.validation import COROSYNC
 from webha.galera.manifest import KEEPER_UNIT
 from webha.ground.render import render
 from webha.machine import operations as node
-from webha.machine import packages, trial
-from webha.machine.facts import UPGRADE
-from webha.machine.logs import creating, logs
-from webha.machine.releases import refuse_mixed
-from webha.programs.daemons import daemon
-from webha.programs.values import files
-from webha.run import context, ending, survey
-from webha_node import detach
+from webha.machine import packages, validation
+from webha.machine.facts import UPGRADE_RECORD_FILE
+from webha.machine.logs import build_tmpfiles_command, log_directories
+from webha.machine.releases import require_same_release
+from webha.programs.daemons import build_daemon_unit
+from webha.programs.values import build_program_files
+from webha.run import context, summary, survey
+from webha_node.failover import detach
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
     names = [member.name for member in nodes]
-    refuse_mixed()
+    require_same_release()
 
-    timers = context.timers()
-    cluster_states = survey.of_all(Cluster())
+    timers = context.get_failover_timers()
+    cluster_states = survey.query_all_nodes(Cluster())
 
     configuration = render(
         "cluster/corosync.conf.j2",
-        nodes=decisions.numbers(cluster_states, nodes),
+        nodes=decisions.assign_node_ids(cluster_states, nodes),
         cluster_name=data.cluster_name,
         token=timers.corosync_token,
         token_coefficient=timers.corosync_token_coefficient,
@@ -42,33 +48,35 @@ if context.on_a_node():
         knet_ping_timeout=timers.knet_ping_timeout,
     )
 
-    survey.preflight(
+    survey.run_preflight_check(
         lambda peers: (
-            decisions.foreign_data(peers, data.cluster_name)
-            or ([] if context.changes_nodes() else decisions.other_nodes(peers, nodes))
-            or decisions.not_alike(peers, configuration)
+            decisions.find_foreign_cluster_problems(peers, data.cluster_name)
+            or ([] if context.can_change_membership() else decisions.find_inventory_mismatches(peers, nodes))
+            or decisions.find_changes_needing_full_stop(peers, configuration)
         ),
         Cluster(),
     )
 
-    node.packages(name="Cluster: packages", names=packages.of_layers(data)["cluster"])
+    node.packages(name="Cluster: packages", names=packages.get_packages_by_layer(data)["cluster"])
 
-    logs(name="Cluster: log folders", path=TMPFILES, task="cluster", folders=LOGS)
+    log_directories(name="Cluster: log folders", path=TMPFILES_PATH, task="cluster", folders=LOG_DIRECTORIES)
 
     # Without logrotate, the logs of Corosync and Gluster grow forever. Debian's minimal images do not include it.
     node.unit(name="Cluster: log rotation", unit="logrotate.timer", wish=True)
 
-    cluster.stray_removed(name="Cluster: Debian's default cluster removed", cluster_name=data.cluster_name, nodes=names)
+    cluster.remove_default_cluster(
+        name="Cluster: Debian's default cluster removed", cluster_name=data.cluster_name, nodes=names
+    )
 
-    cluster.key_made(name="Cluster: Corosync key exists", nodes=names, _if=context.on_first)
+    cluster.generate_authkey(name="Cluster: Corosync key exists", nodes=names, _if=context.is_first_node)
 
-    cluster.key_carried(name="Cluster: Corosync key on every node", nodes=names)
+    cluster.copy_authkey(name="Cluster: Corosync key on every node", nodes=names)
 
-    corosync_file = node.File(CONFIGURATION, configuration, shipped=True)
+    corosync_file = node.File(COROSYNC_CONF_PATH, configuration, shipped=True)
 
-    trial.taken(name="Cluster: Corosync accepts its configuration", file=corosync_file, trial=COROSYNC)
+    validation.validate_config(name="Cluster: Corosync accepts its configuration", file=corosync_file, trial=COROSYNC)
 
-    node.placed(
+    node.managed_files(
         name="Cluster: configuration",
         files=[
             corosync_file,
@@ -76,49 +84,54 @@ if context.on_a_node():
                 COROSYNC_DROP_IN,
                 render(
                     "cluster/corosync.service.conf.j2",
-                    key=KEY,
-                    running_key=RUNNING_KEY,
-                    configuration=CONFIGURATION,
-                    running_configuration=RUNNING_CONFIGURATION,
-                    ended=detach.NOTE,
-                    logs=creating(TMPFILES),
-                    upgrade=UPGRADE,
+                    key=AUTHKEY_PATH,
+                    running_key=RUNNING_KEY_DIGEST_PATH,
+                    configuration=COROSYNC_CONF_PATH,
+                    running_configuration=RUNNING_CONF_PATH,
+                    ended=detach.COROSYNC_RESULT_PATH,
+                    logs=build_tmpfiles_command(TMPFILES_PATH),
+                    upgrade=UPGRADE_RECORD_FILE,
                 ),
             ),
-            node.File(PACEMAKER_DROP_IN, render("cluster/pacemaker.service.conf.j2", logs=creating(TMPFILES))),
+            node.File(
+                PACEMAKER_DROP_IN,
+                render("cluster/pacemaker.service.conf.j2", logs=build_tmpfiles_command(TMPFILES_PATH)),
+            ),
         ],
     )
 
-    for _, is_here in context.one_by_one(names):
-        cluster.configuration_in_force(name="Cluster: current configuration is active", _if=is_here)
+    for _, is_here in context.iterate_node_turns(names):
+        cluster.activate_configuration(name="Cluster: current configuration is active", _if=is_here)
 
-    if context.changes_nodes():
-        cluster.former_forgotten(name="Cluster: nodes that left are forgotten", nodes=names)
+    if context.can_change_membership():
+        cluster.remove_departed_nodes(name="Cluster: nodes that left are forgotten", nodes=names)
 
     node.unit(name="Cluster: Corosync is running", unit="corosync.service")
 
     node.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
-    wait_for_election = not election.is_postponed(cluster_states.values())
+    wait_for_election = not election.can_skip_election_wait(cluster_states.values())
 
-    cluster.online(name="Cluster: all nodes online", nodes=names, _if=lambda: wait_for_election)
+    cluster.wait_for_nodes_online(name="Cluster: all nodes online", nodes=names, _if=lambda: wait_for_election)
 
-    node.placed(
+    node.managed_files(
         name="Cluster: self-isolation files",
         files=[
-            *files(nodes),
-            daemon(ASIDE_UNIT, "aside", task="cluster", description="Step aside where not all nodes hear this one"),
+            *build_program_files(nodes),
+            build_daemon_unit(
+                SELF_ISOLATION_UNIT, "aside", task="cluster", description="Step aside where not all nodes hear this one"
+            ),
         ],
     )
 
-    node.daemon(name="Cluster: self-isolation service", unit=ASIDE_UNIT, program="aside")
+    node.daemon(name="Cluster: self-isolation service", unit=SELF_ISOLATION_UNIT, program="aside")
 
     # This belongs here rather than in tasks/galera.py because the nodes share their database state through Pacemaker.
-    node.placed(
+    node.managed_files(
         name="Cluster: Galera recovery files",
         files=[
-            *files(nodes),
-            daemon(
+            *build_program_files(nodes),
+            build_daemon_unit(
                 KEEPER_UNIT,
                 "galera-keeper",
                 task="cluster",
@@ -130,14 +143,14 @@ if context.on_a_node():
 
     node.daemon(name="Cluster: automatic recovery service", unit=KEEPER_UNIT, program="galera-keeper")
 
-    cluster.configured(
+    cluster.cib_objects(
         name="Cluster: Pacemaker properties",
-        wanted=Wanted(properties=safety.properties(data.stonith_enabled, data.cluster_properties)),
-        _if=lambda: wait_for_election and context.on_first(),
+        wanted=DesiredCib(properties=safety.build_cluster_properties(data.stonith_enabled, data.cluster_properties)),
+        _if=lambda: wait_for_election and context.is_first_node(),
     )
 
     if not data.stonith_enabled:
-        ending.close_with(
+        summary.set_summary_rows(
             at_risk="stonith-enabled=false, as in the document: a node that does not answer is not switched off before its resources "
             "start elsewhere. Two owners of the virtual IP are possible while a network is cut; see docs/failover.md, "
             '"Without fencing".'

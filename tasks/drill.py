@@ -5,20 +5,20 @@ The result is compared with the restore point's own record of its contents.
 
 from webha.backup import operations
 from webha.machine import operations as node
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site.state import Where
+from webha.site.state import SiteLocation
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
-    node.placed(name="Drill: programs on the nodes", files=files(nodes))
+    node.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))
 
-    operations.drilled(
+    operations.run_restore_drill(
         name="Drill: try the newest restore point",
         target=data.backup_target,
         nodes=[member.name for member in nodes],
-        where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
-        _if=context.on_first,
+        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        _if=context.is_first_node,
     )

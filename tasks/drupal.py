@@ -9,43 +9,44 @@ from typing import Any
 from pyinfra.context import host
 
 from webha.apache.fpm import create_state_folders
-from webha.firewall.state import networks
+from webha.firewall.state import parse_networks
 from webha.galera import last_join
 from webha.galera import operations as galera
-from webha.ground.inventory import addressed_as
+from webha.ground.inventory import list_site_hostnames
 from webha.machine import operations as node
-from webha.run import context, ending, survey
-from webha.secrets.credentials import secret
-from webha.site import fetching, installation, settings_files
+from webha.run import context, summary, survey
+from webha.secrets.credentials import get_or_create_secret
+from webha.site import installation, settings_files
 from webha.site import operations as releases
-from webha.site.decisions import foreign_data, open_installer, trusted_hosts
-from webha.site.facts import Candidate, Drupal
-from webha.site.feed import wished
-from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, installer
-from webha.site.release import wanted
-from webha.site.state import Where
+from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer, find_data_conflicts
+from webha.site.facts import AptCandidate, SiteInstallation
+from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, get_installer_path
+from webha.site.source import download
+from webha.site.source.feed import read_release_settings
+from webha.site.source.requested import resolve_release
+from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS, DRUPAL
-from webha_node.site.state_folders import TEMPORARY
+from webha_node.site.state_folders import TEMPORARY_DIR
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
     names = [member.name for member in nodes]
-    data = context.settings()
+    data = context.get_settings()
     root, app = data.drupal_root, APPS[data.app]
     account: dict[str, Any] = {"root": root, "database": data.drupal_db, "user": data.drupal_db_user}
-    location = Where(root, data.vip, data.drupal_db, data.drupal_db_user)
-    password = context.or_stop(secret, "drupal_db_password")
+    location = SiteLocation(root, data.vip, data.drupal_db, data.drupal_db_user)
+    password = context.call_or_abort(get_or_create_secret, "drupal_db_password")
     settings = {
         "database": data.drupal_db,
         "user": data.drupal_db_user,
         "password": password,
-        "hash_salt": context.or_stop(secret, "drupal_hash_salt"),
-        "trusted_hosts": trusted_hosts(
-            addressed_as(nodes, data.vip, data.floating_ip, data.server_name), data.drupal_trusted_hosts
+        "hash_salt": context.call_or_abort(get_or_create_secret, "drupal_hash_salt"),
+        "trusted_hosts": build_trusted_host_patterns(
+            list_site_hostnames(nodes, data.vip, data.floating_ip, data.server_name), data.drupal_trusted_hosts
         ),
-        "trusted_proxies": list(map(str, networks(data.trusted_proxies))),
+        "trusted_proxies": list(map(str, parse_networks(data.trusted_proxies))),
         "twig_cache": TWIG_CACHE,
-        "temporary": f"{root}/{TEMPORARY}",
+        "temporary": f"{root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,
         "certified": data.https == "files",
     }
@@ -53,56 +54,58 @@ if context.on_a_node():
     # If the database was lost but the uploads remain, a new site is installed next to them only after confirmation.
     confirm = None if data.confirm == data.cluster_name or not data.drupal_install else data.cluster_name
 
-    survey.preflight(
-        lambda sites: foreign_data(sites, root, confirm, app.name),
-        Drupal(),
+    survey.run_preflight_check(
+        lambda sites: find_data_conflicts(sites, root, confirm, app.name),
+        SiteInstallation(),
         **account,
     )
 
     release, first_release = None, None
-    if context.on_first():
-        site_state = host.get_fact(Drupal, **account)
-        debian = context.debian()
-        has_code = (site_state is not None and site_state.code == "complete") or context.restores()
+    if context.is_first_node():
+        site_state = host.get_fact(SiteInstallation, **account)
+        debian = context.get_debian_release()
+        has_code = (site_state is not None and site_state.code == "complete") or context.is_restore_run()
         uses_debian_package = app.package and not data.site_source and not has_code
-        release = context.or_stop(
-            fetching.chosen,
-            wished(data, debian),
+        release = context.call_or_abort(
+            download.choose_release,
+            read_release_settings(data, debian),
             debian,
             data.drupal_feed,
             has_code,
-            host.get_fact(Candidate, package=app.package) if uses_debian_package else None,
+            host.get_fact(AptCandidate, package=app.package) if uses_debian_package else None,
         )
         if release is not None and site_state is not None and not has_code:
-            first_release = context.or_stop(wanted, release, data.site_code != "volume")
+            first_release = context.call_or_abort(resolve_release, release, data.site_code != "volume")
 
-        if warning := open_installer(site_state, data.drupal_install or data.site_source is not None):
-            ending.say_at_end(warning)
+        if warning := describe_exposed_installer(site_state, data.drupal_install or data.site_source is not None):
+            summary.add_final_note(warning)
 
-    releases.placed(
+    releases.unpack_release(
         name="Drupal: release unpacked while a database joins",
         wanted=first_release,
         where=location,
         first=True,
-        _if=[context.on_first, last_join.is_left_to_the_site],
+        _if=[context.is_first_node, last_join.is_left_to_the_site],
     )
 
-    galera.joined(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
+    galera.wait_for_join(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
 
-    galera.whole(name="Drupal: all databases in one cluster", nodes=names, _if=last_join.is_left_to_the_site)
+    galera.assert_synced(name="Drupal: all databases in one cluster", nodes=names, _if=last_join.is_left_to_the_site)
 
-    galera.account(name="Drupal: health page's database account", **HEALTH_ACCOUNT, _if=context.on_first)
+    galera.account(name="Drupal: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
 
     installation.database(
         name="Drupal: database and user",
         **account,
         password=password,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    releases.placed(name="Drupal: release unpacked", wanted=first_release, where=location, first=True, _if=context.on_first)
+    releases.unpack_release(
+        name="Drupal: release unpacked", wanted=first_release, where=location, first=True, _if=context.is_first_node
+    )
 
-    releases.begun(
+    releases.activate_first_release(
         name="Drupal: release active on the first node",
         wanted=first_release,
         nodes=names,
@@ -110,35 +113,35 @@ if context.on_a_node():
         named=release,
         version=data.drupal_version if app is DRUPAL else None,
         wait=False,  # the other nodes unpack the release while the installer runs
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
     installation.writable_directories(
         name="Drupal: writable folders",
         paths=tuple(f"{root}/{folder}" for folder in app.writable),
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    create_state_folders(name="Drupal: folders for sessions and temporary files", root=root, _if=context.on_first)
+    create_state_folders(name="Drupal: folders for sessions and temporary files", root=root, _if=context.is_first_node)
 
-    node.placed(
+    node.managed_files(
         name="Drupal: scripts and cron",
-        files=settings_files.programs(
-            app, root, data.vip, data.drupal_cron_minutes, settings_files.site_url(data.server_name, data.https)
+        files=settings_files.render_app_scripts(
+            app, root, data.vip, data.drupal_cron_minutes, settings_files.build_site_url(data.server_name, data.https)
         ),
     )
 
     if app is DRUPAL:
-        installation.local_cache(name="Drupal: local template cache", path=TWIG_CACHE)
+        installation.template_cache(name="Drupal: local template cache", path=TWIG_CACHE)
 
     installation.site(
         name="Drupal: site settings and installation",
         **account,
-        settings=settings_files.settings(app, root, settings),
-        closed_settings=settings_files.settings(app, root, settings, closed=True),
-        values=settings_files.values(app, root, settings),
-        looked_for=settings_files.looked_for(app, root),
-        installer=installer(app),
+        settings=settings_files.render_site_settings(app, root, settings),
+        closed_settings=settings_files.render_site_settings(app, root, settings, closed=True),
+        values=settings_files.render_cluster_settings(app, root, settings),
+        looked_for=settings_files.render_optional_files(app, root),
+        installer=get_installer_path(app),
         configuration=json.dumps(
             {
                 "root": root,
@@ -147,21 +150,23 @@ if context.on_a_node():
                 "site_name": data.drupal_site_name,
                 "mail": data.drupal_admin_mail,
                 "admin": data.drupal_admin,
-                "password": context.or_stop(secret, "drupal_admin_password"),
+                "password": context.call_or_abort(get_or_create_secret, "drupal_admin_password"),
             }
         ),
         install=data.drupal_install and app.tables,
         confirm=confirm,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    releases.followed(name="Drupal: release active on all nodes", wanted=first_release, nodes=names, _if=context.on_first)
+    releases.sync_release(
+        name="Drupal: release active on all nodes", wanted=first_release, nodes=names, _if=context.is_first_node
+    )
 
-    installation.password_alone(
+    installation.revoke_old_passwords(
         name="Drupal: old database password revoked",
         **account,
         password=password,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
     node.unit(name="Drupal: cron timer", unit=CRON_TIMER, starts=(CRON_SERVICE,))

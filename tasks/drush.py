@@ -7,22 +7,22 @@ See docs/sites.md.
 """
 
 from webha.machine import operations as node
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site import import_export
-from webha.site.settings_files import site_url
-from webha.site.state import Where
+from webha.site.settings_files import build_site_url
+from webha.site.state import SiteLocation
+from webha.site.transfer import operations
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
-    node.placed(name="Site: programs on the nodes", files=files(nodes))
+    node.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))
 
-    import_export.drush(
+    operations.drush(
         name="Site: run drush",
-        line=data.run and f"--uri={site_url(data.server_name, data.https)} {data.run}",
+        line=data.run and f"--uri={build_site_url(data.server_name, data.https)} {data.run}",
         nodes=[member.name for member in nodes],
-        where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
-        _if=context.on_first,
+        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        _if=context.is_first_node,
     )

@@ -5,59 +5,59 @@ open.
 """
 
 from webha.firewall import operations
-from webha.firewall.decisions import openings
-from webha.firewall.state import DROP_IN, RULES, SSH_UNIT, UNIT
+from webha.firewall.decisions import build_allow_rules
+from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT
 from webha.ground import ports
-from webha.ground.manifest import UNITS, program
+from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.machine import operations as node
 from webha.machine import packages
 from webha.programs import rights
-from webha.programs.values import files
-from webha.run import context, ending
+from webha.programs.values import build_program_files
+from webha.run import context, summary
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
     if data.firewall:
-        node.packages(name="Firewall: packages", names=packages.of_layers(data)["firewall"])
+        node.packages(name="Firewall: packages", names=packages.get_packages_by_layer(data)["firewall"])
 
-        operations.closed(
+        operations.firewall_rules(
             name="Firewall: rules, closed by default",
-            openings=openings(
-                ports.table(data.corosync_port, data.https, metrics=data.metrics),
+            openings=build_allow_rules(
+                ports.list_stack_ports(data.corosync_port, data.https, metrics=data.metrics),
                 nodes,
                 data.vip,
                 web_sources=data.web_sources,
                 database_sources=data.database_sources,
                 metrics_sources=data.metrics_sources,
-                further=data.firewall_open,
+                extra_rules=data.firewall_open,
             ),
             vip=data.vip,
             ssh_sources=data.ssh_sources,
         )
 
-        node.placed(
+        node.managed_files(
             name="Firewall: systemd unit and drop-in",
             files=[
-                *files(nodes),
+                *build_program_files(nodes),
                 node.File(
-                    f"{UNITS}/{SSH_UNIT}",
+                    f"{UNIT_DIR}/{SSH_UNIT}",
                     render(
                         "firewall/webha-ssh.service.j2",
-                        rules=RULES,
-                        program=program("ssh-ports"),
-                        rights=rights.of("ssh-ports"),
+                        rules=RULES_FILE,
+                        program=build_program_command("ssh-ports"),
+                        rights=rights.get_program_rights("ssh-ports"),
                     ),
                     at_boot=True,
                 ),
                 node.File(
-                    f"{UNITS}/{UNIT}",
-                    render("firewall/webha-firewall.service.j2", rules=RULES, rights=rights.RULES),
+                    f"{UNIT_DIR}/{UNIT}",
+                    render("firewall/webha-firewall.service.j2", rules=RULES_FILE, rights=rights.FIREWALL_RIGHTS),
                     at_boot=True,
                 ),
-                node.File(DROP_IN, render("firewall/nftables.service.conf.j2", rules=RULES)),
+                node.File(NFTABLES_DROP_IN, render("firewall/nftables.service.conf.j2", rules=RULES_FILE)),
             ],
         )
 
@@ -65,8 +65,8 @@ if context.on_a_node():
 
         node.unit(name="Firewall: follows sshd's port", unit=SSH_UNIT)
     else:
-        operations.opened(name="Firewall: rules removed")
+        operations.remove_firewall(name="Firewall: rules removed")
 
-        ending.say_at_end(
+        summary.add_final_note(
             "firewall = False: everybody on the nodes' network reaches the database, the volume and the cluster, and can run PHP on the site."
         )

@@ -3,75 +3,96 @@
 The cluster is bootstrapped once, and the other nodes join one at a time.
 """
 
-from webha.cluster.decisions import other_nodes
+from webha.cluster.decisions import find_inventory_mismatches
 from webha.cluster.facts import Cluster
 from webha.galera import decisions, encryption, last_join
 from webha.galera import operations as galera
-from webha.galera.datadir import PLACE
-from webha.galera.facts import AUTHORITIES, CONFIGURATION, KEYS, KEYS_TAKEN, STARTED_WITH, Galera
+from webha.galera.datadir import DATADIR
+from webha.galera.facts import (
+    GALERA_CONF_PATH,
+    LOADED_KEYS_DIGEST_PATH,
+    RUNNING_CONF_DIGEST_PATH,
+    TLS_CA_PATH,
+    TLS_KEY_PAIR_PATH,
+    Galera,
+)
 from webha.galera.manifest import MARIADB_DROP_IN, TRANSFER_ACCOUNT
-from webha.galera.trial import MARIADB
-from webha.ground.manifest import HEADER
+from webha.galera.validation import MARIADB
+from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
 from webha.machine import operations as node
-from webha.machine import packages, trial
-from webha.machine.releases import refuse_mixed
+from webha.machine import packages, validation
+from webha.machine.releases import require_same_release
 from webha.machine.repository import repository
 from webha.machine.resources import read_sizes
 from webha.run import context, survey
 from webha.secrets import keys
-from webha.secrets.decisions import authorities, of_another_authority
-from webha_node.backup.binlog import BASE
+from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
+from webha_node.backup.binlog import BINLOG_BASENAME
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
     names = [member.name for member in nodes]
-    local_node = context.this(nodes)
+    local_node = context.get_current_node(nodes)
     encrypted = data.galera_tls
-    node_keys = context.or_stop(keys.node, local_node, data.cluster_name) if encrypted else None
+    node_keys = (
+        context.call_or_abort(keys.get_or_issue_node_certificate, local_node, data.cluster_name) if encrypted else None
+    )
 
-    refuse_mixed()
+    require_same_release()
 
-    if not context.changes_nodes():
-        survey.preflight(lambda peers: other_nodes(peers, nodes), Cluster())
+    if not context.can_change_membership():
+        survey.run_preflight_check(lambda peers: find_inventory_mismatches(peers, nodes), Cluster())
 
-    survey.preflight(
+    survey.run_preflight_check(
         lambda members: (
-            decisions.foreign_data(
+            decisions.find_deploy_blockers(
                 members,
                 data.drupal_db,
-                called=data.galera_cluster_name,
-                addresses=None if context.changes_nodes() else {member.name: member.address for member in nodes},
+                cluster_name=data.galera_cluster_name,
+                addresses=None
+                if context.can_change_membership()
+                else {member.name: member.address for member in nodes},
             )
-            + (of_another_authority(authorities(members), node_keys.accepted) if node_keys else [])
+            + (find_foreign_ca_problems(get_trusted_cas(members), node_keys.accepted) if node_keys else [])
         ),
         Galera(),
     )
 
     if data.mariadb_repository:
-        repository(name="Galera: MariaDB's apt repository", **packages.mariadb_repository(data, context.codename()))
+        repository(
+            name="Galera: MariaDB's apt repository",
+            **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
+        )
 
-    node.packages(name="Galera: packages", names=packages.of_layers(data)["galera"])
+    node.packages(name="Galera: packages", names=packages.get_packages_by_layer(data)["galera"])
 
     if node_keys:
-        node.placed(
+        node.managed_files(
             name="Galera: TLS key and trusted authorities",
             files=[
-                node.File(KEYS, f"# {HEADER} (tasks/galera.py)\n{node_keys.pair}", mode="640", owner="root:mysql"),
-                node.File(AUTHORITIES, f"# {HEADER} (tasks/galera.py)\n{node_keys.trusted}"),
+                node.File(
+                    TLS_KEY_PAIR_PATH,
+                    f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.pair}",
+                    mode="640",
+                    owner="root:mysql",
+                ),
+                node.File(TLS_CA_PATH, f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.trusted}"),
             ],
         )
 
-        galera.keys_in_force(name="Galera: current TLS keys are active")
+        galera.reload_tls_keys(name="Galera: current TLS keys are active")
 
-    provider_options = context.or_stop(encryption.without_own, context.timers().wsrep_provider_options)
+    provider_options = context.call_or_abort(
+        encryption.reject_tls_options, context.get_failover_timers().wsrep_provider_options
+    )
 
-    sizes = read_sizes(data, CONFIGURATION)
+    sizes = read_sizes(data, GALERA_CONF_PATH)
 
     transitional_configuration, configuration = (
         node.File(
-            CONFIGURATION,
+            GALERA_CONF_PATH,
             render(
                 "galera/galera.cnf.j2",
                 node=local_node,
@@ -80,50 +101,58 @@ if context.on_a_node():
                 bind_address=data.galera_bind_address or f"127.0.0.1,{local_node.address}",
                 sst_method=data.wsrep_sst_method,
                 applier_threads=data.wsrep_slave_threads,
-                binlog=BASE,
+                binlog=BINLOG_BASENAME,
                 binlog_days=data.galera_binlog_days if data.galera_binlog else 0,
                 sizes=sizes,
-                provider_options=encryption.options(mode, KEYS, AUTHORITIES, provider_options),
+                provider_options=encryption.build_provider_options(
+                    mode, TLS_KEY_PAIR_PATH, TLS_CA_PATH, provider_options
+                ),
                 encryption=mode,
-                keys=KEYS,
-                authorities=AUTHORITIES,
+                keys=TLS_KEY_PAIR_PATH,
+                authorities=TLS_CA_PATH,
             ),
         )
         for mode in ("either", "on" if encrypted else "off")
     )
 
-    trial.taken(name="Galera: MariaDB accepts its configuration", file=configuration, trial=MARIADB)
+    validation.validate_config(name="Galera: MariaDB accepts its configuration", file=configuration, trial=MARIADB)
 
-    node.placed(
+    node.managed_files(
         name="Galera: systemd drop-in for MariaDB",
         files=[
             node.File(
                 MARIADB_DROP_IN,
                 render(
                     "galera/mariadb.service.conf.j2",
-                    configuration=CONFIGURATION,
-                    started_with=STARTED_WITH,
-                    data=PLACE,
-                    keys=KEYS,
-                    authorities=AUTHORITIES,
-                    keys_taken=KEYS_TAKEN,
+                    configuration=GALERA_CONF_PATH,
+                    started_with=RUNNING_CONF_DIGEST_PATH,
+                    data=DATADIR,
+                    keys=TLS_KEY_PAIR_PATH,
+                    authorities=TLS_CA_PATH,
+                    keys_taken=LOADED_KEYS_DIGEST_PATH,
                 ),
             )
         ],
     )
 
-    galera.configured(name="Galera: configuration", between=transitional_configuration, wished=configuration, nodes=names, tls=encrypted)
+    galera.configuration_file(
+        name="Galera: configuration",
+        between=transitional_configuration,
+        wished=configuration,
+        nodes=names,
+        tls=encrypted,
+    )
 
     node.unit(name="Galera: MariaDB enabled at boot", unit="mariadb.service", running=None)
 
-    galera.settled(name="Galera: wait for a pending start or stop")
+    galera.wait_for_start_or_stop(name="Galera: wait for a pending start or stop")
 
-    galera.bootstrapped(name="Galera: a primary component exists", nodes=names, _if=context.on_first)
+    galera.bootstrap_cluster(name="Galera: a primary component exists", nodes=names, _if=context.is_first_node)
 
-    galera.account(name="Galera: state transfer account", **TRANSFER_ACCOUNT, _if=context.on_first)
+    galera.account(name="Galera: state transfer account", **TRANSFER_ACCOUNT, _if=context.is_first_node)
 
-    for node_name, is_here in context.one_by_one(names):
-        galera.member(
+    for node_name, is_here in context.iterate_node_turns(names):
+        galera.join_cluster(
             name="Galera: nodes join one by one",
             node=node_name,
             nodes=names,
@@ -132,22 +161,25 @@ if context.on_a_node():
             _if=[is_here, last_join.all_have_joined],
         )
 
-    for node_name, is_here in context.one_by_one(names):
-        galera.configuration_in_force(
+    for node_name, is_here in context.iterate_node_turns(names):
+        galera.activate_configuration(
             name="Galera: current configuration is active",
             node=node_name,
             nodes=names,
             _if=[is_here, last_join.all_have_joined],
         )
 
-    node.placed(name="Galera: configuration with final TLS setting", files=[configuration])
+    node.managed_files(name="Galera: configuration with final TLS setting", files=[configuration])
 
-    for node_name, is_here in context.one_by_one(names):
-        galera.configuration_in_force(
-            name="Galera: final TLS setting is active", node=node_name, nodes=names, _if=[is_here, last_join.all_have_joined]
+    for node_name, is_here in context.iterate_node_turns(names):
+        galera.activate_configuration(
+            name="Galera: final TLS setting is active",
+            node=node_name,
+            nodes=names,
+            _if=[is_here, last_join.all_have_joined],
         )
 
     if not encrypted:
-        node.removed(name="Galera: unused TLS keys removed", paths=(KEYS, AUTHORITIES))
+        node.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))
 
-    galera.whole(name="Galera: all nodes in one cluster", nodes=names, _if=last_join.all_have_joined)
+    galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names, _if=last_join.all_have_joined)

@@ -10,40 +10,63 @@ from webha.galera import last_join
 from webha.galera import operations as galera
 from webha.gluster import decisions, encryption, identity, replacement
 from webha.gluster import operations as gluster
-from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FORMERLY, KEY, MANAGEMENT, SECURE, Gluster
-from webha.gluster.manifest import GLUSTERD_DROP_IN, GSYNCD_PYTHON, KEEPER_SERVICE, KEEPER_TIMER, LOGS, TMPFILES
-from webha.gluster.state import mount_unit
-from webha.ground.manifest import HEADER, UNITS, program
+from webha.gluster.facts import (
+    GLUSTER_10_TLS_DIRECTORY,
+    RUNNING_MANAGEMENT_TLS_PATH,
+    SECURE_ACCESS_PATH,
+    TLS_CA_PATH,
+    TLS_CERTIFICATE_PATH,
+    TLS_KEY_PATH,
+    Gluster,
+)
+from webha.gluster.manifest import (
+    GLUSTERD_DROP_IN,
+    GSYNCD_PYTHON,
+    KEEPER_SERVICE,
+    KEEPER_TIMER,
+    LOG_DIRECTORIES,
+    TMPFILES_PATH,
+)
+from webha.gluster.state import get_mount_unit_name
+from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.hosts import operations as hosts
 from webha.machine import operations as node
 from webha.machine import packages
-from webha.machine.logs import creating, logs
-from webha.machine.releases import refuse_mixed
+from webha.machine.logs import build_tmpfiles_command, log_directories
+from webha.machine.releases import require_same_release
 from webha.programs import rights
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context, survey
 from webha.secrets import keys
-from webha.secrets.decisions import authorities, of_another_authority
+from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 
 DEBIAN_WITH_GLUSTER_10 = 12
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
     names = [member.name for member in nodes]
-    refuse_mixed()
+    require_same_release()
     aliases = {member.name: (member.address, member.fqdn) for member in nodes}
     brick = data.gluster_brick
     root = data.drupal_root
-    mount = mount_unit(root)
+    mount = get_mount_unit_name(root)
 
     tls = data.gluster_tls
-    node_keys = context.or_stop(keys.node, context.this(nodes), data.cluster_name) if tls else None
-    tls_directories = ("/etc/ssl", FORMERLY) if context.debian() == DEBIAN_WITH_GLUSTER_10 else ("/etc/ssl",)
+    node_keys = (
+        context.call_or_abort(keys.get_or_issue_node_certificate, context.get_current_node(nodes), data.cluster_name)
+        if tls
+        else None
+    )
+    tls_directories = (
+        ("/etc/ssl", GLUSTER_10_TLS_DIRECTORY)
+        if context.get_debian_release() == DEBIAN_WITH_GLUSTER_10
+        else ("/etc/ssl",)
+    )
     options = {
-        **context.or_stop(encryption.without_own, context.timers().gluster_options),
-        **encryption.options(keys.allowed(nodes), tls=tls),
+        **context.call_or_abort(encryption.reject_tls_options, context.get_failover_timers().gluster_options),
+        **encryption.build_tls_options(keys.list_node_common_names(nodes), tls=tls),
     }
 
     volume_arguments: dict[str, Any] = {
@@ -55,24 +78,26 @@ if context.on_a_node():
         "vip": data.vip,
     }
 
-    survey.preflight(
+    survey.run_preflight_check(
         lambda gluster_states: (
-            decisions.foreign_data(gluster_states, data.gluster_volume, brick, root, () if context.changes_nodes() else names)
-            + (of_another_authority(authorities(gluster_states), node_keys.accepted) if node_keys else [])
-            + ([] if context.changes_nodes() else identity.new_machines(gluster_states))
+            decisions.describe_foreign_data(
+                gluster_states, data.gluster_volume, brick, root, () if context.can_change_membership() else names
+            )
+            + (find_foreign_ca_problems(get_trusted_cas(gluster_states), node_keys.accepted) if node_keys else [])
+            + ([] if context.can_change_membership() else identity.describe_replacement_machines(gluster_states))
         ),
         Gluster(),
         brick=brick,
         root=root,
     )
 
-    hosts.known(name="Gluster: node names resolve", nodes=nodes)
+    hosts.assert_node_entries(name="Gluster: node names resolve", nodes=nodes)
 
-    node.packages(name="Gluster: packages", names=packages.of_layers(data)["gluster"])
+    node.packages(name="Gluster: packages", names=packages.get_packages_by_layer(data)["gluster"])
 
-    logs(name="Gluster: log folders", path=TMPFILES, task="gluster", folders=LOGS)
+    log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)
 
-    node.placed(
+    node.managed_files(
         name="Gluster: systemd drop-in for glusterd",
         files=[
             node.File(GSYNCD_PYTHON, render("gluster/gsyncd-python.sh.j2"), mode="755"),
@@ -80,9 +105,9 @@ if context.on_a_node():
                 GLUSTERD_DROP_IN,
                 render(
                     "gluster/glusterd.service.conf.j2",
-                    secure=SECURE,
-                    management=MANAGEMENT,
-                    logs=creating(TMPFILES),
+                    secure=SECURE_ACCESS_PATH,
+                    management=RUNNING_MANAGEMENT_TLS_PATH,
+                    logs=build_tmpfiles_command(TMPFILES_PATH),
                     python=GSYNCD_PYTHON,
                 ),
             ),
@@ -90,39 +115,41 @@ if context.on_a_node():
     )
 
     if node_keys:
-        node.placed(
+        node.managed_files(
             name="Gluster: TLS key and trusted authorities",
             files=[
-                node.File(f"{folder}/{PurePosixPath(path).name}", f"# {HEADER} (tasks/gluster.py)\n{text}", mode=mode)
+                node.File(
+                    f"{folder}/{PurePosixPath(path).name}", f"# {MANAGED_HEADER} (tasks/gluster.py)\n{text}", mode=mode
+                )
                 for folder in tls_directories
                 for path, text, mode in (
-                    (CERTIFICATE, node_keys.certificate, "644"),
-                    (KEY, node_keys.key, "600"),
-                    (AUTHORITIES, node_keys.trusted, "644"),
+                    (TLS_CERTIFICATE_PATH, node_keys.certificate, "644"),
+                    (TLS_KEY_PATH, node_keys.key, "600"),
+                    (TLS_CA_PATH, node_keys.trusted, "644"),
                 )
             ],
         )
 
-    gluster.management(name="Gluster: TLS between the daemons", nodes=names, brick=brick, root=root, tls=tls)
+    gluster.management_tls(name="Gluster: TLS between the daemons", nodes=names, brick=brick, root=root, tls=tls)
 
-    if context.changes_nodes():
-        replacement.identity_taken(
+    if context.can_change_membership():
+        replacement.adopt_peer_uuid(
             name="Gluster: new machine has the lost one's identity",
             nodes=names,
             brick=brick,
             root=root,
-            _if=context.on_new_machine,
+            _if=context.is_new_node,
         )
 
     node.unit(name="Gluster: glusterd is running", unit="glusterd.service")
 
-    galera.joined(
+    galera.wait_for_join(
         name="Gluster: last database but one has joined",
         nodes=names,
         _if=[last_join.is_joining_here, last_join.another_follows],
     )
 
-    galera.member(
+    galera.join_cluster(
         name="Gluster: last database begins to join",
         node=names[-1],
         nodes=names,
@@ -130,17 +157,17 @@ if context.on_a_node():
         _if=last_join.is_next_here,
     )
 
-    gluster.encrypted(
+    gluster.volume_tls(
         name="Gluster: resume an interrupted change to TLS",
         **volume_arguments,
         options=options,
         tls=tls,
         begun=True,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    if context.changes_nodes():
-        replacement.former_left(
+    if context.can_change_membership():
+        replacement.remove_departed_peers(
             name="Gluster: nodes that left are out of the pool",
             volume=data.gluster_volume,
             nodes=names,
@@ -148,15 +175,19 @@ if context.on_a_node():
             brick=brick,
             root=root,
             options={name: value for name, value in options.items() if name == "auth.ssl-allow"},
-            _if=context.on_first,
+            _if=context.is_first_node,
         )
 
-    gluster.peers(name="Gluster: pool, seen from the first node", nodes=names, aliases=aliases, _if=context.on_first)
+    gluster.peers(
+        name="Gluster: pool, seen from the first node", nodes=names, aliases=aliases, _if=context.is_first_node
+    )
 
-    gluster.peers(name="Gluster: pool, seen from the second node", nodes=names, aliases=aliases, _if=context.on_second)
+    gluster.peers(
+        name="Gluster: pool, seen from the second node", nodes=names, aliases=aliases, _if=context.is_second_node
+    )
 
-    if context.changes_nodes():
-        replacement.brick_filled(
+    if context.can_change_membership():
+        replacement.reset_empty_brick(
             name="Gluster: new machine's brick belongs to the volume",
             volume=data.gluster_volume,
             nodes=names,
@@ -173,16 +204,16 @@ if context.on_a_node():
         brick=brick,
         root=root,
         options=options,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    gluster.mountpoint_sealed(name="Gluster: immutable mount point", brick=brick, root=root)
+    gluster.immutable_mountpoint(name="Gluster: immutable mount point", brick=brick, root=root)
 
-    node.placed(
+    node.managed_files(
         name="Gluster: mount units",
         files=[
             node.File(
-                f"{UNITS}/{mount}",
+                f"{UNIT_DIR}/{mount}",
                 render(
                     "gluster/docroot.mount.j2",
                     volume=data.gluster_volume,
@@ -191,38 +222,42 @@ if context.on_a_node():
                 ),
                 at_boot=True,
             ),
-            *files(nodes),
+            *build_program_files(nodes),
             node.File(
-                f"{UNITS}/{KEEPER_SERVICE}",
+                f"{UNIT_DIR}/{KEEPER_SERVICE}",
                 render(
                     "gluster/webha-docroot.service.j2",
-                    program=program("docroot-keeper"),
-                    rights=rights.of("docroot-keeper"),
+                    program=build_program_command("docroot-keeper"),
+                    rights=rights.get_program_rights("docroot-keeper"),
                 ),
             ),
-            node.File(f"{UNITS}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2"), at_boot=True),
+            node.File(f"{UNIT_DIR}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2"), at_boot=True),
         ],
     )
 
     node.unit(name="Gluster: mount enabled at boot", unit=mount, running=None)
 
-    gluster.mounted(name="Gluster: mounted at the docroot", unit=mount, brick=brick, root=root)
+    gluster.mount_volume(name="Gluster: mounted at the docroot", unit=mount, brick=brick, root=root)
 
-    gluster.encrypted(
+    gluster.volume_tls(
         name="Gluster: TLS for bricks and clients" if tls else "Gluster: no TLS for bricks and clients",
         **volume_arguments,
         options=options,
         tls=tls,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
     if tls:
-        gluster.keys_in_force(name="Gluster: current TLS keys are active", **volume_arguments, _if=context.on_first)
+        gluster.activate_tls_keys(
+            name="Gluster: current TLS keys are active", **volume_arguments, _if=context.is_first_node
+        )
     else:
-        node.removed(
+        node.remove_managed_files(
             name="Gluster: unused TLS keys removed",
             paths=tuple(
-                f"{folder}/{PurePosixPath(path).name}" for folder in tls_directories for path in (CERTIFICATE, KEY, AUTHORITIES)
+                f"{folder}/{PurePosixPath(path).name}"
+                for folder in tls_directories
+                for path in (TLS_CERTIFICATE_PATH, TLS_KEY_PATH, TLS_CA_PATH)
             ),
         )
 

@@ -5,54 +5,57 @@ This includes the memory shortage that §3 of the how-to describes.
 
 from webha.apache.facts import WebConfiguration
 from webha.cluster.facts import Cluster
-from webha.galera.facts import CONFIGURATION, Galera
+from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
 from webha.machine import clocks, state
-from webha.machine.decisions import find_memory_shortage, find_reboot_collisions, shortcomings
+from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
 from webha.machine.facts import Machine
-from webha.machine.releases import not_alike
+from webha.machine.releases import find_release_mismatch
 from webha.machine.resources import NodeResources
-from webha.replace import look
-from webha.replace.facts import Places
-from webha.run import ahead, context, ending, survey
+from webha.replace import preflight
+from webha.replace.facts import ClusterMembership
+from webha.run import context, prefetch, summary, survey
 from webha.run.distribution import Distribution
-from webha.site.facts import Drupal
+from webha.site.facts import SiteInstallation
 
-if context.on_a_node():
-    data = context.settings()
+if context.is_cluster_node():
+    data = context.get_settings()
     addresses = {node.name: node.address for node in context.nodes()}
     # Prefetch the facts that the later steps would otherwise query one by one before the first change.
-    ahead.facts(
+    prefetch.prefetch_facts(
         {
             Distribution(): {},
             Cluster(): {},
             Galera(): {},
             WebConfiguration(): {},
-            NodeResources(): {"configuration": CONFIGURATION},
+            NodeResources(): {"configuration": GALERA_CONF_PATH},
             Gluster(): {"brick": data.gluster_brick, "root": data.drupal_root},
-            Drupal(): {"root": data.drupal_root, "database": data.drupal_db, "user": data.drupal_db_user},
+            SiteInstallation(): {"root": data.drupal_root, "database": data.drupal_db, "user": data.drupal_db_user},
         }
     )
 
     def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
         for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines)):
-            ending.say_at_end(warning)
-        return shortcomings(
-            clocks.compared(machines, data.maximum_clock_skew), addresses, data, context.SUPPORTED_DEBIAN
-        ) + not_alike({name: machine.release for name, machine in machines.items() if machine is not None})
+            summary.add_final_note(warning)
+        return find_machine_problems(
+            clocks.refine_clock_offsets(machines, data.maximum_clock_skew),
+            addresses,
+            data,
+            context.SUPPORTED_DEBIAN_RELEASES,
+        ) + find_release_mismatch({name: machine.release for name, machine in machines.items() if machine is not None})
 
-    survey.preflight(
+    survey.run_preflight_check(
         check_machines,
         Machine(),
         heading="these machines cannot become the cluster, nothing was changed:",
         vip=data.vip,
     )
 
-    if context.changes_nodes():
-        new_nodes = context.new_machines()
-        survey.preflight(
-            look.judging(new_nodes, addresses, data.gluster_volume),
-            Places(),
+    if context.can_change_membership():
+        new_nodes = context.get_new_node_names()
+        survey.run_preflight_check(
+            preflight.make_node_change_check(new_nodes, addresses, data.gluster_volume),
+            ClusterMembership(),
             volume=data.gluster_volume,
             brick=data.gluster_brick,
             root=data.drupal_root,

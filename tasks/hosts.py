@@ -3,5 +3,5 @@
 from webha.hosts import operations as hosts
 from webha.run import context
 
-if context.on_a_node():
-    hosts.names(name="Hosts: node names in /etc/hosts", nodes=context.nodes())
+if context.is_cluster_node():
+    hosts.node_entries(name="Hosts: node names in /etc/hosts", nodes=context.nodes())

@@ -12,37 +12,41 @@ See docs/sites.md.
 from webha.machine import operations as node
 from webha.programs import values as programs
 from webha.run import context
-from webha.site import dumps, import_export, moving, preflight
-from webha.site.fetching import CACHE
-from webha.site.settings_files import updater
-from webha.site.state import Where
-from webha.site.uploads import uploads
+from webha.site import preflight
+from webha.site.settings_files import render_update_script
+from webha.site.source.download import CACHE_DIR
+from webha.site.state import SiteLocation
+from webha.site.transfer import dumps, inputs, operations
+from webha.site.transfer.uploads import read_uploads_archive
 from webha_node.site.apps import APPS
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
-    location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
-    dump_path, uploads_path = context.or_stop(moving.given_paths, data.database, data.files)
+    data = context.get_settings()
+    location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    dump_path, uploads_path = context.call_or_abort(inputs.parse_import_paths, data.database, data.files)
 
-    preflight.same_application(data)
+    preflight.require_same_application(data)
 
-    node.placed(name="Site: programs on the nodes", files=[*programs.files(nodes), *updater(APPS[data.app])])
-
-    import_export.brought(
-        name="Site: import uploads",
-        what="files",
-        path=context.or_stop(uploads, uploads_path) if uploads_path else None,
-        nodes=[member.name for member in nodes],
-        where=location,
-        _if=context.on_first,
+    node.managed_files(
+        name="Site: programs on the nodes",
+        files=[*programs.build_program_files(nodes), *render_update_script(APPS[data.app])],
     )
 
-    import_export.brought(
-        name="Site: import database",
-        what="database",
-        path=context.or_stop(dumps.dump, dump_path, CACHE) if dump_path else None,
+    operations.import_data(
+        name="Site: import uploads",
+        what="files",
+        path=context.call_or_abort(read_uploads_archive, uploads_path) if uploads_path else None,
         nodes=[member.name for member in nodes],
         where=location,
-        _if=context.on_first,
+        _if=context.is_first_node,
+    )
+
+    operations.import_data(
+        name="Site: import database",
+        what="database",
+        path=context.call_or_abort(dumps.prepare_dump, dump_path, CACHE_DIR) if dump_path else None,
+        nodes=[member.name for member in nodes],
+        where=location,
+        _if=context.is_first_node,
     )

@@ -6,18 +6,22 @@ Options:
 """
 
 from webha.machine import operations as machine
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
 from webha.upkeep import decisions, operations
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
     names = [member.name for member in nodes]
-    node = context.or_stop(decisions.chosen, data.node, names)
+    node = context.call_or_abort(decisions.validate_node_name, data.node, names)
 
-    machine.placed(name="Maintenance: programs on the nodes", files=files(nodes))
+    machine.managed_files(name="Maintenance: programs on the nodes", files=build_program_files(nodes))
 
-    operations.out_of_service(
-        name=f"Maintenance: {node} is out of service", node=node, nodes=names, reason=data.reason, _if=context.on_first
+    operations.take_out_of_service(
+        name=f"Maintenance: {node} is out of service",
+        node=node,
+        nodes=names,
+        reason=data.reason,
+        _if=context.is_first_node,
     )

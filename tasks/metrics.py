@@ -8,39 +8,41 @@ from webha.ground.exporters import EXPORTERS
 from webha.machine import operations as node
 from webha.machine import packages
 from webha.metrics import operations
-from webha.metrics.manifest import ACCOUNT
-from webha.metrics.units import started
+from webha.metrics.manifest import EXPORTER_ACCOUNT
+from webha.metrics.units import build_exporter_unit
 from webha.programs import rights
-from webha.run import context, ending
+from webha.run import context, summary
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
     if not data.metrics:
-        operations.off(name="Metrics: disabled")
+        operations.disable_exporters(name="Metrics: disabled")
     else:
-        node.packages(name="Metrics: exporters", names=packages.of_layers(data)["metrics"])
+        node.packages(name="Metrics: exporters", names=packages.get_packages_by_layer(data)["metrics"])
 
-        galera.account(name="Metrics: exporter's database account", **ACCOUNT, _if=context.on_first)
+        galera.account(name="Metrics: exporter's database account", **EXPORTER_ACCOUNT, _if=context.is_first_node)
 
         exporters = [
-            started(
+            build_exporter_unit(
                 exporter,
-                debian=context.debian(),
-                address=context.this(nodes).address,
+                debian=context.get_debian_release(),
+                address=context.get_current_node(nodes).address,
                 health_port=data.health_port,
-                rights=rights.EXPORTERS[exporter.name],
+                rights=rights.EXPORTER_RIGHTS[exporter.name],
                 docroot=data.drupal_root,
             )
             for exporter in EXPORTERS
         ]
 
-        node.placed(name="Metrics: systemd drop-ins of the exporters", files=[exporter.file for exporter in exporters])
+        node.managed_files(
+            name="Metrics: systemd drop-ins of the exporters", files=[exporter.file for exporter in exporters]
+        )
 
-        operations.running(name="Metrics: exporters run with their drop-ins", exporters=exporters)
+        operations.exporter_services(name="Metrics: exporters run with their drop-ins", exporters=exporters)
 
         if data.firewall and not data.metrics_sources:
-            ending.say_at_end(
+            summary.add_final_note(
                 "metrics_sources is empty: no Prometheus reaches the exporters. Set it to your Prometheus' address, then run tasks/firewall.py"
             )

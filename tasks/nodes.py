@@ -11,24 +11,24 @@ from webha.gluster.facts import Gluster
 from webha.replace import operations
 from webha.run import context, survey
 
-if context.on_a_node():
-    data = context.settings()
+if context.is_cluster_node():
+    data = context.get_settings()
     names = [node.name for node in context.nodes()]
-    gluster_states = survey.of_all(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
+    gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
 
-    context.change_nodes(identity.newcomers(data.gluster_volume, gluster_states))
+    context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))
 
 local.include("deploy.py")
 
-if context.on_a_node():
-    replacement.healed(
+if context.is_cluster_node():
+    replacement.wait_for_heal(
         name="Nodes: all files healed",
         volume=data.gluster_volume,
         nodes=names,
         brick=data.gluster_brick,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    operations.ready(
-        name="Nodes: new machines are ready to serve", health_port=data.health_port, _if=context.on_new_machine
+    operations.wait_for_readiness(
+        name="Nodes: new machines are ready to serve", health_port=data.health_port, _if=context.is_new_node
     )

@@ -11,13 +11,16 @@ from webha.machine import packages
 from webha.machine.repository import repository
 from webha.run import context
 
-if context.on_a_node():
+if context.is_cluster_node():
     context.nodes()  # stops on invalid settings, an unreachable node, or a lock held by another run
-    data = context.settings()
+    data = context.get_settings()
 
     if data.mariadb_repository:
-        repository(name="Packages: MariaDB's apt repository", **packages.mariadb_repository(data, context.codename()))
+        repository(
+            name="Packages: MariaDB's apt repository",
+            **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
+        )
 
     handler = read_web_tier(data).get_handler_to_install(host.name)
 
-    node.packages(name="Packages: all steps' packages", names=packages.of_deploy(data, handler))
+    node.packages(name="Packages: all steps' packages", names=packages.list_deploy_packages(data, handler))

@@ -8,11 +8,13 @@ See docs/operations.md.
 
 from pyinfra import local
 
-from webha.replace import look
+from webha.replace import preflight
 from webha.run import context
 
-replaced_node = context.or_stop(look.asked, context.settings().node, [node.name for node in context.members()])
+replaced_node = context.call_or_abort(
+    preflight.validate_node_name, context.get_settings().node, [node.name for node in context.get_cluster_hosts()]
+)
 
-context.change_nodes([replaced_node])
+context.allow_membership_change([replaced_node])
 
 local.include("tasks/nodes.py")

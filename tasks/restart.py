@@ -6,22 +6,22 @@ Options:
 """
 
 from webha.machine import operations as machine
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
 from webha.upkeep import decisions, rolling
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
-    machine.placed(name="Restart: programs on the nodes", files=files(nodes))
+    machine.managed_files(name="Restart: programs on the nodes", files=build_program_files(nodes))
 
-    rolling.renewed(
+    rolling.upgrade_or_restart_nodes(
         name="Restart: one node after the other",
         nodes=[node.name for node in nodes],
         upgrade=False,
         restart=True,
-        reboot=decisions.reboot(data.reboot),
+        reboot=decisions.normalize_reboot_option(data.reboot),
         dry=data.dry,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )

@@ -16,13 +16,13 @@ from pyinfra import local
 
 from webha.backup import operations
 from webha.machine import operations as node
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
-from webha.secrets.credentials import secret
+from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation
-from webha.site.state import Where
+from webha.site.state import SiteLocation
 
-data = context.settings()
+data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
 is_full_restore = selection.keys() <= {"point", "until"}
 
@@ -30,23 +30,23 @@ if is_full_restore:
     for step in ("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "backups"):
         local.include(f"tasks/{step}.py")
 
-if context.on_a_node():
+if context.is_cluster_node():
     names = [member.name for member in context.nodes()]
-    location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
 
-    node.placed(name="Restore: programs on the nodes", files=files(context.nodes()))
+    node.managed_files(name="Restore: programs on the nodes", files=build_program_files(context.nodes()))
 
     if is_full_restore:
         installation.database(
             name="Restore: database and user",
             database=data.drupal_db,
             user=data.drupal_db_user,
-            password=context.or_stop(secret, "drupal_db_password"),
+            password=context.call_or_abort(get_or_create_secret, "drupal_db_password"),
             root=data.drupal_root,
-            _if=context.on_first,
+            _if=context.is_first_node,
         )
 
-    operations.restored(
+    operations.restore_backup(
         name="Restore: data from the repository",
         wish=selection,
         target=data.backup_target,
@@ -56,12 +56,14 @@ if context.on_a_node():
         before=data.before,
         cluster=data.cluster_name,
         binlog=data.galera_binlog,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
 if is_full_restore:
     for step in ("drupal", "watch", "vip"):
         local.include(f"tasks/{step}.py")
 
-if context.on_a_node():
-    operations.settled(name="Restore: clear the site's caches", nodes=names, where=location, _if=context.on_first)
+if context.is_cluster_node():
+    operations.clear_site_caches(
+        name="Restore: clear the site's caches", nodes=names, where=location, _if=context.is_first_node
+    )

@@ -8,26 +8,28 @@ Options:
 """
 
 from webha.machine import operations as node
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site import operations, preflight
-from webha.site.settings_files import updater
-from webha.site.state import Where
+from webha.site.settings_files import render_update_script
+from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
-    preflight.same_application(data)
+    preflight.require_same_application(data)
 
-    node.placed(name="Site: programs on the nodes", files=[*files(nodes), *updater(APPS[data.app])])
+    node.managed_files(
+        name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(APPS[data.app])]
+    )
 
-    operations.returned(
+    operations.rollback(
         name="Site: previous release active on all nodes",
         release=data.release,
         nodes=[member.name for member in nodes],
-        where=Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
         confirmed=data.confirm == data.cluster_name,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )

@@ -13,20 +13,22 @@ from webha.cluster import operations as cluster
 from webha.run import context
 from webha.secrets import rotation
 
-data = context.settings()
-part = context.or_stop(rotation.asked, data.part)
+data = context.get_settings()
+part = context.call_or_abort(rotation.validate_rotation_part, data.part)
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
 
     if part == "corosync":
-        cluster.key_rotated(
-            name="Rotate: new Corosync key on all nodes", nodes=[node.name for node in nodes], _if=context.on_first
+        cluster.rotate_authkey(
+            name="Rotate: new Corosync key on all nodes", nodes=[node.name for node in nodes], _if=context.is_first_node
         )
     else:
-        for stage in context.or_stop(rotation.stages, part, nodes, data):
-            with rotation.staged(stage.folder):
+        for stage in context.call_or_abort(rotation.prepare_stages, part, nodes, data):
+            with rotation.use_stage_directory(stage.folder):
                 for step in stage.steps:
                     local.include(f"tasks/{step}.py")
 
-            rotation.adopted(name=f"Rotate: {stage.folder.name} on all nodes", stage=stage.folder, _if=context.on_first)
+            rotation.commit_stage(
+                name=f"Rotate: {stage.folder.name} on all nodes", stage=stage.folder, _if=context.is_first_node
+            )

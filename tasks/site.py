@@ -6,40 +6,60 @@ See docs/sites.md.
 from pyinfra.context import host
 
 from webha.machine import operations as node
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site import fetching, operations, preflight, release
-from webha.site.facts import Candidate, Releases
-from webha.site.feed import wished
-from webha.site.settings_files import updater
-from webha.site.state import Where
+from webha.site import operations, preflight
+from webha.site.facts import AptCandidate, SiteReleases
+from webha.site.settings_files import render_update_script
+from webha.site.source import download, requested
+from webha.site.source.feed import read_release_settings
+from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
-    location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
-    debian = context.debian()
+    data = context.get_settings()
+    location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    debian = context.get_debian_release()
     app = APPS[data.app]
 
-    preflight.same_application(data)
+    preflight.require_same_application(data)
 
-    node.placed(name="Site: programs on the nodes", files=[*files(nodes), *updater(app)])
+    node.managed_files(
+        name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(app)]
+    )
 
-    if context.on_first():
-        package_candidate = host.get_fact(Candidate, package=app.package) if app.package and not data.site_source else None
-        desired_release = context.or_stop(
-            release.wanted,
-            context.or_stop(fetching.chosen, wished(data, debian), debian, data.drupal_feed, None, package_candidate),
-            release.on_disk(data.site_code, host.get_fact(Releases, root=data.drupal_root, vip=data.vip)),
+    if context.is_first_node():
+        package_candidate = (
+            host.get_fact(AptCandidate, package=app.package) if app.package and not data.site_source else None
+        )
+        desired_release = context.call_or_abort(
+            requested.resolve_release,
+            context.call_or_abort(
+                download.choose_release,
+                read_release_settings(data, debian),
+                debian,
+                data.drupal_feed,
+                None,
+                package_candidate,
+            ),
+            requested.is_stored_locally(
+                data.site_code, host.get_fact(SiteReleases, root=data.drupal_root, vip=data.vip)
+            ),
         )
 
-        operations.placed(name="Site: release unpacked", wanted=desired_release, where=location)
+        operations.unpack_release(name="Site: release unpacked", wanted=desired_release, where=location)
 
-        operations.changed(
-            name="Site: release active on all nodes", wanted=desired_release, nodes=[member.name for member in nodes], where=location
+        operations.activate_release(
+            name="Site: release active on all nodes",
+            wanted=desired_release,
+            nodes=[member.name for member in nodes],
+            where=location,
         )
 
-        operations.kept(
-            name="Site: old releases removed", keep=data.site_keep, nodes=[member.name for member in nodes], where=location
+        operations.prune_releases(
+            name="Site: old releases removed",
+            keep=data.site_keep,
+            nodes=[member.name for member in nodes],
+            where=location,
         )

@@ -13,20 +13,20 @@ from pathlib import Path
 from pyinfra.context import host
 
 from webha.run import context, survey
-from webha.status.decisions import report
-from webha.status.facts import SECONDS, Status
-from webha.status.page import page
-from webha.status.screen import refuse_unwritable, show
-from webha.status.state import Expected
-from webha_node.page.markup import written
+from webha.status.decisions import build_report
+from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
+from webha.status.html_page import build_status_page
+from webha.status.screen import print_report_and_exit, require_writable_files
+from webha.status.state import ExpectedStack
+from webha_node.monitor.page.markup import render_status_page
 
-data = context.settings()
-refuse_unwritable(data.report, data.html)
-nodes = context.described()
-node_index = [node.name for node in nodes].index(host.name) if context.on_a_node() else 0
-node_states = survey.look(
+data = context.get_settings()
+require_writable_files(data.report, data.html)
+nodes = context.load_inventory_nodes()
+node_index = [node.name for node in nodes].index(host.name) if context.is_cluster_node() else 0
+node_states = survey.collect_from_nodes(
     Status(),
-    SECONDS + 3,
+    STATUS_TIMEOUT_SECONDS + 3,
     vip=data.vip,
     brick=data.gluster_brick,
     root=data.drupal_root,
@@ -41,8 +41,10 @@ node_states = survey.look(
 )
 
 if node_states is not None:
-    expected = Expected(tuple(node.name for node in nodes), data)
-    status_report = report(node_states, expected)
+    expected = ExpectedStack(tuple(node.name for node in nodes), data)
+    status_report = build_report(node_states, expected)
     if data.html is not None:  # the page contains no secrets, so the user's default file mode is safe
-        Path(data.html).write_text(written(page(status_report, node_states, expected, time.time())), encoding="utf-8")
-    show(status_report, data.report)
+        Path(data.html).write_text(
+            render_status_page(build_status_page(status_report, node_states, expected, time.time())), encoding="utf-8"
+        )
+    print_report_and_exit(status_report, data.report)

@@ -9,43 +9,43 @@ Options:
 from webha.apache import php
 from webha.apache.tier import read_web_tier
 from webha.backup import operations as backup
-from webha.galera.facts import CONFIGURATION
-from webha.gluster.rolling import QUORUM
+from webha.galera.facts import GALERA_CONF_PATH
+from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.machine import operations as machine
-from webha.machine.releases import would_begin
+from webha.machine.releases import is_new_upgrade
 from webha.machine.resources import read_sizes
-from webha.programs.values import files
+from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site.state import Where
-from webha.upkeep import decisions, next_debian, release, rolling
+from webha.site.state import SiteLocation
+from webha.upkeep import decisions, next_debian, release_checks, rolling
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
     names = [node.name for node in nodes]
 
-    machine.placed(name="Upgrade: programs on the nodes", files=files(nodes))
+    machine.managed_files(name="Upgrade: programs on the nodes", files=build_program_files(nodes))
 
     if data.release is None:
-        rolling.renewed(
+        rolling.upgrade_or_restart_nodes(
             name="Upgrade: one node after the other",
             nodes=names,
             upgrade=True,
             restart=False,
-            reboot=decisions.reboot(data.reboot),
+            reboot=decisions.normalize_reboot_option(data.reboot),
             dry=data.dry,
-            _if=context.on_first,
+            _if=context.is_first_node,
         )
     else:
-        target_codename = context.or_stop(release.target, data.release, data.reboot)
-        target_version = release.NUMBERS[target_codename]
-        location = Where(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+        target_codename = context.call_or_abort(release_checks.parse_target_release, data.release, data.reboot)
+        target_version = release_checks.VERSION_BY_CODENAME[target_codename]
+        location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
 
-        sizes = read_sizes(data, CONFIGURATION)
+        sizes = read_sizes(data, GALERA_CONF_PATH)
 
-        next_debian.python_runs(name="Upgrade: Python runs on the nodes")
+        next_debian.repair_python(name="Upgrade: Python runs on the nodes")
 
-        next_debian.may_begin(
+        next_debian.assert_ready_for_upgrade(
             name=f"Upgrade: nodes can go to Debian {target_version}",
             nodes=names,
             to=target_codename,
@@ -53,25 +53,27 @@ if context.on_a_node():
             safe=data.backup_target is not None or data.confirm == data.cluster_name,
             cluster=data.cluster_name,
             dry=data.dry,
-            _if=context.on_first,
+            _if=context.is_first_node,
         )
 
         if not data.dry:
-            if data.backup_target is not None and would_begin(names, target_version):
-                backup.backup_created(
+            if data.backup_target is not None and is_new_upgrade(names, target_version):
+                backup.create_backup(
                     name="Upgrade: restore point from before",
                     target=data.backup_target,
                     nodes=names,
                     where=location,
-                    _if=context.on_first,
+                    _if=context.is_first_node,
                 )
 
-            machine.placed(
+            machine.managed_files(
                 name=f"Upgrade: PHP settings for Debian {target_version}",
-                files=context.or_stop(php.render_release_files, data, target_version, read_web_tier(data), sizes),
+                files=context.call_or_abort(
+                    php.render_versioned_php_files, data, target_version, read_web_tier(data), sizes
+                ),
             )
 
-            next_debian.moved(
+            next_debian.upgrade_debian_release(
                 name=f"Upgrade: Debian {target_version}, one node after the other",
                 nodes=names,
                 to=target_codename,
@@ -79,6 +81,6 @@ if context.on_a_node():
                 brick=data.gluster_brick,
                 root=data.drupal_root,
                 vip=data.vip,
-                quorum=data.gluster_options.get(QUORUM, "none"),
-                _if=context.on_first,
+                quorum=data.gluster_options.get(SERVER_QUORUM_OPTION, "none"),
+                _if=context.is_first_node,
             )

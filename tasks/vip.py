@@ -10,36 +10,36 @@ from webha.apache import operations as apache
 from webha.cluster import election, safety
 from webha.cluster import manifest as cluster_manifest
 from webha.cluster import operations as cluster
-from webha.cluster.cib import Clone, Colocation, Operation, Order, Preference, Primitive, Wanted
+from webha.cluster.cib import Clone, Colocation, DesiredCib, Operation, Order, Preference, Primitive
 from webha.firewall import operations as firewall
-from webha.gluster.state import mount_unit
+from webha.gluster.state import get_mount_unit_name
 from webha.ground import ports
-from webha.ground.manifest import ARCHIVE, UNITS, VALUES, program
+from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.machine import operations as node
-from webha.machine.releases import refuse_mixed
+from webha.machine.releases import require_same_release
 from webha.programs import rights
-from webha.programs.daemons import daemon
-from webha.programs.values import files
-from webha.reset.manifest import paths
-from webha.run import context, ending
+from webha.programs.daemons import build_daemon_unit
+from webha.programs.values import build_program_files
+from webha.reset.manifest import list_managed_paths
+from webha.run import context, summary
 from webha.secrets import credentials, keys, status_page
 from webha.vip import manifest
-from webha.vip.operations import watched
+from webha.vip.operations import support_files
 from webha_node.site.apps import APPS
-from webha_node.upkeep.invoked import REFUSED
+from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
     names = [member.name for member in nodes]
-    refuse_mixed()
-    data = context.settings()
-    timers = context.timers()
+    require_same_release()
+    data = context.get_settings()
+    timers = context.get_failover_timers()
 
     vip = Primitive(
-        manifest.ADDRESS,
+        manifest.VIP_RESOURCE,
         "ocf:heartbeat:IPaddr2",
-        {"ip": data.vip, "cidr_netmask": manifest.PREFIX, "arp_count_refresh": "2"},
+        {"ip": data.vip, "cidr_netmask": manifest.PREFIX_LENGTH, "arp_count_refresh": "2"},
         (
             Operation("start", data.vip_timeouts["start"]),
             Operation("stop", data.vip_timeouts["stop"]),
@@ -47,7 +47,7 @@ if context.on_a_node():
         ),
     )
     web = Primitive(
-        manifest.WEB,
+        manifest.WEB_RESOURCE,
         "ocf:webha:apache",
         {"configfile": "/etc/apache2/apache2.conf", "statusurl": f"http://127.0.0.1:{data.health_port}/server-status"},
         (
@@ -56,29 +56,29 @@ if context.on_a_node():
             Operation("monitor", data.apache_timeouts["monitor"], timers.apache_monitor_interval),
         ),
     )
-    web_clone = Clone(manifest.WEBS, web.id)
+    web_clone = Clone(manifest.WEB_CLONE, web.id)
 
-    cluster.online(name="VIP: all nodes online", nodes=names, wait=election.last_step_waits())
+    cluster.wait_for_nodes_online(name="VIP: all nodes online", nodes=names, wait=election.is_wait_deferred())
 
-    apache.ready_for_the_cluster(name="VIP: Apache is ready for Pacemaker", health_port=data.health_port)
+    apache.assert_ready_for_pacemaker(name="VIP: Apache is ready for Pacemaker", health_port=data.health_port)
 
-    firewall.lets_visitors_in(
-        name="VIP: firewall admits visitors", vip=data.vip, ports=ports.table(data.corosync_port, data.https)
+    firewall.assert_web_ports_open(
+        name="VIP: firewall admits visitors", vip=data.vip, ports=ports.list_stack_ports(data.corosync_port, data.https)
     )
 
-    watched(
+    support_files(
         name="VIP: readiness, guard and handover files",
         vip=data.vip,
         files=[
-            *files(nodes),
-            daemon(
+            *build_program_files(nodes),
+            build_daemon_unit(
                 manifest.READY_UNIT,
                 "ready",
                 task="vip",
                 description="Whether this node can serve the site",
                 docroot=data.drupal_root,
             ),
-            daemon(
+            build_daemon_unit(
                 manifest.GUARD_UNIT,
                 "guard",
                 task="vip",
@@ -86,20 +86,31 @@ if context.on_a_node():
                 urgent=True,
             ),
             node.File(
-                f"{UNITS}/{manifest.HANDOVER_UNIT}",
+                f"{UNIT_DIR}/{manifest.HANDOVER_UNIT}",
                 render(
                     "vip/webha-handover.service.j2",
-                    program=program("handover"),
-                    mount=mount_unit(data.drupal_root),
-                    rights=rights.of("handover"),
+                    program=build_program_command("handover"),
+                    mount=get_mount_unit_name(data.drupal_root),
+                    rights=rights.get_program_rights("handover"),
                 ),
                 at_boot=True,
             ),
-            node.File(manifest.DEPARTURE, render("vip/mariadb.service.conf.j2", program=program("departure"))),
-            node.File(manifest.UPGRADES, render("vip/apt-daily-upgrade.service.conf.j2", program=program("upgrades"))),
             node.File(
-                manifest.APT,
-                render("vip/apt.conf.j2", archive=ARCHIVE, program=program("upgrade-hook"), refused=REFUSED),
+                manifest.MARIADB_DROP_IN,
+                render("vip/mariadb.service.conf.j2", program=build_program_command("departure")),
+            ),
+            node.File(
+                manifest.APT_UPGRADE_DROP_IN,
+                render("vip/apt-daily-upgrade.service.conf.j2", program=build_program_command("upgrades")),
+            ),
+            node.File(
+                manifest.APT_CONFIG,
+                render(
+                    "vip/apt.conf.j2",
+                    archive=NODE_ARCHIVE,
+                    program=build_program_command("upgrade-hook"),
+                    refused=NO_TURN_EXIT_STATUS,
+                ),
             ),
         ],
         networkd=render("vip/networkd.conf.j2"),
@@ -111,14 +122,15 @@ if context.on_a_node():
 
     node.unit(name="VIP: handover before a shutdown", unit=manifest.HANDOVER_UNIT)
 
-    node.former_removed(
-        name="VIP: remove leftovers of other versions", known=(*paths(context.debian()), ARCHIVE, VALUES)
+    node.remove_obsolete_programs(
+        name="VIP: remove leftovers of other versions",
+        known=(*list_managed_paths(context.get_debian_release()), NODE_ARCHIVE, NODE_VALUES_FILE),
     )
 
-    cluster.configured(
+    cluster.cib_objects(
         name="VIP: resources and constraints",
-        wanted=Wanted(
-            first_properties=safety.properties(data.stonith_enabled, data.cluster_properties),
+        wanted=DesiredCib(
+            first_properties=safety.build_cluster_properties(data.stonith_enabled, data.cluster_properties),
             resource_defaults=data.resource_defaults,
             primitives=(vip, web),
             clones=(web_clone,),
@@ -127,17 +139,17 @@ if context.on_a_node():
                 Order("WebServer-before-HA_VIP", web_clone.id, vip.id),
                 Preference("HA_VIP-where-ready", vip.id, "webha-ready"),
             ),
-            gone=(*manifest.FORMER, *cluster_manifest.FORMER),
+            gone=(*manifest.OBSOLETE_CONSTRAINTS, *cluster_manifest.OBSOLETE_CIB_IDS),
         ),
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
-    cluster.running(
+    cluster.wait_for_resources(
         name="VIP: Apache everywhere, address on one node",
         everywhere=web.id,
         once=vip.id,
         nodes=names,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
     cluster.site_reachable(
@@ -147,7 +159,7 @@ if context.on_a_node():
         site=data.cluster_name,
         schemes=("http",) if data.https == "off" else ("http", "https"),
         empty=not data.drupal_install,
-        _if=context.on_first,
+        _if=context.is_first_node,
     )
 
     floating_ip_hint = f", from outside http://{data.floating_ip}/" if data.openstack_cloud and data.floating_ip else ""
@@ -155,21 +167,25 @@ if context.on_a_node():
         "off": (f"http://{data.vip}", ""),
         "self-signed": (
             f"https://{data.vip}",
-            f" and https://{data.vip}/ (by {keys.SECRETS / keys.PUBLIC}, which no browser knows)",
+            f" and https://{data.vip}/ (by {keys.SECRETS_DIR / keys.CA_CERTIFICATE_FILE}, which no browser knows)",
         ),
         "files": (f"https://{data.server_name}", f", https://{data.server_name}/"),
     }[data.https]
     login_summary = (
-        {"log_in": f"as {data.drupal_admin} at {login_base_url}/{path}, {credentials.where('drupal_admin_password')}"}
+        {
+            "log_in": f"as {data.drupal_admin} at {login_base_url}/{path}, {credentials.describe_password_location('drupal_admin_password')}"
+        }
         if (path := APPS[data.app].login)
         else {}
     )
     status_page_summary = (
-        {"status": f"as {status_page.USER} at {login_base_url}/webha-status/, {credentials.where(status_page.NAME)}"}
+        {
+            "status": f"as {status_page.USER} at {login_base_url}/webha-status/, {credentials.describe_password_location(status_page.PASSWORD_NAME)}"
+        }
         if data.status_page
         else {}
     )
-    ending.close_with(
+    summary.set_summary_rows(
         page=f"http://{data.vip}/{https_hint}{floating_ip_hint}",
         **login_summary,
         **status_page_summary,

@@ -6,21 +6,23 @@ See docs/monitoring.md.
 from webha.alerts import channels as alerts
 from webha.alerts.manifest import WATCH_UNIT
 from webha.machine import operations as node
-from webha.programs.daemons import daemon
-from webha.programs.values import files
-from webha.run import context, ending
-from webha_node.alerts import channels
+from webha.programs.daemons import build_daemon_unit
+from webha.programs.values import build_program_files
+from webha.run import context, summary
+from webha_node.monitor.alerts import channels
 
-if context.on_a_node():
+if context.is_cluster_node():
     nodes = context.nodes()
-    data = context.settings()
+    data = context.get_settings()
 
-    node.placed(
+    node.managed_files(
         name="Watch: files",
         files=[
-            *files(nodes),
-            node.File(str(channels.FILE), context.or_stop(alerts.file, data), mode="600"),
-            daemon(
+            *build_program_files(nodes),
+            node.File(
+                str(channels.CHANNELS_FILE), context.call_or_abort(alerts.render_channels_file, data), mode="600"
+            ),
+            build_daemon_unit(
                 WATCH_UNIT,
                 "watch",
                 task="watch",
@@ -35,4 +37,4 @@ if context.on_a_node():
     node.daemon(name="Watch: service", unit=WATCH_UNIT, program="watch")
 
     if not (data.alert_mail or data.alert_url):
-        ending.say_at_end(alerts.OFF)
+        summary.add_final_note(alerts.ALERTS_DISABLED_MESSAGE)

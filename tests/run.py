@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from lab.patience import factor, slowness, starved
+from lab.patience import get_timeout_factor, is_cpu_starved, measure_slowdown
 from tests.lab.worth import GREEN, LEFT
 from tests.without_lab import BIN, everything, fast
 
@@ -43,15 +43,15 @@ def main(words: list[str]) -> int:
         return run("pytest", "-q", *words)
     if lacking:
         return without_a_lab(lacking)
-    speed = f"this machine takes {slowness()} times as long as the usual one; time-outs are multiplied by {factor()}"
-    os.environ["WEBHA_PATIENCE"] = str(factor())  # later the run's own load would be measured
+    speed = f"this machine takes {measure_slowdown()} times as long as the usual one; time-outs are multiplied by {get_timeout_factor()}"
+    os.environ["WEBHA_PATIENCE"] = str(get_timeout_factor())  # later the run's own load would be measured
     print(speed, flush=True)
     begin = time.monotonic()
     with tempfile.TemporaryDirectory() as folder, beside(Path(folder) / "unit") as unit:
         left = Path(folder) / "left"
         left.write_text("[]")
-        end = begin + (MOST if starved() else MINUTES) * 60
-        if starved():
+        end = begin + (MOST if is_cpu_starved() else MINUTES) * 60
+        if is_cpu_starved():
             unit.process.wait()
         codes = lab(all_of_them=bool(words), left=left, end=end)
         names = json.loads(left.read_text())
@@ -64,7 +64,7 @@ def main(words: list[str]) -> int:
         print(
             f"{len(names)} tests were left out, there was no time for them; the next run begins with them: {', '.join(names)}"
         )
-    if starved() and not words:
+    if is_cpu_starved() and not words:
         print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
     print("not run: the tests on virtual machines, which take hours without KVM (script/test --vm)")
     if not words:

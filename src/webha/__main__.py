@@ -15,7 +15,7 @@ def main() -> None:
     init.add_argument("directory", type=Path)
     arguments = parser.parse_args()
     try:
-        folder.make(arguments.directory)
+        folder.create_project_folder(arguments.directory)
     except OSError as error:
         sys.exit(f"webha: {error}")
     print(

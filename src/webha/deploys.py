@@ -10,13 +10,13 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
 
-from webha.ground.shipped import TASKS
-from webha.run.extending import extend
+from webha.ground.package_data import TASKS_DIR
+from webha.run.extending import wrap_function
 
-_running: ContextVar[bool] = ContextVar("running", default=False)
+_in_packaged_deploy: ContextVar[bool] = ContextVar("running", default=False)
 
 
-def of_task(name: str) -> Callable[..., None]:
+def create_task_deploy(name: str) -> Callable[..., None]:
     """Return a deploy function that runs the package's ``tasks/<name>.py``."""
 
     def deploy(**arguments: Any) -> None:
@@ -30,17 +30,17 @@ def of_task(name: str) -> Callable[..., None]:
 
         from webha.run.folder import task  # noqa: PLC0415  # imports pyinfra
 
-        _include_from_the_package()
-        token = _running.set(True)
+        _patch_local_include()
+        token = _in_packaged_deploy.set(True)
         try:
             decorate(f"tasks/{name}.py")(lambda: task(name))(**arguments)
         finally:
-            _running.reset(token)
+            _in_packaged_deploy.reset(token)
 
     return deploy
 
 
-def _include_from_the_package() -> None:
+def _patch_local_include() -> None:
     """Make ``local.include`` load the package's own tasks while a packaged deploy is running.
 
     By default pyinfra looks for included files in the directory where it was started.
@@ -49,14 +49,14 @@ def _include_from_the_package() -> None:
 
     def include_task(include: Callable[..., None], filename: str, data: dict[str, Any] | None = None) -> None:
         path = Path(filename)
-        if _running.get() and path.parent == Path("tasks") and (TASKS / path.name).is_file():
-            of_task(path.stem)()
+        if _in_packaged_deploy.get() and path.parent == Path("tasks") and (TASKS_DIR / path.name).is_file():
+            create_task_deploy(path.stem)()
         else:
             include(filename, data)
 
-    extend(local, "include", include_task)
+    wrap_function(local, "include", include_task)
 
 
 # Deploys that belong to no layer.
-guards = of_task("guards")
-packages = of_task("packages")
+guards = create_task_deploy("guards")
+packages = create_task_deploy("packages")

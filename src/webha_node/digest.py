@@ -12,11 +12,11 @@ from pathlib import Path
 
 from webha_node import PROGRAMS, values
 
-UNITS = Path("/etc/systemd/system")
-NOTES = Path("/run/webha")
+SYSTEMD_UNIT_DIR = Path("/etc/systemd/system")
+DIGEST_DIR = Path("/run/webha")
 
 
-def of(program: str, unit: str) -> str:
+def compute_digest(program: str, unit: str) -> str:
     """Return the digest of ``program`` as it is on disk now.
 
     The digest covers every webha_node module that has been imported, so call this only in a process that has not
@@ -25,18 +25,18 @@ def of(program: str, unit: str) -> str:
     import_module(PROGRAMS[program])
     hasher = sha256()
     for name in sorted(module_name for module_name in sys.modules if module_name.partition(".")[0] == "webha_node"):
-        hasher.update(f"{name}\n{_source(name)}\n".encode())
-    hasher.update(f"{json.dumps(values.section(program))}\n".encode())
-    hasher.update((UNITS / unit).read_bytes())
+        hasher.update(f"{name}\n{_read_module_source(name)}\n".encode())
+    hasher.update(f"{json.dumps(values.read_section(program))}\n".encode())
+    hasher.update((SYSTEMD_UNIT_DIR / unit).read_bytes())
     return hasher.hexdigest()
 
 
-def note(program: str, unit: str) -> None:
+def record_digest(program: str, unit: str) -> None:
     """Write the program's digest to the file in which a deploy looks for it."""
-    NOTES.mkdir(parents=True, exist_ok=True)
-    (NOTES / f"{unit}.sha256").write_text(f"{of(program, unit)}\n")
+    DIGEST_DIR.mkdir(parents=True, exist_ok=True)
+    (DIGEST_DIR / f"{unit}.sha256").write_text(f"{compute_digest(program, unit)}\n")
 
 
-def _source(name: str) -> str:
+def _read_module_source(name: str) -> str:
     loader = getattr(sys.modules[name].__spec__, "loader", None)
     return str(loader.get_source(name)) if loader is not None else ""

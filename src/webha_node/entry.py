@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from importlib import import_module
 
 from webha_node import PROGRAMS, digest
-from webha_node.values import ValuesError, read
+from webha_node.values import ValuesError, load_values
 
-CONFIGURATION = 78  # sysexits.h: EX_CONFIG
-USAGE = 64
+EXIT_CONFIG_ERROR = 78  # sysexits.h: EX_CONFIG
+EXIT_USAGE = 64
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -23,36 +23,36 @@ def main(argv: Sequence[str] | None = None) -> int:
     program, *units = (arguments[1:] if wants_digest else arguments) or [""]
     if program not in PROGRAMS or len(units) > 1 or (wants_digest and not units):
         print(f"usage: node.pyz [digest] PROGRAM [UNIT], PROGRAM one of {', '.join(PROGRAMS)}", file=sys.stderr)
-        return USAGE
+        return EXIT_USAGE
     try:
         if wants_digest:
             return _print_digest(program, units[0])
         module = import_module(PROGRAMS[program])
-        values = read(module.Values, program)
+        values = load_values(module.Values, program)
         for unit_name in units:
-            _note(program, unit_name)
+            _try_record_digest(program, unit_name)
         module.main(values)
     except ValuesError as error:
         print(error, file=sys.stderr)
-        return CONFIGURATION
+        return EXIT_CONFIG_ERROR
     return 0
 
 
 def _print_digest(program: str, unit: str) -> int:
     try:
-        print(digest.of(program, unit))
+        print(digest.compute_digest(program, unit))
     except OSError as error:
         print(error, file=sys.stderr)
-        return CONFIGURATION
+        return EXIT_CONFIG_ERROR
     return 0
 
 
-def _note(program: str, unit: str) -> None:
+def _try_record_digest(program: str, unit: str) -> None:
     """Record the program's digest, and only print a warning if that fails.
 
     The program still runs if, for example, /run is full. The next deploy then restarts it.
     """
     try:
-        digest.note(program, unit)
+        digest.record_digest(program, unit)
     except OSError as error:
         print(f"no note of what this was started with: {error}", file=sys.stderr)

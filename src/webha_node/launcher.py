@@ -16,10 +16,10 @@ from types import CodeType
 from zipimport import zipimporter
 
 # The cache is in memory, where a power cut cannot corrupt a file and a full disk does not matter.
-COMPILED = Path("/run/webha/compiled")
+BYTECODE_CACHE_DIR = Path("/run/webha/compiled")
 
 
-class Importer(zipimporter):
+class CachingZipImporter(zipimporter):
     """A zip importer that reuses cached bytecode."""
 
     def get_filename(self, fullname: str) -> str:
@@ -27,7 +27,7 @@ class Importer(zipimporter):
         return f"{self.archive}/{fullname.replace('.', '/')}{suffix}"
 
     def get_code(self, fullname: str) -> CodeType:
-        filename, cache_path = self.get_filename(fullname), COMPILED / fullname
+        filename, cache_path = self.get_filename(fullname), BYTECODE_CACHE_DIR / fullname
         source = self.get_data(filename)
         source_digest = source_hash(os.fsencode(filename) + source)  # Differs between bytecode versions (PEP 552).
         with suppress(OSError, EOFError, ValueError):
@@ -36,13 +36,13 @@ class Importer(zipimporter):
                 return code
         code = compile(source, filename, "exec", dont_inherit=True)
         with suppress(OSError):
-            _keep(cache_path, source_digest + marshal.dumps(code))
+            _write_cache_file(cache_path, source_digest + marshal.dumps(code))
         return code
 
 
-def _keep(path: Path, content: bytes) -> None:
+def _write_cache_file(path: Path, content: bytes) -> None:
     # Do not create the parent directory: other users read from it, and a daemon's umask would lock them out.
-    COMPILED.mkdir(mode=0o700, exist_ok=True)
+    BYTECODE_CACHE_DIR.mkdir(mode=0o700, exist_ok=True)
     temp_path = path.with_name(f".{os.getpid()}")
     try:
         temp_path.write_bytes(content)
@@ -52,6 +52,6 @@ def _keep(path: Path, content: bytes) -> None:
 
 
 if __name__ == "__main__":
-    sys.path_hooks.insert(0, Importer)
+    sys.path_hooks.insert(0, CachingZipImporter)
     sys.path_importer_cache.pop(sys.path[0], None)
     sys.exit(import_module("webha_node.entry").main())

@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Any, TypeVar, get_type_hints
 
 T = TypeVar("T")
-PATH = Path("/etc/webha/node.json")
+NODE_CONFIG_PATH = Path("/etc/webha/node.json")
 # The supported value types, with their descriptions for error messages.
-_KINDS: dict[Any, str] = {
+_TYPE_DESCRIPTIONS: dict[Any, str] = {
     str: "a text",
     int: "a whole number",
     float: "a number",
@@ -20,7 +20,7 @@ class ValuesError(ValueError):
     """Unusable node settings; the message names the file, the value found and what was expected."""
 
 
-def section(program: str, path: Path = PATH) -> dict[str, Any]:
+def read_section(program: str, path: Path = NODE_CONFIG_PATH) -> dict[str, Any]:
     """Return the section of node.json for ``program``, without validating it. Raises ValuesError."""
     try:
         document = json.loads(path.read_text(encoding="utf-8"))
@@ -32,21 +32,21 @@ def section(program: str, path: Path = PATH) -> dict[str, Any]:
     return values
 
 
-def read(values_class: type[T], program: str, path: Path = PATH) -> T:
+def load_values(values_class: type[T], program: str, path: Path = NODE_CONFIG_PATH) -> T:
     """Load the section of node.json for ``program`` into the dataclass ``values_class``.
 
     Raises ValuesError unless every field is present and has the right type. Keys that a newer version added are
     ignored, because a deploy installs the settings before the code.
     """
     hints = get_type_hints(values_class)
-    known = {name: value for name, value in section(program, path).items() if name in hints}
+    known = {name: value for name, value in read_section(program, path).items() if name in hints}
     try:
-        return checked(values_class, known, f"{path}: {program}")
+        return validate_values(values_class, known, f"{path}: {program}")
     except ValuesError as error:
         raise ValuesError(f"{error}; deploy again") from error
 
 
-def checked(values_class: type[T], data: dict[str, Any], location: str = "values") -> T:
+def validate_values(values_class: type[T], data: dict[str, Any], location: str = "values") -> T:
     """Validate ``data`` and return it as an instance of ``values_class``. Raises ValuesError."""
     hints = get_type_hints(values_class)
     names = [field.name for field in fields(values_class)]  # type: ignore[arg-type]
@@ -58,16 +58,18 @@ def checked(values_class: type[T], data: dict[str, Any], location: str = "values
         ]
         raise ValuesError(f"{location} {' and '.join(problems)}")
     for name in names:
-        if not _fits(data[name], hints[name]):
-            raise ValuesError(f"{location}.{name} is {data[name]!r}, expected {_KINDS[hints[name]]}")
+        if not _is_valid_value(data[name], hints[name]):
+            raise ValuesError(f"{location}.{name} is {data[name]!r}, expected {_TYPE_DESCRIPTIONS[hints[name]]}")
     return values_class(**data)
 
 
-def _fits(value: Any, expected_type: Any) -> bool:
+def _is_valid_value(value: Any, expected_type: Any) -> bool:
     if isinstance(value, bool):
         return False
     if expected_type == dict[str, str]:
-        return isinstance(value, dict) and bool(value) and all(isinstance(item, str) and item for item in value.values())
+        return (
+            isinstance(value, dict) and bool(value) and all(isinstance(item, str) and item for item in value.values())
+        )
     if expected_type is float:
         return isinstance(value, (int, float))
     return isinstance(value, expected_type) and value != ""

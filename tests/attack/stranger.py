@@ -53,10 +53,10 @@ print(json.dumps({one: asyncio.run(main(one, range(int(first), int(last) + 1))) 
 def of_his_own() -> str:
     """Return the shell that gives Gluster and MariaDB a key that an authority of the stranger's own has signed for a node's name."""
     now = datetime.now(UTC)
-    authority = certificates.authority("hacloud", now)
-    pair = certificates.issue(authority, ["nodoha"], now, client=True)
-    key, certificate = certificates.key_and_certificate(pair)
-    texts = {"pem": certificate, "key": key, "ca": certificates.public(authority)}
+    authority = certificates.generate_ca("hacloud", now)
+    pair = certificates.issue_certificate(authority, ["nodoha"], now, client=True)
+    key, certificate = certificates.split_key_and_certificate(pair)
+    texts = {"pem": certificate, "key": key, "ca": certificates.extract_ca_certificate(authority)}
     return (
         "mkdir -p /var/lib/glusterd /etc/mysql; touch /var/lib/glusterd/secure-access\n"
         + "".join(
@@ -70,11 +70,11 @@ def of_his_own() -> str:
 @contextmanager
 def present() -> Iterator[None]:
     """Plug the stranger in for a while."""
-    visitor.arrive(STRANGER)
+    visitor.connect_guest(STRANGER)
     try:
         yield
     finally:
-        visitor.leave(STRANGER)
+        visitor.remove_guest(STRANGER)
 
 
 def does(*command: str, seconds: float = TIME) -> str:

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from lab.layout import HUB
+from lab.layout import HUB_NAMESPACE
 from lab.visitor import STRANGER
 from tests.attack.stranger import does
 
@@ -99,7 +99,7 @@ def _beside(namespace: str, program: str, *words: str) -> Iterator[Heard]:
 @contextmanager
 def listening(*words: str) -> Iterator[Heard]:
     """Listen to all that passes, for some words."""
-    with _beside(HUB, _LISTEN, *words) as heard:
+    with _beside(HUB_NAMESPACE, _LISTEN, *words) as heard:
         yield heard
         time.sleep(2)
 
@@ -113,7 +113,7 @@ def arriving(node: str, port: int) -> Iterator[Heard]:
 
 def recorded(source: str, target: str, port: int) -> list[str]:
     """Return some frames that passed, in hexadecimal, with datagrams from one address to another's port."""
-    words = ["ip", "netns", "exec", HUB, sys.executable, "-c", _RECORD, source, target, str(port)]
+    words = ["ip", "netns", "exec", HUB_NAMESPACE, sys.executable, "-c", _RECORD, source, target, str(port)]
     return subprocess.run(words, capture_output=True, text=True, check=True, timeout=30).stdout.split()
 
 

@@ -61,11 +61,11 @@ def main() -> int:
     names = order(given.names or (SHORT if given.short else list(FAULTS)), given.times, given.walk, seed or 0)
     file = given.json or Path(tempfile.mkdtemp(prefix="webha-faults-")) / "result.json"
     print(f"faults: {len(names)} runs, kept in {file}", file=sys.stderr)
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         result = bench([FAULTS[name] for name in names], given.failover or reach.failover(), file, seed)
     finally:
-        visitor.leave()
+        visitor.remove_guest()
     if given.docs:
         report.write([result])
     print(json.dumps(result))

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 from lab import node as power
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.faults.reach import BY_NAME, ask, each, verb
 
 
@@ -116,9 +116,9 @@ def turn_on(scene: Scene, *names: str) -> None:
 
 def wait(condition: Callable[[], bool], seconds: float, what: str, pause: float = 0.2) -> float:
     """Wait until it is so; return how long that took."""
-    begin, most = time.monotonic(), patient(seconds)
+    begin, most = time.monotonic(), scale_timeout(seconds)
     while not condition():
         if time.monotonic() - begin > most:
             raise NotDoneError(f"timed out after {most:.0f} s waiting for: {what}")
-        time.sleep(patient(pause))  # each look takes processor time from the nodes
+        time.sleep(scale_timeout(pause))  # each look takes processor time from the nodes
     return time.monotonic() - begin

@@ -13,9 +13,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from lab.bench import ROOT, timed
+from lab.bench import ROOT, time_pyinfra_run
 from lab.layout import LabError
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.faults.playbook import Playbook, prepared
 from tests.faults.report import machine, told
 from tests.faults.trips import counted, counting
@@ -29,7 +29,7 @@ CHANGING = 4  # deploys one after the other: more that change something are a fa
 
 def unchanging(top: Path) -> float:
     """Run a checkout's deploy; return its seconds. Raises LabError where it changed something."""
-    seconds, totals = timed("deploy.py", "-y", checkout=top)
+    seconds, totals = time_pyinfra_run("deploy.py", "-y", checkout=top)
     if totals.get("success"):
         raise LabError(f"the deploy of {top} changed {totals['success']} things on a converged cluster")
     return seconds
@@ -37,11 +37,11 @@ def unchanging(top: Path) -> float:
 
 def converge(top: Path, patience: float = 0) -> None:
     """Deploy until a run changes nothing. Nodes that have just started may refuse for a while: ``patience`` seconds."""
-    end = time.monotonic() + patient(patience)
+    end = time.monotonic() + scale_timeout(patience)
     changing = 0
     while changing < CHANGING:
         try:
-            _, totals = timed("deploy.py", "-y", checkout=top)
+            _, totals = time_pyinfra_run("deploy.py", "-y", checkout=top)
         except LabError as error:
             if time.monotonic() > end:
                 raise

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from tests.faults import reach
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, resources_problem
-from webha_node.site.serving import CACHE_BYPASS
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 
 FOLDER = f"{DOCROOT}/.webha-faults"  # whatever application the site is
 NUMBERS_PER_FOLDER = 1000
@@ -21,7 +21,7 @@ _QUESTIONS = {
     "checksum": "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; CHECKSUM TABLE webha_faults.writes' | cut -f2",
     "rows": "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; SELECT number FROM webha_faults.writes'",
     "disk": "df --output=pcent /var/lib/mysql /gluster | tail -n +2",
-    "page": f"curl -s -b {CACHE_BYPASS} -o /dev/null -m 20 -w '%{{http_code}}' http://{VIP}/",
+    "page": f"curl -s -b {CACHE_BYPASS_COOKIE} -o /dev/null -m 20 -w '%{{http_code}}' http://{VIP}/",
 }
 _OF_ONE = {
     "crm": "timeout 15 crm_mon -1 --output-as=xml",

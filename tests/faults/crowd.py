@@ -24,15 +24,15 @@ from tests.faults.scenarios import holder
 from tests.faults.static import session
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
 from tests.lab.nodes import ROOT, VIP, lab, on
-from webha_node.site.serving import CACHE_BYPASS
-from webha_node.site.webroot import link
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.site.webroot import get_document_root
 
 FOLDER = "/run/webha-crowd"
 IDLE_MB = 850  # of a VM, with its kernel (docs/performance.md)
 CACHED_PORT, UNCACHED_PORT, PREFORK_PORT = 8090, 8091, 8092
 # The output changes if Apache or PHP-FPM restarts, or if the kernel kills any process for lack of memory.
 _INCIDENTS = "cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; grep oom_kill /proc/vmstat"
-_FASTCGI = f"""include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME {link()}/index.php;
+_FASTCGI = f"""include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME {get_document_root()}/index.php;
 fastcgi_param SCRIPT_NAME /index.php; fastcgi_param WEBHA_CACHE_SECONDS 5; fastcgi_pass unix:{FOLDER}/php.sock;"""
 # gzip_vary and the access log match what Apache does here.
 _NGINX = f"""daemon off; user www-data; worker_processes auto; pid {FOLDER}/nginx.pid; events {{}}
@@ -58,7 +58,7 @@ Group www-data
 PidFile {FOLDER}/prefork.pid
 ErrorLog {FOLDER}/prefork.log
 TransferLog /var/log/nginx/access.log
-DocumentRoot {link()}
+DocumentRoot {get_document_root()}
 <Directory />
 AllowOverride None
 </Directory>
@@ -130,7 +130,7 @@ def log_in() -> str | None:
 
 
 def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
-    cases = {"cached": ("", CACHED_PORT), "uncached": (CACHE_BYPASS, UNCACHED_PORT)}
+    cases = {"cached": ("", CACHED_PORT), "uncached": (CACHE_BYPASS_COOKIE, UNCACHED_PORT)}
     if cookie := log_in():
         cases["logged in"] = (cookie, UNCACHED_PORT)
     results: dict[str, object] = {}
@@ -145,7 +145,7 @@ def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
 
 
 def overload(node: str, seconds: int) -> dict[str, object]:
-    cookie = log_in() or CACHE_BYPASS
+    cookie = log_in() or CACHE_BYPASS_COOKIE
     peak = measure_rate(node, 20, 80, cookie)
     # A connection sends a request about every 1.5 s: it pauses for 1 s, and most rejections take 0.5 s.
     load = send_load(node, seconds, min(4000, int(peak * 17)), cookie=cookie, pause=1000)
@@ -165,11 +165,11 @@ def limit_memory(name: str, megabytes: int | None) -> Iterator[None]:
     node = next(node for node in NODES if node.name == name)
     try:
         if megabytes:
-            limits.squeeze(node, megabytes - IDLE_MB)
+            limits.limit_memory(node, megabytes - IDLE_MB)
             on(name, "systemctl reload 'php*-fpm.service' apache2.service; sleep 5")  # new processes count in full
         yield
     finally:
-        limits.relax(node)
+        limits.remove_memory_limit(node)
 
 
 def main() -> None:

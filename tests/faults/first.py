@@ -13,9 +13,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 from lab import access
-from lab.bench import ROOT, clocked, timed
+from lab.bench import ROOT, time_command, time_pyinfra_run
 from lab.layout import SUITES, LabError
-from lab.network import inside
+from lab.network import build_hub_command
 from tests.faults.report import machine, told
 from tests.faults.turns import HERE, checkout, compared, measured, slowness, told_in_one_line
 from tests.lab.nodes import DOCROOT, VIP, eventually, lab, on, page
@@ -50,7 +50,9 @@ def cache_packages() -> None:
 
 def by_hand() -> float:
     """Run the plain script; return its seconds."""
-    seconds, said = clocked("the plain script", inside(str(SCRIPT), str(release())), ROOT, access.environment())
+    seconds, said = time_command(
+        "the plain script", build_hub_command(str(SCRIPT), str(release())), ROOT, access.build_environment()
+    )
     print(said, end="", file=sys.stderr, flush=True)  # what each step took
     return seconds
 
@@ -89,10 +91,10 @@ def main() -> None:
     given = parser.parse_args()
     archive = release()
     data = ("--data", f"site_code={given.code}") if given.code else ()
-    runs: dict[str, Callable[[], float]] = {HERE: lambda: timed("deploy.py", "-y", *data)[0]}
+    runs: dict[str, Callable[[], float]] = {HERE: lambda: time_pyinfra_run("deploy.py", "-y", *data)[0]}
     if given.against:
         other = checkout(given.against)
-        runs[str(other)] = lambda: timed("deploy.py", "-y", checkout=other)[0]
+        runs[str(other)] = lambda: time_pyinfra_run("deploy.py", "-y", checkout=other)[0]
     runs[BY_HAND] = by_hand  # last, so that three turns end with the other checkout: upgraded --deployed can follow
     lab("up", "--variant", "plain", *(("--suite", given.suite) if given.suite else ()), timeout=1800)
     cache_packages()

@@ -127,11 +127,11 @@ def main() -> int:
     acts = [HANDS[name] for name in given.names or HANDS for _ in range(given.times)]
     file = given.json or Path(tempfile.mkdtemp(prefix="webha-hands-")) / "result.json"
     print(f"hands: {len(acts)} acts, kept in {file}", file=sys.stderr)
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         result = bench(acts, given.failover or reach.failover(), file)
     finally:
-        visitor.leave()
+        visitor.remove_guest()
     found = seen(result["runs"])
     aimed = [name for name, one in found.items() if one["failed"] == 0 and one["gap_s"] <= AIM_GAP]
     short = {key: result[key] for key in ("failover", "site", "machine", "minutes", "at_the_end")}

@@ -15,7 +15,7 @@ from statistics import mean
 from lab import node
 from lab.bench import ROOT
 from lab.layout import NODES, LabError
-from lab.saves import SECRETS
+from lab.saves import SECRETS_DIR
 from tests.faults.again import converge
 from tests.faults.report import machine, told
 from tests.faults.turns import HERE, checkout, compared, measured, slowness, told_in_one_line
@@ -26,7 +26,7 @@ SETTLE_SECONDS = 20
 
 def read_cpu_seconds() -> list[float]:
     """Return the CPU time that each node has used, from its control group."""
-    texts = ((node.machine(machine).path / "cpu.stat").read_text() for machine in NODES)
+    texts = ((node.get_machine_cgroup(machine).path / "cpu.stat").read_text() for machine in NODES)
     return [int(dict(line.split() for line in text.splitlines())["usage_usec"]) / 1e6 for text in texts]
 
 
@@ -51,12 +51,12 @@ def main() -> None:
     parser.add_argument("--json", type=Path, help="keep the result there")
     arguments = parser.parse_args()
     other = checkout(arguments.against)
-    if SECRETS.exists():
-        raise LabError(f"{SECRETS} belongs to another cluster: move it away first")
+    if SECRETS_DIR.exists():
+        raise LabError(f"{SECRETS_DIR} belongs to another cluster: move it away first")
     lab("up", timeout=1800)
     lab("reset", timeout=900)
     converge(other)
-    shutil.copytree(other / "secrets", SECRETS)
+    shutil.copytree(other / "secrets", SECRETS_DIR)
     contenders = {
         name: partial(measure_idle_percent, top, arguments.seconds) for name, top in ((str(other), other), (HERE, ROOT))
     }

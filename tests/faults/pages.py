@@ -20,7 +20,7 @@ from urllib.parse import urlencode
 from lab import visitor
 from tests.faults.report import machine, told
 from tests.lab.nodes import ROOT, VIP
-from webha_node.site.serving import CACHE_BYPASS
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 
 SCHEMES = ("http", "https")
 BELOW = 0.9  # of http's pages a second: less is said
@@ -70,7 +70,7 @@ def pages(way: Way, seconds: float, clients: int) -> float:
     def ask(which: int) -> None:
         connection = way.connection()
         while time.monotonic() < end and not wrong:
-            connection.request("GET", "/", headers={"Cookie": way.cookie or CACHE_BYPASS})
+            connection.request("GET", "/", headers={"Cookie": way.cookie or CACHE_BYPASS_COOKIE})
             answer = connection.getresponse()
             answer.read()
             if answer.status != http.client.OK:
@@ -125,14 +125,14 @@ def main() -> None:
     if given.here:
         print(json.dumps(measured(given.rounds, given.seconds, given.clients)))
         return
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         words = [f"--{key}={getattr(given, key)}" for key in ("rounds", "seconds", "clients")]
         inside = [
             "ip",
             "netns",
             "exec",
-            visitor.NAMESPACE,
+            visitor.VISITOR_NAMESPACE,
             sys.executable,
             "-m",
             "tests.faults.pages",
@@ -141,7 +141,7 @@ def main() -> None:
         ]
         done = subprocess.run(inside, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True)
     finally:
-        visitor.leave()
+        visitor.remove_guest()
     result = {"machine": machine(), **json.loads(done.stdout)}
     told(result, given.json)
 

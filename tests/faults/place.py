@@ -18,8 +18,8 @@ from tests.faults.first import release
 from tests.faults.report import machine, told
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
 from tests.lab.nodes import DOCROOT, everywhere, on
-from webha.ground.manifest import program
-from webha_node.site.layout import LOCAL, ON_DISK
+from webha.ground.manifest import build_program_command
+from webha_node.site.layout import LOCAL_RELEASES_DIR, LOCAL_SUFFIX
 
 NAME = "webha-bench"
 ARCHIVE = f"/var/tmp/{NAME}.tar"  # noqa: S108 -- on a node of the lab
@@ -36,7 +36,7 @@ def clocked_on(node: str, command: str) -> float:
 
 def site(asked: dict[str, object]) -> str:
     """Return the command line that asks the site's program on a node for something."""
-    return f"{program('site')} <<'END'\n{json.dumps(asked)}\nEND\n[ $? = 0 ]"
+    return f"{build_program_command('site')} <<'END'\n{json.dumps(asked)}\nEND\n[ $? = 0 ]"
 
 
 def placed(name: str, archive: str, spread: bool = True) -> float:
@@ -46,7 +46,7 @@ def placed(name: str, archive: str, spread: bool = True) -> float:
     on(FIRST, f"ln -f {ARCHIVE} {copy} && sync")
     what = {"archive": archive, "checksum": "", "version": None, "app": "drupal"}
     seconds = clocked_on(FIRST, site({"do": "place", "release": name, "archive": copy, "what": what}))
-    if spread and name.endswith(ON_DISK):
+    if spread and name.endswith(LOCAL_SUFFIX):
         with ThreadPoolExecutor(len(OTHERS)) as pool:
             seconds += max(pool.map(lambda node: clocked_on(node, site({"do": "spread", "release": name})), OTHERS))
     return round(seconds, 2)
@@ -56,7 +56,7 @@ def remove(name: str) -> None:
     """Take the release away from the volume and from all disks."""
     on(FIRST, site({"do": "remove", "releases": [name]}), timeout=LONG)
     for node in OTHERS:
-        on(node, f"rm -rf {LOCAL}/{name} {LOCAL}/{name}.json")
+        on(node, f"rm -rf {LOCAL_RELEASES_DIR}/{name} {LOCAL_RELEASES_DIR}/{name}.json")
 
 
 def unpacked(*nodes: str) -> float:
@@ -83,12 +83,12 @@ def main() -> None:
         raise LabError(f"the volume is not mounted on {FIRST}: script/demo deploys the lab")
     for node in NODES:
         with archive.open("rb") as file:
-            subprocess.run(access.ssh(node, f"cat > {ARCHIVE}"), stdin=file, check=True)
+            subprocess.run(access.build_ssh_command(node, f"cat > {ARCHIVE}"), stdin=file, check=True)
     names = {"volume": NAME} if given.code != "local" else {}
-    names |= {"each node's own disk": f"{NAME}{ON_DISK}"} if given.code != "volume" else {}
+    names |= {"each node's own disk": f"{NAME}{LOCAL_SUFFIX}"} if given.code != "volume" else {}
     runs = {kind: partial(placed, name, archive.name) for kind, name in names.items()}
     if given.code != "volume":
-        runs["the first node's disk"] = partial(placed, f"{NAME}{ON_DISK}", archive.name, spread=False)
+        runs["the first node's disk"] = partial(placed, f"{NAME}{LOCAL_SUFFIX}", archive.name, spread=False)
     try:
         by_tar = {BY_TAR: partial(unpacked, FIRST), "tar on all nodes": partial(unpacked, FIRST, *OTHERS)}
         found = measured(runs | by_tar, given.times)

@@ -10,9 +10,9 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from lab import access
-from lab.bench import ROOT, clocked, last_lines
+from lab.bench import ROOT, format_last_lines, time_command
 from lab.layout import DOMAIN, NODES, VIP, LabError, Node
-from lab.network import inside
+from lab.network import build_hub_command
 from tests.lab.nodes import DOCROOT, everywhere, on
 
 PLAYBOOK = ROOT / "lab" / "yardsticks" / "ansible" / "site.yml"
@@ -27,7 +27,7 @@ def changes(said: str) -> int:
     """Return how many tasks changed something, all nodes together, by the recap at the end. Raises LabError where there is none."""
     found = _RECAP.findall(said)
     if not found:
-        raise LabError(f"Ansible ended without a recap:\n{last_lines(said)}")
+        raise LabError(f"Ansible ended without a recap:\n{format_last_lines(said)}")
     return sum(int(changed) for _, _, changed, _, _ in found)
 
 
@@ -55,7 +55,7 @@ def installed() -> Path:
         ):
             done = subprocess.run(command, capture_output=True, text=True, check=False)
             if done.returncode != 0:
-                raise LabError(f"`{' '.join(command)}` failed:\n{last_lines(done.stderr or done.stdout)}")
+                raise LabError(f"`{' '.join(command)}` failed:\n{format_last_lines(done.stderr or done.stdout)}")
     return program
 
 
@@ -72,7 +72,7 @@ def inventory(folder: Path, php: str) -> dict[str, object]:
             "hosts": {one.name: {"ansible_host": one.address} for one in NODES},
             "vars": {
                 "ansible_user": "root",
-                "ansible_ssh_private_key_file": str(access.KEY),
+                "ansible_ssh_private_key_file": str(access.CLIENT_KEY),
                 "ansible_ssh_common_args": "-F none " + " ".join(f"-o {name}={value}" for name, value in options.items()),
                 "kept": f"{folder}/{{{{ inventory_hostname }}}}",
                 "php": php,
@@ -93,14 +93,14 @@ class Playbook:
     def run(self, *more: str) -> tuple[float, str]:
         """Run it; return its seconds and what it said. Its connections are new ones, as those of somebody who comes back later."""
         known = {
-            **access.environment(),
+            **access.build_environment(),
             "LC_ALL": "C.UTF-8",
             "PYTHONWARNINGS": "ignore",
             "ANSIBLE_HOME": str(self.folder / "home"),
             "ANSIBLE_SSH_CONTROL_PATH_DIR": mkdtemp(prefix="cp", dir=self.folder),
         }
-        command = inside(str(self.program), "-i", str(self.folder / "inventory.json"), PLAYBOOK.name, *more)
-        return clocked("the Ansible playbook", command, PLAYBOOK.parent, known)
+        command = build_hub_command(str(self.program), "-i", str(self.folder / "inventory.json"), PLAYBOOK.name, *more)
+        return time_command("the Ansible playbook", command, PLAYBOOK.parent, known)
 
     def unchanging(self) -> float:
         """Run it; return its seconds. Raises LabError where it changed something."""
@@ -126,7 +126,7 @@ def prepared(folder: Path) -> Playbook:
     if changes(said):
         raise LabError(
             f"the Ansible playbook does not say what this cluster is, and would change: {'; '.join(changing(said))}. "
-            f"Mend {PLAYBOOK}. The end of what it said:\n{last_lines(said, 60)}"
+            f"Mend {PLAYBOOK}. The end of what it said:\n{format_last_lines(said, 60)}"
         )
     return book
 
@@ -134,7 +134,7 @@ def prepared(folder: Path) -> Playbook:
 def _fetch(node: Node, folder: Path) -> None:
     """Copy the node's present files, by the names that they have there."""
     folder.mkdir(mode=0o700)
-    _piped(access.ssh(node, f"tar -C / -cf - {' '.join(KEPT)}"), ["tar", "-C", str(folder), "--no-same-owner", "-xf", "-"], node)  # fmt: skip
+    _piped(access.build_ssh_command(node, f"tar -C / -cf - {' '.join(KEPT)}"), ["tar", "-C", str(folder), "--no-same-owner", "-xf", "-"], node)  # fmt: skip
 
 
 def _piped(source: Sequence[str], target: Sequence[str], node: Node) -> None:

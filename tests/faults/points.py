@@ -109,13 +109,13 @@ def apart() -> Iterator[None]:
     first, *rest = sorted(ALL)
     try:
         for one in NODES:
-            limits.pin(one, [first] if one.name == holder() else rest)
+            limits.pin_to_cpus(one, [first] if one.name == holder() else rest)
         os.sched_setaffinity(0, [first])
         yield
     finally:
         os.sched_setaffinity(0, ALL)
         for one in NODES:
-            limits.unpin(one)
+            limits.unpin_from_cpus(one)
 
 
 def aside() -> dict[str, Any]:

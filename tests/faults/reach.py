@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from lab import access
 from lab.layout import NODES
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT
 
 BY_NAME = {one.name: one for one in NODES}
@@ -18,8 +18,8 @@ def _run(name: str, command: str, seconds: float) -> subprocess.CompletedProcess
     """Run ``command`` on the node; None where it did not end in time."""
     try:
         return subprocess.run(
-            access.ssh(BY_NAME[name], command),
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=patient(seconds), check=False,
+            access.build_ssh_command(BY_NAME[name], command),
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=scale_timeout(seconds), check=False,
         )  # fmt: skip
     except subprocess.TimeoutExpired:
         return None
@@ -45,7 +45,12 @@ def verb(*words: str, seconds: float = 120) -> str:
     command = [str(ROOT / "script" / "lab"), *words]
     try:
         done = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=patient(seconds), check=False
+            command,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=scale_timeout(seconds),
+            check=False,
         )
     except subprocess.TimeoutExpired:
         return f"script/lab {' '.join(words)}: not done after {seconds:.0f} s"
@@ -69,7 +74,7 @@ def status(seconds: float = 90) -> tuple[int, str]:
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            timeout=patient(seconds),
+            timeout=scale_timeout(seconds),
             check=False,
         )
     except subprocess.TimeoutExpired:

@@ -36,7 +36,7 @@ PHASES = ("begun", "switched", "updating")
 @contextmanager
 def watched(result: dict[str, Any]) -> Iterator[None]:
     """Ask meanwhile which release answers; ``result`` gets what was seen."""
-    inside = ["ip", "netns", "exec", visitor.NAMESPACE, sys.executable, "-m", "tests.faults.versions"]
+    inside = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.versions"]
     with (
         versions.page(),
         subprocess.Popen(inside, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as asking,
@@ -51,7 +51,7 @@ def watched(result: dict[str, Any]) -> Iterator[None]:
 @contextmanager
 def visited(result: dict[str, Any]) -> Iterator[None]:
     """Read and write meanwhile, from the visitor's place; ``result`` gets what became of it."""
-    inside = ["ip", "netns", "exec", visitor.NAMESPACE, sys.executable, "-m", "tests.faults.traffic"]
+    inside = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.traffic"]
     running = subprocess.Popen(inside, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     time.sleep(5)
     try:
@@ -113,7 +113,7 @@ def _session() -> str:
 
 
 def _inside(*words: str) -> str:
-    command = ["ip", "netns", "exec", visitor.NAMESPACE, sys.executable, "-m", "tests.faults.releases", *words]
+    command = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.releases", *words]
     return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
 
@@ -215,7 +215,7 @@ def main() -> None:
         parser.error("--old and --new: two archives of a real Drupal")
     steps: list[tuple[str, Callable[[str, Path], Any], Path]]
     result: dict[str, Any] = {"machine": machine(), "articles": ARTICLES, "old": given.old.name, "new": given.new.name}
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         for code in given.code or ("local", "volume"):
             result[code] = {}
@@ -231,7 +231,7 @@ def main() -> None:
                 if given.json:
                     given.json.write_text(json.dumps(result))
     finally:
-        visitor.leave()
+        visitor.remove_guest()
     told(result, given.json)
 
 

@@ -71,7 +71,9 @@ def _asked(path: str) -> tuple[int, str]:
 @contextmanager
 def saving(result: dict[str, Any]) -> Iterator[None]:
     """Have the client run on the lab's network; ``result`` gets what it says."""
-    served = f"test -e {webroot.link()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
+    served = (
+        f"test -e {webroot.get_document_root()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
+    )
     eventually(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
     command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving"]
     with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as running:

@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from lab import disk, limits, visitor
-from lab.layout import VIP, LabError, call
+from lab.layout import VIP, LabError, run_command
 from tests.faults import reach
 from tests.faults.acts import NotDoneError, Scene, boot, do, shut_down, turn_on, wait
 from tests.faults.reach import BY_NAME, ask
@@ -170,7 +170,7 @@ time.sleep(600)
 def exhaust_memory(scene: Scene) -> None:
     """Leave the node 512 MB, and let a crowd of programs ask for 1536."""
     try:
-        limits.squeeze(BY_NAME[scene.node], 512)
+        limits.limit_memory(BY_NAME[scene.node], 512)
     except LabError as error:
         raise NotDoneError(str(error)) from error
     ask(scene.node, f'systemd-run -q --collect --unit=webha-hog python3 -c "{_HOGS}"')
@@ -180,7 +180,7 @@ def end_hogs(scene: Scene) -> None:
     """End them, as the program's owner does; the memory is there again."""
     scene.notes.append("killed for memory, where systemd saw it: " + (_killed(scene.node) or "none"))
     ask(scene.node, "systemctl stop webha-hog")
-    limits.relax(BY_NAME[scene.node])
+    limits.remove_memory_limit(BY_NAME[scene.node])
 
 
 def _killed(name: str) -> str:
@@ -195,7 +195,7 @@ def _killed(name: str) -> str:
 def small_disk(scene: Scene) -> None:
     """Give the struck node a disk with 3300 MB left, enough for a deploy, and the virtual IP again."""
     do("cut", scene.node)
-    disk.limit(BY_NAME[scene.node], 3300)
+    disk.limit_disk_size(BY_NAME[scene.node], 3300)
     boot(scene)
     wait(lambda: unhealthy() == "", 240, "whole with a small disk", 1)
     for word in ("on", "off"):
@@ -225,24 +225,24 @@ def make_room(scene: Scene) -> None:
 
 def disk_fails(scene: Scene) -> None:
     """From now on nothing can be written to it."""
-    disk.fail(BY_NAME[scene.node])
+    disk.simulate_disk_failure(BY_NAME[scene.node])
 
 
 def off_and_on(scene: Scene) -> None:
     """As a person does who finds a machine whose disk is read-only."""
     do("cut", scene.node)
-    disk.check(BY_NAME[scene.node])
+    disk.repair_file_system(BY_NAME[scene.node])
     boot(scene)
 
 
 def claim_the_address(_scene: Scene) -> None:
     """A machine that is no node takes the virtual IP and tells everybody."""
-    visitor.arrive(visitor.STRANGER)
+    visitor.connect_guest(visitor.STRANGER)
     name = visitor.STRANGER.namespace
-    call("ip", "-n", name, "address", "add", f"{VIP}/32", "dev", "eth0")
-    call("ip", "netns", "exec", name, "arping", "-q", "-U", "-c", "3", "-w", "4", "-I", "eth0", VIP)
+    run_command("ip", "-n", name, "address", "add", f"{VIP}/32", "dev", "eth0")
+    run_command("ip", "netns", "exec", name, "arping", "-q", "-U", "-c", "3", "-w", "4", "-I", "eth0", VIP)
 
 
 def take_the_stranger_away(_scene: Scene) -> None:
     """Unplug it."""
-    visitor.leave(visitor.STRANGER)
+    visitor.remove_guest(visitor.STRANGER)

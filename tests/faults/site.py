@@ -13,12 +13,12 @@ from tests.faults import measure
 from tests.faults.audit import FOLDER, NUMBERS_PER_FOLDER
 from tests.faults.reach import ask
 from tests.lab.nodes import DOCROOT, VIP, eventually, everywhere, on
-from webha_node.site.webroot import link
+from webha_node.site.webroot import get_document_root
 
 HERE = Path(__file__).parent
 RATE = 20.0
 # The web server begins at a link on the node's disk; in releases before it, at the docroot itself.
-_SERVED = f"cd {link()} 2>/dev/null || cd {DOCROOT}; [ -e webha-probe.php ] && echo yes || echo no"
+_SERVED = f"cd {get_document_root()} 2>/dev/null || cd {DOCROOT}; [ -e webha-probe.php ] && echo yes || echo no"
 
 STAND_IN = "the tests' stand-in for Drupal"
 _VERSION = r"s/^ *const VERSION = '\([^']*\)'.*$/Drupal \1/p; s/^define('VERSION', '\([^']*\)').*$/Drupal \1/p; s/^.wp_version = '\([^']*\)'.*$/WordPress \1/p"
@@ -85,7 +85,7 @@ PAGE
         with tempfile.TemporaryFile("w+") as out:
             # Not ip netns exec: its mounts are a copy, and would hold a node's disk while that is taken out and checked.
             process = subprocess.Popen(
-                ["nsenter", f"--net=/run/netns/{visitor.NAMESPACE}", sys.executable, str(HERE / "client.py"), VIP, str(self._rate), str(first)],
+                ["nsenter", f"--net=/run/netns/{visitor.VISITOR_NAMESPACE}", sys.executable, str(HERE / "client.py"), VIP, str(self._rate), str(first)],
                 stdin=subprocess.PIPE, stdout=out, text=True,
             )  # fmt: skip
             try:

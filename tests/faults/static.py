@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path, PurePosixPath
 
-from lab.bench import last_lines
+from lab.bench import format_last_lines
 from lab.layout import LabError
 from tests.faults.report import machine, told
 from tests.faults.scenarios import holder
@@ -42,7 +42,7 @@ def rate(said: str) -> float:
     numbers = dict(re.findall(r"^([A-Z][\w -]+): +([\d.]+)", said, re.MULTILINE))
     wrong = {name: numbers[name] for name in ("Failed requests", "Non-2xx responses") if float(numbers.get(name, 0))}
     if wrong or "Requests per second" not in numbers:
-        raise LabError(f"ab counts {wrong or 'nothing'}:\n{last_lines(said)}")
+        raise LabError(f"ab counts {wrong or 'nothing'}:\n{format_last_lines(said)}")
     return float(numbers["Requests per second"])
 
 

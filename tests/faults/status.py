@@ -9,9 +9,9 @@ import sys
 from pathlib import Path
 
 from lab import access, limits
-from lab.bench import ROOT, clocked
+from lab.bench import ROOT, time_command
 from lab.layout import NODES
-from lab.network import inside
+from lab.network import build_hub_command
 from tests.faults.report import machine, told
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
 from tests.lab.nodes import whole
@@ -25,12 +25,12 @@ def asked(share: float | None = None) -> float:
     whole()
     try:
         for node in NODES:
-            limits.throttle(node, share)
-        command = inside("pyinfra", "inventory.py", "tasks/status.py")
-        return clocked("the status", command, ROOT, access.environment())[0]
+            limits.limit_cpu(node, share)
+        command = build_hub_command("pyinfra", "inventory.py", "tasks/status.py")
+        return time_command("the status", command, ROOT, access.build_environment())[0]
     finally:
         for node in NODES:
-            limits.throttle(node, None)
+            limits.limit_cpu(node, None)
 
 
 def main() -> None:

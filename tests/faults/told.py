@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from lab import visitor
-from lab.patience import factor
+from lab.patience import get_timeout_factor
 from tests.faults import measure, reach, report
 from tests.faults.acts import NotDoneError, Scene, nothing, wait
 from tests.faults.catalogue import FAULTS
@@ -22,7 +22,7 @@ from tests.faults.site import RATE, Site
 from tests.lab.nodes import ADDRESSES, converge, everywhere
 from tests.lab.people import People, all_speak, settings
 from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
-from webha_node.alerts import peers
+from webha_node.monitor.alerts import peers
 
 PEOPLE = visitor.VISITOR.address.partition("/")[0]  # a node that loses its packets to all loses those to them, too
 DEPLOY = (*settings(PEOPLE), *ON, "--data", "status_page=true")
@@ -50,7 +50,7 @@ ALL_CLEAR, AFTER = 600.0, 25.0  # seconds for it, and for what may come after it
 # The nodes learn both from each other, too.
 FORGET = (
     "systemctl stop webha-watch",
-    f"rm -f /var/lib/webha/alerts /var/lib/webha/failovers; attrd_updater -n {peers.ATTRIBUTE} -p -D; sleep 1",
+    f"rm -f /var/lib/webha/alerts /var/lib/webha/failovers; attrd_updater -n {peers.REPORT_ATTRIBUTE} -p -D; sleep 1",
     "systemctl start webha-watch; sleep 5",
 )
 CPU = f"for unit in webha-watch {UNITS}; do systemctl show -p CPUUsageNSec --value $unit; done"
@@ -182,16 +182,16 @@ def main() -> int:
     # The machine's speed now: later a fault's own load would be measured.
     result: dict[str, Any] = {
         "machine": report.machine(),
-        "slowness": factor(),
+        "slowness": get_timeout_factor(),
         "rate": given.rate,
         "healthy": {},
         "faults": {},
     }
     converge("deploy.py", *DEPLOY)
     with ExitStack() as end:
-        visitor.arrive()
-        end.callback(visitor.leave)
-        people = People(folder / "got", visitor.NAMESPACE, PEOPLE)
+        visitor.connect_guest()
+        end.callback(visitor.remove_guest)
+        people = People(folder / "got", visitor.VISITOR_NAMESPACE, PEOPLE)
         site, prometheus = Site(given.rate), Prometheus(folder)
         for step in (people.leave, prometheus.leave, site.clear):
             end.callback(step)

@@ -7,7 +7,7 @@ from typing import Any
 
 from lab import disk, visitor
 from lab.layout import LabError
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.faults import measure, reach
 from tests.faults.acts import NotDoneError, Scene, nothing, wait
 from tests.faults.audit import audit
@@ -68,7 +68,7 @@ def _play(fault: Fault, scene: Scene, moments: Moments) -> None:
     moments.struck = moments.mended = time.monotonic()
     try:
         fault.strike(scene)
-        time.sleep(max(0.0, moments.struck + patient(fault.lasting) - time.monotonic()))
+        time.sleep(max(0.0, moments.struck + scale_timeout(fault.lasting) - time.monotonic()))
         if fault.says:
             moments.said = unsaid(fault.says, *reach.status())
         if fault.mend is not nothing:
@@ -144,7 +144,7 @@ _RESTORE = (
 
 def repair(failover: str) -> str:
     """Do everything that a person would: cables, power, daemons, the deploy. Return what is still wrong, "" if nothing is."""
-    visitor.leave(visitor.STRANGER)
+    visitor.remove_guest(visitor.STRANGER)
     for name in ADDRESSES:
         reach.verb("undrop", name)
     reach.verb("up", seconds=600)
@@ -155,8 +155,8 @@ def repair(failover: str) -> str:
             return ""
         for name in ADDRESSES:
             reach.verb("cut", name)
-            if reach.BY_NAME[name].own_disk.exists():
-                disk.check(reach.BY_NAME[name])
+            if reach.BY_NAME[name].limited_disk_mount.exists():
+                disk.repair_file_system(reach.BY_NAME[name])
         reach.verb("up", seconds=600)
     deploy = ("--data", f"failover={failover}") if failover in ("fast", "document") else ()
     pyinfra("deploy.py", "-y", *deploy, *application())

@@ -16,7 +16,7 @@ from statistics import median
 from typing import Any
 
 from lab import visitor
-from lab.bench import ROOT, timed
+from lab.bench import ROOT, time_pyinfra_run
 from lab.layout import LabError
 from tests.faults import measure
 from tests.faults.again import unchanging
@@ -63,7 +63,7 @@ def code_on() -> str:
 def visited(site: Site, *words: str) -> dict[str, Any]:
     """Run a task of this checkout while a client reads and writes; return what that saw."""
     with site.client() as requests:
-        seconds, _ = timed(*words, "-y")
+        seconds, _ = time_pyinfra_run(*words, "-y")
     whole()
     seen = measure.summary(requests, requests[0].begin, requests[-1].begin)
     return {"seconds": seconds, "code_on": code_on(), **{key: seen[key] for key in ("requests", "errors", "gap_s")}}
@@ -73,7 +73,7 @@ def restored(point: str) -> dict[str, Any]:
     """Spoil an upload and a table, and have the older checkout's point bring both back. Raises LabError where it does not."""
     before = code_on()
     on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e 'DELETE FROM upgraded'")
-    seconds, _ = timed("tasks/restore.py", "-y", *WITH, *CONFIRM, "--data", f"point={point}")
+    seconds, _ = time_pyinfra_run("tasks/restore.py", "-y", *WITH, *CONFIRM, "--data", f"point={point}")
     whole()
     found = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e 'SELECT id FROM upgraded'")
     if found.split() != ["before", "1"]:
@@ -86,7 +86,7 @@ def older(other: Path, times: int) -> dict[str, Any]:
     result = {"pages_per_s": pages(times), "second_run_s": median(unchanging(other) for _ in range(times))}
     on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}; echo before > {MARK}")
     on("nodoha", "mariadb drupal -e 'CREATE OR REPLACE TABLE upgraded (id INT PRIMARY KEY) SELECT 1 AS id'")
-    timed("tasks/backup.py", "-y", *WITH, checkout=other)
+    time_pyinfra_run("tasks/backup.py", "-y", *WITH, checkout=other)
     take_secrets(other)  # the repository's password is new
     return result | {"point": on("nodoha", f"ls {TARGET}/snapshots")[:8]}
 
@@ -96,7 +96,7 @@ def upgraded(site: Site) -> dict[str, Any]:
     before = set(on("nodoha", FILES).splitlines())
     result = visited(site, "deploy.py")
     moved = sorted(line.partition(" ")[2] for line in before - set(on("nodoha", FILES).splitlines()))
-    return result | {"files": len(before), "moved": moved, "second_run": timed("deploy.py", "-y")[1]}
+    return result | {"files": len(before), "moved": moved, "second_run": time_pyinfra_run("deploy.py", "-y")[1]}
 
 
 def main() -> None:
@@ -112,7 +112,7 @@ def main() -> None:
     if not given.deployed:
         lab("up", timeout=1800)
         lab("reset", timeout=900)
-        timed("deploy.py", "-y", checkout=other)
+        time_pyinfra_run("deploy.py", "-y", checkout=other)
     whole()
     take_secrets(other)
     stages: dict[str, Callable[[], dict[str, Any]]] = {
@@ -126,7 +126,7 @@ def main() -> None:
         "update_again": lambda: visited(site, "tasks/site.py", *LOCAL),
         "restore_on_the_disks": lambda: restored(result["older"]["point"]),
     }
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         site.prepare()
         for name, stage in stages.items():
@@ -136,7 +136,7 @@ def main() -> None:
                 save(given.json, result)
     finally:
         site.clear()
-        visitor.leave()
+        visitor.remove_guest()
     told(result, None)
 
 

@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any
 
 from lab import visitor
-from lab.bench import LAB, timed
-from lab.layout import SUITES, LabError, call
+from lab.bench import LAB_SCRIPT, time_pyinfra_run
+from lab.layout import SUITES, LabError, run_command
 from lab.variant import PACKAGED, PLAIN, VARIANTS, Variant
 from tests.faults import reach
 from tests.faults.acts import NotDoneError, wait
@@ -50,8 +50,8 @@ def measure(variant: Variant, suite: str, failover: str, folder: Path) -> Result
 
 def _brought_up(variant: Variant, suite: str, _failover: str, _folder: Path, found: Result) -> None:
     begin = time.monotonic()
-    call(LAB, "up", "--suite", suite, "--variant", variant.name)
-    call(LAB, "reset")
+    run_command(LAB_SCRIPT, "up", "--suite", suite, "--variant", variant.name)
+    run_command(LAB_SCRIPT, "reset")
     found["up_s"] = round(time.monotonic() - begin, 1)
 
 
@@ -59,7 +59,7 @@ def _deployed(variant: Variant, _suite: str, failover: str, _folder: Path, found
     by_hand(variant.by_hand)
     run = ("deploy.py", "-y", "--data", f"failover={failover}")
     for which in ("first", "second"):
-        found[f"{which}_run_s"], totals = timed(*run)
+        found[f"{which}_run_s"], totals = time_pyinfra_run(*run)
         found[f"{which}_run_changes"] = totals.get("success")
 
 
@@ -71,11 +71,11 @@ def _looked_at(_variant: Variant, _suite: str, _failover: str, _folder: Path, fo
 
 
 def _struck(variant: Variant, _suite: str, failover: str, folder: Path, found: Result) -> None:
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         result = bench([FAULTS[name] for name in SHORT], failover, folder / f"{variant.name}.json")
     finally:
-        visitor.leave()
+        visitor.remove_guest()
     found |= {"faults": result["faults"], "sound": sound(result), "at_the_end": result["at_the_end"]}
     found["lost_writes"] = sum(one["lost_writes"] for one in result["faults"].values())
 
@@ -83,9 +83,9 @@ def _struck(variant: Variant, _suite: str, failover: str, folder: Path, found: R
 def _reset(variant: Variant, _suite: str, failover: str, _folder: Path, found: Result) -> None:
     wait(lambda: unhealthy() == "", 240, "whole before the reset", 1)
     by_hand(variant.farewell)
-    found["reset_s"], _ = timed(*_RESET)
+    found["reset_s"], _ = time_pyinfra_run(*_RESET)
     by_hand(variant.by_hand)
-    found["again_s"], _ = timed("deploy.py", "-y", "--data", f"failover={failover}")
+    found["again_s"], _ = time_pyinfra_run("deploy.py", "-y", "--data", f"failover={failover}")
     found["healthy_again"] = reach.status()[0] == 0
 
 

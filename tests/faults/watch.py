@@ -15,7 +15,7 @@ from pathlib import Path
 
 from lab import node as power
 from lab.layout import VIP
-from lab.patience import patient, starved
+from lab.patience import is_cpu_starved, scale_timeout
 from tests.faults.measure import Span
 from tests.faults.reach import BY_NAME
 
@@ -36,16 +36,16 @@ class Recorder(threading.Thread):
         self.still: list[Span] = []
         self._namespace = Path("/run/netns") / name
         self._inside: int | None = None
-        self._every = patient(EVERY) if starved() else EVERY
+        self._every = scale_timeout(EVERY) if is_cpu_starved() else EVERY
         self._home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
 
     def run(self) -> None:
         """Look, every 20 ms; less often on a starved machine."""
-        machine = power.machine(BY_NAME[self.node])
+        machine = power.get_machine_cgroup(BY_NAME[self.node])
         before: dict[str, float | None] = {"held": None, "still": None}
         while not self.done.wait(self._every):
             now = time.monotonic()
-            for what, seen in (("held", self._holds()), ("still", machine.frozen())):
+            for what, seen in (("held", self._holds()), ("still", machine.is_frozen())):
                 begun = before[what]
                 if seen and begun is None:
                     before[what] = now

@@ -65,11 +65,15 @@ class Acme:
 @contextmanager
 def running(folder: Path) -> Iterator[Acme]:
     """The server and its DNS, until the end of the block."""
-    authority = certificates.authority("lab", datetime.now(UTC))
-    key, certificate = certificates.key_and_certificate(
-        certificates.issue(authority, ["localhost", "127.0.0.1"], datetime.now(UTC))
+    authority = certificates.generate_ca("lab", datetime.now(UTC))
+    key, certificate = certificates.split_key_and_certificate(
+        certificates.issue_certificate(authority, ["localhost", "127.0.0.1"], datetime.now(UTC))
     )
-    for name, text in {"ca.pem": certificates.public(authority), "key.pem": key, "cert.pem": certificate}.items():
+    for name, text in {
+        "ca.pem": certificates.extract_ca_certificate(authority),
+        "key.pem": key,
+        "cert.pem": certificate,
+    }.items():
         (folder / name).write_text(text)
     (folder / "pebble.json").write_text(json.dumps({"pebble": {
         "listenAddress": f"127.0.0.1:{DIRECTORY}", "managementListenAddress": f"127.0.0.1:{MANAGEMENT}",

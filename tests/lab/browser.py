@@ -17,7 +17,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.support.expected_conditions import staleness_of
 from selenium.webdriver.support.wait import WebDriverWait
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT, VIP
 
 CACHE_SECONDS = 5
@@ -56,7 +56,7 @@ class Browser(Chrome):
         elements = [self.find_element(By.CSS_SELECTOR, selector) for selector in clicks]
         for element in elements:
             self.execute_script("arguments[0].click()", element)
-        WebDriverWait(self, patient(30)).until(staleness_of(elements[-1]))
+        WebDriverWait(self, scale_timeout(30)).until(staleness_of(elements[-1]))
 
 
 class Drupal(Browser):

@@ -10,7 +10,7 @@ import shlex
 import subprocess
 
 from lab import access
-from lab.layout import NODES, RUN, SPARES, Node
+from lab.layout import NODES, RUN_DIR, SPARES, Node
 from tests.unit.captured_facts import CAPTURED, CAPTURED_ON_VMS, FACTS, VM_FACTS
 
 HASH = re.compile(r"^\|?\*[0-9A-F]{40}$", re.MULTILINE)
@@ -21,15 +21,15 @@ def capture_facts(node: Node, folder_name: str, names: list[str]) -> None:
     folder = (CAPTURED_ON_VMS if node.vm_kind else CAPTURED) / folder_name
     folder.mkdir(parents=True, exist_ok=True)
     # A login takes an emulated node longer than most facts, so they share one.
-    shared = {"ControlMaster": "auto", "ControlPath": RUN / f"{node.name}.capture", "ControlPersist": 5}
+    shared = {"ControlMaster": "auto", "ControlPath": RUN_DIR / f"{node.name}.capture", "ControlPersist": 5}
     for name in names or [name for name in VM_FACTS if node.vm_kind or name in FACTS]:
         fact, arguments = VM_FACTS[name]
         # The status gives all its questions seven seconds, and asks a slow node again. Here one longer try does that.
         command = fact().command(**arguments, **({"seconds": 300} if name == "status" and node.vm_kind else {}))
         line = (
-            access.ssh(node, f"sudo -H -n sh -c {shlex.quote(command)}", user="debian", **shared)
+            access.build_ssh_command(node, f"sudo -H -n sh -c {shlex.quote(command)}", user="debian", **shared)
             if node.vm_kind == "cloud"
-            else access.ssh(node, command, user="root", **shared)
+            else access.build_ssh_command(node, command, user="root", **shared)
         )
         output = subprocess.run(line, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=True).stdout
         (folder / f"{name}.txt").write_text(HASH.sub(lambda found: re.sub(r"\w", "0", found[0]), output))

@@ -3,7 +3,7 @@
 import threading
 import time
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import VIP, lab
 
 
@@ -21,7 +21,7 @@ class Client:
                 "run",
                 "sh",
                 "-c",
-                f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {patient(5)} -w '%{{http_code}} ' {self._url}; sleep {patient(0.04)}; done",
+                f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {scale_timeout(5)} -w '%{{http_code}} ' {self._url}; sleep {scale_timeout(0.04)}; done",
                 check=False,
             )
             self.asked += 10

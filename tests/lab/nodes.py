@@ -16,8 +16,8 @@ from testinfra.host import Host
 
 from lab import access, network
 from lab.layout import CLOUD, NODES, SPARES
-from lab.patience import patient
-from webha_node.site.serving import CACHE_BYPASS
+from lab.patience import scale_timeout
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 
 ROOT = Path(__file__).parents[2]
 ADDRESSES = {one.name: one.address for one in NODES}
@@ -57,13 +57,13 @@ def lab(*words: str, timeout: float = 300, check: bool = True) -> str:
     verb, *rest = words
     environment = None
     if verb == "run":
-        line, environment = network.inside(*rest), access.environment()
+        line, environment = network.build_hub_command(*rest), access.build_environment()
     elif verb == "ssh":
-        line = access.kept(_BY_NAME[rest[0]], *rest[1:])
+        line = access.build_shared_ssh_command(_BY_NAME[rest[0]], *rest[1:])
     else:
         line = [sys.executable, "-P", "-m", "lab", *words]
     done = subprocess.run(
-        line, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=patient(timeout), check=False
+        line, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=scale_timeout(timeout), check=False
     )  # fmt: skip
     assert not check or done.returncode == 0, f"script/lab {' '.join(words)}: {done.stdout}{done.stderr}"
     return done.stdout
@@ -72,9 +72,9 @@ def lab(*words: str, timeout: float = 300, check: bool = True) -> str:
 def start(*arguments: str, inventory: str = "inventory.py", **environment: str) -> subprocess.Popen[str]:
     """Start pyinfra against the lab and do not wait for it."""
     return subprocess.Popen(
-        network.inside("pyinfra", inventory, *arguments),
+        network.build_hub_command("pyinfra", inventory, *arguments),
         cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-        env={**access.environment(), **environment}, start_new_session=True,
+        env={**access.build_environment(), **environment}, start_new_session=True,
     )  # fmt: skip
 
 
@@ -82,7 +82,7 @@ def pyinfra(*arguments: str, inventory: str = "inventory.py", timeout: float = 1
     """Run pyinfra against the lab to its end."""
     process = start(*arguments, "--json", inventory=inventory, **environment)
     try:
-        out, err = process.communicate(timeout=patient(timeout))
+        out, err = process.communicate(timeout=scale_timeout(timeout))
     except subprocess.TimeoutExpired:
         process.kill()
         raise
@@ -99,9 +99,9 @@ def converge(*arguments: str, inventory: str = "inventory.py", **environment: st
 
 def agree(*arguments: str) -> str:
     """Run pyinfra as a person does, who sees the changes and presses Enter; it must succeed. Returns what it printed."""
-    line = network.inside("pyinfra", "inventory.py", *arguments)
+    line = network.build_hub_command("pyinfra", "inventory.py", *arguments)
     done = subprocess.run(
-        line, cwd=ROOT, input="\n", env=access.environment(), capture_output=True, text=True, timeout=patient(1200), check=False
+        line, cwd=ROOT, input="\n", env=access.build_environment(), capture_output=True, text=True, timeout=scale_timeout(1200), check=False
     )  # fmt: skip
     assert done.returncode == 0, (done.stdout + done.stderr)[-6000:]
     return done.stdout + done.stderr
@@ -147,7 +147,7 @@ def host(name: str) -> Host:
     config.write_text(
         "Host *\n  ProxyCommand ip netns exec webha-lab socat - TCP4:%h:%p\n  StrictHostKeyChecking yes\n"
         "  UserKnownHostsFile /run/webha-lab/known_hosts\n  IdentityFile /var/lib/webha-lab/keys/id_ed25519\n  LogLevel ERROR\n"
-        f"  SetEnv WEBHA_LAB=1\n  ControlPath {access.socket(_BY_NAME[name])}\n"
+        f"  SetEnv WEBHA_LAB=1\n  ControlPath {access.get_control_socket_path(_BY_NAME[name])}\n"
     )
     return testinfra.get_host(f"ssh://root@{ADDRESSES[name]}", ssh_config=str(config), controlpersist=0)
 
@@ -156,13 +156,13 @@ def eventually(condition: Callable[[], bool], seconds: float, what: str, pause: 
     """Wait until ``condition`` holds; return how long that took."""
     begin = time.monotonic()
     while not condition():
-        assert time.monotonic() - begin < patient(seconds), f"after {patient(seconds)} s still not: {what}"
+        assert time.monotonic() - begin < scale_timeout(seconds), f"after {scale_timeout(seconds)} s still not: {what}"
         time.sleep(pause)
     return time.monotonic() - begin
 
 
 def page() -> str:
-    return lab("run", "curl", "-s", "-b", CACHE_BYPASS, "-m", "30", f"http://{VIP}/", check=False)
+    return lab("run", "curl", "-s", "-b", CACHE_BYPASS_COOKIE, "-m", "30", f"http://{VIP}/", check=False)
 
 
 _STATE = (
@@ -228,6 +228,8 @@ def whole(seconds: float = 120) -> float:
     """Wait until the cluster is whole again and Gluster at rest; return how long that took."""
     begin = time.monotonic()
     while found := unhealthy() or unsettled():
-        assert time.monotonic() - begin < patient(seconds), f"after {patient(seconds)} s still not whole: {found}"
-        time.sleep(patient(1))  # each look takes processor time from the nodes
+        assert time.monotonic() - begin < scale_timeout(seconds), (
+            f"after {scale_timeout(seconds)} s still not whole: {found}"
+        )
+        time.sleep(scale_timeout(1))  # each look takes processor time from the nodes
     return time.monotonic() - begin

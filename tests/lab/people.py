@@ -7,8 +7,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-from lab.layout import GATEWAY, HUB
-from lab.patience import patient
+from lab.layout import GATEWAY, HUB_NAMESPACE
+from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT, everywhere
 from tests.receivers import MAIL, WEB
 
@@ -29,7 +29,7 @@ STARTED = 125  # seconds after a boot in which a node tells nobody
 class People:
     """Who gets the messages; ``file``: a line for each. Without ``namespace`` and ``address``: at the gateway, to which no packet gets lost."""
 
-    def __init__(self, file: Path, namespace: str = HUB, address: str = GATEWAY) -> None:
+    def __init__(self, file: Path, namespace: str = HUB_NAMESPACE, address: str = GATEWAY) -> None:
         self.file = file
         there = ("nsenter", f"--net=/run/netns/{namespace}")
         self.process = subprocess.Popen([*there, sys.executable, "-m", "tests.receivers", address, file], cwd=ROOT)
@@ -41,7 +41,9 @@ class People:
     def told(self, kind: str, since: float, seconds: float, what: str) -> float:
         """Wait for a message of that kind; return how long after ``since`` it came."""
         while not (found := [one for one in self.got("url", since) if one["body"]["kind"] == kind]):
-            assert time.time() - since < patient(seconds), f"after {patient(seconds)} s nobody was told: {what}"
+            assert time.time() - since < scale_timeout(seconds), (
+                f"after {scale_timeout(seconds)} s nobody was told: {what}"
+            )
             time.sleep(0.5)
         return float(found[0]["at"] - since)
 

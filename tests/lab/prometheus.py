@@ -9,7 +9,7 @@ from typing import Any
 from lab import network
 from lab.layout import GATEWAY
 from tests.lab.nodes import eventually, lab
-from webha.ground.shipped import MONITORING
+from webha.ground.package_data import MONITORING_DIR
 
 ADDRESS = "127.0.0.1:9090"
 ON = ("--data", "metrics=true", "--data", f'metrics_sources=["{GATEWAY}"]')
@@ -21,10 +21,12 @@ class Prometheus:
     """Debian's daemon; ``folder`` takes its data and its log."""
 
     def __init__(self, folder: Path) -> None:
-        options = f"--config.file={MONITORING}/prometheus.yml", f"--storage.tsdb.path={folder}/prometheus"
+        options = f"--config.file={MONITORING_DIR}/prometheus.yml", f"--storage.tsdb.path={folder}/prometheus"
         with (folder / "prometheus.log").open("w") as log:
             self.process = subprocess.Popen(
-                network.inside("prometheus", *options, f"--web.listen-address={ADDRESS}"), stdout=log, stderr=log
+                network.build_hub_command("prometheus", *options, f"--web.listen-address={ADDRESS}"),
+                stdout=log,
+                stderr=log,
             )
 
     def wait_for(self, exporters: int) -> None:

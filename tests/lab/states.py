@@ -6,13 +6,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from lab import lifecycle, saves
-from lab.layout import RUN
+from lab.layout import RUN_DIR
 from tests.lab import nodes
 
 BARE, DEPLOYED = "bare", "deployed"
 CLUSTER = "cluster"  # a whole one of ours, whatever became of its site or settings
-_KEPT = saves.SECRETS.with_name("secrets.before-tests")
-_LAST = RUN / "tests.state"  # the save whose cluster a session of tests has left as it was
+_KEPT = saves.SECRETS_DIR.with_name("secrets.before-tests")
+_LAST = RUN_DIR / "tests.state"  # the save whose cluster a session of tests has left as it was
 
 
 @dataclass
@@ -27,27 +27,27 @@ class Machines:
 
     @property
     def save(self) -> str:
-        return saves.name(self.suite, self.variant)
+        return saves.compute_save_name(self.suite, self.variant)
 
     def begin(self) -> None:
         """Put the secrets of a cluster of somebody's aside, and take up what the session before has left."""
         os.environ["WEBHA_DRUPAL_ARCHIVE"] = str(self.archive)
         if _KEPT.exists():  # those before did not come to their end
-            shutil.rmtree(saves.SECRETS, ignore_errors=True)
-        elif saves.SECRETS.exists():
-            saves.SECRETS.rename(_KEPT)
-        if _LAST.exists() and lifecycle.running() and _LAST.read_text() == self.save:
-            saves.give_back_secrets(self.save)
+            shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)
+        elif saves.SECRETS_DIR.exists():
+            saves.SECRETS_DIR.rename(_KEPT)
+        if _LAST.exists() and lifecycle.get_running_suite() and _LAST.read_text() == self.save:
+            saves.restore_secrets(self.save)
             self.now = DEPLOYED
         _LAST.unlink(missing_ok=True)
 
     def end(self) -> None:
         """Give the secrets back; remember what a next session can begin with."""
-        if self.now == DEPLOYED and RUN.exists() and self.save in saves.listed():
+        if self.now == DEPLOYED and RUN_DIR.exists() and self.save in saves.list_saves():
             _LAST.write_text(self.save)
-        shutil.rmtree(saves.SECRETS, ignore_errors=True)
+        shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)
         if _KEPT.exists():
-            _KEPT.rename(saves.SECRETS)
+            _KEPT.rename(saves.SECRETS_DIR)
 
     def be(self, wanted: str) -> None:
         """Have the nodes in that state."""
@@ -55,13 +55,13 @@ class Machines:
             return
         self.now = None
         if wanted == BARE:
-            used = lifecycle.running() == self.suite
+            used = lifecycle.get_running_suite() == self.suite
             nodes.lab("up", "--suite", self.suite, "--variant", self.variant, timeout=900)
             if used:
                 nodes.lab("reset")
             self.listing = nodes.listing()
-        elif self.save in saves.listed():
-            shutil.rmtree(saves.SECRETS, ignore_errors=True)  # of tests that have changed them
+        elif self.save in saves.list_saves():
+            shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)  # of tests that have changed them
             nodes.lab("load", self.save)
             nodes.whole()
         else:
@@ -78,7 +78,7 @@ class Machines:
 
     def install_pacemaker_on_one(self) -> None:
         """Have one node begin with what Debian's packages bring: a running cluster of one node, called "debian"."""
-        shutil.rmtree(saves.SECRETS, ignore_errors=True)  # of the nodes that are gone
+        shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)  # of the nodes that are gone
         install = "apt-get -q update && apt-get -q -y install --no-install-recommends pacemaker"
         nodes.on("nodoha2", install, check=True)
         assert "debian" in nodes.on("nodoha2", "corosync-cmapctl -g totem.cluster_name")

@@ -95,7 +95,7 @@ def test_a_full_disk_is_told(people: People) -> None:
     """Whatever the database does on it then."""
     name = next(one for one in ADDRESSES if one != holder())
     lab("cut", name)
-    disk.limit(next(one for one in NODES if one.name == name), 1500)
+    disk.limit_disk_size(next(one for one in NODES if one.name == name), 1500)
     lab("boot", name)
     whole(240)
     time.sleep(STARTED)

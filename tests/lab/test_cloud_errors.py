@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from lab.tenant import PASSWORD
 from tests.lab import nodes
 from tests.lab.nodes import ADDRESSES, VIP, converge, lab, refused, start
@@ -68,7 +68,7 @@ def test_the_api_stopped_half_way_and_started_again_loses_nothing() -> None:
     run = start("tasks/cloud.py", *ON, "-y")
     nodes.eventually(lambda: VIP in ports(), 30, "the port is there", pause=0)
     lab("ssh", "cloud", "systemctl kill -s KILL neutron-api; systemctl stop neutron-api")
-    out, err = run.communicate(timeout=patient(120))
+    out, err = run.communicate(timeout=scale_timeout(120))
     assert run.returncode == 1, out + err
     assert "cloud 'lab'" in out + err
     lab("ssh", "cloud", "systemctl start neutron-api")

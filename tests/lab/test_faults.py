@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from lab import visitor
-from lab.patience import factor, patient
+from lab.patience import get_timeout_factor, scale_timeout
 from tests.faults.catalogue import FAULTS, SHORT
 from tests.faults.site import Site
 from tests.faults.trial import repair, run
@@ -25,12 +25,14 @@ pytestmark = pytest.mark.needs("deployed")
 @pytest.fixture(scope="module")
 def site() -> Iterator[Site]:
     """The page that the client asks for."""
-    visitor.arrive()
-    page = Site(max(1.0, RATE / factor() ** 2))  # on a slow machine the idle cluster takes most of what there is
+    visitor.connect_guest()
+    page = Site(
+        max(1.0, RATE / get_timeout_factor() ** 2)
+    )  # on a slow machine the idle cluster takes most of what there is
     page.prepare()
     yield page
     page.clear()
-    visitor.leave()
+    visitor.remove_guest()
 
 
 def struck(name: str, site: Site, failover: str) -> dict[str, Any]:
@@ -78,5 +80,5 @@ def test_a_client_waits_no_longer_than_stated_and_loses_nothing(name: str, site:
     bound = FAULTS[name].bound
     assert bound is not None
     seen = struck(name, site, "fast")
-    assert seen["gap_s"] <= patient(bound + BUSY)
-    assert seen["two_owners_s"] <= patient(SAME_TIME)
+    assert seen["gap_s"] <= scale_timeout(bound + BUSY)
+    assert seen["two_owners_s"] <= scale_timeout(SAME_TIME)

@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from lab.patience import starved
+from lab.patience import is_cpu_starved
 from tests.lab.nodes import DOCROOT, STEPS, agree, converge, on, refused, whole
 from tests.lab.standin import write
 from tests.lab.states import DEPLOYED, Machines
-from webha.machine.apt import HELD
-from webha.machine.facts import START_BLOCK
-from webha_node.site.layout import LOCAL
+from webha.machine.apt import INSTALL_WORK_DIR
+from webha.machine.facts import POLICY_RC_FILE
+from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
 
@@ -19,7 +19,7 @@ def test_three_bare_machines_become_the_cluster(
     machines: Machines, tmp_path: Path, pytestconfig: pytest.Config
 ) -> None:
     machines.install_pacemaker_on_one()
-    if machines.suite == "trixie" and starved() and pytestconfig.getoption("--until"):  # tests/run.py says so
+    if machines.suite == "trixie" and is_cpu_starved() and pytestconfig.getoption("--until"):  # tests/run.py says so
         converge("deploy.py")
     elif machines.suite == "trixie":
         drupal = STEPS.index("drupal")
@@ -32,24 +32,29 @@ def test_three_bare_machines_become_the_cluster(
         said = agree("deploy.py")
         assert "Galera: packages" in said.partition("Detected changes")[2].partition("Beginning operation run")[0]
     whole()
-    assert on("nodoha2", f"ls -d {HELD} {START_BLOCK} 2>/dev/null || :") == "", "apt's run left something"
+    assert on("nodoha2", f"ls -d {INSTALL_WORK_DIR} {POLICY_RC_FILE} 2>/dev/null || :") == "", (
+        "apt's run left something"
+    )
     for kind in ("cli", "fpm"):  # PHP came after its extensions
         assert on("nodoha2", f"cd /etc/php/*/{kind}/conf.d; ls *-gd.ini *-pdo_mysql.ini *-dom.ini | wc -l") == "3"
     machines.now = DEPLOYED
-    if not starved():  # there the core alone runs, which needs no save
+    if not is_cpu_starved():  # there the core alone runs, which needs no save
         machines.keep()
 
 
 def a_disk_that_fills_up_leaves_nothing(release: Path) -> None:
     """Files of no size pass the look at the free space; the file system has no room for so many of them."""
-    on("nodoha", f"mkdir -p {LOCAL} && mount -t tmpfs -o size=64m,nr_inodes=100 tmpfs {LOCAL}")
+    on(
+        "nodoha",
+        f"mkdir -p {LOCAL_RELEASES_DIR} && mount -t tmpfs -o size=64m,nr_inodes=100 tmpfs {LOCAL_RELEASES_DIR}",
+    )
     try:
         said = refused("tasks/drupal.py", "--data", f"drupal_archive={release}")
         # The web root's link is made there by a timer, whenever its time comes.
-        left = on("nodoha", f"ls -A {LOCAL} | grep -vxE '[.]lock|[.]?www' || true")
+        left = on("nodoha", f"ls -A {LOCAL_RELEASES_DIR} | grep -vxE '[.]lock|[.]?www' || true")
     finally:
-        on("nodoha", f"umount {LOCAL}")
-    assert f"the release could not be unpacked in {LOCAL}: No space left on device" in said
+        on("nodoha", f"umount {LOCAL_RELEASES_DIR}")
+    assert f"the release could not be unpacked in {LOCAL_RELEASES_DIR}: No space left on device" in said
     assert left == "", "something is left on the node"
     assert on("nodoha2", f"ls {DOCROOT}") == "", "something is left on the volume"
     assert on("nodoha", "ls -A /var/tmp | grep ^webha || true") == "", "the archive is left on the node"

@@ -36,7 +36,7 @@ def problems(layer: str) -> str:
 def enters(name: str, port: int) -> bool:
     """Whether a new connection by ssh gets in at that port."""
     node = next(one for one in NODES if one.name == name)
-    return access.answers(node, "true") if port == 22 else _answers_at(node.address, port)
+    return access.try_ssh_command(node, "true") if port == 22 else _answers_at(node.address, port)
 
 
 def _answers_at(address: str, port: int) -> bool:

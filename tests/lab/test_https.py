@@ -9,7 +9,7 @@ import pytest
 from tests.lab.client import Client
 from tests.lab.nodes import ROOT, VIP, Run, converge, everywhere, lab, on, pyinfra, refused, whole
 from webha.secrets import certificates
-from webha.secrets.keys import PUBLIC, SECRETS, SITE
+from webha.secrets.keys import CA_CERTIFICATE_FILE, SECRETS_DIR, SITE_FILE
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 NAME = "www.gonzalonazareno.com"
@@ -28,7 +28,7 @@ def code(words: str) -> str:
 
 
 def test_is_served_by_the_clusters_own_authority_beside_port_80() -> None:
-    trusted = f"--cacert {ROOT / SECRETS / PUBLIC}"
+    trusted = f"--cacert {ROOT / SECRETS_DIR / CA_CERTIFICATE_FILE}"
     assert code(f"{trusted} https://{VIP}/") == "200"
     assert code(f"{trusted} {TO_VIP} https://{NAME}/") == "200"
     assert code(f"http://{VIP}/") == "200"
@@ -57,7 +57,7 @@ def test_the_rules_of_the_site_hold_there_too() -> None:
 
 def test_a_new_certificate_comes_without_a_failed_request() -> None:
     before = everywhere(HELD)
-    (ROOT / SECRETS / SITE).unlink()
+    (ROOT / SECRETS_DIR / SITE_FILE).unlink()
     with Client("https") as client:
         run = converge("tasks/apache.py")
     assert set(run.changed) == {
@@ -68,7 +68,7 @@ def test_a_new_certificate_comes_without_a_failed_request() -> None:
     assert client.asked >= 20
     assert client.failed == 0
     assert everywhere(HELD) != before
-    assert code(f"--cacert {ROOT / SECRETS / PUBLIC} https://{VIP}/") == "200"
+    assert code(f"--cacert {ROOT / SECRETS_DIR / CA_CERTIFICATE_FILE} https://{VIP}/") == "200"
     assert converge("tasks/apache.py").converged
     assert pyinfra("tasks/status.py").code == 0
 
@@ -80,8 +80,10 @@ class TestFiles:
     @pytest.fixture
     def data(self, tmp_path: Path) -> Iterator[tuple[str, ...]]:
         now = datetime.now(UTC)
-        authority = certificates.authority("theirs", now)
-        key, begin, chain = certificates.issue(authority, [NAME], now).partition("-----BEGIN CERTIFICATE-----")
+        authority = certificates.generate_ca("theirs", now)
+        key, begin, chain = certificates.issue_certificate(authority, [NAME], now).partition(
+            "-----BEGIN CERTIFICATE-----"
+        )
         (tmp_path / "key.pem").write_text(key)
         (tmp_path / "chain.pem").write_text(begin + chain)
         (tmp_path / "ca.pem").write_text(begin + authority.partition(begin)[2])

@@ -14,9 +14,9 @@ from tests.unit.cluster.test_cib import EMPTY
 from tests.unit.prepared import prepare
 from tests.unit.settings.drawn_data import taken
 from tests.unit.settings.test_data_rendered import DEFAULTS, HOSTILE
-from webha.cluster.cib import Wanted, merged
-from webha.gluster import mount_unit
-from webha.settings.schema import VALIDATORS, unfit
+from webha.cluster.cib import DesiredCib, merge_desired_objects
+from webha.gluster.state import get_mount_unit_name
+from webha.settings.schema import VALIDATORS, find_invalid_value_problems
 
 pytestmark = pytest.mark.needs("deployed")
 CASES = 8
@@ -33,7 +33,7 @@ READ = {
     *("agent.sh", "corosync.conf", "firewall.nft", "galera.cnf", "php.ini", "commands.ini", "webha.conf", "webha-health.conf", "webha-protection.conf"),
     *("cron.php", "health.php", "install.php", "settings.php", "settings.webha.php", "cib.xml"),
     *("daemon.service", "webha-cron.service", "webha-docroot.service", "webha-firewall.service", "webha-handover.service"),
-    *("webha-cron.timer", "webha-docroot.timer", mount_unit(DEFAULTS["drupal_root"])),
+    *("webha-cron.timer", "webha-docroot.timer", get_mount_unit_name(DEFAULTS["drupal_root"])),
 }  # fmt: skip
 
 
@@ -63,8 +63,8 @@ def rendered(data: dict[str, Any]) -> dict[str, str]:
     for name, template, _, text in prepare("deploy.py", **data).rendered:
         if name == NODES[0].name:
             texts[PurePosixPath(template).name.removesuffix(".j2")] = text
-    texts[mount_unit(data["drupal_root"])] = texts.pop("docroot.mount")
-    configuration, _ = merged(EMPTY, Wanted(data["cluster_properties"], data["resource_defaults"]))
+    texts[get_mount_unit_name(data["drupal_root"])] = texts.pop("docroot.mount")
+    configuration, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     texts["cib.xml"] = (
         '<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">'
         + configuration
@@ -80,7 +80,7 @@ def seen() -> dict[str, Any]:
     shutil.rmtree(here, ignore_errors=True)
     cases = {}
     for number, data in enumerate(drawn()):
-        assert unfit(data) == []
+        assert find_invalid_value_problems(data) == []
         texts = rendered(data)
         case = f"case-{number:02}"
         cases[case] = data
@@ -137,7 +137,7 @@ def test_no_command_runs_that_a_value_holds() -> None:
         "drupal_trusted_hosts": [f"^{PAYLOAD.replace('|', '').rstrip(chr(92))}$"],
         "drupal_site_name": PAYLOAD,
     }
-    assert unfit(DEFAULTS | hostile) == []
+    assert find_invalid_value_problems(DEFAULTS | hostile) == []
     words = [word for key, value in hostile.items() for word in ("--data", f"{key}={json.dumps(value)}")]
     try:
         converge("deploy.py", *words)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from lab import disk
-from lab.patience import patient, wait
+from lab.patience import scale_timeout, wait_for_condition
 from tests.faults.reach import BY_NAME
 
 ROOT = Path(__file__).parents[2]
@@ -23,7 +23,7 @@ def lab(*words: str, check: bool = True, timeout: float = 180) -> subprocess.Com
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
-        timeout=patient(timeout),
+        timeout=scale_timeout(timeout),
         check=False,
     )
     assert not check or done.returncode == 0, f"script/lab {' '.join(words)}: {done.stdout}{done.stderr}"
@@ -72,7 +72,7 @@ def _ready() -> Iterator[None]:
 
 def test_up_says_where_the_page_is_and_returns_its_output_at_once():
     done = subprocess.run(
-        ["sh", "-c", f"{LAB} up | cat"], capture_output=True, text=True, timeout=patient(30), check=True
+        ["sh", "-c", f"{LAB} up | cat"], capture_output=True, text=True, timeout=scale_timeout(30), check=True
     )
     assert "http://localhost:" in done.stdout
     assert lab("status").stdout == done.stdout
@@ -200,12 +200,12 @@ def test_a_node_can_reboot_itself_and_power_itself_off():
     before = boot_id("nodoha")
     on("nodoha", "ip address add 10.0.0.250/24 dev eth0")
     lab("ssh", "nodoha", "systemctl reboot", check=False)
-    wait(lambda: boot_id("nodoha") not in ("", before), 20, "it does not reboot")
+    wait_for_condition(lambda: boot_id("nodoha") not in ("", before), 20, "it does not reboot")
     addresses = on("nodoha", "ip -br address")
     assert "10.0.0.133/24" in addresses
     assert "10.0.0.250" not in addresses
     lab("ssh", "nodoha", "systemctl poweroff", check=False)
-    wait(lambda: "off" in lab("status").stdout, 20, "it does not power off")
+    wait_for_condition(lambda: "off" in lab("status").stdout, 20, "it does not power off")
     lab("boot", "nodoha")
     assert pings("nodoha2", NODES["nodoha"])
 
@@ -233,18 +233,18 @@ def test_a_disk_of_its_own_is_full_or_fails_alone_until_the_node_is_off_and_on()
     node = BY_NAME["nodoha2"]
     on("nodoha2", "echo kept > /root/kept")
     lab("cut", "nodoha2")
-    disk.limit(node, 60)
+    disk.limit_disk_size(node, 60)
     lab("boot", "nodoha2")
     filled = on(
         "nodoha2", "LC_ALL=C cat /dev/zero 2>&1 > /root/full; LC_ALL=C cp /etc/passwd /root/more 2>&1; rm /root/full"
     )
     assert "No space left on device" in filled
     assert on("nodoha2", "cat /root/kept; echo room > /root/room; sync /root/room") == "kept"
-    disk.fail(node)
+    disk.simulate_disk_failure(node)
     assert "Read-only" in on("nodoha2", "LC_ALL=C touch /root/x 2>&1 || :")
     assert on("nodoha3", "touch /root/x && echo fine") == "fine"
     lab("cut", "nodoha2")
-    disk.check(node)
+    disk.repair_file_system(node)
     lab("boot", "nodoha2")
     assert on("nodoha2", "touch /root/x; cat /root/kept /root/room").split() == ["kept", "room"]
 

@@ -17,28 +17,28 @@ def test_a_save_brings_back_disks_names_and_secrets(tmp_path):
     lab("reset")
     identity = "cat /etc/machine-id /etc/ssh/ssh_host_ed25519_key.pub"
     before = [on(node, f"{marked}; {identity}") for node in NODES]
-    other = saves.SECRETS.exists() and saves.SECRETS.rename(tmp_path / "secrets")
+    other = saves.SECRETS_DIR.exists() and saves.SECRETS_DIR.rename(tmp_path / "secrets")
     try:
-        saves.SECRETS.mkdir(mode=0o700)
-        (saves.SECRETS / "word").write_text("one")
+        saves.SECRETS_DIR.mkdir(mode=0o700)
+        (saves.SECRETS_DIR / "word").write_text("one")
         lab("save", "of-the-tests")
         lab("reset")
         assert on("nodoha", "ls /root") == ""
-        (saves.SECRETS / "word").write_text("another")
+        (saves.SECRETS_DIR / "word").write_text("another")
         refused = lab("load", "of-the-tests", check=False)
         assert (refused.returncode, "is another cluster's" in refused.stderr) == (1, True)
-        shutil.rmtree(saves.SECRETS)
+        shutil.rmtree(saves.SECRETS_DIR)
         lab("load", "of-the-tests")
-        assert (saves.SECRETS / "word").read_text() == "one"
-        assert stat.S_IMODE(saves.SECRETS.stat().st_mode) == 0o700
+        assert (saves.SECRETS_DIR / "word").read_text() == "one"
+        assert stat.S_IMODE(saves.SECRETS_DIR.stat().st_mode) == 0o700
         assert [on(node, identity) for node in NODES] == before
         on("nodoha2", "echo more >> /gluster/link")
         assert on("nodoha2", "cat /gluster/a/file /root/kept") == "kept\nmore\nkept"
         refused = lab("load", "nothing", check=False)
         assert "there is no save 'nothing'; there is: of-the-tests" in refused.stderr
     finally:
-        shutil.rmtree(saves.SAVES / "of-the-tests", ignore_errors=True)
-        shutil.rmtree(saves.SECRETS, ignore_errors=True)
+        shutil.rmtree(saves.SAVES_DIR / "of-the-tests", ignore_errors=True)
+        shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)
         if other:
-            other.rename(saves.SECRETS)
+            other.rename(saves.SECRETS_DIR)
         lab("reset")

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from lab import visitor
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
 from tests.faults.site import Site
@@ -96,7 +96,7 @@ def test_a_machine_is_replaced_while_visitors_read_20000_uploads(tmp_path: Path)
     converge("tasks/import_site.py", "--data", f"files={uploads(tmp_path / 'files.tar', count, 20_000)}")
     print(f"{count} uploads were imported in {time.monotonic() - begun:.0f} s")
     name = next(name for name in reversed(ADDRESSES) if name != holder())
-    visitor.arrive()
+    visitor.connect_guest()
     site = Site(RATE)
     site.prepare()
     with site.client() as requests, reader(count) as answers:
@@ -112,10 +112,10 @@ def test_a_machine_is_replaced_while_visitors_read_20000_uploads(tmp_path: Path)
     whole()
     assert audit(site.acknowledged).sentences == []
     assert int(on(name, "find /gluster -path '*/many/*' -name '*.jpg' -size +0 | wc -l")) == count
-    assert seen["gap_s"] < patient(GAP)
+    assert seen["gap_s"] < scale_timeout(GAP)
     assert bad <= len(answers) // 50
     site.clear()
-    visitor.leave()
+    visitor.remove_guest()
 
 
 @contextmanager

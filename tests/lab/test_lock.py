@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import ADDRESSES, ROOT, Run, eventually, everywhere, on, start
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
@@ -37,7 +37,7 @@ def other(tmp_path: Path) -> Path:
 def run_from(folder: Path, *words: str) -> Run:
     done = subprocess.run(
         [str(ROOT / "script/lab"), "run", "pyinfra", "inventory.py", *words, "-y", "--json"],
-        cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=patient(120),
+        cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=scale_timeout(120),
     )  # fmt: skip
     return Run(
         done.returncode, done.stdout + done.stderr, json.loads(done.stdout) if done.stdout.startswith("{") else None
@@ -48,7 +48,7 @@ def status(file: Path) -> tuple[dict[str, Any], str]:
     """Return the status as JSON and its screen."""
     done = subprocess.run(
         [str(ROOT / "script/lab"), "run", "pyinfra", "inventory.py", "tasks/status.py", "--data", f"report={file}"],
-        cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=patient(60),
+        cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=scale_timeout(60),
     )  # fmt: skip
     return json.loads(file.read_text()), done.stdout
 
@@ -77,7 +77,7 @@ def test_of_two_deploys_at_once_one_is_told_who_the_other_is(other: Path) -> Non
         is_refused(run_from(other, "deploy.py"))
     finally:
         first.send_signal(signal.SIGCONT)
-    out, err = first.communicate(timeout=patient(120))
+    out, err = first.communicate(timeout=scale_timeout(120))
     assert first.returncode == 0, err[-3000:]
     totals = json.loads(out)["results"]["totals"]
     assert (totals["success"], totals["error"]) == (0, 0), "the lock is no operation and no change"
@@ -133,7 +133,7 @@ def test_a_lock_that_one_node_still_has_is_removed_by_the_next_run(other: Path) 
 PROGRAM = """python3 -c '
 import sys, time
 sys.path.insert(0, "/usr/local/lib/webha/node.pyz")
-from webha_node import lock
+from webha_node.system import lock
 try:
     with lock.one_node_at_a_time("a test", "its turn"):
         print("begun", flush=True)
@@ -161,5 +161,5 @@ def test_of_programs_on_all_nodes_one_has_its_turn_and_no_deploy_beside_it(other
 def test_ctrl_c_gives_the_lock_back() -> None:
     run = begun()
     os.killpg(run.pid, signal.SIGINT)
-    run.communicate(timeout=patient(60))
+    run.communicate(timeout=scale_timeout(60))
     assert set(everywhere(LOCK).values()) == {""}

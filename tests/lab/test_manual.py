@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from lab import access
-from lab.layout import HUB
-from lab.patience import patient
-from lab.saves import SECRETS
+from lab.layout import HUB_NAMESPACE
+from lab.patience import scale_timeout
+from lab.saves import SECRETS_DIR
 from tests import manual
 from tests.lab.nodes import DOCROOT, everywhere, on, whole
 from tests.lab.states import CLUSTER, Machines
@@ -21,8 +21,8 @@ pytestmark = [pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
 PATIENCE = 1800  # seconds for the commands of one block
 # The control machine is in the nodes' network, and on the internet: here those are two.
 SHELL = f"""
-pyinfra() {{ ip netns exec {HUB} pyinfra "$@"; }}
-curl() {{ ip netns exec {HUB} curl --fail "$@"; }}
+pyinfra() {{ ip netns exec {HUB_NAMESPACE} pyinfra "$@"; }}
+curl() {{ ip netns exec {HUB_NAMESPACE} curl --fail "$@"; }}
 nano() {{ ls "$@"; }}  # the folder's own addresses are the lab's
 """
 
@@ -30,10 +30,10 @@ nano() {{ ls "$@"; }}  # the folder's own addresses are the lab's
 @pytest.fixture(scope="module")
 def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
     """He has the clone, and the folder that `webha init` made."""
-    found = manual.Reader(tmp_path_factory.mktemp("manual"), SHELL, access.environment, patient(PATIENCE))
+    found = manual.Reader(tmp_path_factory.mktemp("manual"), SHELL, access.build_environment, scale_timeout(PATIENCE))
     manual.clones(found)
-    SECRETS.mkdir(mode=0o700, exist_ok=True)
-    (found.folder / "secrets").symlink_to(SECRETS)  # of the cluster that the tests have
+    SECRETS_DIR.mkdir(mode=0o700, exist_ok=True)
+    (found.folder / "secrets").symlink_to(SECRETS_DIR)  # of the cluster that the tests have
     return found
 
 
@@ -69,7 +69,7 @@ def test_sites(reader: manual.Reader) -> None:
 def test_the_demo(tmp_path: Path, machines: Machines) -> None:
     """From another clone, which puts nodes of its own in place of these, and switches them off."""
     machines.now = None
-    visitor = manual.Reader(tmp_path, "", lambda: os.environ, patient(PATIENCE))
+    visitor = manual.Reader(tmp_path, "", lambda: os.environ, scale_timeout(PATIENCE))
     visitor.types("README.md", "Try it on one machine", tmp_path, only="git")
     visitor.types("README.md", "Try it on one machine", visitor.clone, only="script")
     shutil.rmtree(visitor.clone)

@@ -7,7 +7,7 @@ import pytest
 
 from tests.lab.nodes import ADDRESSES, converge, eventually, everywhere, lab, on
 from tests.lab.prometheus import ON, PORTS, UNITS
-from webha.ground.shipped import MONITORING
+from webha.ground.package_data import MONITORING_DIR
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
 NAME = re.compile(r"\b(?:webha|node|mysql|apache|ha_cluster)_\w+")
@@ -22,9 +22,9 @@ def scraped(address: str) -> str:
 
 def asked_for() -> set[str]:
     """Return the metrics that alerts and dashboard name."""
-    panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
+    panels = json.loads((MONITORING_DIR / "dashboard.json").read_text())["panels"]
     exprs = [target["expr"] for panel in panels for target in panel["targets"]]
-    return set(NAME.findall((MONITORING / "rules.yml").read_text() + " ".join(exprs)))
+    return set(NAME.findall((MONITORING_DIR / "rules.yml").read_text() + " ".join(exprs)))
 
 
 def test_metrics_are_for_their_sources_alone_and_have_all_that_alerts_ask_for() -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import ADDRESSES, Run, converge, eventually, everywhere, lab, on, page, pyinfra, start, whole
 from tests.lab.restorepoints import CONFIRM, DRUPAL, WITH, begin, hashes, only_the_password
 from tests.lab.test_upkeep import visited
@@ -97,7 +97,7 @@ def test_a_cluster_of_two_releases_survives_the_power_cut_of_a_node_of_either() 
         converge("tasks/backup.py", *WITH)
         converge("tasks/restore.py", *WITH, *CONFIRM)
         for cut in (new, old[0]):
-            with visited(1, patient(60)):  # it is no planned work
+            with visited(1, scale_timeout(60)):  # it is no planned work
                 lab("cut", cut)
                 time.sleep(20)
                 lab("boot", cut)

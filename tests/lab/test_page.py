@@ -7,7 +7,7 @@ import pytest
 
 from tests.lab.nodes import ROOT, VIP, converge, eventually, everywhere, holder, lab, on, pyinfra, whole
 from webha.secrets import status_page
-from webha.secrets.keys import SECRETS
+from webha.secrets.keys import SECRETS_DIR
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
 ON = ("--data", "status_page=true")
@@ -29,7 +29,7 @@ def test_the_page_tells_who_has_the_password_of_a_failover_and_goes_with_its_set
     former = holder()
     try:
         assert converge("tasks/apache.py", *ON).converged
-        login = ("-u", f"{status_page.USER}:{(ROOT / SECRETS / status_page.NAME).read_text().strip()}")
+        login = ("-u", f"{status_page.USER}:{(ROOT / SECRETS_DIR / status_page.PASSWORD_NAME).read_text().strip()}")
         eventually(lambda: f"The site is served by {former}" in ask(*login), 60, "the page says who serves")
         assert (code(), code("-u", "webha:x"), code(*login, scheme="http")) == ("401", "401", "302")
 

@@ -31,7 +31,9 @@ def test_what_is_written_meanwhile_is_in_it_whole_or_not_at_all() -> None:
     client: dict[str, Any] = {}
     with saving(client):
         made = [point(converge("tasks/backup.py", *WITH)) for _ in range(2)]
-    assert set(everywhere(f"runuser -u www-data -- cat {gate.GATE} > /dev/null && echo open").values()) == {"open"}
+    assert set(everywhere(f"runuser -u www-data -- cat {gate.GATE_LOCK_FILE} > /dev/null && echo open").values()) == {
+        "open"
+    }
     assert client["failed"] == 0
     assert client["longest_s"] < 2
     assert status()["problems"] == ["no restore point was ever tested: run tasks/drill.py"]

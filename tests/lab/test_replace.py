@@ -9,7 +9,7 @@ import pytest
 
 from lab import visitor
 from lab.layout import SPARES
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
 from tests.faults.site import Site
@@ -32,12 +32,12 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any
 @pytest.fixture(scope="module")
 def site() -> Iterator[Site]:
     """The page that the client asks for."""
-    visitor.arrive()
+    visitor.connect_guest()
     page = Site(RATE)
     page.prepare()
     yield page
     page.clear()
-    visitor.leave()
+    visitor.remove_guest()
 
 
 def replace(name: str) -> tuple[str, ...]:
@@ -65,7 +65,7 @@ def replaced(name: str, site: Site) -> None:
     whole()
     assert audit(site.acknowledged).sentences == []
     assert seen["acknowledged_writes"] > 100
-    assert seen["gap_s"] < patient(GAP)
+    assert seen["gap_s"] < scale_timeout(GAP)
 
 
 def test_new_disks_in_a_machine_that_lives_are_filled(site: Site) -> None:
@@ -128,7 +128,7 @@ def kill_at(sign: str, name: str) -> None:
     process = started(sign, name)
     process.send_signal(signal.SIGKILL)
     try:
-        process.wait(patient(30))
+        process.wait(scale_timeout(30))
     except subprocess.TimeoutExpired:
         process.kill()
         raise
@@ -144,7 +144,7 @@ def test_another_node_is_lost_in_the_middle(site: Site) -> None:
             process = started(sign, name)
             struck = time.monotonic()
             lab("cut", other)
-            out, err = process.communicate(timeout=patient(900))
+            out, err = process.communicate(timeout=scale_timeout(900))
             ended = time.monotonic()
             print(f"{other} was lost at {sign}: the run ended after {ended - struck:.0f} s with {process.returncode}")
             print("\n".join((out + err).splitlines()[-25:]))
@@ -177,7 +177,7 @@ def change(site: Site, nodes: dict[str, str]) -> None:
     run = converge("deploy.py", inventory=MORE, WEBHA_LAB_NODES=listed)
     assert run.converged, run.changed
     healthy(nodes)
-    assert seen["gap_s"] < patient(GAP)
+    assert seen["gap_s"] < scale_timeout(GAP)
 
 
 def healthy(nodes: dict[str, str]) -> None:
@@ -220,5 +220,5 @@ def test_a_lost_machine_is_replaced_by_one_of_another_name_and_address(site: Sit
         ended = time.monotonic()
     seen = measure.summary(requests, begun, ended)
     print(f"nodoha2 is back: {seen}")
-    assert seen["gap_s"] < patient(GAP)
+    assert seen["gap_s"] < scale_timeout(GAP)
     healthy(nodes)

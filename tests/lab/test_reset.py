@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import DOCROOT, converge, everywhere, lab, listing, on, start, whole
 from tests.lab.states import CLUSTER, Machines
 
@@ -80,7 +80,7 @@ class TestFromBareAgain:
         run = start("deploy.py", "-y")
         time.sleep(6)
         lab("cut", "nodoha3")
-        _, said = run.communicate(timeout=patient(90))
+        _, said = run.communicate(timeout=scale_timeout(90))
         assert run.returncode == 1
         assert "nodoha3" in said
         lab("boot", "nodoha3")

@@ -6,7 +6,7 @@ import pytest
 
 from tests.lab.nodes import DOCROOT, everywhere, on
 from webha.alerts.manifest import WATCH_UNIT
-from webha.cluster.manifest import ASIDE_UNIT
+from webha.cluster.manifest import SELF_ISOLATION_UNIT
 from webha.galera.manifest import KEEPER_UNIT
 from webha.programs import rights
 from webha.vip.manifest import GUARD_UNIT, READY_UNIT
@@ -14,7 +14,7 @@ from webha.vip.manifest import GUARD_UNIT, READY_UNIT
 pytestmark = pytest.mark.needs("deployed")
 MOST = 3.0  # systemd-analyze(1): 0 is nothing, 10 everything
 DAEMONS = {
-    ASIDE_UNIT: "aside",
+    SELF_ISOLATION_UNIT: "aside",
     KEEPER_UNIT: "galera-keeper",
     GUARD_UNIT: "guard",
     READY_UNIT: "ready",
@@ -33,7 +33,7 @@ BITS = {
 
 @pytest.mark.parametrize("unit", DAEMONS)
 def test_a_daemon_has_what_it_needs_and_no_more(unit: str) -> None:
-    wanted = sum(1 << BITS[one] for one in rights.of(DAEMONS[unit]).capabilities)
+    wanted = sum(1 << BITS[one] for one in rights.get_program_rights(DAEMONS[unit]).capabilities)
     for name, said in everywhere(_STATUS.format(unit=unit)).items():
         found = dict(line.split(":", 1) for line in said.splitlines())
         assert {int(found[key], 16) for key in ("CapBnd", "CapEff")} == {wanted}, name
@@ -54,7 +54,7 @@ _NEEDED = {
         "attrd_updater -n webha-test -U 1 -d 0 && mariadb --no-defaults -e 'SELECT 1' && runuser -u mysql -- mariadb --no-defaults -e 'SELECT 1'"
         f" && echo x > {DOCROOT}/.webha-test && rm {DOCROOT}/.webha-test && stat /var/lib/mysql && curl -sf 'http://127.0.0.1:8081/?alive'"
     ),
-    ASIDE_UNIT: (
+    SELF_ISOLATION_UNIT: (
         "systemctl restart webha-cron.timer && systemctl stop webha-cron.timer && systemctl start webha-cron.timer"
         " && systemctl kill -s CONT corosync.service && head -c 9 /var/lib/pacemaker/cib/cib.xml && tail -c 9 /var/log/corosync/corosync.log"
     ),

@@ -9,8 +9,8 @@ import pytest
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, on, page, refused, whole
 from tests.lab.standin import write
-from webha.ground.manifest import ARCHIVE
-from webha_node.site.layout import LOCAL
+from webha.ground.manifest import NODE_ARCHIVE
+from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 STATE = "mariadb -N -B -e \"SELECT value FROM drupal.state WHERE name='schema'\""
@@ -102,8 +102,8 @@ def test_pages_stay_away_while_a_database_is_put_back_and_not_when_that_has_died
     holder = next(
         one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "1"
     )
-    restoring = f"import os\nfrom webha_node.site.application import away\nwith away(): os.system({asked!r})"
-    assert on(holder, f"chmod 770 /run/webha; PYTHONPATH={ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
+    restoring = f"import os\nfrom webha_node.site.application import block_pages_during_restore as away\nwith away(): os.system({asked!r})"
+    assert on(holder, f"chmod 770 /run/webha; PYTHONPATH={NODE_ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
     assert on(holder, f"printf 4194304 > {note}; {asked}; rm {note}") == "200"  # no process has that number
 
 
@@ -117,13 +117,15 @@ def test_its_code_moves_to_each_nodes_own_disk(tmp_path: Path) -> None:
         converge("tasks/site.py", *local)
     assert client.failed <= client.asked // 50, (client.failed, client.asked)
     runs("6.0.0")
-    assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(f"{LOCAL}/6.0.0-")
-    assert len(set(everywhere(f"cd {LOCAL} && find 6.* -type f -exec sha256sum {{}} + | sort").values())) == 1
+    assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(f"{LOCAL_RELEASES_DIR}/6.0.0-")
+    assert (
+        len(set(everywhere(f"cd {LOCAL_RELEASES_DIR} && find 6.* -type f -exec sha256sum {{}} + | sort").values())) == 1
+    )
     assert converge("tasks/site.py", *local).converged
     passive = next(
         one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "0"
     )
-    on(passive, f"rm -rf {LOCAL}")
+    on(passive, f"rm -rf {LOCAL_RELEASES_DIR}")
     eventually(
         lambda: on(passive, f"test -e {DOCROOT}/index.php && echo there || :") == "there", 60, "it has its code again"
     )

@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.lab.nodes import ADDRESSES, ROOT, everywhere, holder, lab, on, refused, unhealthy, whole
-from webha.status.facts import LONGER, SECONDS
+from webha.status.facts import FIRST_RETRY_SECONDS, STATUS_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.needs("deployed")
 
@@ -27,7 +27,7 @@ def asked(file: Path) -> tuple[float, Answer]:
     begin = time.monotonic()
     done = subprocess.run(
         ["script/lab", "run", "pyinfra", "inventory.py", "tasks/status.py", "--data", f"report={file}"],
-        cwd=ROOT, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL, timeout=patient(60),
+        cwd=ROOT, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL, timeout=scale_timeout(60),
     )  # fmt: skip
     seconds = time.monotonic() - begin
     assert file.exists(), done.stdout + done.stderr
@@ -58,7 +58,7 @@ def look(tmp_path: Path, usual: float) -> Look:
         seconds, answer = asked(tmp_path / "report.json")
         # Its own waits are no shorter on a fast machine; a node that it calls slow gets one more, twice as long.
         slow = "slowly" in answer[1]["layers"]["hosts"]["state"]
-        waits = SECONDS + LONGER + (2 * LONGER if slow else 0)
+        waits = STATUS_TIMEOUT_SECONDS + FIRST_RETRY_SECONDS + (2 * FIRST_RETRY_SECONDS if slow else 0)
         assert seconds < max(MOST * usual, 2 * usual + waits), f"{seconds:.1f} s: {answer}"
         return answer
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from lab.visitor import STRANGER
 from tests.attack.stranger import ADDRESS, present, scanned
 from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, on, pyinfra, refused
@@ -49,7 +49,7 @@ def as_stranger(*command: str) -> str:
         ["ip", "netns", "exec", STRANGER.namespace, *command],
         capture_output=True,
         text=True,
-        timeout=patient(240),
+        timeout=scale_timeout(240),
         check=False,
     )
     return done.stdout
@@ -169,7 +169,7 @@ class TestData:
             assert inside.poll() is None
         finally:
             closed = converge("tasks/firewall.py")
-        assert inside.communicate(timeout=patient(20))[0].strip() == "ended"
+        assert inside.communicate(timeout=scale_timeout(20))[0].strip() == "ended"
         assert f"closed connections that the new rules forbid: {ADDRESS} at 24007" in closed.text
         assert scanned(NODE) == {NODE: {22}}
 

@@ -10,7 +10,7 @@ from functools import partial
 import pytest
 
 from lab import visitor
-from lab.patience import patient
+from lab.patience import scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
 from tests.faults.site import Site
@@ -30,7 +30,7 @@ from tests.lab.nodes import (
     start,
     whole,
 )
-from webha.cluster.state import parse_cib
+from webha.cluster.state import parse_cib_summary
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release, pytest.mark.long]
 
@@ -44,7 +44,7 @@ SERVES = "pgrep -x apache2 || :"
 def visited(failed: float = 0, gap: float = GAP) -> Iterator[None]:
     """Have the site visited meanwhile; say what the visitor saw. ``failed``: the share of requests that may get no answer."""
     site = Site()
-    visitor.arrive()
+    visitor.connect_guest()
     try:
         site.prepare()
         with site.client() as requests:
@@ -58,7 +58,7 @@ def visited(failed: float = 0, gap: float = GAP) -> Iterator[None]:
         assert seen["gap_s"] < gap
     finally:
         site.clear()
-        visitor.leave()
+        visitor.remove_guest()
 
 
 def order(run: Run) -> list[str]:
@@ -112,7 +112,7 @@ def test_every_service_is_restarted_one_node_after_the_other() -> None:
 def out_of_service() -> set[str]:
     """Return the nodes that are noted as out of service for planned work."""
     said = (on(name, "timeout 10 cibadmin --query 2> /dev/null || :") for name in ADDRESSES)
-    return {*parse_cib(next(filter(None, said), "")).notes}  # Pacemaker may be restarting on one
+    return {*parse_cib_summary(next(filter(None, said), "")).notes}  # Pacemaker may be restarting on one
 
 
 def its_turn(number: int) -> str:
@@ -202,7 +202,7 @@ def test_another_node_that_is_lost_meanwhile_stops_the_change_and_the_next_run_f
         first = its_turn(1)
         lost = next(name for name in ADDRESSES if name not in (first, holder()))
         lab("cut", lost)
-        said = "".join(run.communicate(timeout=patient(1200)))
+        said = "".join(run.communicate(timeout=scale_timeout(1200)))
         assert run.returncode != 0, said
         assert lost in said
         assert "Traceback" not in said

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from lab.layout import STATE
-from lab.patience import starved
+from lab.layout import STATE_DIR
+from lab.patience import is_cpu_starved
 from tests.lab import reads
 
-LEFT = STATE / "left"  # the names of the tests that this machine's last run had no time for
-GREEN = STATE / "green"  # the commit of this machine's last run in which every test passed
+LEFT = STATE_DIR / "left"  # the names of the tests that this machine's last run had no time for
+GREEN = STATE_DIR / "green"  # the commit of this machine's last run in which every test passed
 
 # The most valuable first: what loses data or shuts a site, then what a visitor sees, then what an operator does.
 MODULES = (
@@ -67,7 +67,7 @@ _SPARED = {
 
 
 def core(item: pytest.Item) -> bool:
-    if starved() and {item.path.name, item.name} & set(_SPARED[item.config.getoption("--suite")]):
+    if is_cpu_starved() and {item.path.name, item.name} & set(_SPARED[item.config.getoption("--suite")]):
         return False
     return item.get_closest_marker("core") is not None
 

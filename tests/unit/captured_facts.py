@@ -9,7 +9,7 @@ from webha.cluster import facts as cluster
 from webha.firewall import facts as firewall
 from webha.galera import facts as galera
 from webha.gluster import facts as gluster
-from webha.gluster.debts import Debts
+from webha.gluster.pending_heals import PendingHeals
 from webha.ground.exporters import EXPORTERS
 from webha.hosts import facts as hosts
 from webha.lock import facts as lock
@@ -30,35 +30,38 @@ SUITES = sorted(one.name for one in CAPTURED.iterdir())
 CONVERGED = [suite for suite in SUITES if not suite.endswith("-bare")]
 BARE = [suite for suite in SUITES if suite.endswith("-bare")]
 FACTS = {
-    "account": (galera.Account, {"account": "www-data"}),
+    "account": (galera.AccountGrants, {"account": "www-data"}),
     "apache": (apache.Apache, {"health_port": 8081}),
     "belongings": (
-        reset.Belongings,
+        reset.ErasableLayers,
         {"brick": "/gluster", "root": "/var/www/html/drupal", "database": "drupal", "user": "drupal"},
     ),
-    "candidate": (drupal.Candidate, {"package": "wordpress"}),
+    "candidate": (drupal.AptCandidate, {"package": "wordpress"}),
     "cib": (cluster.LiveCib, {}),
     "cluster": (cluster.Cluster, {}),
     "connections": (firewall.Connections, {}),
     "daemon": (node.Daemon, {"unit": "webha-ready.service", "program": "ready"}),
     "directories": (node.Directories, {"paths": ("/etc", "/nonexistent")}),
-    "devices": (vip.Devices, {"vip": "10.0.0.250"}),
-    "drupal": (drupal.Drupal, {"root": "/var/www/html/drupal", "database": "drupal", "user": "drupal"}),
+    "devices": (vip.VipDevices, {"vip": "10.0.0.250"}),
+    "drupal": (drupal.SiteInstallation, {"root": "/var/www/html/drupal", "database": "drupal", "user": "drupal"}),
     "exporters": (metrics.Exporters, {"units": tuple(one.unit for one in EXPORTERS)}),
     "files": (node.Files, {"paths": ("/etc/hosts", "/nonexistent")}),
     "firewall": (firewall.FirewallState, {}),
     "galera": (galera.Galera, {}),
     "gluster": (gluster.Gluster, {"brick": "/gluster", "root": "/var/www/html/drupal"}),
     "points": (backup.RestorePoints, {"root": "/var/www/html/drupal", "target": "/srv/share/points"}),
-    "pool": (gluster.Pool, {}),
-    "hosts": (hosts.Hosts, {}),
+    "pool": (gluster.PoolPeers, {}),
+    "hosts": (hosts.HostsFiles, {}),
     "http": (cluster.SitePage, {"url": "http://10.0.0.250/"}),
     "machine": (node.Machine, {"vip": "10.0.0.250"}),
-    "networkd": (vip.Networkd, {"vip": "10.0.0.250"}),
+    "networkd": (vip.VipLink, {"vip": "10.0.0.250"}),
     "packages": (node.Packages, {"names": ("corosync", "nosuchpackage")}),
-    "remains": (reset.Remains, {"packages": ("corosync", "nosuchpackage"), "paths": ("/etc/corosync", "/nonexistent")}),
-    "releases": (site.Releases, {"root": "/var/www/html/drupal", "vip": "10.0.0.250"}),
-    "runs": (lock.Runs, {"last": 3}),
+    "remains": (
+        reset.LayerLeftovers,
+        {"packages": ("corosync", "nosuchpackage"), "paths": ("/etc/corosync", "/nonexistent")},
+    ),
+    "releases": (site.SiteReleases, {"root": "/var/www/html/drupal", "vip": "10.0.0.250"}),
+    "runs": (lock.LockAndJournal, {"last": 3}),
     "webroot": (apache.Webroot, {}),
     "status": (
         status.Status,
@@ -74,7 +77,7 @@ FACTS = {
         },
     ),
     "project": (
-        cloud.Project,
+        cloud.OpenStackProject,
         {
             "cloud": "lab",
             "addresses": ("10.0.0.250", "10.0.0.133", "10.0.0.134", "10.0.0.135"),
@@ -82,23 +85,23 @@ FACTS = {
             "groups": True,
         },
     ),
-    "written": (node.Written, {}),
+    "written": (node.ManagedPrograms, {}),
     "units": (node.Units, {"names": ("corosync.service", "apache2.service", "nosuch.service")}),
 }
 
 # Captured only on the virtual machines (captured_on_vms/<suite>-<kind>[-bare]/), where no cloud is at hand.
 VM_FACTS = {name: entry for name, entry in FACTS.items() if name != "project"} | {
-    "debts": (Debts, {"volume": "fs_ha", "brick": "/gluster"}),
+    "debts": (PendingHeals, {"volume": "fs_ha", "brick": "/gluster"}),
     "distribution": (Distribution, {}),
-    "health": (replace.Health, {"health_port": 8081}),
+    "health": (replace.HealthPage, {"health_port": 8081}),
     "places": (
-        replace.Places,
+        replace.ClusterMembership,
         {"volume": "fs_ha", "brick": "/gluster", "root": "/var/www/html/drupal", "vip": "10.0.0.250"},
     ),
-    "python": (upkeep.Python, {}),
+    "python": (upkeep.PythonWorks, {}),
     "readiness": (replace.Readiness, {"health_port": 8081}),
-    "release": (upkeep.Ready, {"to": "trixie"}),
-    "work": (upkeep.Work, {"upgrade": True}),
+    "release": (upkeep.ReleaseUpgradeReadiness, {"to": "trixie"}),
+    "work": (upkeep.PendingUpdates, {"upgrade": True}),
 }
 
 

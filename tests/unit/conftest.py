@@ -9,7 +9,7 @@ import pyinfra_cli  # noqa: F401
 import pytest
 from hypothesis import settings
 
-from webha.run import ending
+from webha.run import summary
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
@@ -24,5 +24,5 @@ def pytest_collection_finish() -> None:
 def _no_last_words():
     """What the tests' runs would say at their end is no result of the tests: "Drupal is INSECURE", say."""
     yield
-    ending._said.clear()
-    ending._rows.clear()
+    summary._notes.clear()
+    summary._rows.clear()

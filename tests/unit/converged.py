@@ -27,14 +27,14 @@ from pyinfra_cli.util import load_deploy_file
 import webha.cluster.cib
 import webha.firewall.operations
 import webha.firewall.state
-import webha.run.ending
+import webha.run.summary
 import webha.run.survey
 import webha.secrets.keys
 import webha.secrets.rotation
 import webha.site.installation
-from webha.lock.commands import GIVEN_BACK, TAKEN
-from webha.machine.operations import File, place_new
-from webha_node.sql import native_password
+from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
+from webha.machine.operations import File, build_write_if_absent_command
+from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, text
 from .prepared import NO_WEB_TIER, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
@@ -90,7 +90,7 @@ def _of_no_program() -> dict[tuple[str, ...], str]:
 
 def _of_the_lock(command: str) -> str:
     """Return what a node answers where ``command`` takes the lock or gives it back; else nothing."""
-    return next((said for said in (TAKEN, GIVEN_BACK) if f"\necho {said}\n" in command), "")
+    return next((said for said in (REPLY_ACQUIRED, REPLY_RELEASED) if f"\necho {said}\n" in command), "")
 
 
 @dataclass
@@ -119,7 +119,7 @@ class Cluster:
 
     def say(self, name: str, command: str) -> str:
         """Return what the node ``name`` prints."""
-        if " xargs -P " in command:  # many at once: webha.ground.probe.many
+        if " xargs -P " in command:  # many at once: webha.ground.probe.build_batch_script
             words = shlex.split(command.partition("|| exit 1\n")[2].partition("\nls | ")[0])
             said = {number: self.say(name, one) for one, number in zip(words[2::5], words[4::5], strict=True)}
             return "".join(f"{number}.said:{line}\n" for number, text in said.items() for line in text.splitlines())
@@ -131,7 +131,7 @@ class Cluster:
             ("units", "drop-ins"): self._units,
         }.get(questions)
         if said := _of_the_lock(command):
-            self.locks[name] = command.splitlines()[-1] if said == TAKEN else ""
+            self.locks[name] = command.splitlines()[-1] if said == REPLY_ACQUIRED else ""
             return said
         if INSTALL in command:
             self.missing = {(node, one) for node, one in self.missing if node != name}
@@ -154,12 +154,12 @@ class Cluster:
         if "pool" in questions:  # a node does not name itself among its peers
             said = re.sub(rf"\b{name}\b(?=</hostname>)", NAMES[0], said)
         if "privileges" in questions:
-            said = re.sub(r"\*[0-9A-F]{40}", native_password(SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]), said)
+            said = re.sub(r"\*[0-9A-F]{40}", hash_native_password(SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]), said)
         if "modules" in questions:
             return said.replace("begin modules\n", "begin modules\nssl.load\n").replace(
                 "begin confs\n", "begin confs\nwebha-server.conf\n"
             )
-        if "in force" in questions and (rules := self.files.get((name, webha.firewall.state.RULES))):
+        if "in force" in questions and (rules := self.files.get((name, webha.firewall.state.RULES_FILE))):
             return re.sub(
                 r"(begin text\n).*?(\n*@@webha-end text)",
                 lambda one: f"{one[1]}{rules.content}\n{one[2]}",
@@ -231,17 +231,21 @@ def _learning(cluster: Cluster) -> Iterator[None]:
         cluster.files[pyinfra.host.name, file.path] = file
         return file
 
-    merged = webha.cluster.cib.merged
+    merged = webha.cluster.cib.merge_desired_objects
 
     def kept(live: Any, wanted: Any) -> tuple[str, list[str]]:
         cluster.configuration, _ = merged(live, wanted)
         return cluster.configuration, []
 
     with (
-        patch.object(File, "differs", same),
+        patch.object(File, "needs_update", same),
         patch.object(webha.firewall.operations, "File", noted),
-        patch.object(webha.site.installation, "place_new", lambda file: place_new(noted(*astuple(file)))),
-        patch.object(webha.cluster.cib, "merged", kept),
+        patch.object(
+            webha.site.installation,
+            "build_write_if_absent_command",
+            lambda file: build_write_if_absent_command(noted(*astuple(file))),
+        ),
+        patch.object(webha.cluster.cib, "merge_desired_objects", kept),
     ):
         yield
 
@@ -278,10 +282,10 @@ def run(
     try:
         with (
             quick(),
-            patch.object(webha.secrets.keys, "SECRETS", Path(cluster.secrets.name)),
+            patch.object(webha.secrets.keys, "SECRETS_DIR", Path(cluster.secrets.name)),
             patch.object(pyinfra, "is_cli", new=True),
-            patch.dict(webha.run.survey._seen, clear=True),
-            patch.object(webha.run.ending, "_register"),
+            patch.dict(webha.run.survey._collected_answers, clear=True),
+            patch.object(webha.run.summary, "_register_exit_handler"),
             patch.dict("os.environ", {"PYINFRA_PROGRESS": "off", **SECRETS}),
         ):
             state.set_stage(StateStage.Connect)

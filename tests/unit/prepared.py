@@ -22,12 +22,12 @@ from pyinfra_cli.util import load_deploy_file
 import webha.ground.render
 import webha.machine.facts
 import webha.programs.values
-import webha.run.ahead
-import webha.run.ending
+import webha.run.prefetch
+import webha.run.summary
 import webha.run.survey
 import webha.secrets.keys
 import webha.secrets.rotation
-from webha.ground.manifest import VALUES
+from webha.ground.manifest import NODE_VALUES_FILE
 from webha.machine.operations import File
 
 from .captured_facts import BARE, text
@@ -128,7 +128,7 @@ def prepare(
         return plan.rendered[-1][3]
 
     def noted(path: str, content: str | bytes) -> File:
-        if path == VALUES:
+        if path == NODE_VALUES_FILE:
             plan.values[ctx_host.get().name] = json.loads(content)
         return File(path, content)
 
@@ -144,15 +144,17 @@ def prepare(
         with (
             quick(),
             TemporaryDirectory() as secrets,
-            patch.object(webha.secrets.keys, "SECRETS", Path(secrets)),
+            patch.object(webha.secrets.keys, "SECRETS_DIR", Path(secrets)),
             patch.object(pyinfra, "is_cli", new=True),
             patch.object(webha.ground.render, "render", recorded),
             patch.object(webha.programs.values, "File", noted),
-            patch.dict(webha.run.survey._seen, clear=True),
-            patch.object(webha.run.ahead, "detect_later", return_value=False),  # each operation is judged at its call
-            patch.dict(webha.secrets.rotation._made, clear=True),
-            patch.object(webha.run.ending, "say_at_end"),
-            patch.object(webha.run.ending, "close_with"),
+            patch.dict(webha.run.survey._collected_answers, clear=True),
+            patch.object(
+                webha.run.prefetch, "defer_change_detection", return_value=False
+            ),  # each operation is judged at its call
+            patch.dict(webha.secrets.rotation._stages_by_part, clear=True),
+            patch.object(webha.run.summary, "add_final_note"),
+            patch.object(webha.run.summary, "set_summary_rows"),
             patch.object(webha.machine.facts, "time", SimpleNamespace(time=lambda: 0.0)),  # one clock for all hosts
             patch.dict("os.environ", {"PYINFRA_PROGRESS": "off", **SECRETS}),
         ):

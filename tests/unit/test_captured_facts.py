@@ -5,12 +5,12 @@ import re
 import pytest
 from pyinfra.api.exceptions import FactProcessError
 
-from webha.cluster.state import Page
-from webha.firewall.decisions import not_as_wished
+from webha.cluster.state import PageResponse
+from webha.firewall.decisions import find_firewall_problems
 from webha.galera import facts as galera
-from webha.hosts.decisions import BEGIN
+from webha.hosts.decisions import BEGIN_MARKER
 from webha.machine import facts as node
-from webha.reset.decisions import LAYERS, Remains, foreign_data
+from webha.reset.decisions import LAYERS, Leftovers, find_foreign_data_problems
 
 from .captured_facts import BARE, CONVERGED, SUITES, fact, text
 
@@ -23,12 +23,12 @@ on_bare = pytest.mark.parametrize("suite", BARE)
 def test_a_converged_galera(suite):
     member = fact(suite, "galera")
     assert member.installed
-    assert member.synced
-    assert not member.stale
-    assert member.size == 3
+    assert member.is_synced
+    assert not member.needs_restart
+    assert member.cluster_size == 3
     assert member.unit == "active"
     assert member.databases == member.made == ("drupal",)
-    assert (member.strangers, member.elsewhere, member.own) == ((), (), ())
+    assert (member.strangers, member.elsewhere, member.local_only_data) == ((), (), ())
     assert member.grastate.uuid == member.uuid
     assert (member.grastate.seqno, member.grastate.safe_to_bootstrap) == (-1, False)
     assert re.fullmatch(r"[0-9a-f]{64}", member.configured)
@@ -38,8 +38,8 @@ def test_a_converged_galera(suite):
 def test_a_bare_galera(suite):
     member = fact(suite, "galera")
     assert not member.installed
-    assert not member.runs
-    assert not member.primary
+    assert not member.is_running
+    assert not member.is_primary
     assert (member.grastate, member.databases, member.configured, member.running) == (None, (), None, None)
 
 
@@ -56,14 +56,14 @@ def test_without_mariadb_an_account_is_unknown(suite):
 
 def test_an_account_that_mariadb_does_not_know_is_none():
     said = "ERROR 1141 (42000) at line 1: No existe permiso definido para usuario 'www-data' en el servidor 'localhost'"
-    assert galera.Account().process(["@@webha-begin grants", said, "", "@@webha-end grants 1"]) == set()
+    assert galera.AccountGrants().process(["@@webha-begin grants", said, "", "@@webha-end grants 1"]) == set()
 
 
 @on_converged
 def test_a_converged_cluster(suite):
     peer = fact(suite, "cluster")
     assert peer.installed
-    assert peer.runs
+    assert peer.is_running
     assert peer.has_cib
     assert peer.pacemaker == "active"
     assert peer.key == peer.running_key
@@ -77,8 +77,8 @@ def test_a_converged_cluster(suite):
     ]
     assert {one.id for one in peer.status.resources} == {"HA_VIP", "WebServer"}
     assert all((one.failed, one.blocked) == (False, False) for one in peer.status.resources)
-    assert len(peer.status.places("HA_VIP")) == 1
-    assert peer.status.places("WebServer") == {"nodoha", "nodoha2", "nodoha3"}
+    assert len(peer.status.get_active_nodes("HA_VIP")) == 1
+    assert peer.status.get_active_nodes("WebServer") == {"nodoha", "nodoha2", "nodoha3"}
 
 
 @on_converged
@@ -98,7 +98,7 @@ def test_a_bare_node_has_no_daemon(suite):
 def test_a_bare_cluster(suite):
     peer = fact(suite, "cluster")
     assert not peer.installed
-    assert not peer.runs
+    assert not peer.is_running
     assert not peer.has_cib
     assert (peer.key, peer.running_key, peer.configuration, peer.running_configuration, peer.status) == (None,) * 5
 
@@ -124,7 +124,7 @@ def test_a_converged_gluster(suite):
     assert (store.installed, store.glusterd, store.brick) == (True, "active", "used")
     assert (store.mounted, store.reachable, store.sealed) == ("fuse.glusterfs", True, True)
     assert len(store.pool) == 2
-    assert all(peer.settled for peer in store.pool)
+    assert all(peer.is_connected_member for peer in store.pool)
     (volume,) = store.volumes
     assert (volume.name, volume.status, volume.replica) == ("fs_ha", "Started", 3)
     assert volume.bricks == ("nodoha:/gluster", "nodoha2:/gluster", "nodoha3:/gluster")
@@ -148,13 +148,13 @@ def test_a_converged_apache(suite):
     assert server.handed
     assert server.running
     assert server.loaded_at > 1_600_000_000
-    assert not server.stale
+    assert not server.needs_reload
 
 
 @on_bare
 def test_a_bare_apache(suite):
     server = fact(suite, "apache")
-    assert (server.installed, server.running, server.loaded_at, server.stale) == (False, False, None, False)
+    assert (server.installed, server.running, server.loaded_at, server.needs_reload) == (False, False, None, False)
     assert server.modules == server.sites == frozenset()
 
 
@@ -184,17 +184,17 @@ def test_on_a_bare_node_whether_a_site_exists_is_unknown(suite):
 def test_converged_hosts(suite):
     state = fact(suite, "hosts")
     assert state.hosts.endswith("\n")
-    assert BEGIN in state.hosts.splitlines()
+    assert BEGIN_MARKER in state.hosts.splitlines()
     assert state.template is None
 
 
 @on_bare
 def test_bare_hosts(suite):
-    assert BEGIN not in fact(suite, "hosts").hosts
+    assert BEGIN_MARKER not in fact(suite, "hosts").hosts
 
 
 @pytest.mark.parametrize(
-    ("suite", "status"), [*((s, Page(200, "hacloud")) for s in CONVERGED), *((s, None) for s in BARE)]
+    ("suite", "status"), [*((s, PageResponse(200, "hacloud")) for s in CONVERGED), *((s, None) for s in BARE)]
 )
 def test_the_page_is_served_by_a_converged_cluster(suite, status):
     if status is None:
@@ -230,11 +230,11 @@ def test_facts_of_any_machine(suite):
     assert files["/nonexistent"] == node.FileState(None, None, None)
     assert fact(suite, "directories") == {"/etc": "755 root:root", "/nonexistent": None}
     assert fact(suite, "packages") == node.PackageState(frozenset() if bare else frozenset({"corosync"}), False, False)
-    left = Remains((), ()) if bare else Remains(("corosync",), ())  # a folder of the package's is not ours
+    left = Leftovers((), ()) if bare else Leftovers(("corosync",), ())  # a folder of the package's is not ours
     assert fact(suite, "remains") == left
     belongings = fact(suite, "belongings")
     assert (
-        foreign_data(
+        find_foreign_data_problems(
             {"nodoha": belongings},
             LAYERS,
             database="drupal",
@@ -266,7 +266,7 @@ def test_a_drop_in_that_systemd_has_not_read_makes_its_unit_stale(suite):
 @on_converged
 def test_a_converged_firewall(suite):
     state = fact(suite, "firewall")
-    assert not_as_wished(state, wanted=True) == []
+    assert find_firewall_problems(state, enabled=True) == []
     assert (state.ssh, state.others) == ((22,), ())
     assert {one.port for one in state.listeners} >= {22, 80, 3306, 4567, 5405, 24007}
 
@@ -275,7 +275,7 @@ def test_a_converged_firewall(suite):
 def test_a_bare_firewall(suite):
     state = fact(suite, "firewall")
     assert (state.rules, state.loaded, state.in_force, state.unit, state.ssh) == (None, False, None, "", (22,))
-    assert not_as_wished(state, wanted=False) == []
+    assert find_firewall_problems(state, enabled=False) == []
     assert [(one.port, one.peer) for one in fact(suite, "connections")] == [(22, "10.0.0.1")]
 
 

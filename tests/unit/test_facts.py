@@ -12,8 +12,8 @@ from pyinfra_cli.util import json_encode
 from webha.apache.facts import WebConfiguration
 from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
-from webha.replace.facts import Health, Places, Readiness
-from webha.upkeep.facts import Python, Ready, Work
+from webha.replace.facts import ClusterMembership, HealthPage, Readiness
+from webha.upkeep.facts import PendingUpdates, PythonWorks, ReleaseUpgradeReadiness
 
 from .captured_facts import BARE, CAPTURED, CONVERGED, FACTS, SUITES, fact, text
 
@@ -30,7 +30,14 @@ def all_facts():
 
 
 # Places is made of answers that are captured for other facts; the others are our own programs' words, or none.
-ELSEWHERE = {WebConfiguration, NodeResources} | {Health, Places, Python, Readiness, Ready, Work}
+ELSEWHERE = {WebConfiguration, NodeResources} | {
+    HealthPage,
+    ClusterMembership,
+    PythonWorks,
+    Readiness,
+    ReleaseUpgradeReadiness,
+    PendingUpdates,
+}
 
 
 def test_there_are_captures_of_a_converged_and_of_a_bare_node():

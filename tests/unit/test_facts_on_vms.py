@@ -5,7 +5,7 @@ import re
 import pytest
 from pyinfra.api.exceptions import FactProcessError
 
-from webha.firewall.decisions import not_as_wished
+from webha.firewall.decisions import find_firewall_problems
 
 from .captured_facts import CAPTURED_ON_VMS, VM_FACTS
 
@@ -52,10 +52,10 @@ def test_each_kind_is_seen_as_it_is(machine):
 @pytest.mark.parametrize("machine", DEPLOYED)
 def test_a_deployed_vm_is_a_healthy_member(machine):
     status = parse(machine, "status")
-    assert status.galera.synced
+    assert status.galera.is_synced
     assert status.cluster.status.quorate
     assert status.gluster.mounted == "fuse.glusterfs"
     assert status.apache.health == "ready"
     assert status.system.failed == ()
-    assert not_as_wished(status.firewall, wanted=True) == []
-    assert not status.machine.vip_link.drops
+    assert find_firewall_problems(status.firewall, enabled=True) == []
+    assert not status.machine.vip_link.can_drop_address

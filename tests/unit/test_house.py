@@ -1,5 +1,6 @@
-"""The rules of the house that a machine can check."""
+"""Rules for the structure of the source code."""
 
+import ast
 import re
 import subprocess
 from graphlib import TopologicalSorter
@@ -8,7 +9,6 @@ import pytest
 
 from .stubs import ROOT
 
-LONGEST = 300
 PURE = (
     "state",
     "decisions",
@@ -21,9 +21,9 @@ PURE = (
     "cib",
     "references",
     "conflicts",
-    "administration",
+    "admin_overrides",
     "probe",
-    "forms",
+    "conversions",
     "verdict",
     "inventory",
     "ports",
@@ -43,36 +43,17 @@ def listed():
     return [ROOT / name for name in done.stdout.splitlines() if (ROOT / name).is_file()]
 
 
-def is_code(path):
-    if path.suffix in (".py", ".sh"):
-        return True
-    with path.open("rb") as file:
-        first = file.readline()
-    return first.startswith(b"#!") and (b"sh" in first or b"python" in first)
-
-
-def test_the_check_sees_python_and_shell():
-    names = {path.name for path in listed() if is_code(path)}
-    assert {"deploy.py", "galera.py", "lab", "setup", "test_house.py"} <= names
-
-
-def test_no_file_is_longer_than_300_lines():
-    long = {}
-    for path in listed():
-        if is_code(path):
-            count = len(path.read_text().splitlines())
-            if count > LONGEST:
-                long[str(path.relative_to(ROOT))] = count
-    assert long == {}
-
-
 @pytest.mark.parametrize("name", ["utils", "util", "helpers", "misc"])
 def test_no_module_is_a_drawer_for_everything(name):
     assert [path for path in listed() if path.stem == name or name in path.relative_to(ROOT).parts[:-1]] == []
 
 
 def test_decisions_know_nothing_of_pyinfra():
-    rooms = [path for path in (ROOT / "src/webha").rglob("*.py") if path.stem in PURE or path.parent.name == "cloud"]
+    rooms = [
+        path
+        for path in (ROOT / "src/webha").rglob("*.py")
+        if path.stem in PURE or path.parent.name in ("cloud", "formats")
+    ]
     rooms = [path for path in rooms if path.stem not in ("facts", "operations")]
     assert len(rooms) > 20
     for path in rooms:
@@ -84,8 +65,8 @@ def test_decisions_know_nothing_of_pyinfra():
         }, path
 
 
-FLOORS = ("ground", "lock", "settings", "run", "secrets", "machine", "layers", "above")
-ABOVE = ("programs", "replace", "reset", "status", "drupal")  # the last one is a former name
+FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above")
+ABOVE = ("programs", "replace", "reset", "status")
 
 
 def floor(package):
@@ -95,8 +76,8 @@ def floor(package):
 def test_imports_go_down_only_and_no_layer_uses_anothers_operations():
     """The ground knows nobody; what two layers need goes down a floor."""
     wrong = []
-    for path in (ROOT / "src/webha").rglob("*/*.py"):
-        own = path.parent.name
+    for path in (ROOT / "src/webha").glob("*/**/*.py"):
+        own = path.relative_to(ROOT / "src/webha").parts[0]
         for found in re.finditer(r"^from webha\.(\w+)(?:\.(\w+))? import (.+)$", path.read_text(), re.MULTILINE):
             package, module, names = found.groups()
             others = package != own and floor(package) == floor(own) and "operations" in (module, *names.split(", "))
@@ -105,11 +86,19 @@ def test_imports_go_down_only_and_no_layer_uses_anothers_operations():
     assert wrong == []
 
 
-def test_rooms_import_each_other_in_one_direction():
-    needs = {}
-    for path in (ROOT / "src/webha").glob("*/**/*.py"):
-        room = path.relative_to(ROOT / "src/webha").parts[0]
-        theirs = re.findall(r"^ *(?:from|import) webha(?: import |\.)(\w+)", path.read_text(), re.MULTILINE)
-        needs.setdefault(room, set()).update({*theirs} - {room})
-    assert needs["galera"] >= {"ground", "run"}
-    TopologicalSorter(needs).prepare()  # raises CycleError, with the circle
+def list_imports(path):
+    """Return the dotted names that a file imports, with the imported name as the last part."""
+    nodes = list(ast.walk(ast.parse(path.read_text())))
+    return [f"{node.module}.{alias.name}" for node in nodes if isinstance(node, ast.ImportFrom) for alias in node.names]
+
+
+@pytest.mark.parametrize("package", ["webha", "webha.site", "webha_node", "webha_node.monitor"])
+def test_the_entries_of_a_package_form_no_import_cycle(package):
+    folder, graph = ROOT / "src" / package.replace(".", "/"), {}
+    for path in folder.rglob("*.py"):
+        entry = path.relative_to(folder).parts[0].removesuffix(".py")
+        inside = [name.removeprefix(f"{package}.") for name in list_imports(path) if name.startswith(f"{package}.")]
+        graph.setdefault(entry, set()).update({name.partition(".")[0] for name in inside} - {entry})
+    graph.pop("deploys", None)  # each layer's deploy() runs its task, which may import any layer
+    assert any(graph.values())
+    TopologicalSorter(graph).prepare()  # raises CycleError

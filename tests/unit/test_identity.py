@@ -26,7 +26,7 @@ def test_a_nodes_own_arguments_do_not_take_an_operation_from_the_others() -> Non
         shown = f"{found} {' '.join(call['names'])}"
         hosts.setdefault(shown, set()).add(call["host"].name)
         conditions = call["global_arguments"]["_if"]  # of a list all have to hold
-        if context.on_first in (conditions if isinstance(conditions, list) else [conditions]):
+        if context.is_first_node in (conditions if isinstance(conditions, list) else [conditions]):
             of_the_first.add(shown)
         return found
 

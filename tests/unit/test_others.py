@@ -5,14 +5,14 @@ from dataclasses import replace
 import pytest
 
 from webha.cluster import decisions as cluster
-from webha.cluster.state import Peer
+from webha.cluster.state import ClusterNodeState
 from webha.galera import decisions as galera
-from webha.galera.datadir import parse
-from webha.galera.decisions import may_join
+from webha.galera.datadir import parse_datadir_listing
+from webha.galera.decisions import decide_join
 from webha.gluster import decisions as gluster
-from webha.gluster.state import Store, Volume
-from webha.site.decisions import foreign_data, to_install
-from webha_node.grastate import NO_HISTORY, Grastate
+from webha.gluster.state import GlusterNodeState, Volume
+from webha.site.decisions import decide_install, find_data_conflicts
+from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 
 from .cluster.test_cluster import configuration
 from .galera.test_galera import BARE, OTHER, OURS, WAS_MEMBER, stopped, synced
@@ -44,7 +44,7 @@ MEMBER = f"{FRESH}\nf grastate.dat\nf gvwstate.dat\nf galera.cache\nf tc.log\nf 
     ],
 )
 def test_a_data_directory_is_what_is_really_in_it(listing, here, databases, strangers):
-    found = parse(listing)
+    found = parse_datadir_listing(listing)
     assert (found.here, found.databases, found.strangers) == (here, databases, strangers)
 
 
@@ -64,7 +64,7 @@ def of(*answers):
         of(synced(), BARE, WAS_MEMBER),
         of(SHOP, BARE, BARE),
         of(synced(), replace(BARE, databases=("drupal",), made=("drupal",)), synced()),
-        of(synced(), stopped(Grastate(NO_HISTORY, -1, False)), synced()),
+        of(synced(), stopped(Grastate(NO_HISTORY_UUID, -1, False)), synced()),
         of(synced(), replace(SHOP, joining=True), synced()),
         of(replace(BARE, scattered=("/var/log/mysql",)), BARE, BARE),
         of(synced(), replace(synced(), scattered=("/var/log/mysql",)), synced()),
@@ -83,7 +83,7 @@ def of(*answers):
     ],
 )
 def test_a_database_that_nobody_else_has_anything_in_is_gone_on_with(members):
-    assert galera.foreign_data(members) == []
+    assert galera.find_deploy_blockers(members) == []
 
 
 @pytest.mark.parametrize(
@@ -113,54 +113,55 @@ def test_a_database_that_nobody_else_has_anything_in_is_gone_on_with(members):
     ],
 )
 def test_a_database_that_would_be_lost_is_named_with_the_way_out(members, words):
-    (said,) = galera.foreign_data(members)
+    (said,) = galera.find_deploy_blockers(members)
     assert [word for word in words if word not in said] == []
 
 
 def test_the_first_node_brings_nothing_into_a_cluster_that_only_does_not_answer():
     """Its databases would be erased as soon as the others are primary again."""
-    (said,) = galera.foreign_data(of(SHOP, WAS_MEMBER, WAS_MEMBER))
+    (said,) = galera.find_deploy_blockers(of(SHOP, WAS_MEMBER, WAS_MEMBER))
     assert said.startswith("nodoha: has databases of its own (shop)")
     assert "first in inventory.py" not in said
 
 
 def test_a_database_of_somebodys_under_the_sites_name_is_not_taken_for_the_sites():
     brought = replace(SHOP, databases=("drupal",), configured=None)
-    assert galera.foreign_data(of(brought, BARE, BARE), "shop_site") == []
-    (said,) = galera.foreign_data(of(brought, BARE, BARE), "drupal")
+    assert galera.find_deploy_blockers(of(brought, BARE, BARE), "shop_site") == []
+    (said,) = galera.find_deploy_blockers(of(brought, BARE, BARE), "drupal")
     assert "set drupal_db to another name" in said
-    assert galera.foreign_data(of(replace(brought, made=("drupal",)), BARE, BARE), "drupal") == []
+    assert galera.find_deploy_blockers(of(replace(brought, made=("drupal",)), BARE, BARE), "drupal") == []
 
 
 def test_a_node_that_comes_back_with_the_clusters_history_is_no_stranger():
     back = replace(stopped(Grastate(OURS, 5, False)), configured=None)
-    assert galera.foreign_data(of(synced(), synced(), back)) == []
+    assert galera.find_deploy_blockers(of(synced(), synced(), back)) == []
 
 
 def test_a_join_asks_again_and_takes_our_own_database_for_ours():
     ours = replace(BARE, databases=("drupal",), made=("drupal",))
-    assert may_join("nodoha3", of(synced(), synced(), ours)).action == "join"
-    assert may_join("nodoha3", of(synced(), synced(), replace(ours, strangers=("x.sql",)))).action == "refuse"
+    assert decide_join("nodoha3", of(synced(), synced(), ours)).action == "join"
+    assert decide_join("nodoha3", of(synced(), synced(), replace(ours, strangers=("x.sql",)))).action == "refuse"
 
 
 def test_somebody_elses_cluster_is_named_before_anything():
-    shop = Peer(True, "active", "active", configuration=configuration("shop"))
-    (said,) = cluster.foreign_data(
-        of(Peer(False, "inactive", "inactive"), shop, Peer(False, "inactive", "inactive")), "hacloud"
+    shop = ClusterNodeState(True, "active", "active", configuration=configuration("shop"))
+    (said,) = cluster.find_foreign_cluster_problems(
+        of(ClusterNodeState(False, "inactive", "inactive"), shop, ClusterNodeState(False, "inactive", "inactive")),
+        "hacloud",
     )
     assert said.startswith("nodoha2: this node belongs to the cluster 'shop'")
-    assert len(cluster.foreign_data(of(None, shop, None), "hacloud")) == 3
+    assert len(cluster.find_foreign_cluster_problems(of(None, shop, None), "hacloud")) == 3
 
 
 ID = "a" * 32
-NOTHING = Store(False, "inactive")
-BRICK = Store(
+NOTHING = GlusterNodeState(False, "inactive")
+BRICK = GlusterNodeState(
     True, "active", brick="used", brick_id=ID, known={"fs_ha": ID}, mounted="fuse.glusterfs", source="localhost:/fs_ha"
 )
 
 
 def storage(*stores):
-    return gluster.foreign_data(of(*stores), "fs_ha", "/gluster", "/var/www/html/drupal")
+    return gluster.describe_foreign_data(of(*stores), "fs_ha", "/gluster", "/var/www/html/drupal")
 
 
 def test_bare_directories_and_our_own_bricks_are_gone_on_with():
@@ -190,37 +191,39 @@ def test_a_directory_of_somebodys_is_named_with_the_way_out(store, words):
 
 
 def test_a_volume_with_files_of_somebodys_is_named():
-    assert len(foreign_data(of(site(), site(), None), "/r")) == 1
-    assert foreign_data(of(site(code="none"), site(code="partial"), site()), "/r") == []
-    (said,) = foreign_data(of(site(), site(code="foreign"), site()), "/r")
+    assert len(find_data_conflicts(of(site(), site(), None), "/r")) == 1
+    assert find_data_conflicts(of(site(code="none"), site(code="partial"), site()), "/r") == []
+    (said,) = find_data_conflicts(of(site(), site(code="foreign"), site()), "/r")
     assert "nodoha2" in said
 
 
 def test_one_node_without_the_volume_does_not_make_an_old_clusters_database_somebodys():
     old = site(tables=70, made=False)
     away = site(tables=70, made=False, mounted=False, settings="absent", release=None, code=None)
-    assert foreign_data(of(old, away, old), "/r") == []
-    assert foreign_data(of(away, away, away), "/r") == []
+    assert find_data_conflicts(of(old, away, old), "/r") == []
+    assert find_data_conflicts(of(away, away, away), "/r") == []
 
 
 def test_a_database_with_tables_of_somebodys_is_not_taken_for_the_sites():
     theirs = site(code="none", release=None, settings="absent", made=False, tables=7)
-    (said,) = foreign_data(of(theirs, theirs, theirs), "/r")
+    (said,) = find_data_conflicts(of(theirs, theirs, theirs), "/r")
     assert "7 tables that pyinfra-webha did not make: set drupal_db to another name" in said
-    assert to_install(replace(theirs, code="complete", release="sha256:1")).action == "refuse"
-    assert foreign_data(of(*[replace(theirs, installing=True)] * 3), "/r") == []
-    assert foreign_data(of(*[replace(theirs, settings="foreign")] * 3), "/r") == []
+    assert decide_install(replace(theirs, code="complete", release="sha256:1")).action == "refuse"
+    assert find_data_conflicts(of(*[replace(theirs, installing=True)] * 3), "/r") == []
+    assert find_data_conflicts(of(*[replace(theirs, settings="foreign")] * 3), "/r") == []
 
 
 def test_a_volume_of_other_nodes_or_another_brick_is_said_before_anything_changes():
     volume = Volume("fs_ha", "Started", 3, tuple(f"{name}:/gluster" for name in NAMES))
     stores = of(replace(BRICK, volumes=(volume,)), replace(BRICK, volumes=None), BRICK)
     args = (stores, "fs_ha")
-    assert gluster.foreign_data(*args, "/gluster", "/r", NAMES[::-1]) == gluster.foreign_data(*args, "/gluster", "/r")
-    assert gluster.foreign_data(*args, "/gluster", "/r", (*NAMES, "nodoha4")) == gluster.foreign_data(
+    assert gluster.describe_foreign_data(*args, "/gluster", "/r", NAMES[::-1]) == gluster.describe_foreign_data(
+        *args, "/gluster", "/r"
+    )
+    assert gluster.describe_foreign_data(*args, "/gluster", "/r", (*NAMES, "nodoha4")) == gluster.describe_foreign_data(
         *args, "/gluster", "/r"
     )
     for brick, names in (("/data", NAMES), ("/gluster", NAMES[:2]), ("/gluster", (*NAMES[1:], "nodoha4"))):
-        (said,) = gluster.foreign_data(*args, brick, "/r", names)
+        (said,) = gluster.describe_foreign_data(*args, brick, "/r", names)
         assert said.startswith("volume fs_ha exists with other bricks (nodoha:/gluster, nodoha2:/gluster")
         assert all(f"{name}:{brick}" in said for name in names)

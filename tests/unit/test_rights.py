@@ -28,16 +28,16 @@ def units():
 
 def test_every_program_with_a_unit_has_rights():
     for name in set(PROGRAMS) - WITHOUT_A_UNIT:
-        assert rights.of(name).capabilities
+        assert rights.get_program_rights(name).capabilities
     with pytest.raises(KeyError):
-        rights.of("departure")
+        rights.get_program_rights("departure")
 
 
 @pytest.mark.parametrize("path", UNITS, ids=[one.name for one in UNITS])
 def test_a_unit_has_the_capabilities_and_sockets_of_its_program_alone(units, path):
     for text in units[str(path.relative_to(ROOT / "templates"))]:
         program = re.search(r"node\.pyz (\S+)", text)
-        wanted = rights.of(program[1]) if program else rights.RULES
+        wanted = rights.get_program_rights(program[1]) if program else rights.FIREWALL_RIGHTS
         assert f"\nCapabilityBoundingSet={' '.join(wanted.capabilities)}\n" in text
         assert f"\nRestrictAddressFamilies={' '.join(wanted.families)}\n" in text
         assert "\nNoNewPrivileges=yes\n" in text

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from webha.apache.state import Server, started_at
+from webha.apache.state import ApacheState, parse_start_time
 from webha.reset import decisions as reset
 from webha.secrets import credentials as secrets
 
@@ -21,19 +21,19 @@ Scoreboard: ____W_
 
 
 def test_the_time_of_loading_is_counted_back_from_now():
-    assert started_at(STATUS, 1_000_000) == 1_000_000 - 802
+    assert parse_start_time(STATUS, 1_000_000) == 1_000_000 - 802
 
 
 def test_a_change_to_winter_time_does_not_matter():
     text = STATUS.replace("20:00:49 UTC", "21:00:49 CEST").replace("20:14:11 UTC", "20:14:11 CET")
-    assert started_at(text, 5000) == 5000 - 802
+    assert parse_start_time(text, 5000) == 5000 - 802
 
 
 @pytest.mark.parametrize(
     "text", ["", "garbage", STATUS.replace("ServerUptimeSeconds", "Up"), STATUS.replace("802", "long")]
 )
 def test_a_status_page_without_its_times_tells_nothing(text):
-    assert started_at(text, 100) is None
+    assert parse_start_time(text, 100) is None
 
 
 @pytest.mark.parametrize(
@@ -48,19 +48,19 @@ def test_a_status_page_without_its_times_tells_nothing(text):
     ],
 )
 def test_apache_is_stale_when_a_file_is_newer_than_what_it_read(running, loaded_at, changed_at, stale):
-    server = Server(True, running, frozenset(), frozenset(), loaded_at, changed_at)
-    assert server.stale is stale
+    server = ApacheState(True, running, frozenset(), frozenset(), loaded_at, changed_at)
+    assert server.needs_reload is stale
 
 
 @pytest.mark.parametrize("confirm", [None, "", "yes", "HACLOUD", "hacloud2"])
 def test_nothing_is_reset_without_the_clusters_name(confirm):
-    plan = reset.plan(None, confirm, "hacloud")
+    plan = reset.plan_reset(None, confirm, "hacloud")
     assert plan.layers == ()
     assert "confirm=hacloud" in plan.refusal
 
 
 def test_everything_is_reset_from_the_top_down():
-    assert reset.plan(None, "hacloud", "hacloud") == reset.Plan(
+    assert reset.plan_reset(None, "hacloud", "hacloud") == reset.ResetPlan(
         ("cloud", "vip", "metrics", "backup", "drupal", "gluster", "cluster", "apache", "galera", "firewall", "hosts")
     )
 
@@ -75,12 +75,12 @@ def test_everything_is_reset_from_the_top_down():
     ],
 )
 def test_named_layers_are_reset_in_the_order_of_taking_down(layer, layers):
-    assert reset.plan(layer, "hacloud", "hacloud") == reset.Plan(layers)
+    assert reset.plan_reset(layer, "hacloud", "hacloud") == reset.ResetPlan(layers)
 
 
 @pytest.mark.parametrize("layer", ["mysql", "vip,mysql", "vip,mysql,galera"])
 def test_an_unknown_layer_is_named_and_nothing_is_reset(layer):
-    plan = reset.plan(layer, "hacloud", "hacloud")
+    plan = reset.plan_reset(layer, "hacloud", "hacloud")
     assert plan.layers == ()
     assert plan.refusal.startswith("no layer mysql:")
 
@@ -92,16 +92,16 @@ def directory(tmp_path, monkeypatch):
 
 
 def test_a_secret_is_made_once_and_kept(directory):
-    first = secrets.secret("drupal_token", directory)
+    first = secrets.get_or_create_secret("drupal_token", directory)
     assert len(first) >= 40
-    assert secrets.secret("drupal_token", directory) == first
-    assert secrets.secret("other_token", directory) != first
+    assert secrets.get_or_create_secret("drupal_token", directory) == first
+    assert secrets.get_or_create_secret("other_token", directory) != first
 
 
 def test_nobody_else_can_read_a_secret(directory):
     before = os.umask(0)
     try:
-        secrets.secret("drupal_token", directory)
+        secrets.get_or_create_secret("drupal_token", directory)
     finally:
         os.umask(before)
     assert stat.S_IMODE((directory / "drupal_token").stat().st_mode) == 0o600
@@ -110,22 +110,22 @@ def test_nobody_else_can_read_a_secret(directory):
 
 
 def test_the_environments_secret_wins_and_is_not_written_down(directory, monkeypatch):
-    kept = secrets.secret("drupal_token", directory)
+    kept = secrets.get_or_create_secret("drupal_token", directory)
     monkeypatch.setenv("WEBHA_DRUPAL_TOKEN", "from outside")
-    assert secrets.secret("drupal_token", directory) == "from outside"
+    assert secrets.get_or_create_secret("drupal_token", directory) == "from outside"
     monkeypatch.delenv("WEBHA_DRUPAL_TOKEN")
-    assert secrets.secret("drupal_token", directory) == kept
+    assert secrets.get_or_create_secret("drupal_token", directory) == kept
 
 
 def test_an_empty_variable_is_no_secret(directory, monkeypatch):
     monkeypatch.setenv("WEBHA_DRUPAL_TOKEN", "")
-    assert len(secrets.secret("drupal_token", directory)) >= 40
+    assert len(secrets.get_or_create_secret("drupal_token", directory)) >= 40
 
 
 def test_a_secret_put_there_by_hand_is_taken_without_its_newline(directory):
     directory.mkdir()
     (directory / "drupal_token").write_text("by hand\n")
-    assert secrets.secret("drupal_token", directory) == "by hand"
+    assert secrets.get_or_create_secret("drupal_token", directory) == "by hand"
 
 
 def test_a_maker_that_comes_second_takes_the_firsts_secret(directory, monkeypatch):
@@ -136,12 +136,12 @@ def test_a_maker_that_comes_second_takes_the_firsts_secret(directory, monkeypatc
         link(new, path)
 
     monkeypatch.setattr(os, "link", beaten)
-    assert secrets.secret("drupal_token", directory) == "the first one's"
+    assert secrets.get_or_create_secret("drupal_token", directory) == "the first one's"
     assert [one.name for one in directory.iterdir()] == ["drupal_token"]
 
 
 def test_concurrent_makers_agree(directory):
-    code = "import sys, pathlib; from webha.secrets.credentials import secret; sys.stdin.read(); print(secret('drupal_token', pathlib.Path(sys.argv[1])))"
+    code = "import sys, pathlib; from webha.secrets.credentials import get_or_create_secret as secret; sys.stdin.read(); print(secret('drupal_token', pathlib.Path(sys.argv[1])))"
     makers = [
         subprocess.Popen(
             [sys.executable, "-c", code, directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True

@@ -5,7 +5,7 @@ import re
 import pytest
 from jinja2 import UndefinedError
 
-from webha.cluster.corosync_conf import flatten
+from webha.cluster.corosync_conf import parse_dotted_keys
 from webha.ground.render import render
 from webha_node.site.apps import APPS
 
@@ -96,7 +96,7 @@ def test_corosync_conf_has_one_key_or_brace_a_line(rendered):
 
 
 def test_corosync_conf_lists_every_node(rendered):
-    values = flatten(one(rendered, "cluster/corosync.conf.j2"))
+    values = parse_dotted_keys(one(rendered, "cluster/corosync.conf.j2"))
     assert [values[f"nodelist.node.{i}.name"] for i in range(3)] == list(NAMES)
     assert [values[f"nodelist.node.{i}.nodeid"] for i in range(3)] == ["1", "2", "3"]
     assert values["totem.cluster_name"] == "hacloud"
@@ -106,7 +106,7 @@ def test_corosync_conf_lists_every_node(rendered):
 
 def test_a_token_coefficient_of_the_data_reaches_corosync_conf():
     text = prepare("tasks/cluster.py", corosync_token_coefficient=0).rendered[0][3]
-    assert flatten(text)["totem.token_coefficient"] == "0"
+    assert parse_dotted_keys(text)["totem.token_coefficient"] == "0"
 
 
 def test_the_closed_settings_answer_503_and_the_open_ones_do_not(rendered):
@@ -141,9 +141,9 @@ def test_every_request_goes_through_the_gate_and_stays_away_from_half_a_database
     [("plain", "'plain'"), ("it's", r"'it\'s'"), ("back\\slash", r"'back\\slash'"), ("\\'", r"'\\\''")],
 )
 def test_php_gets_back_what_was_quoted(value, quoted):
-    from webha.ground.render import _php_quoted  # noqa: PLC0415
+    from webha.ground.render import _quote_php_string  # noqa: PLC0415
 
-    assert _php_quoted(value) == quoted
+    assert _quote_php_string(value) == quoted
 
 
 @pytest.mark.parametrize(

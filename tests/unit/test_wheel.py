@@ -76,5 +76,10 @@ def test_the_sdist_has_the_tests_and_no_secret(source: Path) -> None:
 def test_the_wheel_makes_a_folder_whose_tasks_it_finds_in_itself(wheel: Path, tmp_path: Path) -> None:
     run("-m", "webha", "init", "own", folder=tmp_path, PYTHONPATH=str(wheel))
     assert len(files(tmp_path / "own/tasks")) == len(files(ROOT / "tasks"))
-    place = run("-c", "from webha.ground import shipped; print(shipped.TASKS)", folder=tmp_path, PYTHONPATH=str(wheel))
+    place = run(
+        "-c",
+        "from webha.ground import package_data as shipped; print(shipped.TASKS)",
+        folder=tmp_path,
+        PYTHONPATH=str(wheel),
+    )
     assert Path(place.strip()) == wheel / "webha/shipped/tasks"

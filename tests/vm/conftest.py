@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from lab import access, lifecycle, network
-from lab.layout import NODES, RUN
+from lab.layout import NODES, RUN_DIR
 from lab.variant import PACKAGED, PLAIN
 from tests.lab import patching, standin
 from tests.lab.nodes import ROOT, lab, on
@@ -23,7 +23,7 @@ patching.prevent()
 HOME = Path("/var/cache/webha-lab/vm")
 VENV, FOLDER, LOG = HOME / ".venv", HOME / "mycluster", HOME / "pyinfra.log"
 VM = NODES[0].name
-_OWNS_LAB = RUN / "vm-tests"  # exists while the folder's secrets are those of the running lab
+_OWNS_LAB = RUN_DIR / "vm-tests"  # exists while the folder's secrets are those of the running lab
 _RUN_TIMEOUT = 3 * 3600
 
 
@@ -34,8 +34,8 @@ class Cluster:
     archive: Path
 
     def start(self, *arguments: str) -> subprocess.Popen[bytes]:
-        command = network.inside(str(VENV / "bin/pyinfra"), "inventory.py", *arguments)
-        environment = {**access.environment(), "WEBHA_DRUPAL_ARCHIVE": str(self.archive)}
+        command = network.build_hub_command(str(VENV / "bin/pyinfra"), "inventory.py", *arguments)
+        environment = {**access.build_environment(), "WEBHA_DRUPAL_ARCHIVE": str(self.archive)}
         with LOG.open("w") as log:
             return subprocess.Popen(
                 command, cwd=FOLDER, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log
@@ -63,7 +63,7 @@ def cluster(request: pytest.FixtureRequest, _package: None) -> Cluster:
     suite, kind = request.param.split("-")
     is_bare = request.param == "trixie-cloud"
     variant = PLAIN if is_bare else PACKAGED
-    if (lifecycle.running(), NODES[0].vm_kind) != (suite, kind) or not _OWNS_LAB.exists():
+    if (lifecycle.get_running_suite(), NODES[0].vm_kind) != (suite, kind) or not _OWNS_LAB.exists():
         lab("down")
         lab("up", "--suite", suite, "--variant", variant, "--vm", f"{VM}={kind}", timeout=3600)
         if variant == PACKAGED:

@@ -66,12 +66,12 @@ def test_the_readmes_commands_work(cluster: Cluster) -> None:
 @pytest.fixture
 def site() -> Iterator[Site]:
     """A page that writes a row and a file for each request."""
-    visitor.arrive()
+    visitor.connect_guest()
     result = Site(rate=2)
     result.prepare()
     yield result
     result.clear()
-    visitor.leave()
+    visitor.remove_guest()
 
 
 def reboot_vm() -> None:

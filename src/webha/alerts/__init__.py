@@ -1,5 +1,5 @@
 """Deployment of the nodes' self-monitoring and alerting."""
 
-from webha.deploys import of_task
+from webha.deploys import create_task_deploy
 
-deploy = of_task("watch")
+deploy = create_task_deploy("watch")

@@ -2,13 +2,13 @@
 
 import json
 
-from webha.ground.manifest import HEADER
+from webha.ground.manifest import MANAGED_HEADER
 from webha.settings.schema import Settings
 
-OFF = "alert_mail and alert_url are None: nobody is told when a node fails. docs/monitoring.md has the two lines that change it."
+ALERTS_DISABLED_MESSAGE = "alert_mail and alert_url are None: nobody is told when a node fails. docs/monitoring.md has the two lines that change it."
 
 
-def file(settings: Settings) -> str:
+def render_channels_file(settings: Settings) -> str:
     """Return the text of the alert configuration file.
 
     Raises ValueError if ``alert_mail`` is set but ``site_mail_relay`` is not.
@@ -18,7 +18,7 @@ def file(settings: Settings) -> str:
     return (
         json.dumps(
             {
-                "": f"{HEADER} (tasks/watch.py). Root's alone: the addresses may hold secrets.",
+                "": f"{MANAGED_HEADER} (tasks/watch.py). Root's alone: the addresses may hold secrets.",
                 "cluster": settings.cluster_name,
                 "mail": settings.alert_mail,
                 "sender": settings.drupal_admin_mail,

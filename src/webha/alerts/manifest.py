@@ -1,24 +1,25 @@
 """The files and units that the monitoring step (tasks/watch.py) installs on every node."""
 
-from webha.ground.manifest import Part
-from webha_node import readiness
-from webha_node.alerts import channels, outbox
-from webha_node.page import live
-from webha_node.watch import failovers, state
+from webha.ground.manifest import Component
+from webha_node.monitor import state
+from webha_node.monitor.alerts import channels, outbox
+from webha_node.monitor.page import live
+from webha_node.monitor.watch import failovers
+from webha_node.system import readiness
 
 WATCH_UNIT = "webha-watch.service"
 
-WATCH = Part(
+WATCH_PART = Component(
     "watch",
     files=(
-        str(channels.FILE),
-        str(outbox.FILE),
-        str(failovers.FILE),
-        str(state.PATH),
-        str(state.PATH.parent),
-        str(readiness.NOTE),
-        str(live.FILE),
+        str(channels.CHANNELS_FILE),
+        str(outbox.OUTBOX_FILE),
+        str(failovers.HISTORY_PATH),
+        str(state.STATE_PATH),
+        str(state.STATE_PATH.parent),
+        str(readiness.REPORT_PATH),
+        str(live.STATUS_PAGE_PATH),
     ),
     units=(WATCH_UNIT,),
 )
-PARTS = (WATCH,)
+PARTS = (WATCH_PART,)

@@ -6,15 +6,15 @@ from collections.abc import Iterable
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.machine.operations import Commands
-from webha.run.across import Nodes, run_or_refuse
-from webha.run.ending import say_at_end
-from webha.run.looks import operation
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, run_or_refuse
+from webha.run.summary import add_final_note
 
-PATIENCE = 120  # allows for a mail server and a webhook that both hang
+SEND_TIMEOUT_SECONDS = 120  # allows for a mail server and a webhook that both hang
 
 
 @operation()
-def tested(nodes: Iterable[str]) -> Commands:
+def send_test_alert(nodes: Iterable[str]) -> Commands:
     """Send a test message from each node, by mail and to the webhook, and report the responses.
 
     Run this on one node only. It fails with the servers' responses if a message is not accepted.
@@ -25,14 +25,14 @@ def tested(nodes: Iterable[str]) -> Commands:
 
         send_test_alert(nodes=["web1", "web2", "web3"])
     """
-    names, all_nodes = tuple(nodes), Nodes(PATIENCE)
+    names, all_nodes = tuple(nodes), NodeRunner(SEND_TIMEOUT_SECONDS)
 
     def send_from_all_nodes() -> None:
         failures = []
-        for node, output in all_nodes.call_all(names, "alert", {}).items():
+        for node, output in all_nodes.call_program_on_all(names, "alert", {}).items():
             for channel, (delivered, response) in json.loads(output).items():
                 line = f"{node}, {'alert_mail' if channel == 'mail' else 'alert_url'}: {response}"
-                say_at_end(line) if delivered else failures.append(line)
+                add_final_note(line) if delivered else failures.append(line)
         if failures:
             raise PyinfraError("; ".join(failures))
 

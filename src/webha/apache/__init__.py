@@ -3,6 +3,6 @@
 The typed state and the decision logic in this package do not depend on pyinfra.
 """
 
-from webha.deploys import of_task
+from webha.deploys import create_task_deploy
 
-deploy = of_task("apache")
+deploy = create_task_deploy("apache")

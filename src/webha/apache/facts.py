@@ -5,18 +5,18 @@ from typing import ClassVar
 from webha.apache import state
 from webha.apache.handler import MOD_PHP, WebNode
 from webha.ground import probe
-from webha.ground.fact import ABSENT, ANY, Probe
-from webha_node.site.webroot import link
+from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha_node.site.webroot import get_document_root
 
-PID = "/run/apache2/apache2.pid"
-RUNNING = f"[ -e {PID} ] && [ -d /proc/$(cat {PID}) ]"
-SHOW_UNIT = f"systemctl show -p Type,ActiveState,SubState,UnitFileState {state.UNIT}"
-RELOADED = "/run/webha/apache.reloaded"  # contains the server's PID; its mtime is the last graceful reload
+APACHE_PID_FILE = "/run/apache2/apache2.pid"
+APACHE_RUNNING_CONDITION = f"[ -e {APACHE_PID_FILE} ] && [ -d /proc/$(cat {APACHE_PID_FILE}) ]"
+SHOW_APACHE_UNIT_COMMAND = f"systemctl show -p Type,ActiveState,SubState,UnitFileState {state.APACHE_UNIT}"
+RELOAD_MARKER = "/run/webha/apache.reloaded"  # contains the server's PID; its mtime is the last graceful reload
 
 SERVER_CONF = "webha-server"
 SWITCH_MARKER = "/var/lib/webha/php-switch"
 # PHP-FPM rewrites its PID file on each reload.
-_STALE_FPM = """for pid in /run/php/php*-fpm.pid; do
+_STALE_FPM_SCRIPT = """for pid in /run/php/php*-fpm.pid; do
   v=${pid#/run/php/php}; v=${v%-fpm.pid}
   [ -z "$(find "/etc/php/$v/fpm" "/etc/php/$v/mods-available" -newer "$pid" 2>/dev/null)" ] || echo "$v"
 done"""
@@ -35,13 +35,13 @@ class WebConfiguration(Probe[WebNode]):
 
     def command(self) -> str:
         conf = f"/etc/apache2/conf-available/{SERVER_CONF}.conf"
-        return probe.script(
+        return probe.build_script(
             {
                 "deployed": "[ -e /etc/apache2/sites-available/webha-health.conf ]",
                 "choices": f"[ ! -e {conf} ] || sed -nE 's/^# (php_handler|page_cache_seconds) = /\\1 /p' {conf}",
-                "apache runs": RUNNING,
+                "apache runs": APACHE_RUNNING_CONDITION,
                 "switching": f"[ -e {SWITCH_MARKER} ]",
-                "stale fpm": _STALE_FPM,
+                "stale fpm": _STALE_FPM_SCRIPT,
             }
         )
 
@@ -67,13 +67,13 @@ class Webroot(Probe[str]):
     """
 
     def command(self) -> str:
-        return probe.script({"link": f"[ ! -L {link()} ] || readlink {link()}"})
+        return probe.build_script({"link": f"[ ! -L {get_document_root()} ] || readlink {get_document_root()}"})
 
     def answer(self, answers: probe.Answers) -> str:
         return answers["link"].text.strip()
 
 
-class Apache(Probe[state.Server]):
+class Apache(Probe[state.ApacheState]):
     """Apache's state: its enabled modules and sites, and when it last loaded its configuration.
 
     Returns an :class:`ApacheState`.
@@ -86,30 +86,35 @@ class Apache(Probe[state.Server]):
         # ApacheState(installed=True, running=True, handed=True, mpm="mpm_event", ...)
     """
 
-    statuses: ClassVar = {"installed": ABSENT, "running": (1,), "status": ANY, "unit": ANY}
+    statuses: ClassVar = {
+        "installed": NOT_FOUND_STATUSES,
+        "running": (1,),
+        "status": ANY_EXIT_STATUS,
+        "unit": ANY_EXIT_STATUS,
+    }
 
     def command(self, health_port: int) -> str:
-        return probe.script(
+        return probe.build_script(
             {
                 "installed": "command -v apache2",
-                "running": RUNNING,
+                "running": APACHE_RUNNING_CONDITION,
                 "modules": "ls /etc/apache2/mods-enabled 2>/dev/null || true",
                 "sites": "ls /etc/apache2/sites-enabled 2>/dev/null || true",
                 "confs": "ls /etc/apache2/conf-enabled 2>/dev/null || true",
-                "unit": SHOW_UNIT,
-                "status": f"{probe.CURL} -s -f -m 5 'http://127.0.0.1:{health_port}/server-status?auto'",
-                "reloaded": f'[ "$(cat {RELOADED} 2>/dev/null)" != "$(cat {PID} 2>/dev/null)" ] || stat -c %Y {RELOADED} 2>/dev/null || true',
+                "unit": SHOW_APACHE_UNIT_COMMAND,
+                "status": f"{probe.CURL_WITHOUT_PROXY} -s -f -m 5 'http://127.0.0.1:{health_port}/server-status?auto'",
+                "reloaded": f'[ "$(cat {RELOAD_MARKER} 2>/dev/null)" != "$(cat {APACHE_PID_FILE} 2>/dev/null)" ] || stat -c %Y {RELOAD_MARKER} 2>/dev/null || true',
                 "changed": "find /etc/apache2 /etc/php ! -type d -printf '%T@\\n' 2>/dev/null | sort -n | tail -n 1",
                 "now": "date +%s",
             }
         )
 
-    def answer(self, answers: probe.Answers) -> state.Server:
+    def answer(self, answers: probe.Answers) -> state.ApacheState:
         running = answers["running"].ok
         now = float(answers["now"].text)
-        started = state.started_at(answers["status"].text, now) if running and answers["status"].ok else None
+        started = state.parse_start_time(answers["status"].text, now) if running and answers["status"].ok else None
         reloaded = float(answers["reloaded"].text or 0)
-        return state.Server(
+        return state.ApacheState(
             installed=answers["installed"].ok,
             running=running,
             modules=frozenset(
@@ -119,6 +124,6 @@ class Apache(Probe[state.Server]):
             loaded_at=None if started is None else max(started, reloaded),
             changed_at=float(answers["changed"].text or 0),
             confs=frozenset(line.removesuffix(".conf") for line in answers["confs"].lines),
-            handed=state.handed(answers["unit"].text) if answers["unit"].ok else None,
-            mpm=state.running_mpm(answers["status"].text) if running and answers["status"].ok else None,
+            handed=state.is_unit_managed_by_pacemaker(answers["unit"].text) if answers["unit"].ok else None,
+            mpm=state.parse_running_mpm(answers["status"].text) if running and answers["status"].ok else None,
         )

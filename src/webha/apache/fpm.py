@@ -8,14 +8,14 @@ from webha.apache.state import PHP_VERSIONS
 from webha.ground import shell
 from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands
-from webha.run.looks import operation, read_or_refuse
+from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site import state_folders
 from webha_node.site.fpm import SOCKET
-from webha_node.site.layout import RELEASES
+from webha_node.site.layout import RELEASES_DIR
 
 # A reload with an invalid configuration terminates the master process. A master without the site's socket was also
 # started without the drop-in, so it is restarted.
-_RELOAD = """
+_RELOAD_SCRIPT = """
 said=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$said" >&2; exit 1; }
 if [ -S "$3" ]; then systemctl reload-or-restart "$2"; else systemctl restart "$2"; fi
 """
@@ -36,8 +36,8 @@ def reload_fpm(debian: int) -> Commands:
         host.noop("PHP-FPM runs the configuration on disk")
         return
     unit, pid_file = get_fpm_unit(debian), f"/run/php/php{version}-fpm.pid"
-    yield shell.script(_RELOAD, version, unit, SOCKET)
-    yield shell.until(
+    yield shell.build_script(_RELOAD_SCRIPT, version, unit, SOCKET)
+    yield shell.build_wait_command(
         f'[ -e {pid_file} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer {pid_file})" ]',
         60,
         "PHP-FPM to read its configuration",
@@ -57,13 +57,13 @@ def stop_fpm(debian: int) -> Commands:
     """
     path = get_fpm_pools_path(debian)
     if read_or_refuse(Files, f"cannot read the state of {path}", paths=(path,))[path].exists:
-        yield shell.run("systemctl", "-q", "disable", "--now", get_fpm_unit(debian))
+        yield shell.build_command("systemctl", "-q", "disable", "--now", get_fpm_unit(debian))
     else:
         host.noop("PHP-FPM is not in use")
 
 
 @operation()
-def mark_switch(*, present: bool) -> Commands:
+def handler_switch_marker(*, present: bool) -> Commands:
     """Manage the marker file which records that this node is switching its PHP handler.
 
     The marker lets the next run finish an interrupted switch.
@@ -77,9 +77,9 @@ def mark_switch(*, present: bool) -> Commands:
     if read_or_refuse(WebConfiguration, "cannot read Apache's configuration").is_switching == present:
         host.noop("the switch is recorded" if present else "no switch is recorded")
     elif present:
-        yield shell.script('mkdir -p "${1%/*}"; touch "$1"; sync "$1"', SWITCH_MARKER)
+        yield shell.build_script('mkdir -p "${1%/*}"; touch "$1"; sync "$1"', SWITCH_MARKER)
     else:
-        yield shell.run("rm", "-f", SWITCH_MARKER)
+        yield shell.build_command("rm", "-f", SWITCH_MARKER)
 
 
 @operation()
@@ -94,12 +94,12 @@ def create_state_folders(root: str) -> Commands:
 
         create_state_folders(root="/var/www/html/drupal")
     """
-    site_paths = f"{root}/{RELEASES}", f"{root}/sites"
-    folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS, state_folders.TEMPORARY))
+    site_paths = f"{root}/{RELEASES_DIR}", f"{root}/sites"
+    folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS_DIR, state_folders.TEMPORARY_DIR))
     states = read_or_refuse(Directories, f"cannot read {root}", paths=(*folders, *site_paths))
     if not any(states[path] for path in site_paths):
         host.noop("the volume holds no site yet")
     elif missing := [path for path in folders if states[path] is None]:
-        yield shell.script('umask 022; install -d -m 700 -o www-data -g www-data "$@"', *missing)
+        yield shell.build_script('umask 022; install -d -m 700 -o www-data -g www-data "$@"', *missing)
     else:
         host.noop("the folders exist")

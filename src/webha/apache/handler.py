@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 from webha.settings.schema import Settings
 
 FPM, MOD_PHP = "fpm", "mod_php"
@@ -17,7 +17,7 @@ _MOD_PHP_MODULE = re.compile(r"mpm_prefork|mpm_itk|php[\d.]*")
 
 
 @dataclass(frozen=True)
-class WebNode(AsJson):
+class WebNode(JsonSerializable):
     """The PHP handler and page cache settings of one node, as configured on its disk."""
 
     handler: str | None = None  # None if Apache is not deployed yet

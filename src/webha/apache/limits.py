@@ -3,14 +3,14 @@
 import re
 from collections.abc import Mapping
 
-_UNITS = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
-_OF_PHP = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if php.ini sets nothing (main/main.c)
+_BYTES_PER_UNIT = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
+_PHP_DEFAULTS = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if php.ini sets nothing (main/main.c)
 
 
-def useless(settings: Mapping[str, str | float | None]) -> str:
+def upload_limit_warning(settings: Mapping[str, str | float | None]) -> str:
     """Return a warning if upload_max_filesize exceeds post_max_size, or else an empty string."""
-    upload, post = (str(settings.get(name, default)) for name, default in _OF_PHP.items())
-    upload_bytes, post_bytes = _bytes(upload), _bytes(post)
+    upload, post = (str(settings.get(name, default)) for name, default in _PHP_DEFAULTS.items())
+    upload_bytes, post_bytes = _parse_size_bytes(upload), _parse_size_bytes(post)
     if upload_bytes is None or not post_bytes or upload_bytes <= post_bytes:  # a post_max_size of 0 means no limit
         return ""
     return (
@@ -24,8 +24,8 @@ def choose_body_limit(settings: Mapping[str, str | float | None]) -> int:
 
     A result of 0 means no limit.
     """
-    post = _bytes(str(settings.get("post_max_size", _OF_PHP["post_max_size"])))
-    return 0 if post == 0 else max(_UNITS["g"], post or 0)
+    post = _parse_size_bytes(str(settings.get("post_max_size", _PHP_DEFAULTS["post_max_size"])))
+    return 0 if post == 0 else max(_BYTES_PER_UNIT["g"], post or 0)
 
 
 def choose_request_timeout(settings: Mapping[str, str | float | None]) -> int:
@@ -39,6 +39,6 @@ def choose_request_timeout(settings: Mapping[str, str | float | None]) -> int:
     return max(300, seconds + 60) if seconds else 86400
 
 
-def _bytes(text: str) -> int | None:
+def _parse_size_bytes(text: str) -> int | None:
     match = re.fullmatch(r"\s*(\d+)\s*([kmg]?)\s*", text.lower())
-    return int(match[1]) * _UNITS[match[2]] if match else None
+    return int(match[1]) * _BYTES_PER_UNIT[match[2]] if match else None

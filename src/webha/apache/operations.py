@@ -6,15 +6,15 @@ from collections.abc import Iterable, Mapping
 from pyinfra.context import host
 
 from webha.apache import state
-from webha.apache.facts import PID, RELOADED, RUNNING, Apache, Webroot
-from webha.apache.trial import APPLY, sites_and
+from webha.apache.facts import APACHE_PID_FILE, APACHE_RUNNING_CONDITION, RELOAD_MARKER, Apache, Webroot
+from webha.apache.validation import APPLY_SHELL_FUNCTION, build_sites_validator
 from webha.ground import shell
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.facts import Files
-from webha.machine.operations import RELOAD_FOR, Commands, File
-from webha.machine.trial import tried
-from webha.run.looks import operation, read_or_refuse
-from webha_node.site.webroot import link
+from webha.machine.operations import RELOAD_IF_STALE_SCRIPT, Commands, File
+from webha.machine.validation import build_validation_command
+from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.site.webroot import get_document_root
 
 
 @operation()
@@ -29,11 +29,11 @@ def webroot(docroot: str) -> Commands:
 
         webroot(docroot="/var/www/html/drupal")
     """
-    target = read_or_refuse(Webroot, f"cannot read {link()}")
+    target = read_or_refuse(Webroot, f"cannot read {get_document_root()}")
     if target:
         host.noop(f"it leads to {target}")
     else:
-        yield shell.script('umask 022; mkdir -p "${1%/*}"; ln -sn "$2" "$1"', str(link()), docroot)
+        yield shell.build_script('umask 022; mkdir -p "${1%/*}"; ln -sn "$2" "$1"', str(get_document_root()), docroot)
 
 
 @operation()
@@ -71,16 +71,18 @@ def sites(
     texts += [("site", "sites", *item) for item in contents.items()]
     files = [File(f"/etc/apache2/{folder}-available/{name}.conf", text) for _, folder, name, text in texts]
     states = host.get_fact(Files, paths=tuple(file.path for file in files))
-    desired = set(all_of(modules))
+    desired = set(to_tuple(modules))
     conflicting = state.find_conflicting_modules(desired)
     if server is None or states is None:
-        yield shell.refusal("cannot read Apache's configuration")
+        yield shell.build_refusal("cannot read Apache's configuration")
     elif not server.installed:
-        yield shell.refusal("Apache is not installed")
+        yield shell.build_refusal("Apache is not installed")
     elif foreign := [path for path, file_state in states.items() if file_state.exists and not file_state.ours]:
-        yield shell.refusal(f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first")
+        yield shell.build_refusal(
+            f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
+        )
     elif (
-        any(file.differs(states[file.path]) for file in files)
+        any(file.needs_update(states[file.path]) for file in files)
         or not desired <= server.modules
         or conflicting & server.modules
         or not set(contents) <= server.sites
@@ -91,19 +93,21 @@ def sites(
             f"{kind} {folder} {name} {b64encode(text.encode()).decode()}\n" for kind, folder, name, text in texts
         )
         to_enable, to_disable = " ".join(sorted(desired)), " ".join(sorted(conflicting))
-        yield tried(sites_and(to_enable, to_disable, health_port), lines.encode())
+        yield build_validation_command(build_sites_validator(to_enable, to_disable, health_port), lines.encode())
         if not check_only:
-            yield shell.script(f'{APPLY}\napply /etc/apache2 "$1" "$2"', to_enable, to_disable, stdin=lines)
+            yield shell.build_script(
+                f'{APPLY_SHELL_FUNCTION}\napply /etc/apache2 "$1" "$2"', to_enable, to_disable, stdin=lines
+            )
     else:
         host.noop("virtual hosts and modules are as set")
 
 
-_END = f"pid=$(cat {PID}); kill -TERM $pid; for i in $(seq 150); do [ -d /proc/$pid ] || break; sleep 0.2; done"
-_BACK = f"! systemctl -q is-active pacemaker || {{ {RUNNING}; }}"
+_TERMINATE_SCRIPT = f"pid=$(cat {APACHE_PID_FILE}); kill -TERM $pid; for i in $(seq 150); do [ -d /proc/$pid ] || break; sleep 0.2; done"
+_RESTARTED_CONDITION = f"! systemctl -q is-active pacemaker || {{ {APACHE_RUNNING_CONDITION}; }}"
 
 
 @operation()
-def configuration_in_force(health_port: int) -> Commands:
+def reload_apache(health_port: int) -> Commands:
     """Reload Apache gracefully if its own or PHP's configuration has changed since it was loaded.
 
     A graceful reload loses no requests. A server that runs with a different MPM than the configured one is terminated
@@ -122,34 +126,36 @@ def configuration_in_force(health_port: int) -> Commands:
     server = read_or_refuse(Apache, "cannot read the state of Apache", health_port=health_port)
     if not server.running:
         host.noop("Apache is not running; it reads its configuration when Pacemaker starts it")
-    elif server.of_another_kind:
-        yield shell.script(f"apache2ctl -t 2>/dev/null || apache2ctl -t; {_END}")
-        yield shell.until(_BACK, 90, "Pacemaker to start Apache again", "crm_mon -1rf | tail -n 20")
-    elif not server.stale:
+    elif server.has_mpm_mismatch:
+        yield shell.build_script(f"apache2ctl -t 2>/dev/null || apache2ctl -t; {_TERMINATE_SCRIPT}")
+        yield shell.build_wait_command(
+            _RESTARTED_CONDITION, 90, "Pacemaker to start Apache again", "crm_mon -1rf | tail -n 20"
+        )
+    elif not server.needs_reload:
         host.noop("Apache runs the configuration on disk")
     else:
         # Timestamps are in whole seconds, so the sleep makes the reload's later than the files'. A server that systemd
         # started may have exited in the meantime: it loses its private /tmp when the unit is handed over to Pacemaker,
         # and PHP's opcache creates a file there on each reload.
-        yield shell.script(
-            f"apache2ctl -t 2>/dev/null || apache2ctl -t; sleep 1.1; {{ {RUNNING}; }} || exit 0; "
-            f"kill -USR1 $(cat {PID}); mkdir -p $(dirname {RELOADED}); cp {PID} {RELOADED}"
+        yield shell.build_script(
+            f"apache2ctl -t 2>/dev/null || apache2ctl -t; sleep 1.1; {{ {APACHE_RUNNING_CONDITION}; }} || exit 0; "
+            f"kill -USR1 $(cat {APACHE_PID_FILE}); mkdir -p $(dirname {RELOAD_MARKER}); cp {APACHE_PID_FILE} {RELOAD_MARKER}"
         )
 
 
 # A unit in the running state is a server that systemd started before the handover. Stopping the unit leaves that server
 # running (KillMode=none).
-_HAND_OVER = f"""
-{RELOAD_FOR}
-[ "$(systemctl show -p SubState --value {state.UNIT})" != running ] || systemctl stop {state.UNIT}
-[ "$(systemctl is-enabled {state.UNIT})" = enabled ] || systemctl -q enable {state.UNIT}
-systemctl reset-failed {state.UNIT} 2>/dev/null || :
-systemctl start {state.UNIT} || {{ journalctl -q -n 15 --no-pager -o cat -u {state.UNIT} >&2; exit 1; }}
+_HAND_OVER_SCRIPT = f"""
+{RELOAD_IF_STALE_SCRIPT}
+[ "$(systemctl show -p SubState --value {state.APACHE_UNIT})" != running ] || systemctl stop {state.APACHE_UNIT}
+[ "$(systemctl is-enabled {state.APACHE_UNIT})" = enabled ] || systemctl -q enable {state.APACHE_UNIT}
+systemctl reset-failed {state.APACHE_UNIT} 2>/dev/null || :
+systemctl start {state.APACHE_UNIT} || {{ journalctl -q -n 15 --no-pager -o cat -u {state.APACHE_UNIT} >&2; exit 1; }}
 """
 
 
 @operation()
-def handed_over(health_port: int) -> Commands:
+def hand_over_to_pacemaker(health_port: int) -> Commands:
     """Hand control of Apache over from systemd to Pacemaker.
 
     Afterwards the systemd unit no longer starts, restarts or stops the server, and reloading the unit is graceful. A
@@ -163,15 +169,15 @@ def handed_over(health_port: int) -> Commands:
     """
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or server.handed is None:
-        yield shell.refusal(f"cannot read the state of {state.UNIT} from systemd")
+        yield shell.build_refusal(f"cannot read the state of {state.APACHE_UNIT} from systemd")
     elif server.handed:
-        host.noop(f"{state.UNIT} is managed by Pacemaker")
+        host.noop(f"{state.APACHE_UNIT} is managed by Pacemaker")
     else:
-        yield shell.script(_HAND_OVER, state.UNIT)
+        yield shell.build_script(_HAND_OVER_SCRIPT, state.APACHE_UNIT)
 
 
 @operation()
-def ready_for_the_cluster(health_port: int) -> Commands:
+def assert_ready_for_pacemaker(health_port: int) -> Commands:
     """Assert that Apache and its health check site are installed, so that Pacemaker can start it.
 
     This operation never changes anything.
@@ -184,7 +190,7 @@ def ready_for_the_cluster(health_port: int) -> Commands:
     """
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or not server.installed or "webha-health" not in server.sites:
-        yield shell.refusal(
+        yield shell.build_refusal(
             "Apache or its sites are not installed, so Pacemaker cannot start it: run tasks/apache.py first"
         )
     else:

@@ -9,18 +9,18 @@ import re
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-_OPENING = re.compile(r"\s*<(\w+)\s*(.*?)\s*>\s*$", re.DOTALL)
+_SECTION_START = re.compile(r"\s*<(\w+)\s*(.*?)\s*>\s*$", re.DOTALL)
 _LOGICAL_LINE = re.compile(r"(?:.*\\\n)*.*\n?")
 _PATH_SECTIONS = ("location", "locationmatch", "directory", "directorymatch", "files", "filesmatch")
-_SCOPES = (*_PATH_SECTIONS, "if", "elseif", "else")
+_SCOPE_SECTIONS = (*_PATH_SECTIONS, "if", "elseif", "else")
 # No real rule names these files, so a section that matches one of them is a general rule.
 _SAMPLE_FILES = ("webha-sample/webha-sample.php", "webha-sample/webha-sample.txt")
 
-_GENERAL = "    AuthMerging And\n"
+_GENERAL_RULE_DIRECTIVE = "    AuthMerging And\n"
 # Apache merges all matching Location sections before it applies them. A later "And" therefore also restores the rule
 # that denies other PHP files, even if an earlier section replaced it. This variable disables that rule
 # (protected-*.part).
-_SPECIFIC = "    SetEnvIfExpr true WEBHA_OWNER_RULE\n"
+_SPECIFIC_RULE_DIRECTIVE = "    SetEnvIfExpr true WEBHA_OWNER_RULE\n"
 
 
 @dataclass
@@ -46,13 +46,13 @@ def add_auth_merging(rules: str, webroot: str, uploads: str) -> str:
     stack = [_Section("", -1, [f"{folder}/{name}" for folder in ("", f"/{uploads}") for name in _SAMPLE_FILES])]
     for number, line in enumerate(lines):
         directive = next(iter(line.lower().split()), "")
-        if (opening := _OPENING.match(line)) and (kind := opening[1].lower()) in _SCOPES:
-            samples = [url for url in stack[-1].samples if _matches_url(kind, opening[2], url, webroot)]
+        if (opening := _SECTION_START.match(line)) and (kind := opening[1].lower()) in _SCOPE_SECTIONS:
+            samples = [url for url in stack[-1].samples if _can_match_url(kind, opening[2], url, webroot)]
             stack.append(_Section(kind, number, samples))
         elif directive == f"</{stack[-1].kind}>" and len(stack) > 1:
             section = stack.pop()
             if section.has_require and not section.has_merging:
-                lines[section.line_number] += _get_addition(section)
+                lines[section.line_number] += _choose_extra_directive(section)
         elif directive == "require":
             stack[-1].has_require = True
         elif directive == "authmerging":
@@ -60,14 +60,14 @@ def add_auth_merging(rules: str, webroot: str, uploads: str) -> str:
     return "".join(lines)
 
 
-def _get_addition(section: _Section) -> str:
+def _choose_extra_directive(section: _Section) -> str:
     if section.samples:
-        return _GENERAL
+        return _GENERAL_RULE_DIRECTIVE
     # Directory and Files sections are merged before the built-in rule, which replaces theirs. They must not disable it.
-    return "" if section.kind.startswith(("directory", "files")) else _SPECIFIC
+    return "" if section.kind.startswith(("directory", "files")) else _SPECIFIC_RULE_DIRECTIVE
 
 
-def _matches_url(kind: str, argument: str, url: str, webroot: str) -> bool:
+def _can_match_url(kind: str, argument: str, url: str, webroot: str) -> bool:
     """Return True if a section can apply to the URL.
 
     Conditions and patterns that Python cannot evaluate count as a match.

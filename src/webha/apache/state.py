@@ -6,22 +6,22 @@ from dataclasses import dataclass
 from pathlib import Path
 from shlex import quote
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 
 PHP_VERSIONS: Mapping[int, str] = {12: "8.2", 13: "8.4"}  # by Debian release
 
-UNIT = "apache2.service"
-PROCESSES, THREADS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM
+APACHE_UNIT = "apache2.service"
+PREFORK_MPM, THREADED_MPMS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM
 _FPM_MODULES = ("mpm_event", "proxy", "proxy_fcgi", "http2")
 _CACHE_MODULES = ("cache", "cache_socache", "socache_shmcb", "buffer", "filter", "env")
 
 _ACCESS_MODULES = ("alias", "setenvif")  # enabled by default in Debian
 
-AGENT = "/usr/lib/ocf/resource.d/webha/apache"  # this project's resource agent, ocf:webha:apache
+RESOURCE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/apache"  # this project's resource agent, ocf:webha:apache
 
 
 @dataclass(frozen=True)
-class Server(AsJson):
+class ApacheState(JsonSerializable):
     """The state of Apache on one node. Times are Unix timestamps."""
 
     installed: bool
@@ -35,7 +35,7 @@ class Server(AsJson):
     mpm: str | None = None  # MPM module of the running server; None if not reported
 
     @property
-    def of_another_kind(self) -> bool:
+    def has_mpm_mismatch(self) -> bool:
         """True if the running server uses a different MPM than the one configured on disk.
 
         A reload would terminate the server ("cannot be changed during restart").
@@ -43,31 +43,40 @@ class Server(AsJson):
         return self.running and self.mpm is not None and self.mpm not in self.modules
 
     @property
-    def stale(self) -> bool:
+    def needs_reload(self) -> bool:
         """True if a configuration file has changed since the running server loaded its configuration."""
         return self.running and (self.loaded_at is None or self.changed_at > self.loaded_at)
 
 
 # The properties of a unit that leaves control to Pacemaker, see templates/apache/apache2.service.conf.j2.
-_HANDED = {"Type": "oneshot", "ActiveState": "active", "SubState": "exited", "UnitFileState": "enabled"}
+_PACEMAKER_UNIT_PROPERTIES = {
+    "Type": "oneshot",
+    "ActiveState": "active",
+    "SubState": "exited",
+    "UnitFileState": "enabled",
+}
 
 
-def handed(output: str) -> bool | None:
+def is_unit_managed_by_pacemaker(output: str) -> bool | None:
     """Return True if ``systemctl show`` output describes a unit that leaves control to Pacemaker.
 
     Returns None if the output lacks the required properties.
     """
     properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
-    return None if not properties.keys() >= _HANDED.keys() else {key: properties[key] for key in _HANDED} == _HANDED
+    return (
+        None
+        if not properties.keys() >= _PACEMAKER_UNIT_PROPERTIES.keys()
+        else {key: properties[key] for key in _PACEMAKER_UNIT_PROPERTIES} == _PACEMAKER_UNIT_PROPERTIES
+    )
 
 
-def running_mpm(status: str) -> str | None:
+def parse_running_mpm(status: str) -> str | None:
     """Return the running server's MPM module, such as ``mpm_event``, from ``server-status?auto``."""
     match = re.search(r"^ServerMPM: (\w+)$", status, re.MULTILINE)
     return f"mpm_{match[1].lower()}" if match else None
 
 
-def modules(
+def list_required_modules(
     requested: Iterable[str],
     debian: int,
     *,
@@ -77,21 +86,21 @@ def modules(
     proxied: bool = False,
 ) -> tuple[str, ...]:
     """Return the ``requested`` modules plus those that the access rules, PHP and enabled features need."""
-    php = _FPM_MODULES if fpm else (PROCESSES, f"php{PHP_VERSIONS[debian]}")
+    php = _FPM_MODULES if fpm else (PREFORK_MPM, f"php{PHP_VERSIONS[debian]}")
     features = ("ssl",) * encrypted + _CACHE_MODULES * cached + ("remoteip",) * proxied
     return tuple(dict.fromkeys((*requested, *_ACCESS_MODULES, *php, *features)))
 
 
 def find_conflicting_modules(desired: Collection[str]) -> frozenset[str]:
     """Return the modules that cannot be enabled beside the ``desired`` MPM."""
-    if PROCESSES in desired:
-        return THREADS.difference(desired)
+    if PREFORK_MPM in desired:
+        return THREADED_MPMS.difference(desired)
     if "mpm_event" in desired:
-        return frozenset({PROCESSES, "mpm_worker", *(f"php{version}" for version in PHP_VERSIONS.values())})
+        return frozenset({PREFORK_MPM, "mpm_worker", *(f"php{version}" for version in PHP_VERSIONS.values())})
     return frozenset()
 
 
-def started_at(status: str, now: float) -> float | None:
+def parse_start_time(status: str, now: float) -> float | None:
     """Return the start time of the running Apache, from ``server-status?auto``.
 
     A graceful reload does not reset the uptime (observed on 2.4). RestartTime is not used, because it is in local time,
@@ -101,7 +110,7 @@ def started_at(status: str, now: float) -> float | None:
     return now - int(match[1]) if match else None
 
 
-def own_rules(path: str | None) -> str:
+def read_owner_rules(path: str | None) -> str:
     """Read the owner's rules for the site's virtual hosts from a file on the control machine.
 
     Returns an empty string if ``path`` is None. Raises ValueError if the file cannot be read.
@@ -114,7 +123,7 @@ def own_rules(path: str | None) -> str:
         raise ValueError(f"{path} (apache_rules): cannot be read on this machine ({error})") from error
 
 
-def mail(relay: str | None, sender: str) -> dict[str, str]:
+def build_sendmail_setting(relay: str | None, sender: str) -> dict[str, str]:
     """Return the PHP setting that sends mail through ``relay`` with msmtp(1).
 
     ``relay`` is a host with an optional port. Port 587 uses TLS. Without a relay the result is empty; PHP then finds no

@@ -2,7 +2,7 @@
 
 from webha.apache.facts import WebConfiguration
 from webha.apache.handler import WebTier, choose_web_tier
-from webha.apache.state import own_rules
+from webha.apache.state import read_owner_rules
 from webha.run import context, survey
 from webha.settings.schema import Settings
 
@@ -12,5 +12,5 @@ def read_web_tier(data: Settings) -> WebTier:
 
     Stops the run before any change if the settings conflict.
     """
-    rules = context.or_stop(own_rules, data.apache_rules)
-    return context.or_stop(choose_web_tier, survey.of_all(WebConfiguration()), data, rules)
+    rules = context.call_or_abort(read_owner_rules, data.apache_rules)
+    return context.call_or_abort(choose_web_tier, survey.query_all_nodes(WebConfiguration()), data, rules)

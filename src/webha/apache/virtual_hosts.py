@@ -6,15 +6,15 @@ from webha.apache import limits, manifest
 from webha.apache.facts import SERVER_CONF
 from webha.apache.handler import WebTier
 from webha.apache.owner_rules import add_auth_merging
-from webha.firewall.state import networks
+from webha.firewall.state import parse_networks
 from webha.ground import render
-from webha.ground.inventory import Node, addressed_as, network_of
+from webha.ground.inventory import Node, get_cluster_subnet, list_site_hostnames
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
 from webha.settings.schema import Settings
-from webha_node.page import live
+from webha_node.monitor.page import live
 from webha_node.site import fpm
 from webha_node.site.apps import APPS
-from webha_node.site.webroot import link
+from webha_node.site.webroot import get_document_root
 
 
 def render_sites(
@@ -30,35 +30,35 @@ def render_sites(
     site = render.render(
         "apache/webha.conf.j2",
         server_name=data.server_name,
-        aliases=addressed_as(nodes, data.vip, data.floating_ip, data.server_name),
-        webroot=link(),
+        aliases=list_site_hostnames(nodes, data.vip, data.floating_ip, data.server_name),
+        webroot=get_document_root(),
         volume=data.drupal_root,
         shared=app.shared,
         app=data.app,
         title=app.title,
         site=data.cluster_name,
-        network=network_of(nodes, data.vip_netmask),
-        certificate=manifest.CERTIFICATE if data.https != "off" else None,
+        network=get_cluster_subnet(nodes, data.vip_netmask),
+        certificate=manifest.SITE_CERTIFICATE_PATH if data.https != "off" else None,
         redirected=redirected,
-        trusted_proxies=list(map(str, networks(data.trusted_proxies))),
-        rules=add_auth_merging(rules, str(link()), app.uploads_url),
+        trusted_proxies=list(map(str, parse_networks(data.trusted_proxies))),
+        rules=add_auth_merging(rules, str(get_document_root()), app.uploads_url),
         has_own_index="directoryindex" in rules.lower(),
         hsts=hsts,
-        status_page=live.FILE if data.status_page else None,
-        status_users=manifest.STATUS_USERS,
+        status_page=live.STATUS_PAGE_PATH if data.status_page else None,
+        status_users=manifest.STATUS_HTPASSWD_PATH,
         body_limit=limits.choose_body_limit(data.php_settings),
         request_timeout=limits.choose_request_timeout(data.php_settings),
         is_fpm=tier.is_fpm,
         connections=CONNECTIONS_PER_PROCESS,
         socket=fpm.SOCKET,
-        prepend=manifest.PREPEND,
-        runtime=manifest.RUNTIME,
+        prepend=manifest.PREPEND_SCRIPT_PATH,
+        runtime=manifest.PHP_RUNTIME_DIR,
         cache_seconds=tier.cache_seconds,
     )
     health = render.render(
         "apache/webha-health.conf.j2",
         health_port=data.health_port,
-        health_root=manifest.HEALTH,
+        health_root=manifest.HEALTH_DIR,
         socket=fpm.HEALTH_SOCKET if tier.is_fpm else None,
     )
     return {"webha": site, "webha-health": health}
@@ -77,9 +77,9 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
     )
     protection = render.render(
         "apache/webha-protection.conf.j2",
-        docroots=(link(), data.drupal_root),
+        docroots=(get_document_root(), data.drupal_root),
         app=data.app,
-        folders=APPS[data.app].folders,
+        folders=APPS[data.app].top_level_dirs,
         installed=data.drupal_install or data.site_source is not None,  # an imported site needs no installer either
     )
-    return {SERVER_CONF: server, manifest.PROTECTION: protection}
+    return {SERVER_CONF: server, manifest.PROTECTION_CONF: protection}

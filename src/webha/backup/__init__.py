@@ -3,6 +3,6 @@
 The state and decisions modules do not depend on pyinfra.
 """
 
-from webha.deploys import of_task
+from webha.deploys import create_task_deploy
 
-deploy = of_task("backups")
+deploy = create_task_deploy("backups")

@@ -5,24 +5,27 @@ from datetime import UTC, datetime
 from typing import Any
 
 from webha.backup.manifest import LOGS_SERVICE
-from webha.backup.state import Points
+from webha.backup.state import BackupState
 from webha.ground.verdict import Verdict, refuse
-from webha.site.state import Site
-from webha_node.backup.repository import TORN
-from webha_node.backup.restoring import BEFORE
-from webha_node.backup.watch import AHEAD
+from webha.site.state import SiteState
+from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS
+from webha_node.backup.repository import INCONSISTENT_TAG
+from webha_node.backup.restore import BEFORE_RESTORE_TAG
 
-FULL = 90
-FINE = ("repository", "remote")
-DRILL_AGE = 8 * 86400.0  # the drill is weekly; allow one extra day
-NOTED = {BEFORE: "saved before a restore", TORN: "database and files from different moments"}
-_HOUR, _MINUTE = 3600.0, 60.0
-LATE = 4  # binary log backups that may be missed before it is reported
+DISK_FULL_PERCENT = 90
+USABLE_TARGET_STATES = ("repository", "remote")
+MAX_DRILL_AGE_SECONDS = 8 * 86400.0  # the drill is weekly; allow one extra day
+TAG_DESCRIPTIONS = {
+    BEFORE_RESTORE_TAG: "saved before a restore",
+    INCONSISTENT_TAG: "database and files from different moments",
+}
+_HOUR_SECONDS, _MINUTE_SECONDS = 3600.0, 60.0
+MAX_MISSED_BINLOG_BACKUPS = 4  # binary log backups that may be missed before it is reported
 
 
-def to_begin(states: Mapping[str, Points | None], target: str, site: Site | None) -> Verdict:
+def decide_repository_init(states: Mapping[str, BackupState | None], target: str, site: SiteState | None) -> Verdict:
     """Decide whether to create a repository in ``target``; if so, the verdict's action is ``begin``."""
-    objection = next(_against(states, target), None)
+    objection = next(_find_repository_init_problems(states, target), None)
     if objection is not None:
         return refuse(objection)
     if all(state is not None and state.target == "repository" for state in states.values()):
@@ -36,11 +39,11 @@ def to_begin(states: Mapping[str, Points | None], target: str, site: Site | None
     return Verdict("begin", f"no restore point in {target} is known yet")
 
 
-def _against(states: Mapping[str, Points | None], target: str) -> Iterator[str]:
+def _find_repository_init_problems(states: Mapping[str, BackupState | None], target: str) -> Iterator[str]:
     """Yield the reasons why a repository cannot be created or used in ``target``."""
     known = {name: state for name, state in states.items() if state is not None}
     target_states = {name: state.target for name, state in known.items()}
-    lacking = [name for name, target_state in target_states.items() if target_state not in FINE]
+    lacking = [name for name, target_state in target_states.items() if target_state not in USABLE_TARGET_STATES]
     if unknown := [name for name in states if name not in known]:
         yield f"cannot read {target} on {', '.join(unknown)}"
     if absent := [name for name, target_state in target_states.items() if target_state == "absent"]:
@@ -59,14 +62,16 @@ def _against(states: Mapping[str, Points | None], target: str) -> Iterator[str]:
         yield f"{', '.join(read_only)}: cannot write to {target}"
 
 
-def to_restore(site: Site | None, confirmed: bool, cluster: str, target: str, state: Points | None) -> Verdict:
+def decide_restore(
+    site: SiteState | None, confirmed: bool, cluster: str, target: str, state: BackupState | None
+) -> Verdict:
     """Decide whether a restore may proceed.
 
     The verdict's action is ``restore`` if there is no site, and ``replace`` if replacing the site was confirmed.
     """
     if site is None or state is None:
         return refuse("cannot read the volume, the database or the repository: run tasks/status.py")
-    if state.target not in FINE:
+    if state.target not in USABLE_TARGET_STATES:
         return refuse(f"{target} has no repository: is the disk or share mounted?")
     if site.mounted and site.code == "none" and site.tables == 0:
         return Verdict("restore", "there is no site")
@@ -82,97 +87,115 @@ def to_restore(site: Site | None, confirmed: bool, cluster: str, target: str, st
     return Verdict("replace", "asked for")
 
 
-def problems(states: Mapping[str, Points | None], target: str, now: float, max_age_hours: float, binlog_interval_minutes: int = 0) -> list[str]:
+def find_backup_problems(
+    states: Mapping[str, BackupState | None],
+    target: str,
+    now: float,
+    max_age_hours: float,
+    binlog_interval_minutes: int = 0,
+) -> list[str]:
     """Return one message for each backup problem, with advice on how to fix it.
 
     ``max_age_hours`` is the allowed age of the latest restore point. ``binlog_interval_minutes`` is the interval
     between binary log backups, or 0 if they are off.
     """
     messages = [
-        f"{name}: unknown, the volume or {target} did not answer in time" for name, state in states.items() if state is None
+        f"{name}: unknown, the volume or {target} did not answer in time"
+        for name, state in states.items()
+        if state is None
     ]
     known = {name: state for name, state in states.items() if state is not None}
-    messages += [f"{name}: {line}" for name, state in known.items() for line in _target(state, target)]
+    messages += [f"{name}: {line}" for name, state in known.items() for line in _find_target_problems(state, target)]
     if first_state := next(iter(known.values()), None):
-        messages += [*_last(first_state, now, max_age_hours), *_drill(first_state, now), *_logs(first_state, states, now, binlog_interval_minutes)]
+        messages += [
+            *_find_last_backup_problems(first_state, now, max_age_hours),
+            *_find_drill_problems(first_state, now),
+            *_find_binlog_problems(first_state, states, now, binlog_interval_minutes),
+        ]
     return messages
 
 
-def _target(state: Points, target: str) -> Iterator[str]:
-    if state.target not in FINE:
+def _find_target_problems(state: BackupState, target: str) -> Iterator[str]:
+    if state.target not in USABLE_TARGET_STATES:
         yield f"{target} has no repository: is the disk or the share mounted? A new one: tasks/backup.py"
     elif not state.writable:
         yield f"{target} cannot be written"
-    if state.full is not None and state.full >= FULL:
+    if state.full is not None and state.full >= DISK_FULL_PERCENT:
         yield f"{target} is {state.full} % full: make room, or keep fewer points (backup_keep)"
     if not state.installed:
         yield "no timer makes restore points: run deploy.py"
 
 
-def _last(state: Points, now: float, max_age_hours: float) -> Iterator[str]:
+def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: float) -> Iterator[str]:
     if state.failed is not None:
         yield f"{state.failed.node}: the last backup failed: {state.failed.why}"
     if state.last is None:
         yield "no restore point was made yet: run tasks/backup.py"
         return
-    if now - state.last.when > max_age_hours * _HOUR:
+    if now - state.last.when > max_age_hours * _HOUR_SECONDS:
         yield (
-            f"the last restore point is {age(now - state.last.when)} old (backup_max_age is {max_age_hours:g} hours): run tasks/backup.py"
+            f"the last restore point is {format_age(now - state.last.when)} old (backup_max_age is {max_age_hours:g} hours): run tasks/backup.py"
         )
-    if state.last.when > now + AHEAD:
-        yield f"{state.last.node}: the last restore point is dated {age(state.last.when - now)} in the future: is that node's clock right?"
+    if state.last.when > now + MAX_CLOCK_SKEW_SECONDS:
+        yield f"{state.last.node}: the last restore point is dated {format_age(state.last.when - now)} in the future: is that node's clock right?"
     if state.last.why:
         yield f"the last restore point's database and files are from different moments: {state.last.why}"
 
 
-def _drill(state: Points, now: float) -> Iterator[str]:
+def _find_drill_problems(state: BackupState, now: float) -> Iterator[str]:
     if state.drill is None:
         yield from () if state.last is None else ("no restore point was ever tested: run tasks/drill.py",)
     elif state.drill.why:
         yield f"{state.drill.node}: the last drill failed: {state.drill.why}"
-    elif state.drill.at > now + AHEAD:
-        yield f"{state.drill.node}: the last drill is dated {age(state.drill.at - now)} in the future: is that node's clock right? Run tasks/drill.py"
-    elif now - state.drill.at > DRILL_AGE:
-        yield f"the last drill was {age(now - state.drill.at)} ago: run tasks/drill.py"
+    elif state.drill.at > now + MAX_CLOCK_SKEW_SECONDS:
+        yield f"{state.drill.node}: the last drill is dated {format_age(state.drill.at - now)} in the future: is that node's clock right? Run tasks/drill.py"
+    elif now - state.drill.at > MAX_DRILL_AGE_SECONDS:
+        yield f"the last drill was {format_age(now - state.drill.at)} ago: run tasks/drill.py"
 
 
-def _logs(state: Points, names: Iterable[str], now: float, binlog_interval_minutes: int) -> Iterator[str]:
+def _find_binlog_problems(
+    state: BackupState, names: Iterable[str], now: float, binlog_interval_minutes: int
+) -> Iterator[str]:
     if not binlog_interval_minutes or state.last is None:
         return
     for name in names:
         binlog_backup = state.logs.get(name)
         if binlog_backup is None or not binlog_backup.at:
-            yield f"{name}: its binary logs were never saved, but should be every {binlog_interval_minutes} minutes (galera_binlog)" + (
-                f": {binlog_backup.why}" if binlog_backup else ""
+            yield (
+                f"{name}: its binary logs were never saved, but should be every {binlog_interval_minutes} minutes (galera_binlog)"
+                + (f": {binlog_backup.why}" if binlog_backup else "")
             )
         elif binlog_backup.why:
             yield f"{name}: its binary logs could not be saved: {binlog_backup.why}"
-        elif now - binlog_backup.at > LATE * binlog_interval_minutes * _MINUTE:
-            yield f"{name}: its binary logs were last saved {age(now - binlog_backup.at)} ago, but should be every {binlog_interval_minutes} minutes: journalctl -u {LOGS_SERVICE} there"
+        elif now - binlog_backup.at > MAX_MISSED_BINLOG_BACKUPS * binlog_interval_minutes * _MINUTE_SECONDS:
+            yield f"{name}: its binary logs were last saved {format_age(now - binlog_backup.at)} ago, but should be every {binlog_interval_minutes} minutes: journalctl -u {LOGS_SERVICE} there"
 
 
-def shown(states: Mapping[str, Points | None], now: float) -> str:
+def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -> str:
     """Summarise the latest restore point and drill in one line, or return "" if there is no backup."""
     state = next((candidate for candidate in states.values() if candidate is not None), None)
     if state is None or state.last is None:
         return ""
-    drill_note = f", drill {age(now - state.drill.at)} ago" if state.drill is not None and not state.drill.why else ""
+    drill_note = (
+        f", drill {format_age(now - state.drill.at)} ago" if state.drill is not None and not state.drill.why else ""
+    )
     last = state.last
-    return f"last point {last.point}, {age(now - last.when)} ago ({last.files} files, {last.rows} rows, {last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"
+    return f"last point {last.point}, {format_age(now - last.when)} ago ({last.files} files, {last.rows} rows, {last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"
 
 
-def listed(point: Mapping[str, Any], now: float) -> str:
+def describe_restore_point(point: Mapping[str, Any], now: float) -> str:
     """Describe a restore point in one line: its ID, time (UTC), age and, if tagged, its size."""
     tags = dict(word.partition("=")[::2] for word in point["tags"])
     taken_at = datetime.fromtimestamp(point["when"], UTC)
     size = f", {int(tags['size']) / 1e6:.0f} MB" if tags.get("size", "").isdigit() else ""
-    notes = ", ".join(description for tag, description in NOTED.items() if tag in tags)
-    return f"restore point {point['id']} of {taken_at:%Y-%m-%d %H:%M:%S} UTC, {age(now - point['when'])} ago{size}" + (
-        f" ({notes})" if notes else ""
+    notes = ", ".join(description for tag, description in TAG_DESCRIPTIONS.items() if tag in tags)
+    return (
+        f"restore point {point['id']} of {taken_at:%Y-%m-%d %H:%M:%S} UTC, {format_age(now - point['when'])} ago{size}"
+        + (f" ({notes})" if notes else "")
     )
 
 
-def age(seconds: float) -> str:
+def format_age(seconds: float) -> str:
     """Format a duration in days, hours, minutes or seconds, whichever reads best."""
     for unit, size in (("days", 86400), ("hours", 3600), ("minutes", 60)):
         if seconds >= 2 * size:

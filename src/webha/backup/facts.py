@@ -5,19 +5,19 @@ from shlex import quote
 from typing import Any, ClassVar
 
 from webha.backup.manifest import BACKUP_TIMER
-from webha.backup.state import Drill, Failure, Logs, Made, Points
-from webha.backup.target import remote
+from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
+from webha.backup.target import is_remote_target
 from webha.ground import probe
 from webha.ground.fact import Probe
-from webha.ground.manifest import UNITS
-from webha_node.backup.moment import FOLDER
-from webha_node.backup.record import STATE
+from webha.ground.manifest import UNIT_DIR
+from webha_node.backup.consistency import CONTROL_DIR_NAME
+from webha_node.backup.record import STATE_FILE_NAME
 
 
-class RestorePoints(Probe[Points]):
+class RestorePoints(Probe[BackupState]):
     """The backup history and the state of the backup target, as seen from this node.
 
-    Returns a :class:`webha.backup.state.Points` and needs root. The repository itself is not opened, because that needs
+    Returns a :class:`webha.backup.state.BackupState` and needs root. The repository itself is not opened, because that needs
     its password and takes time.
 
     + root: the docroot, where the volume is mounted
@@ -38,13 +38,15 @@ class RestorePoints(Probe[Points]):
             f"timeout 5 test -d {quoted_target}; there=$?; [ $there -le 1 ] || exit 1; if [ $there = 1 ]; then echo absent; elif timeout 5 test -e {quoted_target}/config; then echo repository; "
             f"elif [ -z \"$(timeout 5 ls -A {quoted_target} | grep -vx 'lost+found')\" ]; then echo empty; else echo filled; fi"
         )
-        state = f"{enter_volume}; [ ! -e {FOLDER}/{STATE} ] || cat {FOLDER}/{STATE}"
-        installed = f"[ -e {UNITS}/{BACKUP_TIMER} ]"
-        if remote(target):  # querying it would need its credentials and a network that may hang
-            return probe.script(
+        state = (
+            f"{enter_volume}; [ ! -e {CONTROL_DIR_NAME}/{STATE_FILE_NAME} ] || cat {CONTROL_DIR_NAME}/{STATE_FILE_NAME}"
+        )
+        installed = f"[ -e {UNIT_DIR}/{BACKUP_TIMER} ]"
+        if is_remote_target(target):  # querying it would need its credentials and a network that may hang
+            return probe.build_script(
                 {"state": state, "target": "echo remote", "full": "true", "writable": "true", "installed": installed}
             )
-        return probe.script(
+        return probe.build_script(
             {
                 "state": state,
                 "target": classify_target,
@@ -54,23 +56,25 @@ class RestorePoints(Probe[Points]):
             }
         )
 
-    def answer(self, answers: probe.Answers) -> Points:
+    def answer(self, answers: probe.Answers) -> BackupState:
         """Parse the probe's output. Raises an exception if the state file has an unexpected format."""
         stored_state = json.loads(answers["state"].text or "{}")
         full = answers["full"].text.strip().rstrip("%")
-        return Points(
-            last=_of(Made, stored_state.get("last")),
-            failed=_of(Failure, stored_state.get("failed")),
-            drill=_of(Drill, stored_state.get("drill")),
+        return BackupState(
+            last=_build_dataclass(LastBackup, stored_state.get("last")),
+            failed=_build_dataclass(BackupFailure, stored_state.get("failed")),
+            drill=_build_dataclass(DrillResult, stored_state.get("drill")),
             target=answers["target"].lines[-1],
             full=int(full) if full else None,
             writable=answers["writable"].ok,
             installed=answers["installed"].ok,
-            logs={name: _of(Logs, entry) for name, entry in stored_state.get("logs", {}).items()},
+            logs={name: _build_dataclass(BinlogBackup, entry) for name, entry in stored_state.get("logs", {}).items()},
             begun=str(stored_state.get("begun", "")),
             second=str(stored_state.get("second", "")),
         )
 
 
-def _of(cls: Any, values: dict[str, Any] | None) -> Any:
-    return None if values is None else cls(**{name: values[name] for name in cls.__dataclass_fields__ if name in values})
+def _build_dataclass(cls: Any, values: dict[str, Any] | None) -> Any:
+    return (
+        None if values is None else cls(**{name: values[name] for name in cls.__dataclass_fields__ if name in values})
+    )

@@ -3,36 +3,38 @@
 The repository is not among them, and its password is also kept in ``secrets/``.
 """
 
-from webha.galera.datadir import PLACE as DATA
-from webha.ground.manifest import Part
-from webha_node.backup.binlog import BASE
-from webha_node.backup.binlog import LOGS as COPIES
-from webha_node.backup.gate import GATE, INSIDE
-from webha_node.backup.gather import PLACE
-from webha_node.backup.repository import ENVIRONMENT as _ENVIRONMENT
+from webha.galera.datadir import DATADIR as DATA
+from webha.ground.manifest import Component
+from webha_node.backup.binlog import BINLOG_BASENAME
+from webha_node.backup.binlog import BINLOG_STAGING_DIR as COPIES
+from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
+from webha_node.backup.repository import ENVIRONMENT_FILE as _ENVIRONMENT
+from webha_node.backup.staging import BACKUP_WORK_DIR
 
-ENVIRONMENT = str(_ENVIRONMENT)
-SSH_KEY, HOST_KEYS = "/etc/webha/backup.key", "/etc/webha/backup.known"  # for an SFTP target
-TMPFILES = "/etc/tmpfiles.d/webha-backup.conf"
-GATES = (str(GATE), str(INSIDE))
+ENVIRONMENT_PATH = str(_ENVIRONMENT)
+SSH_KEY_PATH, KNOWN_HOSTS_PATH = "/etc/webha/backup.key", "/etc/webha/backup.known"  # for an SFTP target
+TMPFILES_PATH = "/etc/tmpfiles.d/webha-backup.conf"
+GATE_LOCK_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 BACKUP_SERVICE, BACKUP_TIMER = "webha-backup.service", "webha-backup.timer"
 DRILL_SERVICE, DRILL_TIMER = "webha-drill.service", "webha-drill.timer"
 LOGS_SERVICE, LOGS_TIMER = "webha-logs.service", "webha-logs.timer"
 
-POINTS = Part(
+RESTORE_POINTS_PART = Component(
     "restore points",
-    files=(ENVIRONMENT, SSH_KEY, HOST_KEYS, TMPFILES, *GATES, str(PLACE)),
+    files=(ENVIRONMENT_PATH, SSH_KEY_PATH, KNOWN_HOSTS_PATH, TMPFILES_PATH, *GATE_LOCK_PATHS, str(BACKUP_WORK_DIR)),
     units=(BACKUP_TIMER, DRILL_TIMER),
     companions=(BACKUP_SERVICE, DRILL_SERVICE),
     stop=f"systemctl stop {BACKUP_SERVICE} {DRILL_SERVICE} || :",
 )
 # Delete the binary logs that have our base name, but only if MariaDB itself reports that logging is off.
-_UNWRITTEN = f'[ "$(mariadb -N -B -e "SELECT @@log_bin" 2>/dev/null)" != 0 ] || rm -f -- {DATA}/{BASE}.*'
-LOGS = Part(
+_REMOVE_UNUSED_BINLOGS_SCRIPT = (
+    f'[ "$(mariadb -N -B -e "SELECT @@log_bin" 2>/dev/null)" != 0 ] || rm -f -- {DATA}/{BINLOG_BASENAME}.*'
+)
+BINLOGS_PART = Component(
     "binary logs",
     files=(str(COPIES),),
     units=(LOGS_TIMER,),
     companions=(LOGS_SERVICE,),
-    stop=f"systemctl stop {LOGS_SERVICE} 2>/dev/null || :; {_UNWRITTEN}",
+    stop=f"systemctl stop {LOGS_SERVICE} 2>/dev/null || :; {_REMOVE_UNUSED_BINLOGS_SCRIPT}",
 )
-PARTS = (LOGS, POINTS)
+PARTS = (BINLOGS_PART, RESTORE_POINTS_PART)

@@ -14,35 +14,37 @@ from pyinfra.context import host, inventory
 from webha.backup import decisions
 from webha.backup.facts import RestorePoints
 from webha.backup.manifest import BACKUP_SERVICE
-from webha.backup.target import remote
+from webha.backup.target import is_remote_target
 from webha.ground import shell
-from webha.ground.manifest import UNITS, Part
+from webha.ground.manifest import UNIT_DIR, Component
 from webha.machine.facts import Files
 from webha.machine.operations import Commands
-from webha.run.across import Nodes, facts_of_all, run_or_none, run_or_refuse, together
-from webha.run.ending import say_at_end
-from webha.run.looks import operation, read_or_refuse
-from webha.site.facts import Drupal, Releases
-from webha.site.state import Volume, Where
-from webha_node.backup.moment import FOLDER
-from webha_node.backup.record import ASKED, STATE, fingerprint
-from webha_node.backup.restoring import BEFORE
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.remote import NodeRunner, get_fact_from_hosts, run_in_parallel, run_or_none, run_or_refuse
+from webha.run.summary import add_final_note
+from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.state import ReleaseState, SiteLocation
+from webha_node.backup.consistency import CONTROL_DIR_NAME
+from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
+from webha_node.backup.restore import BEFORE_RESTORE_TAG
 
-PATIENCE = 24 * 3600
+BACKUP_TIMEOUT_SECONDS = 24 * 3600
 # Retry, because a file server's clients may cache for half a minute that a file does not exist.
-_SEEN = 'for i in 1 2 3 4 5 6 7 8; do [ ! -e "$1/config" ] || exit 0; ls "$1" > /dev/null; sleep 5; done; echo no'
-_UNDONE = 'rm -rf -- "$1"/config "$1"/data "$1"/index "$1"/keys "$1"/locks "$1"/snapshots'
-_LOOK = 1.0  # interval between checks on a running backup
-_ENDED = 2  # polls to allow with no service running: the recorded result may become visible slightly later
-OFF = "backup_target is None: no restore points are made"
-OPENS = (
+_WAIT_FOR_REPOSITORY_SCRIPT = (
+    'for i in 1 2 3 4 5 6 7 8; do [ ! -e "$1/config" ] || exit 0; ls "$1" > /dev/null; sleep 5; done; echo no'
+)
+_REMOVE_REPOSITORY_SCRIPT = 'rm -rf -- "$1"/config "$1"/data "$1"/index "$1"/keys "$1"/locks "$1"/snapshots'
+_POLL_SECONDS = 1.0  # interval between checks on a running backup
+_MAX_IDLE_POLLS = 2  # polls to allow with no service running: the recorded result may become visible slightly later
+BACKUPS_DISABLED_MESSAGE = "backup_target is None: no restore points are made"
+PASSWORD_NOTICE = (
     "the restore points are encrypted: they can be opened only with {where}. "
     "Keep a copy of it away from these machines and this one: you need it on the day on which they are gone"
 )
 
 
 @operation()
-def off(parts: Iterable[Part], why: str) -> Commands:
+def disable_backups(parts: Iterable[Component], why: str) -> Commands:
     """Stop and remove backup timers and their files on this node.
 
     The repository is left untouched. Staged copies on the node are deleted, and so are the binary logs if MariaDB no
@@ -60,19 +62,21 @@ def off(parts: Iterable[Part], why: str) -> Commands:
         states = read_or_refuse(
             Files,
             "cannot read whether backup timers are installed",
-            paths=tuple(f"{UNITS}/{unit}" for unit in part.units),
+            paths=tuple(f"{UNIT_DIR}/{unit}" for unit in part.units),
         )
         installed_parts += [part] if any(file.exists and file.ours for file in states.values()) else []
     for part in installed_parts:
         reset_failed = f"systemctl reset-failed {' '.join((*part.units, *part.companions))} 2>/dev/null || :"
-        yield shell.script(f'{part.stopping}\nrm -rf -- "$@"; systemctl daemon-reload; {reset_failed}', *part.paths)
+        yield shell.build_script(
+            f'{part.stop_script}\nrm -rf -- "$@"; systemctl daemon-reload; {reset_failed}', *part.paths
+        )
     if not installed_parts:
         host.noop(why)
 
 
 @operation()
-def repository_initialised(
-    target: str, nodes: Iterable[str], where: Where, password: str, second: str = ""
+def restic_repository(
+    target: str, nodes: Iterable[str], where: SiteLocation, password: str, second: str = ""
 ) -> Commands:
     """Ensure that a restic repository exists in ``target`` and that all nodes can see it.
 
@@ -95,45 +99,49 @@ def repository_initialised(
             password="secrets/backup_password",
         )
     """
-    states = facts_of_all(RestorePoints, nodes, root=where.root, target=target)
-    verdict = decisions.to_begin(states, target, _site(where))
+    states = get_fact_from_hosts(RestorePoints, nodes, root=where.root, target=target)
+    verdict = decisions.decide_repository_init(states, target, _get_site_fact(where))
     if verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason)
-    initialized = all(state is not None and (state.target == "repository" or state.begun == target) for state in states.values())
+    initialized = all(
+        state is not None and (state.target == "repository" or state.begun == target) for state in states.values()
+    )
     needs_second_password = (
-        initialized and bool(second) and any(state is not None and state.second != fingerprint(second) for state in states.values())
+        initialized
+        and bool(second)
+        and any(state is not None and state.second != fingerprint_password(second) for state in states.values())
     )
     if verdict.action == "nothing" and not needs_second_password:
         host.noop(verdict.reason)
         return
     others = [name for name in states if name != host.name]
-    all_nodes = Nodes()
+    all_nodes = NodeRunner()
 
     def initialize_and_verify() -> None:
-        created = "made" in all_nodes.call(host.name, "backup", {"do": "begin", "second": second}).split()
-        if nodes_without_access := _blind(target, others, all_nodes):
-            if created and not remote(target):  # never remove a repository that existed before
-                all_nodes.run(host.name, shell.script(_UNDONE, target), 60)
+        created = "made" in all_nodes.call_program(host.name, "backup", {"do": "begin", "second": second}).split()
+        if nodes_without_access := _find_nodes_without_repository(target, others, all_nodes):
+            if created and not is_remote_target(target):  # never remove a repository that existed before
+                all_nodes.run(host.name, shell.build_script(_REMOVE_REPOSITORY_SCRIPT, target), 60)
             raise PyinfraError(
                 f"{target} is not the same folder on all nodes: {', '.join(nodes_without_access)} do not see what {host.name} writes there. "
                 "All nodes must mount the same disk or share"
             )
-        say_at_end(OPENS.format(where=password))
+        add_final_note(PASSWORD_NOTICE.format(where=password))
 
     yield from run_or_refuse(initialize_and_verify)
 
 
-def _blind(target: str, others: Iterable[str], all_nodes: Nodes) -> list[str]:
+def _find_nodes_without_repository(target: str, others: Iterable[str], all_nodes: NodeRunner) -> list[str]:
     """Return the nodes that cannot see the repository. Raises PyinfraError if a check cannot run."""
-    if remote(target):
-        outputs = all_nodes.call_all(others, "backup", {"do": "look"})
+    if is_remote_target(target):
+        outputs = all_nodes.call_program_on_all(others, "backup", {"do": "look"})
     else:
-        outputs = all_nodes.run_on_all(others, shell.script(_SEEN, target))
+        outputs = all_nodes.run_on_all(others, shell.build_script(_WAIT_FOR_REPOSITORY_SCRIPT, target))
     return [name for name, output in outputs.items() if "no" in output.split()]
 
 
 @operation()
-def backup_created(target: str | None, nodes: Iterable[str], where: Where) -> Commands:
+def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
     """Create a restore point now, on whichever node is best suited.
 
     Run this on one node only.
@@ -152,41 +160,46 @@ def backup_created(target: str | None, nodes: Iterable[str], where: Where) -> Co
     """
     names = list(nodes)
     if target is None:
-        raise shell.RefusedError(f"{OFF}: set it to a folder that all nodes share, in group_data/all.py")
-    all_nodes = Nodes()
+        raise shell.RefusedError(
+            f"{BACKUPS_DISABLED_MESSAGE}: set it to a folder that all nodes share, in group_data/all.py"
+        )
+    all_nodes = NodeRunner()
 
     def back_up_and_report() -> None:
-        backup_state = _taken(names, where, all_nodes)
+        backup_state = _start_backup_and_wait(names, where, all_nodes)
         last = backup_state["last"]
-        say_at_end(
+        add_final_note(
             f"restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: {last['files']} files, {last['rows']} rows, "
             f"{last['size'] / 1e6:.0f} MB, of which {(last['added'] or 0) / 1e6:.1f} MB were new in {target}"
         )
         if last["why"]:
-            say_at_end(f"its database and files are from different moments: {last['why']}")
+            add_final_note(f"its database and files are from different moments: {last['why']}")
 
     yield from run_or_refuse(back_up_and_report)
 
 
-def _taken(names: list[str], where: Where, all_nodes: Nodes) -> dict[str, Any]:
+def _start_backup_and_wait(names: list[str], where: SiteLocation, all_nodes: NodeRunner) -> dict[str, Any]:
     """Start the backup service on all nodes and return the backup state once one of them has finished."""
-    folder = f"{where.root}/{FOLDER}"
-    start_script = f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
-    read_state_script = f'cat "$1"/{STATE} 2>/dev/null || echo "{{}}"'
-    request_script = (
-        f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{ASKED}; mv "$1"/.{ASKED} "$1"/{ASKED}; cat "$1"/{ASKED}; {read_state_script}'
+    folder = f"{where.root}/{CONTROL_DIR_NAME}"
+    start_script = (
+        f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
     )
-    time_text, state_json = all_nodes.run(host.name, shell.script(request_script, folder), 60).strip().split("\n", 1)
+    read_state_script = f'cat "$1"/{STATE_FILE_NAME} 2>/dev/null || echo "{{}}"'
+    request_script = f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{REQUEST_FILE_NAME}; mv "$1"/.{REQUEST_FILE_NAME} "$1"/{REQUEST_FILE_NAME}; cat "$1"/{REQUEST_FILE_NAME}; {read_state_script}'
+    time_text, state_json = (
+        all_nodes.run(host.name, shell.build_script(request_script, folder), 60).strip().split("\n", 1)
+    )
     request_time, previous_point = float(time_text), json.loads(state_json).get("last", {}).get("point")
-    all_nodes.run_on_all(names, shell.script(start_script))
-    poll_command = shell.script(f"systemctl is-active {BACKUP_SERVICE} || :; {read_state_script}", folder)
-    deadline, idle_polls, responding_nodes = time.monotonic() + PATIENCE, 0, names
+    all_nodes.run_on_all(names, shell.build_script(start_script))
+    poll_command = shell.build_script(f"systemctl is-active {BACKUP_SERVICE} || :; {read_state_script}", folder)
+    deadline, idle_polls, responding_nodes = time.monotonic() + BACKUP_TIMEOUT_SECONDS, 0, names
     while time.monotonic() < deadline:
-        gevent.sleep(_LOOK)
-        answers = _answers(responding_nodes, poll_command, all_nodes)
+        gevent.sleep(_POLL_SECONDS)
+        answers = _poll_nodes(responding_nodes, poll_command, all_nodes)
         responding_nodes = list(answers)
         backup_state: dict[str, Any] = max(
-            (json.loads(lines[-1]) for lines in answers.values()), key=lambda lines: float(lines.get("last", {}).get("when", 0))
+            (json.loads(lines[-1]) for lines in answers.values()),
+            key=lambda lines: float(lines.get("last", {}).get("when", 0)),
         )
         last = backup_state.get("last", {})
         # Compare the IDs too: the previous restore point may be dated in the future by a wrong clock.
@@ -194,20 +207,24 @@ def _taken(names: list[str], where: Where, all_nodes: Nodes) -> dict[str, Any]:
             return backup_state
         failed = backup_state.get("failed", {})
         # After a failure that is local to one node, keep waiting while another node takes over.
-        if failed.get("at", 0) > request_time and (idle_polls > _ENDED or not failed.get("own")):
+        if failed.get("at", 0) > request_time and (idle_polls > _MAX_IDLE_POLLS or not failed.get("own")):
             raise PyinfraError(f"{failed['node']}: {failed['why']}")
-        idle_polls = 0 if any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values()) else idle_polls + 1
-        if idle_polls > _ENDED + 1:
+        idle_polls = (
+            0
+            if any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values())
+            else idle_polls + 1
+        )
+        if idle_polls > _MAX_IDLE_POLLS + 1:
             raise PyinfraError(f"no node made a restore point: journalctl -u {BACKUP_SERVICE} on the nodes says why")
-    raise PyinfraError(f"no restore point was made within {PATIENCE / 3600:.0f} hours")
+    raise PyinfraError(f"no restore point was made within {BACKUP_TIMEOUT_SECONDS / 3600:.0f} hours")
 
 
 @operation()
-def restored(
+def restore_backup(
     wish: dict[str, str],
     target: str | None,
     nodes: Iterable[str],
-    where: Where,
+    where: SiteLocation,
     *,
     confirmed: bool,
     before: bool,
@@ -220,7 +237,7 @@ def restored(
     it, the operation lists the available restore points and fails.
 
     + wish: what to restore, with the optional keys ``point``, ``part``, ``table``, ``path`` and ``until`` (see
-      ``webha_node.backup.restoring.Wish``)
+      ``webha_node.backup.restore.RestoreRequest``)
     + target: the location of the repository (``backup_target``); the operation fails if it is None
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
@@ -243,39 +260,43 @@ def restored(
     """
     if target is None:
         raise shell.RefusedError(
-            f"{OFF}, and none can be restored: set backup_target to the repository in group_data/all.py"
+            f"{BACKUPS_DISABLED_MESSAGE}, and none can be restored: set backup_target to the repository in group_data/all.py"
         )
     settings_only = wish.get("part") == "settings"  # settings are only extracted for reference, never applied
-    verdict = decisions.to_restore(
-        _site(where),
+    verdict = decisions.decide_restore(
+        _get_site_fact(where),
         confirmed or settings_only,
         cluster,
         target,
         host.get_fact(RestorePoints, root=where.root, target=target),
     )
-    all_nodes = Nodes()
+    all_nodes = NodeRunner()
     if verdict.action == "refuse":
-        yield from run_or_refuse(lambda: _list(all_nodes))
+        yield from run_or_refuse(lambda: _report_restore_points(all_nodes))
         raise shell.RefusedError(verdict.reason)
-    volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    active_node = _holder(volumes)
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    active_node = _find_active_node(volumes)
 
     def save_and_restore() -> None:
         if "until" in wish and binlog:
-            for line in together({name: partial(_logged, name, all_nodes) for name in volumes}).values():
-                say_at_end(line) if line else None
+            for line in run_in_parallel(
+                {name: partial(_try_save_binlogs, name, all_nodes) for name in volumes}
+            ).values():
+                add_final_note(line) if line else None
         if verdict.action == "replace" and before and not settings_only:
-            output_words = all_nodes.call(active_node, "backup", {"do": "make", "tags": [BEFORE]}).split()
-            say_at_end(f"the previous state is saved as the restore point {output_words[-1]}")
-        for line in all_nodes.call(active_node, "backup", {"do": "restore", **wish}).splitlines():
-            say_at_end(line)
-        all_nodes.call_all(volumes, "site", {"do": "follow"})
+            output_words = all_nodes.call_program(
+                active_node, "backup", {"do": "make", "tags": [BEFORE_RESTORE_TAG]}
+            ).split()
+            add_final_note(f"the previous state is saved as the restore point {output_words[-1]}")
+        for line in all_nodes.call_program(active_node, "backup", {"do": "restore", **wish}).splitlines():
+            add_final_note(line)
+        all_nodes.call_program_on_all(volumes, "site", {"do": "follow"})
 
     yield from run_or_refuse(save_and_restore)
 
 
 @operation()
-def settled(nodes: Iterable[str], where: Where) -> Commands:
+def clear_site_caches(nodes: Iterable[str], where: SiteLocation) -> Commands:
     """Clear the site's caches after a restore, once the site has this cluster's settings.
 
     Run this on one node only; the active node does the work.
@@ -290,14 +311,14 @@ def settled(nodes: Iterable[str], where: Where) -> Commands:
             where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
         )
     """
-    volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    active_node = _holder(volumes)
-    all_nodes = Nodes()
-    yield from run_or_refuse(lambda: all_nodes.call(active_node, "site", {"do": "rebuild"}))
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    active_node = _find_active_node(volumes)
+    all_nodes = NodeRunner()
+    yield from run_or_refuse(lambda: all_nodes.call_program(active_node, "site", {"do": "rebuild"}))
 
 
 @operation()
-def drilled(target: str | None, nodes: Iterable[str], where: Where) -> Commands:
+def run_restore_drill(target: str | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
     """Test the newest restore point by restoring it into a scratch database and directory.
 
     Run this on one node only. The drill takes place on a node other than the active one, if there is one.
@@ -315,42 +336,46 @@ def drilled(target: str | None, nodes: Iterable[str], where: Where) -> Commands:
         )
     """
     if target is None:
-        raise shell.RefusedError(OFF)
-    volumes = facts_of_all(Releases, nodes, root=where.root, vip=where.vip)
-    passive_nodes = [name for name, volume in volumes.items() if volume is not None and volume.mounted and not volume.holds]
-    all_nodes = Nodes()
+        raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    passive_nodes = [
+        name for name, volume in volumes.items() if volume is not None and volume.mounted and not volume.holds
+    ]
+    all_nodes = NodeRunner()
 
     def run_drill_and_report() -> None:
-        for line in all_nodes.call(next(iter(passive_nodes), host.name), "backup", {"do": "drill"}).splitlines():
-            say_at_end(line)
+        for line in all_nodes.call_program(
+            next(iter(passive_nodes), host.name), "backup", {"do": "drill"}
+        ).splitlines():
+            add_final_note(line)
 
     yield from run_or_refuse(run_drill_and_report)
 
 
-def _logged(node: str, all_nodes: Nodes) -> str:
+def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
     """Make a node save its current binary logs; return a warning if that fails, otherwise "".
 
     A failure is not fatal, because the logs that were saved earlier may be enough.
     """
     try:
-        return all_nodes.call(node, "backup", {"do": "logs"}) and ""
+        return all_nodes.call_program(node, "backup", {"do": "logs"}) and ""
     except PyinfraError as error:
         return f"binary logs of the last minutes could not be saved: {error}"
 
 
-def _list(all_nodes: Nodes) -> None:
-    points = json.loads(all_nodes.call(host.name, "backup", {"do": "points"}) or "[]")
+def _report_restore_points(all_nodes: NodeRunner) -> None:
+    points = json.loads(all_nodes.call_program(host.name, "backup", {"do": "points"}) or "[]")
     for point in points:
-        say_at_end(decisions.listed(point, time.time()))
+        add_final_note(decisions.describe_restore_point(point, time.time()))
     if not points:
-        say_at_end("the repository has no restore points of this cluster yet")
+        add_final_note("the repository has no restore points of this cluster yet")
 
 
-def _site(where: Where) -> Any:
-    return host.get_fact(Drupal, root=where.root, database=where.database, user=where.user)
+def _get_site_fact(where: SiteLocation) -> Any:
+    return host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
 
 
-def _answers(names: Iterable[str], command: StringCommand, all_nodes: Nodes) -> dict[str, list[str]]:
+def _poll_nodes(names: Iterable[str], command: StringCommand, all_nodes: NodeRunner) -> dict[str, list[str]]:
     """Run ``command`` on each node and return its output lines by node name.
 
     A node that no longer answers is left out, because another node takes over its work.
@@ -361,15 +386,12 @@ def _answers(names: Iterable[str], command: StringCommand, all_nodes: Nodes) -> 
     gevent.joinall(list(jobs.values()))
     answers = {name: job.value for name, job in jobs.items() if job.value}
     if lost := sorted(jobs.keys() - answers.keys()):
-        say_at_end(f"{', '.join(lost)} no longer answered while the restore point was made")
+        add_final_note(f"{', '.join(lost)} no longer answered while the restore point was made")
     if not answers:
         raise PyinfraError("no node answers any more while the restore point is made: look with tasks/status.py")
     return answers
 
 
-def _holder(volumes: Mapping[str, Volume | None]) -> str:
+def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
     """Return the node that has the virtual IP, or the current host if no node has it."""
     return next((name for name, volume in volumes.items() if volume is not None and volume.holds), str(host.name))
-
-
-begun, taken = repository_initialised, backup_created  # deprecated aliases

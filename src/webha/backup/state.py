@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 
 
 @dataclass(frozen=True)
-class Made(AsJson):
+class LastBackup(JsonSerializable):
     """The summary of the latest restore point.
 
     + point: the restore point's ID
@@ -35,7 +35,7 @@ class Made(AsJson):
 
 
 @dataclass(frozen=True)
-class Failure(AsJson):
+class BackupFailure(JsonSerializable):
     """The latest failed backup since the last successful one: its time, node and reason."""
 
     at: float
@@ -44,7 +44,7 @@ class Failure(AsJson):
 
 
 @dataclass(frozen=True)
-class Drill(AsJson):
+class DrillResult(JsonSerializable):
     """The result of the latest restore drill. ``why`` is the reason it failed, or empty on success."""
 
     at: float
@@ -55,7 +55,7 @@ class Drill(AsJson):
 
 
 @dataclass(frozen=True)
-class Logs(AsJson):
+class BinlogBackup(JsonSerializable):
     """The state of one node's binary log backup.
 
     + at: the saved logs contain everything committed up to this time (seconds since the epoch)
@@ -67,16 +67,16 @@ class Logs(AsJson):
 
 
 @dataclass(frozen=True)
-class Points(AsJson):
+class BackupState(JsonSerializable):
     """The backup history stored on the volume, and the state of the target as this node sees it."""
 
-    last: Made | None
-    failed: Failure | None
-    drill: Drill | None
+    last: LastBackup | None
+    failed: BackupFailure | None
+    drill: DrillResult | None
     target: str  # "repository", "empty", "filled" (with other files), "absent" or "remote" (not queried)
     full: int | None  # disk usage of the target in per cent
     writable: bool  # root can write to the target
     installed: bool  # the backup timer is installed on this node
-    logs: Mapping[str, Logs] = field(default_factory=dict)
+    logs: Mapping[str, BinlogBackup] = field(default_factory=dict)
     begun: str = ""  # the target in which the cluster last created or found its repository
     second: str = ""  # fingerprint of the repository's second password (part of its SHA-256)

@@ -4,13 +4,13 @@ import re
 from dataclasses import dataclass
 from shlex import join
 
-from webha.backup.manifest import HOST_KEYS, SSH_KEY
+from webha.backup.manifest import KNOWN_HOSTS_PATH, SSH_KEY_PATH
 
 SSH_PORT = 22
 
 
 @dataclass(frozen=True)
-class Sftp:
+class SftpServer:
     """An SFTP backup server and the account that logs in to it."""
 
     user: str
@@ -26,31 +26,43 @@ class Sftp:
         options = {
             "BatchMode": "yes",
             "StrictHostKeyChecking": "yes",
-            "UserKnownHostsFile": HOST_KEYS,
+            "UserKnownHostsFile": KNOWN_HOSTS_PATH,
             "IdentitiesOnly": "yes",
             "ConnectTimeout": "20",
             "ServerAliveInterval": "20",
         }
         option_args = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
         return join(
-            ["ssh", "-F", "none", *option_args, "-i", SSH_KEY, "-p", str(self.port), f"{self.user}@{self.host}", "-s", "sftp"]
+            [
+                "ssh",
+                "-F",
+                "none",
+                *option_args,
+                "-i",
+                SSH_KEY_PATH,
+                "-p",
+                str(self.port),
+                f"{self.user}@{self.host}",
+                "-s",
+                "sftp",
+            ]
         )
 
-    def known(self, key: str) -> str:
+    def format_known_hosts_line(self, key: str) -> str:
         """Return the server's line for an ssh(1) known_hosts file."""
         return f"[{self.host}]:{self.port} {key}" if self.port != SSH_PORT else f"{self.host} {key}"
 
 
-def remote(target: str) -> bool:
+def is_remote_target(target: str) -> bool:
     """Return True if the target is not a directory on the nodes."""
     return not target.startswith("/")
 
 
-def sftp(target: str) -> Sftp | None:
+def parse_sftp_target(target: str) -> SftpServer | None:
     """Return the server of an ``sftp://`` target, or None for any other target."""
     match = re.fullmatch(r"sftp://([^@]+)@([^:/]+)(?::(\d+))?//.*", target)
-    return Sftp(match[1], match[2], int(match[3] or SSH_PORT)) if match else None
+    return SftpServer(match[1], match[2], int(match[3] or SSH_PORT)) if match else None
 
 
-def s3(target: str) -> bool:
+def is_s3_target(target: str) -> bool:
     return target.startswith("s3:")

@@ -15,7 +15,7 @@ from webha.settings.schema import Settings
 
 
 @dataclass(frozen=True)
-class Wanted:
+class DesiredCloud:
     """The desired OpenStack configuration. ``nodes`` holds the name and IP address of each node."""
 
     cluster: str
@@ -55,9 +55,9 @@ class Wanted:
         return f"Virtual IP of the cluster {self.cluster}: keeps the address reserved and carries the floating IP. Made by pyinfra-webha"
 
 
-def wanted(settings: Settings, nodes: Iterable[Node]) -> Wanted:
+def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredCloud:
     """Return the desired OpenStack configuration for the given settings and nodes."""
-    return Wanted(
+    return DesiredCloud(
         cluster=settings.cluster_name,
         vip=settings.vip,
         nodes=tuple((node.name, node.address) for node in nodes),
@@ -72,7 +72,7 @@ def wanted(settings: Settings, nodes: Iterable[Node]) -> Wanted:
 
 
 @dataclass(frozen=True)
-class Request:
+class NeutronRequest:
     """One request to Neutron's API."""
 
     says: str  # human-readable description of the request
@@ -80,7 +80,7 @@ class Request:
     path: str
     body: Mapping[str, Any] | None = None
     revision: int | None = None  # expected revision; Neutron rejects the request if the object has changed
-    then: tuple["Request", ...] = ()  # follow-up requests; ``{id}`` in them is the ID of the created object
+    then: tuple["NeutronRequest", ...] = ()  # follow-up requests; ``{id}`` in them is the ID of the created object
 
     def to_json(self) -> dict[str, Any]:
         """Return the request as the dictionary that :mod:`webha.cloud.neutron` expects."""
@@ -88,7 +88,7 @@ class Request:
 
 
 @dataclass(frozen=True)
-class Place:
+class ClusterNetwork:
     """The cluster's network in OpenStack: its ID, the virtual IP's subnet and each node's port."""
 
     network: str
@@ -96,7 +96,7 @@ class Place:
     nodes: Mapping[str, Port]
 
 
-def place(cloud: Cloud, desired: Wanted) -> Place:
+def find_cluster_network(cloud: Cloud, desired: DesiredCloud) -> ClusterNetwork:
     """Return the network that has a port for every node and a subnet for the virtual IP.
 
     Raise ValueError unless there is exactly one such network.
@@ -104,16 +104,19 @@ def place(cloud: Cloud, desired: Wanted) -> Place:
     if cloud.problem:
         raise ValueError(cloud.problem)
     names = {network.id: network.name for network in cloud.networks}
-    candidates: list[Place] = []
+    candidates: list[ClusterNetwork] = []
     for network, name in names.items():
         if desired.network not in (None, network, name):
             continue
         network_ports = [port for port in cloud.ports if port.network == network]
-        nodes = {node: next((port for port in network_ports if port.holds(address)), None) for node, address in desired.nodes}
+        nodes = {
+            node: next((port for port in network_ports if port.has_address(address)), None)
+            for node, address in desired.nodes
+        }
         node_ports = {node: port for node, port in nodes.items() if port is not None}
         subnet = next((subnet for subnet in cloud.subnets if subnet.network == network and desired.vip in subnet), None)
         if len(node_ports) == len(desired.nodes) and subnet is not None:
-            candidates.append(Place(network, subnet.id, node_ports))
+            candidates.append(ClusterNetwork(network, subnet.id, node_ports))
     if len(candidates) == 1:
         return candidates[0]
     if candidates:
@@ -121,17 +124,19 @@ def place(cloud: Cloud, desired: Wanted) -> Place:
         raise ValueError(
             f"more than one network holds the nodes' addresses: {listed}. Set openstack_network to one of them"
         )
-    raise ValueError(_nowhere(cloud, desired, names))
+    raise ValueError(_describe_missing_network(cloud, desired, names))
 
 
-def _nowhere(cloud: Cloud, desired: Wanted, names: Mapping[str, str]) -> str:
+def _describe_missing_network(cloud: Cloud, desired: DesiredCloud, names: Mapping[str, str]) -> str:
     if desired.network is not None and desired.network not in {*names, *names.values()}:
         return (
             f"openstack_network {desired.network!r}: the project sees no such network "
             f"(it sees {', '.join(sorted(names.values())) or 'none'})"
         )
     nodes_without_port = [
-        f"{node} ({address})" for node, address in desired.nodes if not any(port.holds(address) for port in cloud.ports)
+        f"{node} ({address})"
+        for node, address in desired.nodes
+        if not any(port.has_address(address) for port in cloud.ports)
     ]
     if nodes_without_port:
         return (
@@ -145,16 +150,18 @@ def _nowhere(cloud: Cloud, desired: Wanted, names: Mapping[str, str]) -> str:
     )
 
 
-def vip_port(cloud: Cloud, desired: Wanted) -> Port | None:
+def find_vip_port(cloud: Cloud, desired: DesiredCloud) -> Port | None:
     """Return the port that has the virtual IP in the nodes' network, or None if there is none.
 
     Raise ValueError if that port is in use or has other addresses too.
     """
-    location = place(cloud, desired)
-    port = next((port for port in cloud.ports if port.network == location.network and port.holds(desired.vip)), None)
+    location = find_cluster_network(cloud, desired)
+    port = next(
+        (port for port in cloud.ports if port.network == location.network and port.has_address(desired.vip)), None
+    )
     if port is None:
         return None
-    if port.bound:
+    if port.is_bound:
         raise ValueError(
             f"the vip {desired.vip} belongs to {port.owner or 'an instance'} {port.device} (port {port.label}): "
             "choose another vip, or give that machine another address"
@@ -167,7 +174,7 @@ def vip_port(cloud: Cloud, desired: Wanted) -> Port | None:
     return port
 
 
-def is_ours(resource: Port | FloatingIp, desired: Wanted) -> bool:
+def is_managed(resource: Port | FloatingIp, desired: DesiredCloud) -> bool:
     """Return True if this project created the port or floating IP.
 
     The description counts as well as the tag: it is set on creation, and a run may be interrupted before the tag is
@@ -176,15 +183,15 @@ def is_ours(resource: Port | FloatingIp, desired: Wanted) -> bool:
     return desired.tag in resource.tags or resource.description == desired.description
 
 
-def port_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+def plan_vip_port(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that ensure an unbound port with the virtual IP as its only address.
 
     An existing unmanaged port is used unchanged.
     """
-    port = vip_port(cloud, desired)
+    port = find_vip_port(cloud, desired)
     name = f"vip-{desired.cluster}"
     if port is None:
-        location = place(cloud, desired)
+        location = find_cluster_network(cloud, desired)
         body = {
             "network_id": location.network,
             "fixed_ips": [{"subnet_id": location.subnet, "ip_address": desired.vip}],
@@ -192,41 +199,43 @@ def port_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
             "description": desired.description,
         }
         return [
-            Request(
+            NeutronRequest(
                 f"make port {name} with {desired.vip}",
                 "POST",
                 "/ports",
                 {"port": body},
-                then=(tag("ports", "{id}", desired.tag, f"tag it {desired.tag}"),),
+                then=(build_tag_request("ports", "{id}", desired.tag, f"tag it {desired.tag}"),),
             )
         ]
     requests = []
-    if is_ours(port, desired):
+    if is_managed(port, desired):
         desired_fields = {"name": name, "description": desired.description}
         changes = {key: value for key, value in desired_fields.items() if value != getattr(port, key)}
         if changes:
-            requests.append(change(port, f"set {' and '.join(changes)} of port {port.label}", changes))
+            requests.append(build_port_update(port, f"set {' and '.join(changes)} of port {port.label}", changes))
         if desired.tag not in port.tags:
-            requests.append(tag("ports", port.id, desired.tag, f"tag port {name} {desired.tag}"))
+            requests.append(build_tag_request("ports", port.id, desired.tag, f"tag port {name} {desired.tag}"))
     return requests
 
 
-def change(port: Port, description: str, changes: Mapping[str, Any], then: tuple[Request, ...] = ()) -> Request:
+def build_port_update(
+    port: Port, description: str, changes: Mapping[str, Any], then: tuple[NeutronRequest, ...] = ()
+) -> NeutronRequest:
     """Return a request that updates a port, provided that nobody else has changed it meanwhile."""
-    return Request(description, "PUT", f"/ports/{port.id}", {"port": changes}, port.revision, then)
+    return NeutronRequest(description, "PUT", f"/ports/{port.id}", {"port": changes}, port.revision, then)
 
 
-def tag(resource_type: str, resource_id: str, tag_name: str, description: str) -> Request:
+def build_tag_request(resource_type: str, resource_id: str, tag_name: str, description: str) -> NeutronRequest:
     """Return a request that adds a tag to a Neutron resource."""
-    return Request(description, "PUT", f"/{resource_type}/{resource_id}/tags/{tag_name}")
+    return NeutronRequest(description, "PUT", f"/{resource_type}/{resource_id}/tags/{tag_name}")
 
 
-def untag(resource_type: str, resource_id: str, tag_name: str, description: str) -> Request:
+def build_untag_request(resource_type: str, resource_id: str, tag_name: str, description: str) -> NeutronRequest:
     """Return a request that removes a tag from a Neutron resource."""
-    return Request(description, "DELETE", f"/{resource_type}/{resource_id}/tags/{tag_name}")
+    return NeutronRequest(description, "DELETE", f"/{resource_type}/{resource_id}/tags/{tag_name}")
 
 
-def allowed_pair(port: Port, address: str) -> Mapping[str, str] | None:
+def find_allowed_pair(port: Port, address: str) -> Mapping[str, str] | None:
     """Return the port's allowed address pair for ``address`` and the port's own MAC address, or None.
 
     The address is compared as text, because only a plain address works for the virtual IP. ML2/OVN finds the virtual
@@ -237,27 +246,27 @@ def allowed_pair(port: Port, address: str) -> Mapping[str, str] | None:
     return next((pair for pair in own_pairs if pair.get("ip_address") == address), None)
 
 
-def added_pair(port: Port, address: str) -> Mapping[str, str] | None:
+def find_managed_pair(port: Port, address: str) -> Mapping[str, str] | None:
     """Return the address pair that this project added to a tagged port for ``address``, or None.
 
     Earlier releases added the address as a /32, so both forms are recognised.
     """
-    return allowed_pair(port, address) or allowed_pair(port, f"{address}/32")
+    return find_allowed_pair(port, address) or find_allowed_pair(port, f"{address}/32")
 
 
-def pair_requests(cloud: Cloud, desired: Wanted) -> list[Request]:
+def plan_address_pairs(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that add the virtual IP to the allowed address pairs of every node's port.
 
     Pairs that others added are kept. The how-to omits this step, but with port security Neutron drops the virtual IP's
     traffic and ARP packets. A port without port security needs no pair, and Neutron does not allow one.
     """
     requests = []
-    for node, port in sorted(place(cloud, desired).nodes.items()):
-        if not port.secured or allowed_pair(port, desired.vip):
+    for node, port in sorted(find_cluster_network(cloud, desired).nodes.items()):
+        if not port.secured or find_allowed_pair(port, desired.vip):
             continue
-        outdated_pair = added_pair(port, desired.vip) if desired.pair_tag in port.tags else None
+        outdated_pair = find_managed_pair(port, desired.vip) if desired.pair_tag in port.tags else None
         pairs = [pair for pair in port.pairs if pair != outdated_pair]
         changes = {"allowed_address_pairs": [*pairs, {"ip_address": desired.vip}]}
-        tag_request = tag("ports", port.id, desired.pair_tag, f"tag it {desired.pair_tag}")
-        requests.append(change(port, f"allow {desired.vip} on the port of {node}", changes, (tag_request,)))
+        tag_request = build_tag_request("ports", port.id, desired.pair_tag, f"tag it {desired.pair_tag}")
+        requests.append(build_port_update(port, f"allow {desired.vip} on the port of {node}", changes, (tag_request,)))
     return requests

@@ -10,7 +10,7 @@ from webha.ground import probe
 from webha.ground.fact import Probe
 
 
-class Project(Probe[state.Cloud]):
+class OpenStackProject(Probe[state.Cloud]):
     """The networks, subnets, ports and floating IPs of the OpenStack project.
 
     The value is a :class:`webha.cloud.state.Cloud`. Use this fact only on the control machine (``@local``).
@@ -41,7 +41,7 @@ class Project(Probe[state.Cloud]):
         argv += ["--addresses", addresses if isinstance(addresses, str) else ",".join(addresses), "--tag", tag]
         argv += ["--floating-ip", floating_ip] if floating_ip else []
         argv += ["--groups"] if groups else []
-        return probe.script({"project": "timeout 120 " + " ".join(map(quote, argv))})
+        return probe.build_script({"project": "timeout 120 " + " ".join(map(quote, argv))})
 
     def answer(self, answers: probe.Answers) -> state.Cloud:
-        return state.parse(answers["project"].lines[-1])
+        return state.parse_project(answers["project"].lines[-1])

@@ -27,22 +27,22 @@ try:
     from openstack.config.loader import CONFIG_FILES
     from openstack.connection import Connection
 
-    from webha.cloud import files
+    from webha.cloud import clouds_yaml
 except ModuleNotFoundError as error:
     if error.name not in ("keystoneauth1", "openstack"):
         raise
-    INSTALLED = False
+    SDK_INSTALLED = False
 else:
-    INSTALLED = True
+    SDK_INSTALLED = True
 
-NOT_INSTALLED = (
+SDK_MISSING_MESSAGE = (
     "openstacksdk is not installed on this machine, and the OpenStack step needs it: pip install 'openstacksdk>=4.0,<5'"
 )
-INCOMPLETE = (
+PASSWORD_MISSING_MESSAGE = (
     'cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, as password: "…" '
     "(for envvars: set OS_PASSWORD)"
 )
-PATIENCE = 20  # for each API request
+API_TIMEOUT_SECONDS = 20  # for each API request
 
 _REMEDIES = {  # keyed by Neutron's error type
     "OverQuota": "free one, or ask the cloud's administrator for more",
@@ -57,14 +57,12 @@ _REMEDIES = {  # keyed by Neutron's error type
 }
 
 
-def explain(error: Exception, cloud: str) -> str:
+def describe_cloud_error(error: Exception, cloud: str) -> str:
     """Return a message that explains an OpenStack error and suggests a remedy."""
     message = " ".join(str(error).split())
     match error:
         case sdk.ServiceDisabledException() | auth.EndpointNotFound():
-            explanation = (
-                f"offers no network service in this region ({message}): is region_name in clouds.yaml one of its regions?"
-            )
+            explanation = f"offers no network service in this region ({message}): is region_name in clouds.yaml one of its regions?"
         case sdk.ConfigException() if "not a valid region" in message:
             explanation = f"has no such region: {message} Mend region_name in clouds.yaml"
         case sdk.ConfigException() if "was not found" in message:
@@ -74,19 +72,21 @@ def explain(error: Exception, cloud: str) -> str:
         case auth.MissingRequiredOptions() | sdk.ConfigException():
             explanation = f"has an incomplete entry in clouds.yaml: {message}"
         case auth.ConnectTimeout() | auth.RequestTimeout():
-            explanation = f"gave no answer within {PATIENCE} s ({message}): is the way there open? Then run this again"
+            explanation = (
+                f"gave no answer within {API_TIMEOUT_SECONDS} s ({message}): is the way there open? Then run this again"
+            )
         case auth.ConnectFailure():
             explanation = f"is not reached ({message}): is the service up? Then run this again"
         case auth.HttpError() if error.http_status >= 500:  # noqa: PLR2004 (HTTP's server errors)
             explanation = f"is in trouble itself ({message}): run this again when it is well"
         case sdk.HttpException():
-            explanation = _explain_refusal(error, message)
+            explanation = _describe_http_error(error, message)
         case _:
             explanation = f"fails: {message or type(error).__name__}"
     return f"cloud {cloud!r} {explanation}"
 
 
-def _explain_refusal(error: sdk.HttpException, message: str) -> str:
+def _describe_http_error(error: sdk.HttpException, message: str) -> str:
     error_type = ""
     try:
         details = error.response.json()["NeutronError"] if error.response is not None else {}
@@ -98,7 +98,7 @@ def _explain_refusal(error: sdk.HttpException, message: str) -> str:
     return f"said: {message} What to do: {_REMEDIES.get(error_type, 'mend that, then run this again')}"
 
 
-def _listing(connection: Connection, resource_type: str, **query: Any) -> list[dict[str, Any]]:
+def _list_resources(connection: Connection, resource_type: str, **query: Any) -> list[dict[str, Any]]:
     """Return all Neutron resources of one type, following the pagination links."""
     resources: list[dict[str, Any]] = []
     path: str | None = f"/{resource_type}"
@@ -113,10 +113,10 @@ def _listing(connection: Connection, resource_type: str, **query: Any) -> list[d
     return resources
 
 
-def observe(
+def query_project(
     connection: Connection, addresses: Iterable[str], tag: str, floating_ip: str | None, groups: bool
 ) -> dict[str, Any]:
-    """Return Neutron's raw resource lists, as input for :func:`webha.cloud.state.parse`.
+    """Return Neutron's raw resource lists, as input for :func:`webha.cloud.state.parse_project`.
 
     Ports are limited to those that have one of ``addresses`` or ``tag``, and the one associated with ``floating_ip``.
     Security groups are listed only if ``groups`` is true.
@@ -124,16 +124,22 @@ def observe(
     address_filter = {"fixed_ips": [f"ip_address={address}" for address in addresses]}
     connection.network.get_endpoint()  # authenticate once, before the parallel requests
     with ThreadPoolExecutor() as pool:
-        tagged_ports = pool.submit(_listing, connection, "ports", tags=tag)
-        address_ports = pool.submit(_listing, connection, "ports", **address_filter)
-        networks = pool.submit(_listing, connection, "networks", fields=["id", "name", "router:external"])
-        subnets = pool.submit(_listing, connection, "subnets", fields=["id", "network_id", "cidr"])
-        floating = pool.submit(_listing, connection, "floatingips")
-        security_groups = pool.submit(_listing, connection, "security-groups") if groups else None
+        tagged_ports = pool.submit(_list_resources, connection, "ports", tags=tag)
+        address_ports = pool.submit(_list_resources, connection, "ports", **address_filter)
+        networks = pool.submit(_list_resources, connection, "networks", fields=["id", "name", "router:external"])
+        subnets = pool.submit(_list_resources, connection, "subnets", fields=["id", "network_id", "cidr"])
+        floating = pool.submit(_list_resources, connection, "floatingips")
+        security_groups = pool.submit(_list_resources, connection, "security-groups") if groups else None
         ports = {port["id"]: port for port in [*address_ports.result(), *tagged_ports.result()]}
         for floating_entry in floating.result():
-            if floating_entry["floating_ip_address"] == floating_ip and floating_entry["port_id"] and floating_entry["port_id"] not in ports:
-                ports |= {port["id"]: port for port in _listing(connection, "ports", id=floating_entry["port_id"])}
+            if (
+                floating_entry["floating_ip_address"] == floating_ip
+                and floating_entry["port_id"]
+                and floating_entry["port_id"] not in ports
+            ):
+                ports |= {
+                    port["id"]: port for port in _list_resources(connection, "ports", id=floating_entry["port_id"])
+                }
     return {
         "networks": networks.result(),
         "subnets": subnets.result(),
@@ -143,7 +149,7 @@ def observe(
     }
 
 
-def apply(connection: Connection, requests: Iterable[dict[str, Any]], created_id: str = "") -> None:
+def send_requests(connection: Connection, requests: Iterable[dict[str, Any]], created_id: str = "") -> None:
     """Send the requests in order and print the description of each one that succeeds.
 
     The first failure raises an exception. ``created_id`` replaces ``{id}`` in follow-up requests.
@@ -151,14 +157,16 @@ def apply(connection: Connection, requests: Iterable[dict[str, Any]], created_id
     for request in requests:
         headers = {} if request["revision"] is None else {"If-Match": f"revision_number={request['revision']}"}
         body = json.loads(json.dumps(request["body"]).replace("{id}", created_id))
-        response = connection.network.request(request["path"].replace("{id}", created_id), request["verb"], json=body, headers=headers)
+        response = connection.network.request(
+            request["path"].replace("{id}", created_id), request["verb"], json=body, headers=headers
+        )
         already_gone = request["verb"] == "DELETE" and response.status_code == 404  # noqa: PLR2004 (HTTP's "not found")
         if not already_gone:
             sdk.raise_from_response(response)
         print(request["says"], flush=True)
         if request["then"]:
             resource_id = next(iter(response.json().values()))["id"] if request["verb"] == "POST" else created_id
-            apply(connection, request["then"], resource_id)
+            send_requests(connection, request["then"], resource_id)
 
 
 def main() -> int:
@@ -177,32 +185,32 @@ def main() -> int:
     parser.add_argument("--floating-ip")
     parser.add_argument("--groups", action="store_true")
     args = parser.parse_args()
-    if not INSTALLED:
-        return _fail(args.verb, NOT_INSTALLED)
+    if not SDK_INSTALLED:
+        return _report_failure(args.verb, SDK_MISSING_MESSAGE)
     config_override = os.environ.get("OS_CLIENT_CONFIG_FILE")
     paths = [config_override, *CONFIG_FILES] if config_override else CONFIG_FILES
-    if file_problems := files.unusable(args.cloud, paths):
-        return _fail(
+    if file_problems := clouds_yaml.find_file_problems(args.cloud, paths):
+        return _report_failure(
             args.verb, f"cloud {args.cloud!r} is not known: {'; '.join(file_problems)}. Mend that, then run this again"
         )
-    if quoting_problems := files.misread(args.cloud, paths):
-        return _fail(args.verb, f"cloud {args.cloud!r} cannot be logged in to: {'; '.join(quoting_problems)}")
+    if quoting_problems := clouds_yaml.find_quoting_problems(args.cloud, paths):
+        return _report_failure(args.verb, f"cloud {args.cloud!r} cannot be logged in to: {'; '.join(quoting_problems)}")
     try:
-        connection = connect(cloud=args.cloud, app_name="pyinfra-webha", api_timeout=PATIENCE)
+        connection = connect(cloud=args.cloud, app_name="pyinfra-webha", api_timeout=API_TIMEOUT_SECONDS)
         entry = connection.config.config
-        if files.without_password(str(entry.get("auth_type")), entry.get("auth") or {}):
-            return _fail(args.verb, INCOMPLETE.format(args.cloud))
+        if clouds_yaml.is_password_missing(str(entry.get("auth_type")), entry.get("auth") or {}):
+            return _report_failure(args.verb, PASSWORD_MISSING_MESSAGE.format(args.cloud))
         if args.verb == "apply":
-            apply(connection, json.load(sys.stdin))
+            send_requests(connection, json.load(sys.stdin))
         else:
             addresses = args.addresses.split(",")
-            print(json.dumps(observe(connection, addresses, args.tag, args.floating_ip, args.groups)))
+            print(json.dumps(query_project(connection, addresses, args.tag, args.floating_ip, args.groups)))
     except (sdk.SDKException, auth.ClientException, OSError) as error:
-        return _fail(args.verb, explain(error, args.cloud))
+        return _report_failure(args.verb, describe_cloud_error(error, args.cloud))
     return 0
 
 
-def _fail(verb: str, message: str) -> int:
+def _report_failure(verb: str, message: str) -> int:
     if verb == "apply":
         print(message, file=sys.stderr)
         return 1

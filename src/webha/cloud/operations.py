@@ -12,75 +12,79 @@ from pyinfra.api.state import StateStage
 from pyinfra.context import host, state
 
 from webha.cloud import decisions
-from webha.cloud import floating as cloud_floating
-from webha.cloud import groups as cloud_groups
+from webha.cloud import floating_ips as cloud_floating
 from webha.cloud import removal as cloud_removal
-from webha.cloud.decisions import Request, Wanted
-from webha.cloud.facts import Project
+from webha.cloud import security_groups as cloud_groups
+from webha.cloud.decisions import DesiredCloud, NeutronRequest
+from webha.cloud.facts import OpenStackProject
 from webha.cloud.state import Cloud
 from webha.ground import shell
 from webha.machine.operations import Commands
-from webha.run.context import on_control
-from webha.run.ending import say_at_end
-from webha.run.looks import operation
+from webha.run.context import is_control_host
+from webha.run.fact_cache import operation
+from webha.run.summary import add_final_note
 
-Decision = Callable[[Cloud, Wanted], list[Request]]
+Planner = Callable[[Cloud, DesiredCloud], list[NeutronRequest]]
 
 # Querying OpenStack takes over a second, so all operations of a pyinfra stage share the result until one of them makes
 # a change.
-_seen: dict[tuple[StateStage, str, Wanted, bool], Cloud | None] = {}
+_project_cache: dict[tuple[StateStage, str, DesiredCloud, bool], Cloud | None] = {}
 
 
-def _look(cloud_name: str, desired: Wanted, groups: bool) -> Cloud | None:
+def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool) -> Cloud | None:
     key = (state.current_stage, cloud_name, desired, groups)
-    if key not in _seen:
-        _seen[key] = host.get_fact(
-            Project,
+    if key not in _project_cache:
+        _project_cache[key] = host.get_fact(
+            OpenStackProject,
             cloud=cloud_name,
             addresses=desired.addresses,
             tag=desired.tag,
             floating_ip=desired.floating_ip,
             groups=groups,
         )
-    return _seen[key]
+    return _project_cache[key]
 
 
-def _say_when_dry(message: str) -> None:
+def _report_in_dry_run(message: str) -> None:
     """Add a message to the final summary of a dry run.
 
     pyinfra's ``--dry`` lists only the names of the operations that would make a change.
     """
     if "--dry" in sys.argv:
-        say_at_end(message)
+        add_final_note(message)
 
 
-def _converge(planner: Decision, cloud_name: str, desired: Wanted, noop_message: str, groups: bool | None = None) -> Commands:
-    if not on_control():
+def _apply_plan(
+    planner: Planner, cloud_name: str, desired: DesiredCloud, noop_message: str, groups: bool | None = None
+) -> Commands:
+    if not is_control_host():
         host.noop("the control machine does it")
         return
-    project = _look(cloud_name, desired, desired.security_group is not None if groups is None else groups)
+    project = _query_project_cached(
+        cloud_name, desired, desired.security_group is not None if groups is None else groups
+    )
     if project is None:
         raise shell.RefusedError("what OpenStack says is not understood: run it with -vv")
     try:
         requests = planner(project, desired)
     except ValueError as error:
-        _say_when_dry(f"cloud {cloud_name}: {error}")
+        _report_in_dry_run(f"cloud {cloud_name}: {error}")
         raise shell.RefusedError(str(error)) from error
     if not requests:
         host.noop(noop_message)
         return
     for request in requests:
-        _say_when_dry(f"cloud {cloud_name}, to do: {request.says}")
-    yield shell.script(
+        _report_in_dry_run(f"cloud {cloud_name}, to do: {request.says}")
+    yield shell.build_script(
         'exec "$@"',
         *(sys.executable, "-m", "webha.cloud.neutron", "apply", "--cloud", cloud_name),
         stdin=json.dumps([request.to_json() for request in requests]),
     )
-    _seen.clear()
+    _project_cache.clear()
 
 
 @operation()
-def port(cloud_name: str, wanted: Wanted) -> Commands:
+def vip_port(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Reserve the virtual IP with an unbound Neutron port, so that nothing else is given the address.
 
     An existing unbound port is reused. The operation fails if an instance owns the port, or if the nodes are not in
@@ -93,11 +97,11 @@ def port(cloud_name: str, wanted: Wanted) -> Commands:
 
         vip_port(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _converge(decisions.port_requests, cloud_name, wanted, f"a port holds {wanted.vip}")
+    yield from _apply_plan(decisions.plan_vip_port, cloud_name, wanted, f"a port holds {wanted.vip}")
 
 
 @operation()
-def address_pairs(cloud_name: str, wanted: Wanted) -> Commands:
+def address_pairs(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Add the virtual IP to the allowed address pairs of every node's port.
 
     Pairs that others added are kept.
@@ -109,11 +113,11 @@ def address_pairs(cloud_name: str, wanted: Wanted) -> Commands:
 
         address_pairs(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _converge(decisions.pair_requests, cloud_name, wanted, f"every node's port allows {wanted.vip}")
+    yield from _apply_plan(decisions.plan_address_pairs, cloud_name, wanted, f"every node's port allows {wanted.vip}")
 
 
 @operation()
-def security_group(cloud_name: str, wanted: Wanted) -> Commands:
+def security_group(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Create a security group with rules for the ports in :mod:`webha.ground.ports`.
 
     Rules that others added to the group are kept. The operation fails if an unmanaged group has the same name.
@@ -125,11 +129,11 @@ def security_group(cloud_name: str, wanted: Wanted) -> Commands:
 
         security_group(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _converge(cloud_groups.group_requests, cloud_name, wanted, "the security group has its rules")
+    yield from _apply_plan(cloud_groups.plan_security_group, cloud_name, wanted, "the security group has its rules")
 
 
 @operation()
-def security_group_attached(cloud_name: str, wanted: Wanted) -> Commands:
+def attach_security_group(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Add the managed security group to every node's port, keeping the port's other groups.
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
@@ -139,11 +143,11 @@ def security_group_attached(cloud_name: str, wanted: Wanted) -> Commands:
 
         attach_security_group(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _converge(cloud_groups.attach_requests, cloud_name, wanted, "every node's port has it")
+    yield from _apply_plan(cloud_groups.plan_group_attachments, cloud_name, wanted, "every node's port has it")
 
 
 @operation()
-def floating_ip(cloud_name: str, wanted: Wanted) -> Commands:
+def floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Associate a floating IP with the virtual IP's port, allocating one if necessary.
 
     The operation fails if the floating IP is associated with something else, unless ``wanted.takeover`` is set.
@@ -156,11 +160,11 @@ def floating_ip(cloud_name: str, wanted: Wanted) -> Commands:
         floating_ip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     noop_message = f"{wanted.floating_ip or 'a floating IP'} is associated with {wanted.vip}"
-    yield from _converge(cloud_floating.requests, cloud_name, wanted, noop_message)
+    yield from _apply_plan(cloud_floating.plan_floating_ip, cloud_name, wanted, noop_message)
 
 
 @operation()
-def former_vip_removed(cloud_name: str, wanted: Wanted) -> Commands:
+def remove_previous_vip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Remove the managed ports and address pairs that belong to a previous virtual IP.
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
@@ -170,11 +174,13 @@ def former_vip_removed(cloud_name: str, wanted: Wanted) -> Commands:
 
         remove_previous_vip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _converge(cloud_removal.leftovers, cloud_name, wanted, "nothing is left of a former virtual IP")
+    yield from _apply_plan(
+        cloud_removal.plan_previous_vip_removal, cloud_name, wanted, "nothing is left of a former virtual IP"
+    )
 
 
 @operation()
-def removed(cloud_name: str, wanted: Wanted) -> Commands:
+def remove_cloud_resources(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """Remove all managed resources from the OpenStack project.
 
     Managed resources are recognised by their tags. Everything else is left alone.
@@ -186,4 +192,4 @@ def removed(cloud_name: str, wanted: Wanted) -> Commands:
 
         remove_cloud_resources(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _converge(cloud_removal.everything, cloud_name, wanted, "nothing of ours is there", groups=True)
+    yield from _apply_plan(cloud_removal.plan_full_removal, cloud_name, wanted, "nothing of ours is there", groups=True)

@@ -1,35 +1,46 @@
 """Planning of the Neutron requests that remove managed resources, on reset or a change of virtual IP."""
 
-from webha.cloud import groups as cloud_groups
-from webha.cloud.decisions import Request, Wanted, added_pair, change, is_ours, untag
-from webha.cloud.floating import release
+from webha.cloud import security_groups as cloud_groups
+from webha.cloud.decisions import (
+    DesiredCloud,
+    NeutronRequest,
+    build_port_update,
+    build_untag_request,
+    find_managed_pair,
+    is_managed,
+)
+from webha.cloud.floating_ips import build_disassociate_request
 from webha.cloud.state import Cloud, FloatingIp, Port
 
 
-def leftovers(cloud: Cloud, desired: Wanted) -> list[Request]:
+def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that remove the managed ports and address pairs of previous virtual IPs."""
     if cloud.problem:
         raise ValueError(cloud.problem)
-    ports = [port for port in _ports(cloud, desired) if not port.holds(desired.vip)]
-    return [*_pairs(cloud, desired, keep=desired.vip), *map(_port, ports)]
+    ports = [port for port in _find_removable_ports(cloud, desired) if not port.has_address(desired.vip)]
+    return [*_plan_address_pair_removal(cloud, desired, keep=desired.vip), *map(_build_port_delete_request, ports)]
 
 
-def everything(cloud: Cloud, desired: Wanted) -> list[Request]:
+def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that remove everything that this project created or added.
 
     Managed resources are recognised by their tags. Nothing else is touched.
     """
     if cloud.problem:
         raise ValueError(cloud.problem)
-    ports = _ports(cloud, desired)
-    groups = [group for group in cloud.groups if cloud_groups.is_ours(group, desired)]
+    ports = _find_removable_ports(cloud, desired)
+    groups = [group for group in cloud.groups if cloud_groups.is_managed_group(group, desired)]
     managed_group_ids = {group.id for group in groups}
     return [
-        *(request for floating_ip in cloud.floating for request in _floating(cloud, floating_ip, desired)),
-        *_pairs(cloud, desired, keep=None),
-        *map(_port, ports),
         *(
-            Request(
+            request
+            for floating_ip in cloud.floating
+            for request in _plan_floating_ip_removal(cloud, floating_ip, desired)
+        ),
+        *_plan_address_pair_removal(cloud, desired, keep=None),
+        *map(_build_port_delete_request, ports),
+        *(
+            NeutronRequest(
                 f"detach {', '.join(group.name for group in groups)} from port {port.label}",
                 "PUT",
                 f"/ports/{port.id}",
@@ -38,54 +49,67 @@ def everything(cloud: Cloud, desired: Wanted) -> list[Request]:
             for port in cloud.ports
             if managed_group_ids & set(port.groups) and port not in ports
         ),
-        *(Request(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}") for group in groups),
+        *(
+            NeutronRequest(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}")
+            for group in groups
+        ),
     ]
 
 
-def _ports(cloud: Cloud, desired: Wanted) -> list[Port]:
+def _find_removable_ports(cloud: Cloud, desired: DesiredCloud) -> list[Port]:
     """Return the managed ports that no machine is using.
 
     Ports in use are left out because Neutron would allow deleting them from under the machine.
     """
-    return [port for port in cloud.ports if is_ours(port, desired) and not port.bound]
+    return [port for port in cloud.ports if is_managed(port, desired) and not port.is_bound]
 
 
-def _port(port: Port) -> Request:
-    return Request(f"remove port {port.label}", "DELETE", f"/ports/{port.id}")
+def _build_port_delete_request(port: Port) -> NeutronRequest:
+    return NeutronRequest(f"remove port {port.label}", "DELETE", f"/ports/{port.id}")
 
 
-def _floating(cloud: Cloud, floating_ip: FloatingIp, desired: Wanted) -> list[Request]:
+def _plan_floating_ip_removal(cloud: Cloud, floating_ip: FloatingIp, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that delete, disassociate or untag one floating IP.
 
     A floating IP that somebody has since moved to another machine only loses this project's tags.
     """
     path = f"/floatingips/{floating_ip.id}"
-    on_vip = floating_ip.port in {port.id for port in cloud.ports if port.holds(desired.vip) or is_ours(port, desired)}
-    if is_ours(floating_ip, desired) and (on_vip or not floating_ip.port):
-        return [Request(f"give the floating IP {floating_ip.address} back", "DELETE", path)]
+    on_vip = floating_ip.port in {
+        port.id for port in cloud.ports if port.has_address(desired.vip) or is_managed(port, desired)
+    }
+    if is_managed(floating_ip, desired) and (on_vip or not floating_ip.port):
+        return [NeutronRequest(f"give the floating IP {floating_ip.address} back", "DELETE", path)]
     managed_tags = [tag_name for tag_name in (desired.tag, desired.associated_tag) if tag_name in floating_ip.tags]
-    untag_requests = [untag("floatingips", floating_ip.id, tag_name, f"untag {floating_ip.address}") for tag_name in managed_tags]
+    untag_requests = [
+        build_untag_request("floatingips", floating_ip.id, tag_name, f"untag {floating_ip.address}")
+        for tag_name in managed_tags
+    ]
     if managed_tags and on_vip:
-        return [release(floating_ip), *untag_requests]
+        return [build_disassociate_request(floating_ip), *untag_requests]
     return untag_requests
 
 
-def _pairs(cloud: Cloud, desired: Wanted, keep: str | None) -> list[Request]:
+def _plan_address_pair_removal(cloud: Cloud, desired: DesiredCloud, keep: str | None) -> list[NeutronRequest]:
     """Return the requests that remove the managed address pairs, except the one for ``keep``.
 
     The tags on each port name the addresses that this project added.
     """
     prefix = f"{desired.tag}-pair-"
-    requests: list[Request] = []
+    requests: list[NeutronRequest] = []
     for port in cloud.ports:
-        tag_by_address = {tag_name.removeprefix(prefix): tag_name for tag_name in sorted(port.tags) if tag_name.startswith(prefix)}
+        tag_by_address = {
+            tag_name.removeprefix(prefix): tag_name for tag_name in sorted(port.tags) if tag_name.startswith(prefix)
+        }
         tag_by_address.pop(keep or "", None)
-        managed_pairs = [added_pair(port, address) for address in tag_by_address]
+        managed_pairs = [find_managed_pair(port, address) for address in tag_by_address]
         pairs = [pair for pair in port.pairs if pair not in managed_pairs]
-        untags = tuple(untag("ports", port.id, tag_name, f"untag port {port.label}") for tag_name in tag_by_address.values())
+        untags = tuple(
+            build_untag_request("ports", port.id, tag_name, f"untag port {port.label}")
+            for tag_name in tag_by_address.values()
+        )
         if len(pairs) < len(port.pairs):
             description = f"take {', '.join(tag_by_address)} off the allowed address pairs of port {port.label}"
-            requests.append(change(port, description, {"allowed_address_pairs": pairs}, untags))
+            requests.append(build_port_update(port, description, {"allowed_address_pairs": pairs}, untags))
         else:
             requests += untags
     return requests

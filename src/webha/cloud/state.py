@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address, ip_network
 from typing import Any
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 from webha.ground.probe import ProbeError
 
 
@@ -32,7 +32,7 @@ class Port:
     revision: int | None = 0
     mac: str = ""
 
-    def holds(self, address: str) -> bool:
+    def has_address(self, address: str) -> bool:
         return any(fixed_address == address for _, fixed_address in self.addresses)
 
     @property
@@ -41,7 +41,7 @@ class Port:
         return self.name or self.id
 
     @property
-    def bound(self) -> bool:
+    def is_bound(self) -> bool:
         """True if an instance, a router or another device uses the port."""
         return bool(self.owner or self.device)
 
@@ -97,7 +97,7 @@ class Rule:
 
 
 @dataclass(frozen=True)
-class Group:
+class SecurityGroup:
     """A security group."""
 
     id: str
@@ -108,7 +108,7 @@ class Group:
 
 
 @dataclass(frozen=True)
-class Cloud(AsJson):
+class Cloud(JsonSerializable):
     """The state of the OpenStack project, as Neutron reports it."""
 
     problem: str = ""  # error message if the query failed; all other fields are then empty
@@ -116,10 +116,10 @@ class Cloud(AsJson):
     subnets: tuple[Subnet, ...] = ()
     ports: tuple[Port, ...] = ()  # ports that have one of the queried addresses or the cluster's tag
     floating: tuple[FloatingIp, ...] = ()
-    groups: tuple[Group, ...] = ()
+    groups: tuple[SecurityGroup, ...] = ()
 
 
-def parse(text: str) -> Cloud:
+def parse_project(text: str) -> Cloud:
     """Parse the output of ``python -m webha.cloud.neutron observe``.
 
     Raise ProbeError if the output is malformed.
@@ -130,18 +130,19 @@ def parse(text: str) -> Cloud:
             return Cloud(problem=listing["problem"])
         return Cloud(
             networks=tuple(
-                Network(network["id"], network["name"], bool(network.get("router:external"))) for network in listing["networks"]
+                Network(network["id"], network["name"], bool(network.get("router:external")))
+                for network in listing["networks"]
             ),
             subnets=tuple(Subnet(subnet["id"], subnet["network_id"], subnet["cidr"]) for subnet in listing["subnets"]),
-            ports=tuple(map(_port, listing["ports"])),
-            floating=tuple(map(_floating, listing["floatingips"])),
-            groups=tuple(map(_group, listing["security_groups"])),
+            ports=tuple(map(_parse_port, listing["ports"])),
+            floating=tuple(map(_parse_floating_ip, listing["floatingips"])),
+            groups=tuple(map(_parse_security_group, listing["security_groups"])),
         )
     except (TypeError, AttributeError, KeyError, ValueError) as error:
         raise ProbeError(f"OpenStack's state is not in the expected form ({error}): {text[:200]}") from error
 
 
-def _port(entry: Mapping[str, Any]) -> Port:
+def _parse_port(entry: Mapping[str, Any]) -> Port:
     return Port(
         id=entry["id"],
         name=entry["name"],
@@ -159,7 +160,7 @@ def _port(entry: Mapping[str, Any]) -> Port:
     )
 
 
-def _floating(entry: Mapping[str, Any]) -> FloatingIp:
+def _parse_floating_ip(entry: Mapping[str, Any]) -> FloatingIp:
     return FloatingIp(
         id=entry["id"],
         address=entry["floating_ip_address"],
@@ -170,7 +171,7 @@ def _floating(entry: Mapping[str, Any]) -> FloatingIp:
     )
 
 
-def _group(entry: Mapping[str, Any]) -> Group:
+def _parse_security_group(entry: Mapping[str, Any]) -> SecurityGroup:
     """Parse a security group, keeping only its IPv4 ingress rules for any source or for a group."""
     rules = frozenset(
         Rule(rule["protocol"], rule["port_range_min"], rule["port_range_max"], rule["remote_group_id"])
@@ -180,4 +181,6 @@ def _group(entry: Mapping[str, Any]) -> Group:
         and rule["remote_ip_prefix"] in (None, "", "0.0.0.0/0")
         and not rule.get("remote_address_group_id")
     )
-    return Group(entry["id"], entry["name"], entry.get("description") or "", frozenset(entry.get("tags", ())), rules)
+    return SecurityGroup(
+        entry["id"], entry["name"], entry.get("description") or "", frozenset(entry.get("tags", ())), rules
+    )

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from xml.etree import ElementTree as ET
 
 from webha.cluster import references
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 
 
 @dataclass(frozen=True)
@@ -79,7 +79,7 @@ Constraint = Colocation | Order | Preference
 
 
 @dataclass(frozen=True)
-class Wanted:
+class DesiredCib:
     """The desired state of the managed objects in the CIB; all other objects are left alone.
 
     ``gone`` lists the ids of formerly managed objects, which are removed.
@@ -96,14 +96,14 @@ class Wanted:
 
 
 @dataclass(frozen=True)
-class Cib(AsJson):
+class Cib(JsonSerializable):
     """The live CIB: its version (``admin_epoch.epoch``) and its configuration section as XML text."""
 
     version: str
     configuration: str
 
 
-def parse(text: str) -> Cib:
+def parse_live_cib(text: str) -> Cib:
     """Parse the output of ``cibadmin --query``; raise ValueError if the XML is not a CIB."""
     root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only command)
     configuration = root.find("configuration")
@@ -112,56 +112,62 @@ def parse(text: str) -> Cib:
     return Cib(f"{root.get('admin_epoch')}.{root.get('epoch')}", ET.tostring(configuration, encoding="unicode"))
 
 
-def merged(cib: Cib, desired: Wanted) -> tuple[str, list[str]]:
+def merge_desired_objects(cib: Cib, desired: DesiredCib) -> tuple[str, list[str]]:
     """Merge ``desired`` into the CIB, and return the new configuration XML and a list of changes.
 
     The list has one line for each object that differs. It is empty if there is nothing to do.
     """
     root = ET.fromstring(cib.configuration)  # noqa: S314
-    ids_before = references.identities(root)
+    ids_before = references.collect_object_ids(root)
     used_ids = set(ids_before)
     changes: list[str] = []
-    if properties := {**_unset(root, desired.first_properties), **desired.properties}:
-        nvpair_set = _set(_section(root, "crm_config"), "cluster_property_set", "cib-bootstrap-options", used_ids)
-        _set_pairs(nvpair_set, properties, changes, used_ids)
+    if properties := {**_select_initial_properties(root, desired.first_properties), **desired.properties}:
+        nvpair_set = _get_or_create_nvpair_set(
+            _get_or_create_section(root, "crm_config"), "cluster_property_set", "cib-bootstrap-options", used_ids
+        )
+        _update_nvpairs(nvpair_set, properties, changes, used_ids)
     if desired.resource_defaults:
-        nvpair_set = _set(_section(root, "rsc_defaults"), "meta_attributes", "rsc-options", used_ids)
-        _set_pairs(nvpair_set, desired.resource_defaults, changes, used_ids)
-    changes += [f"{line} is no more" for line in references.removed(root, desired.gone)]
+        nvpair_set = _get_or_create_nvpair_set(
+            _get_or_create_section(root, "rsc_defaults"), "meta_attributes", "rsc-options", used_ids
+        )
+        _update_nvpairs(nvpair_set, desired.resource_defaults, changes, used_ids)
+    changes += [f"{line} is no more" for line in references.remove_with_dependents(root, desired.gone)]
     for primitive in desired.primitives:
-        _put_primitive(root, primitive, changes, used_ids)
+        _merge_primitive(root, primitive, changes, used_ids)
     for clone in desired.clones:
-        _put_clone(root, clone, changes, used_ids)
+        _merge_clone(root, clone, changes, used_ids)
     for desired_constraint in desired.constraints:
-        _put(_section(root, "constraints"), constraint(desired_constraint), changes)
+        _add_or_replace_element(
+            _get_or_create_section(root, "constraints"), build_constraint_element(desired_constraint), changes
+        )
     # Remove references to objects that were replaced above, such as a foreign tag on an operation.
-    references.removed(root, ids_before - references.identities(root))
+    references.remove_with_dependents(root, ids_before - references.collect_object_ids(root))
     return ET.tostring(root, encoding="unicode"), changes
 
 
-def without(cib: Cib, ids: Iterable[str]) -> tuple[str, list[str]]:
+def remove_objects(cib: Cib, ids: Iterable[str]) -> tuple[str, list[str]]:
     """Remove the objects ``ids`` from the CIB, and return the new XML and a line per removed object.
 
     Objects that refer only to removed ones, such as their constraints, are removed too.
     """
     root = ET.fromstring(cib.configuration)  # noqa: S314
-    removed = references.removed(root, ids)
+    removed = references.remove_with_dependents(root, ids)
     return ET.tostring(root, encoding="unicode"), removed
 
 
-def _unset(root: ET.Element, properties: Mapping[str, str]) -> dict[str, str]:
+def _select_initial_properties(root: ET.Element, properties: Mapping[str, str]) -> dict[str, str]:
     if root.find("resources/*") is not None:
         return {}
     existing_names = {nvpair.get("name") for nvpair in root.iterfind("crm_config//nvpair")}
     return {name: value for name, value in properties.items() if name not in existing_names}
 
 
-def _section(root: ET.Element, name: str) -> ET.Element:
+def _get_or_create_section(root: ET.Element, name: str) -> ET.Element:
     section = root.find(name)
     return section if section is not None else ET.SubElement(root, name)
 
 
-def _new(element_id: str, used_ids: set[str]) -> str:
+def _reserve_unique_id(element_id: str, used_ids: set[str]) -> str:
     """Reserve and return an unused id: ``element_id``, with "-webha" appended as often as needed."""
     while element_id in used_ids:
         element_id += "-webha"
@@ -169,29 +175,31 @@ def _new(element_id: str, used_ids: set[str]) -> str:
     return element_id
 
 
-def _set(parent: ET.Element, tag: str, element_id: str, used_ids: set[str]) -> ET.Element:
+def _get_or_create_nvpair_set(parent: ET.Element, tag: str, element_id: str, used_ids: set[str]) -> ET.Element:
     """Return the first nvpair set that has no rule and no ``id-ref``, or insert a new one at the top."""
     for existing_set in parent.findall(tag):
         if existing_set.get("id-ref") is None and existing_set.find("rule") is None:
             return existing_set
-    new_set = ET.Element(tag, id=_new(element_id, used_ids))
+    new_set = ET.Element(tag, id=_reserve_unique_id(element_id, used_ids))
     parent.insert(0, new_set)
     return new_set
 
 
-def _set_pairs(pairs: ET.Element, values: Mapping[str, str], changes: list[str], used_ids: set[str]) -> None:
+def _update_nvpairs(pairs: ET.Element, values: Mapping[str, str], changes: list[str], used_ids: set[str]) -> None:
     for name, value in values.items():
         pair = next((nvpair for nvpair in pairs.findall("nvpair") if nvpair.get("name") == name), None)
         if pair is None:
-            ET.SubElement(pairs, "nvpair", id=_new(f"{pairs.get('id')}-{name}", used_ids), name=name, value=value)
+            ET.SubElement(
+                pairs, "nvpair", id=_reserve_unique_id(f"{pairs.get('id')}-{name}", used_ids), name=name, value=value
+            )
             changes.append(f"{name}={value} (was not set)")
         elif pair.get("value") != value:
             changes.append(f"{name}={value} (was {pair.get('value')})")
             pair.set("value", value)
 
 
-def _put_primitive(root: ET.Element, desired: Primitive, changes: list[str], used_ids: set[str]) -> None:
-    resources = _section(root, "resources")
+def _merge_primitive(root: ET.Element, desired: Primitive, changes: list[str], used_ids: set[str]) -> None:
+    resources = _get_or_create_section(root, "resources")
     standard, provider, agent_type = desired.agent.split(":")
     primitive = next((element for element in resources.iter("primitive") if element.get("id") == desired.id), None)
     existed = primitive is not None
@@ -201,35 +209,44 @@ def _put_primitive(root: ET.Element, desired: Primitive, changes: list[str], use
     before = deepcopy(primitive)
     primitive.attrib.update({"class": standard, "provider": provider, "type": agent_type})
     primitive.attrib.pop("template", None)
-    attributes = _set(primitive, "instance_attributes", f"{desired.id}-instance_attributes", used_ids)
-    _set_pairs(attributes, desired.parameters, [], used_ids)
-    _put_operations(primitive, desired, used_ids)
-    if existed and not _same(before, primitive):
+    attributes = _get_or_create_nvpair_set(
+        primitive, "instance_attributes", f"{desired.id}-instance_attributes", used_ids
+    )
+    _update_nvpairs(attributes, desired.parameters, [], used_ids)
+    _merge_operations(primitive, desired, used_ids)
+    if existed and not _is_same_xml(before, primitive):
         changes.append(f"{desired.id} differs")
 
 
-def _put_operations(primitive: ET.Element, desired: Primitive, used_ids: set[str]) -> None:
+def _merge_operations(primitive: ET.Element, desired: Primitive, used_ids: set[str]) -> None:
     operations = primitive.find("operations")
     if operations is None:
         operations = ET.SubElement(primitive, "operations")
-    enabled_operations = {(op_element.get("name"), op_element.get("interval"), op_element.get("timeout")) for op_element in operations if not _off(op_element)}
+    enabled_operations = {
+        (op_element.get("name"), op_element.get("interval"), op_element.get("timeout"))
+        for op_element in operations
+        if not _is_operation_disabled(op_element)
+    }
     if enabled_operations == {(op.name, op.interval, op.timeout) for op in desired.operations}:
         return
     operations.attrib.pop("id-ref", None)
     for op_element in list(operations):
         operations.remove(op_element)
-        used_ids -= references.identities(op_element)
+        used_ids -= references.collect_object_ids(op_element)
     for op in desired.operations:
-        element_id = _new(f"{desired.id}-{op.name}-{op.interval}", used_ids)
+        element_id = _reserve_unique_id(f"{desired.id}-{op.name}-{op.interval}", used_ids)
         ET.SubElement(operations, "op", id=element_id, name=op.name, interval=op.interval, timeout=op.timeout)
 
 
-def _off(operation: ET.Element) -> bool:
+def _is_operation_disabled(operation: ET.Element) -> bool:
     """Return True if a resource operation has been made ineffective.
 
     That is the case if it is disabled, its failure has no consequence, or it applies to a role other than Started.
     """
-    attributes = {**operation.attrib, **{nvpair.get("name", ""): nvpair.get("value", "") for nvpair in operation.iter("nvpair")}}
+    attributes = {
+        **operation.attrib,
+        **{nvpair.get("name", ""): nvpair.get("value", "") for nvpair in operation.iter("nvpair")},
+    }
     return (
         attributes.get("enabled", "true").lower() in ("false", "no", "off", "n", "0")
         or attributes.get("on-fail") in ("ignore", "block")
@@ -240,20 +257,20 @@ def _off(operation: ET.Element) -> bool:
 # Without "requires", Pacemaker stops the instance on any node that has no quorum, including a node that is about to
 # isolate itself (Pacemaker Explained, "Resource Meta-Attributes"). The clone is safe to run everywhere: the resource
 # that only one node may run is colocated with it, and that resource does require quorum.
-_OF_CLONES = {"interleave": "true", "requires": "nothing"}
+_CLONE_META_ATTRIBUTES = {"interleave": "true", "requires": "nothing"}
 
 
-def _put_clone(root: ET.Element, desired: Clone, changes: list[str], used_ids: set[str]) -> None:
+def _merge_clone(root: ET.Element, desired: Clone, changes: list[str], used_ids: set[str]) -> None:
     """Create or update a clone and move its primitive into it, keeping an administrator's settings."""
-    resources = _section(root, "resources")
+    resources = _get_or_create_section(root, "resources")
     clone = next((element for element in resources.iter("clone") if element.get("id") == desired.id), None)
     is_new = clone is None
     if clone is None:
         clone = ET.SubElement(resources, "clone", id=desired.id)
         changes.append(f"{desired.id} is not there")
-    attributes = _set(clone, "meta_attributes", f"{desired.id}-meta_attributes", used_ids)
+    attributes = _get_or_create_nvpair_set(clone, "meta_attributes", f"{desired.id}-meta_attributes", used_ids)
     differing: list[str] = []
-    _set_pairs(attributes, _OF_CLONES, differing, used_ids)
+    _update_nvpairs(attributes, _CLONE_META_ATTRIBUTES, differing, used_ids)
     for parent in list(resources.iter()):
         for child in list(parent):
             if parent is not clone and child.tag == "primitive" and child.get("id") == desired.of:
@@ -264,7 +281,7 @@ def _put_clone(root: ET.Element, desired: Clone, changes: list[str], used_ids: s
         changes.append(f"{desired.id} differs")
 
 
-def constraint(desired: Constraint) -> ET.Element:
+def build_constraint_element(desired: Constraint) -> ET.Element:
     if isinstance(desired, Colocation):
         return ET.Element(
             "rsc_colocation",
@@ -281,10 +298,10 @@ def constraint(desired: Constraint) -> ET.Element:
     return location
 
 
-def _put(parent: ET.Element, desired: ET.Element, changes: list[str]) -> None:
+def _add_or_replace_element(parent: ET.Element, desired: ET.Element, changes: list[str]) -> None:
     """Add a fully managed element to ``parent``, replacing one with the same id if it differs."""
     existing = next((child for child in parent if child.get("id") == desired.get("id")), None)
-    if existing is not None and _same(existing, desired):
+    if existing is not None and _is_same_xml(existing, desired):
         return
     if existing is not None:
         parent.remove(existing)
@@ -292,5 +309,5 @@ def _put(parent: ET.Element, desired: ET.Element, changes: list[str]) -> None:
     changes.append(f"{desired.get('id')} {'is not there' if existing is None else 'differs'}")
 
 
-def _same(first: ET.Element, second: ET.Element) -> bool:
+def _is_same_xml(first: ET.Element, second: ET.Element) -> bool:
     return ET.canonicalize(ET.tostring(first), strip_text=True) == ET.canonicalize(ET.tostring(second), strip_text=True)

@@ -1,10 +1,10 @@
 """Parsing of corosync.conf, and the settings that can be changed while Corosync runs."""
 
-SHIPPED_NAME = "debian"  # the single-node cluster that Debian's corosync package configures
+DEBIAN_DEFAULT_CLUSTER_NAME = "debian"  # the single-node cluster that Debian's corosync package configures
 
 # Settings that `corosync-cfgtool -R` reloads without the node leaving the membership (corosync.conf(5)). All others
 # take effect only after a restart.
-RELOADABLE = (
+RELOADABLE_SETTINGS = (
     "totem.token",
     "totem.token_coefficient",
     "totem.consensus",
@@ -19,10 +19,10 @@ RELOADABLE = (
     "quorum.expected_votes",
 )
 # Settings that must match on all nodes for them to see each other. A node restarted with a new value would be isolated.
-ALIKE = ("totem.cluster_name", "totem.transport", "totem.interface.")
+CLUSTER_WIDE_SETTINGS = ("totem.cluster_name", "totem.transport", "totem.interface.")
 
 
-def flatten(configuration: str) -> dict[str, str]:
+def parse_dotted_keys(configuration: str) -> dict[str, str]:
     """Parse corosync.conf into dotted keys; the n-th ``node`` section becomes ``nodelist.node.n``."""
     values: dict[str, str] = {}
     path: list[str] = []
@@ -42,9 +42,9 @@ def flatten(configuration: str) -> dict[str, str]:
     return values
 
 
-def numbered(configuration: str) -> dict[int, tuple[str, str]]:
+def parse_nodes_by_id(configuration: str) -> dict[int, tuple[str, str]]:
     """Return each node's (name, address) from corosync.conf, keyed and sorted by node id."""
-    values = flatten(configuration)
+    values = parse_dotted_keys(configuration)
     nodes_by_id = {}
     for key, node_id in values.items():
         if key.startswith("nodelist.") and key.endswith(".nodeid") and node_id.isdigit():
@@ -53,10 +53,10 @@ def numbered(configuration: str) -> dict[int, tuple[str, str]]:
     return dict(sorted(nodes_by_id.items()))
 
 
-def ring(configuration: str) -> tuple[tuple[str, str], ...]:
+def parse_nodelist(configuration: str) -> tuple[tuple[str, str], ...]:
     """Return each node's (name, address) from corosync.conf, in the order of the node ids."""
-    return tuple(numbered(configuration).values())
+    return tuple(parse_nodes_by_id(configuration).values())
 
 
-def cluster_name(configuration: str | None) -> str | None:
-    return flatten(configuration).get("totem.cluster_name") if configuration else None
+def parse_cluster_name(configuration: str | None) -> str | None:
+    return parse_dotted_keys(configuration).get("totem.cluster_name") if configuration else None

@@ -4,9 +4,17 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from itertools import count
 
-from webha.cluster.corosync_conf import ALIKE, RELOADABLE, SHIPPED_NAME, cluster_name, flatten, numbered, ring
-from webha.cluster.state import CrmStatus, Peer, Peers
-from webha.ground.inventory import CHANGE, Node
+from webha.cluster.corosync_conf import (
+    CLUSTER_WIDE_SETTINGS,
+    DEBIAN_DEFAULT_CLUSTER_NAME,
+    RELOADABLE_SETTINGS,
+    parse_cluster_name,
+    parse_dotted_keys,
+    parse_nodelist,
+    parse_nodes_by_id,
+)
+from webha.cluster.state import ClusterNodeState, ClusterNodeStates, CrmStatus
+from webha.ground.inventory import CHANGE_NODES_COMMAND, Node
 from webha.ground.verdict import Verdict, refuse
 from webha.vip import manifest as vip
 
@@ -19,7 +27,7 @@ class ClusterVerdict(Verdict):
     differing: tuple[str, ...] = ()
 
 
-def misplaced(status: CrmStatus, cloned_id: str, singleton_id: str, names: tuple[str, ...]) -> list[str]:
+def find_placement_problems(status: CrmStatus, cloned_id: str, singleton_id: str, names: tuple[str, ...]) -> list[str]:
     """Describe why the resources are not running where they should; return [] if they are.
 
     The clone ``cloned_id`` must be active on all nodes in ``names``, and ``singleton_id`` on exactly one node.
@@ -27,25 +35,29 @@ def misplaced(status: CrmStatus, cloned_id: str, singleton_id: str, names: tuple
     problems = [
         f"{resource_id} is configured nowhere: run tasks/vip.py"
         for resource_id in (singleton_id, cloned_id)
-        if not status.instances(resource_id)
+        if not status.get_instances(resource_id)
     ]
     if problems:
         return problems
-    active_nodes = sorted(status.places(singleton_id))
+    active_nodes = sorted(status.get_active_nodes(singleton_id))
     if len(active_nodes) != 1:
-        problems.append(f"{singleton_id} runs {'on ' + ' and '.join(active_nodes) if active_nodes else 'nowhere'}: crm_mon -1rf")
-    missing = [name for name in names if name not in status.places(cloned_id)]
+        problems.append(
+            f"{singleton_id} runs {'on ' + ' and '.join(active_nodes) if active_nodes else 'nowhere'}: crm_mon -1rf"
+        )
+    missing = [name for name in names if name not in status.get_active_nodes(cloned_id)]
     if missing:
         problems.append(f"{cloned_id} does not run on {', '.join(missing)}: crm_mon -1rf")
     problems += [
         f"{instance.id} {'is blocked' if instance.blocked else 'has failed'} on {', '.join(instance.nodes) or 'a node'}: crm_mon -1rf"
-        for instance in status.instances(singleton_id) + status.instances(cloned_id)
+        for instance in status.get_instances(singleton_id) + status.get_instances(cloned_id)
         if instance.failed or instance.blocked
     ]
     return problems
 
 
-def classify_existing_cluster(peer: Peer | None, desired_name: str, peers: Peers | None = None) -> Verdict:  # noqa: PLR0911  # one return per case
+def classify_existing_cluster(
+    peer: ClusterNodeState | None, desired_name: str, peers: ClusterNodeStates | None = None
+) -> Verdict:  # noqa: PLR0911  # one return per case
     """Decide whether a node's existing cluster is kept (managed), removed (Debian's) or refused.
 
     A cluster is managed if this project wrote its corosync.conf. If it is running or has a CIB, it must also be named
@@ -57,53 +69,68 @@ def classify_existing_cluster(peer: Peer | None, desired_name: str, peers: Peers
     """
     if peer is None:
         return refuse("cannot read the state of Corosync on this node")
-    names = {name for name in (cluster_name(peer.configuration), cluster_name(peer.running_configuration)) if name}
-    is_in_use = peer.runs or peer.has_cib
-    foreign = sorted(names - {desired_name, SHIPPED_NAME})
-    if foreign and (is_in_use or not peer.wrote):
+    names = {
+        name
+        for name in (parse_cluster_name(peer.configuration), parse_cluster_name(peer.running_configuration))
+        if name
+    }
+    is_in_use = peer.is_running or peer.has_cib
+    foreign = sorted(names - {desired_name, DEBIAN_DEFAULT_CLUSTER_NAME})
+    if foreign and (is_in_use or not peer.has_managed_config):
         return refuse(
             f"this node belongs to the cluster {foreign[0]!r}, not to {desired_name!r}: remove it from that cluster first, or set cluster_name"
         )
-    is_managed = _proved(peer, desired_name, peers or {})
-    if not is_managed and (problem := _theirs(peer)):
+    is_managed = _is_managed_cluster(peer, desired_name, peers or {})
+    if not is_managed and (problem := _describe_foreign_cluster(peer)):
         return refuse(problem)
-    if SHIPPED_NAME not in names or desired_name == SHIPPED_NAME or not is_in_use:
-        is_conf_lost = is_managed and not peer.wrote
-        return Verdict("nothing", _LOST if is_conf_lost else "no other cluster on this node")
-    running_name = cluster_name(peer.running_configuration or peer.configuration) if peer.runs else None
-    if is_managed and (running_name == desired_name or (peer.agent and not peer.runs)):
-        return Verdict("nothing", _LOST)
-    if peer.agent and is_managed and not any(other_peer is not None and other_peer.runs_ours(desired_name) for other_peer in (peers or {}).values()):
+    if DEBIAN_DEFAULT_CLUSTER_NAME not in names or desired_name == DEBIAN_DEFAULT_CLUSTER_NAME or not is_in_use:
+        is_conf_lost = is_managed and not peer.has_managed_config
+        return Verdict("nothing", _CONF_LOST_REASON if is_conf_lost else "no other cluster on this node")
+    running_name = parse_cluster_name(peer.running_configuration or peer.configuration) if peer.is_running else None
+    if is_managed and (running_name == desired_name or (peer.agent and not peer.is_running)):
+        return Verdict("nothing", _CONF_LOST_REASON)
+    if (
+        peer.agent
+        and is_managed
+        and not any(
+            other_peer is not None and other_peer.is_running_managed_cluster(desired_name)
+            for other_peer in (peers or {}).values()
+        )
+    ):
         return Verdict("stop", "Debian's default one-node cluster runs here with our resources")
     return Verdict("remove", "Debian's default one-node cluster is on this node")
 
 
-_LOST = "the cluster is ours, but its corosync.conf was lost or changed: it is restored"
+_CONF_LOST_REASON = "the cluster is ours, but its corosync.conf was lost or changed: it is restored"
 
 
-def _proved(peer: Peer, desired_name: str, peers: Peers) -> bool:
+def _is_managed_cluster(peer: ClusterNodeState, desired_name: str, peers: ClusterNodeStates) -> bool:
     """Return True if there is proof that this project created the cluster on the node.
 
     Proof is a managed corosync.conf (on disk or running), this project's resource agent in the CIB, or a key that
     matches the key of a node with a managed corosync.conf.
     """
-    if peer.wrote or peer.runs_ours(desired_name) or peer.agent:
+    if peer.has_managed_config or peer.is_running_managed_cluster(desired_name) or peer.agent:
         return True
     managed_peers = [
-        other_peer for other_peer in peers.values() if other_peer is not None and other_peer.wrote and cluster_name(other_peer.configuration) == desired_name
+        other_peer
+        for other_peer in peers.values()
+        if other_peer is not None
+        and other_peer.has_managed_config
+        and parse_cluster_name(other_peer.configuration) == desired_name
     ]
     return peer.key is not None and any(other_peer.key == peer.key for other_peer in managed_peers)
 
 
-def _theirs(peer: Peer) -> str:
+def _describe_foreign_cluster(peer: ClusterNodeState) -> str:
     """Describe why an unmanaged cluster on the node blocks the deploy.
 
     Return "" if the node has at most the Debian package's default cluster.
     """
-    foreign = [resource_id for resource_id in peer.resources if resource_id not in vip.OBJECTS]
+    foreign = [resource_id for resource_id in peer.resources if resource_id not in vip.CIB_OBJECT_IDS]
     if foreign:
         return f"this node has a cluster with resources that pyinfra-webha did not make ({', '.join(foreign)}): delete them there first"
-    if not peer.shipped and (peer.configuration or peer.runs):
+    if not peer.shipped and (peer.configuration or peer.is_running):
         return (
             "this node has a corosync.conf that neither pyinfra-webha nor Debian's package wrote: stop that cluster and move the file "
             "away first"
@@ -113,7 +140,7 @@ def _theirs(peer: Peer) -> str:
     return ""
 
 
-def key(peers: Peers) -> ClusterVerdict:
+def decide_key_source(peers: ClusterNodeStates) -> ClusterVerdict:
     """Decide whether to copy an existing Corosync key or generate one; refuse if the keys differ."""
     unknown = sorted(name for name, peer in peers.items() if peer is None)
     if unknown:
@@ -130,59 +157,77 @@ def key(peers: Peers) -> ClusterVerdict:
     return ClusterVerdict("make", "no node has a key")
 
 
-def in_force(peer: Peer | None) -> ClusterVerdict:  # noqa: PLR0911  # one return per case
+def decide_config_activation(peer: ClusterNodeState | None) -> ClusterVerdict:  # noqa: PLR0911  # one return per case
     """Decide how to activate corosync.conf: ``nothing``, ``start``, ``reload`` or ``restart``."""
     if peer is None:
         return ClusterVerdict("refuse", "cannot read the state of Corosync on this node")
-    if not peer.runs:
+    if not peer.is_running:
         return ClusterVerdict("start", "corosync is not running")
     if peer.running_configuration is None:
         return ClusterVerdict("restart", "cannot tell which configuration Corosync was started with")
     if peer.running_key != peer.key:
         return ClusterVerdict("restart", "corosync was started with another key", differing=("authkey",))
-    differing = _differing(peer.running_configuration, peer.configuration or "")
+    differing = _find_changed_settings(peer.running_configuration, peer.configuration or "")
     if not differing:
         return ClusterVerdict("nothing", "corosync runs the configuration on disk")
-    if any(map(_alike, differing)):
-        return ClusterVerdict("refuse", _together(differing), differing=differing)
-    reloadable = all(name.startswith(RELOADABLE) for name in differing)
+    if any(map(_needs_full_cluster_stop, differing)):
+        return ClusterVerdict("refuse", _describe_full_stop_required(differing), differing=differing)
+    reloadable = all(name.startswith(RELOADABLE_SETTINGS) for name in differing)
     return ClusterVerdict("reload" if reloadable else "restart", f"{', '.join(differing)} changed", differing=differing)
 
 
-def _differing(before: str, after: str) -> tuple[str, ...]:
-    old_settings, new_settings = flatten(before), flatten(after)
-    return tuple(sorted(name for name in old_settings.keys() | new_settings.keys() if old_settings.get(name) != new_settings.get(name)))
+def _find_changed_settings(before: str, after: str) -> tuple[str, ...]:
+    old_settings, new_settings = parse_dotted_keys(before), parse_dotted_keys(after)
+    return tuple(
+        sorted(
+            name
+            for name in old_settings.keys() | new_settings.keys()
+            if old_settings.get(name) != new_settings.get(name)
+        )
+    )
 
 
-def _alike(setting: str) -> bool:
-    return setting.startswith(ALIKE) and not setting.startswith(RELOADABLE)
+def _needs_full_cluster_stop(setting: str) -> bool:
+    return setting.startswith(CLUSTER_WIDE_SETTINGS) and not setting.startswith(RELOADABLE_SETTINGS)
 
 
-def _together(differing: Iterable[str]) -> str:
+def _describe_full_stop_required(differing: Iterable[str]) -> str:
     return (
         f"{', '.join(differing)} changed: nodes with different values do not see each other, so this cannot be done node by "
         "node. Stop Pacemaker and Corosync on all nodes, then run this again"
     )
 
 
-def _ours(peers: Peers) -> list[Peer]:
-    return [peer for peer in peers.values() if peer is not None and (peer.runs_what_we_wrote or peer.wrote)]
+def _select_managed_nodes(peers: ClusterNodeStates) -> list[ClusterNodeState]:
+    return [
+        peer
+        for peer in peers.values()
+        if peer is not None and (peer.is_running_managed_config or peer.has_managed_config)
+    ]
 
 
-def numbers(peers: Peers, nodes: Iterable[Node]) -> dict[int, Node]:
+def assign_node_ids(peers: ClusterNodeStates, nodes: Iterable[Node]) -> dict[int, Node]:
     """Assign a Corosync node id to each of ``nodes``, and return them keyed and sorted by id.
 
     A node keeps its id as long as it keeps its address. A new node gets the lowest id that the running cluster does not
     use, because Corosync cannot change the address of an id while it runs.
     """
-    configurations = [peer.running_configuration if peer.runs_what_we_wrote else peer.configuration for peer in _ours(peers)]
-    nodes_by_id = {node_id: node for text in configurations for node_id, node in numbered(text or "").items()}
+    configurations = [
+        peer.running_configuration if peer.is_running_managed_config else peer.configuration
+        for peer in _select_managed_nodes(peers)
+    ]
+    nodes_by_id = {node_id: node for text in configurations for node_id, node in parse_nodes_by_id(text or "").items()}
     id_by_node = {node: node_id for node_id, node in nodes_by_id.items()}
     free_ids = (node_id for node_id in count(1) if node_id not in nodes_by_id)
-    return dict(sorted((id_by_node.get((inventory_node.name, inventory_node.address)) or next(free_ids), inventory_node) for inventory_node in nodes))
+    return dict(
+        sorted(
+            (id_by_node.get((inventory_node.name, inventory_node.address)) or next(free_ids), inventory_node)
+            for inventory_node in nodes
+        )
+    )
 
 
-def other_nodes(peers: Mapping[str, Peer | None], nodes: Iterable[Node]) -> list[str]:
+def find_inventory_mismatches(peers: Mapping[str, ClusterNodeState | None], nodes: Iterable[Node]) -> list[str]:
     """Describe where the running cluster's node names and addresses differ from the inventory."""
     inventory_nodes = tuple((node.name, node.address) for node in nodes)
     problems = [
@@ -192,55 +237,59 @@ def other_nodes(peers: Mapping[str, Peer | None], nodes: Iterable[Node]) -> list
     ]
     names_by_nodelist: dict[tuple[tuple[str, str], ...], list[str]] = {}
     for name, peer in peers.items():
-        if peer is not None and peer.runs_what_we_wrote and peer.running_configuration:
-            names_by_nodelist.setdefault(ring(peer.running_configuration), []).append(name)
+        if peer is not None and peer.is_running_managed_config and peer.running_configuration:
+            names_by_nodelist.setdefault(parse_nodelist(peer.running_configuration), []).append(name)
     return problems + [
-        f"the running cluster on {', '.join(names)} consists of {_listed(running_nodes)}, but the inventory has {_listed(inventory_nodes)}: correct "
-        f"inventory.py, or run '{CHANGE}': it takes new machines in, and lets those leave that are off"
+        f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, but the inventory has {_format_nodes(inventory_nodes)}: correct "
+        f"inventory.py, or run '{CHANGE_NODES_COMMAND}': it takes new machines in, and lets those leave that are off"
         for running_nodes, names in names_by_nodelist.items()
         if running_nodes and set(running_nodes) != set(inventory_nodes)
     ]
 
 
-def _listed(nodes: Iterable[tuple[str, str]]) -> str:
+def _format_nodes(nodes: Iterable[tuple[str, str]]) -> str:
     return ", ".join(f"{name} ({address})" for name, address in nodes)
 
 
-def not_alike(peers: Mapping[str, Peer | None], desired_conf: str) -> list[str]:
+def find_changes_needing_full_stop(peers: Mapping[str, ClusterNodeState | None], desired_conf: str) -> list[str]:
     """Describe the changes in ``desired_conf`` that cannot be applied one node at a time."""
     problems = []
     for name, peer in peers.items():
-        if peer is not None and peer.runs_what_we_wrote and peer.running_configuration:
-            differing = [setting for setting in _differing(peer.running_configuration, desired_conf) if _alike(setting)]
-            problems += [f"{name}: {_together(differing)}"] if differing else []
+        if peer is not None and peer.is_running_managed_config and peer.running_configuration:
+            differing = [
+                setting
+                for setting in _find_changed_settings(peer.running_configuration, desired_conf)
+                if _needs_full_cluster_stop(setting)
+            ]
+            problems += [f"{name}: {_describe_full_stop_required(differing)}"] if differing else []
     return problems
 
 
-def former(peer: Peer | None, names: Iterable[str]) -> list[str]:
+def find_departed_nodes(peer: ClusterNodeState | None, names: Iterable[str]) -> list[str]:
     """Return the offline nodes that Pacemaker still lists although Corosync no longer has them.
 
     A node is returned by name, or by node id if a current node in ``names`` now has its name.
     """
     if peer is None or peer.status is None or not peer.running_configuration:
         return []
-    corosync_ids = {str(node_id) for node_id in numbered(peer.running_configuration)}
+    corosync_ids = {str(node_id) for node_id in parse_nodes_by_id(peer.running_configuration)}
     departed = [node for node in peer.status.nodes if node.id not in corosync_ids and not node.online]
     return [node.id if node.name in names else node.name for node in departed]
 
 
-def strangers(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
+def describe_unknown_nodes(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
     crm_nodes = status.nodes if status is not None else ()
     return [f"{node.name} is not in the inventory" for node in crm_nodes if node.name not in names]
 
 
-def offline(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
+def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
     """Describe why the nodes in ``names`` do not form one quorate cluster without other members."""
     if status is None:
         return ["Pacemaker does not answer"]
     problems = [
         f"{name} is not online" for name in names if not any(node.name == name and node.online for node in status.nodes)
     ]
-    problems += strangers(status, names)
+    problems += describe_unknown_nodes(status, names)
     if not status.quorate:
         problems.append("no quorum")
     if status.dc is None:
@@ -248,7 +297,7 @@ def offline(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
     return problems
 
 
-def foreign_data(peers: Mapping[str, Peer | None], desired_name: str) -> list[str]:
+def find_foreign_cluster_problems(peers: Mapping[str, ClusterNodeState | None], desired_name: str) -> list[str]:
     """Describe each node that belongs to a foreign Corosync cluster or cannot be queried."""
     verdicts = {name: classify_existing_cluster(peer, desired_name, peers) for name, peer in peers.items()}
     return [f"{name}: {verdict.reason}" for name, verdict in verdicts.items() if verdict.action == "refuse"]

@@ -6,23 +6,23 @@ from xml.etree.ElementTree import ParseError
 
 from webha.cluster import cib, state
 from webha.ground import probe
-from webha.ground.fact import ABSENT, ANY, Probe
-from webha.machine.state import active_states
-from webha_node.site.serving import CACHE_BYPASS
+from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha.machine.state import parse_active_states
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 
-KEY = "/etc/corosync/authkey"
-CONFIGURATION = "/etc/corosync/corosync.conf"
-RUNNING_KEY = "/run/webha/corosync.authkey.sha256"
-RUNNING_CONFIGURATION = "/run/webha/corosync.conf"
-CIB = "/var/lib/pacemaker/cib/cib.xml"  # the CIB as Pacemaker last wrote it to disk
+AUTHKEY_PATH = "/etc/corosync/authkey"
+COROSYNC_CONF_PATH = "/etc/corosync/corosync.conf"
+RUNNING_KEY_DIGEST_PATH = "/run/webha/corosync.authkey.sha256"
+RUNNING_CONF_PATH = "/run/webha/corosync.conf"
+CIB_PATH = "/var/lib/pacemaker/cib/cib.xml"  # the CIB as Pacemaker last wrote it to disk
 
 
-def _text(path: str) -> str:
+def _build_read_file_command(path: str) -> str:
     return f"[ ! -e {path} ] || cat {path}"
 
 
-class Cluster(Probe[state.Peer]):
-    """The state of Corosync and Pacemaker on a node, as a :class:`webha.cluster.state.Peer`.
+class Cluster(Probe[state.ClusterNodeState]):
+    """The state of Corosync and Pacemaker on a node, as a :class:`webha.cluster.state.ClusterNodeState`.
 
     Requires root. The fact contains only a digest of the Corosync key, never the key itself.
 
@@ -32,29 +32,29 @@ class Cluster(Probe[state.Peer]):
         # ClusterNodeState(installed=True, corosync="active", pacemaker="active", has_cib=True, ...)
     """
 
-    statuses: ClassVar = {"installed": ABSENT, "status": ANY}
+    statuses: ClassVar = {"installed": NOT_FOUND_STATUSES, "status": ANY_EXIT_STATUS}
 
     def command(self) -> str:
-        return probe.script(
+        return probe.build_script(
             {
                 "installed": "command -v corosync && command -v pacemakerd",
                 "units": "systemctl show -p ActiveState --value corosync.service pacemaker.service",
-                "key": f"[ ! -e {KEY} ] || sha256sum < {KEY}",
-                "running key": f"if systemctl is-active -q corosync; then {_text(RUNNING_KEY)}; fi",
-                "configuration": _text(CONFIGURATION),
-                "running configuration": f"if systemctl is-active -q corosync; then {_text(RUNNING_CONFIGURATION)}; fi",
-                "cib": _text(CIB),
-                "shipped": f"dpkg-query -W -f='${{Conffiles}}' corosync 2>/dev/null | grep -qF \" {CONFIGURATION} $(md5sum < {CONFIGURATION} 2>/dev/null | cut -d' ' -f1)\" && echo yes || :",
+                "key": f"[ ! -e {AUTHKEY_PATH} ] || sha256sum < {AUTHKEY_PATH}",
+                "running key": f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_KEY_DIGEST_PATH)}; fi",
+                "configuration": _build_read_file_command(COROSYNC_CONF_PATH),
+                "running configuration": f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_CONF_PATH)}; fi",
+                "cib": _build_read_file_command(CIB_PATH),
+                "shipped": f"dpkg-query -W -f='${{Conffiles}}' corosync 2>/dev/null | grep -qF \" {COROSYNC_CONF_PATH} $(md5sum < {COROSYNC_CONF_PATH} 2>/dev/null | cut -d' ' -f1)\" && echo yes || :",
                 "status": "if systemctl is-active -q pacemaker; then timeout 10 crm_mon --one-shot --inactive --output-as=xml; else exit 1; fi",
             }
         )
 
-    def answer(self, answers: probe.Answers) -> state.Peer:
+    def answer(self, answers: probe.Answers) -> state.ClusterNodeState:
         """Build the node's state from the probe output; ``status`` is None if Pacemaker does not answer.
 
         Files that exist must be readable.
         """
-        corosync, pacemaker = active_states(answers["units"])
+        corosync, pacemaker = parse_active_states(answers["units"])
         status = None
         if answers["status"].ok:
             try:
@@ -62,15 +62,15 @@ class Cluster(Probe[state.Peer]):
             except ParseError as error:
                 raise probe.ProbeError(f"crm_mon: {error}") from error
         try:
-            stored_cib = state.parse_cib(answers["cib"].text)
+            stored_cib = state.parse_cib_summary(answers["cib"].text)
         except ParseError as error:
-            raise probe.ProbeError(f"{CIB}: {error}") from error
-        return state.Peer(
+            raise probe.ProbeError(f"{CIB_PATH}: {error}") from error
+        return state.ClusterNodeState(
             installed=answers["installed"].ok,
             corosync=corosync,
             pacemaker=pacemaker,
-            key=probe.first_word(answers["key"]),
-            running_key=probe.first_word(answers["running key"]),
+            key=probe.get_first_word(answers["key"]),
+            running_key=probe.get_first_word(answers["running key"]),
             configuration=answers["configuration"].text or None,
             running_configuration=answers["running configuration"].text or None,
             has_cib=bool(answers["cib"].text),
@@ -90,21 +90,21 @@ class LiveCib(Probe[cib.Cib]):
     """
 
     def command(self) -> str:
-        return probe.script({"cib": "timeout 20 cibadmin --query"})
+        return probe.build_script({"cib": "timeout 20 cibadmin --query"})
 
     def answer(self, answers: probe.Answers) -> cib.Cib:
-        return cib.parse(answers["cib"].text)
+        return cib.parse_live_cib(answers["cib"].text)
 
 
 # The site identifies itself to its own nodes with the X-Webha-Site header (templates/apache/webha.conf.j2). The
 # certificate is not verified, because it says nothing about whether the page is served.
-LOOK_AT_PAGE = (
-    f"{probe.CURL} -sk -b {CACHE_BYPASS} -o /dev/null "
+PAGE_CHECK_COMMAND = (
+    f"{probe.CURL_WITHOUT_PROXY} -sk -b {CACHE_BYPASS_COOKIE} -o /dev/null "
     "-m {seconds} -w '%{{http_code}} %header{{x-webha-site}} %header{{x-webha-state}}' {url}"
 )
 
 
-class SitePage(Probe[state.Page]):
+class SitePage(Probe[state.PageResponse]):
     """The HTTP response that this node gets from a URL; the status is 0 after a 15 s timeout.
 
     + url: URL to request
@@ -116,7 +116,7 @@ class SitePage(Probe[state.Page]):
     """
 
     def command(self, url: str) -> str:
-        return probe.script({"page": f"{LOOK_AT_PAGE.format(seconds=15, url=quote(url))} || true"})
+        return probe.build_script({"page": f"{PAGE_CHECK_COMMAND.format(seconds=15, url=quote(url))} || true"})
 
-    def answer(self, answers: probe.Answers) -> state.Page:
+    def answer(self, answers: probe.Answers) -> state.PageResponse:
         return state.parse_page(answers["page"].text)

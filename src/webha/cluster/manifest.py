@@ -1,46 +1,48 @@
 """The files, units and directories that the Corosync and Pacemaker layer installs on every node."""
 
-from webha.cluster.facts import CONFIGURATION, KEY, RUNNING_CONFIGURATION, RUNNING_KEY
-from webha.ground.manifest import Part, drop_in
-from webha.machine.facts import UPGRADE
+from webha.cluster.facts import AUTHKEY_PATH, COROSYNC_CONF_PATH, RUNNING_CONF_PATH, RUNNING_KEY_DIGEST_PATH
+from webha.ground.manifest import Component, get_drop_in_path
+from webha.machine.facts import UPGRADE_RECORD_FILE
 from webha.vip import manifest as vip
-from webha_node import detach, self_isolation
+from webha_node.failover import detach, self_isolation
 
-ASIDE_UNIT = "webha-aside.service"
-COROSYNC_DROP_IN, PACEMAKER_DROP_IN = drop_in("corosync.service"), drop_in("pacemaker.service")
-TMPFILES = "/etc/tmpfiles.d/webha-cluster.conf"
-LOGS = {  # mode, owner and group as Debian's packages create them
+SELF_ISOLATION_UNIT = "webha-aside.service"
+COROSYNC_DROP_IN, PACEMAKER_DROP_IN = get_drop_in_path("corosync.service"), get_drop_in_path("pacemaker.service")
+TMPFILES_PATH = "/etc/tmpfiles.d/webha-cluster.conf"
+LOG_DIRECTORIES = {  # mode, owner and group as Debian's packages create them
     "/var/log/corosync": "0755 root root",
     "/var/log/crmsh": "0775 hacluster haclient",
     "/var/log/pacemaker": "0770 hacluster haclient",
 }
-_CIB = "/var/lib/pacemaker/cib"
-COPY_CIB = f"[ ! -e {_CIB}/cib.xml ] || install -m 600 {_CIB}/cib.xml /var/backups/webha-cib-$(date +%Y%m%d-%H%M%S).xml"
+_CIB_DIRECTORY = "/var/lib/pacemaker/cib"
+BACK_UP_CIB_COMMAND = f"[ ! -e {_CIB_DIRECTORY}/cib.xml ] || install -m 600 {_CIB_DIRECTORY}/cib.xml /var/backups/webha-cib-$(date +%Y%m%d-%H%M%S).xml"
 # A shell condition that is true if all resources have managed ids, and false if the CIB cannot be read.
-_OURS_ALONE = (
+_ONLY_MANAGED_RESOURCES_CHECK = (
     "python3 -c 'import sys; from xml.etree import ElementTree as E; "
     'sys.exit(any(one.get("id") not in sys.argv[2:] for one in E.parse(sys.argv[1]).find("configuration/resources")))\' '
-    f"{_CIB}/cib.xml {' '.join(vip.OBJECTS)} 2>/dev/null"
+    f"{_CIB_DIRECTORY}/cib.xml {' '.join(vip.CIB_OBJECT_IDS)} 2>/dev/null"
 )
-FORMER = ("webha-node-lost",)  # a Pacemaker alert that reported lost nodes until version 0.2
+OBSOLETE_CIB_IDS = ("webha-node-lost",)  # a Pacemaker alert that reported lost nodes until version 0.2
 
-SELF_ISOLATION = Part("self-isolation service", files=(str(self_isolation.NOTE),), units=(ASIDE_UNIT,))
-DAEMONS = Part(
+SELF_ISOLATION = Component(
+    "self-isolation service", files=(str(self_isolation.ISOLATION_MARKER_PATH),), units=(SELF_ISOLATION_UNIT,)
+)
+DAEMONS = Component(
     "corosync and pacemaker",
     files=(
-        CONFIGURATION,
-        RUNNING_CONFIGURATION,
-        RUNNING_KEY,
-        str(detach.NOTE),
-        UPGRADE,
+        COROSYNC_CONF_PATH,
+        RUNNING_CONF_PATH,
+        RUNNING_KEY_DIGEST_PATH,
+        str(detach.COROSYNC_RESULT_PATH),
+        UPGRADE_RECORD_FILE,
         COROSYNC_DROP_IN,
         PACEMAKER_DROP_IN,
-        TMPFILES,
+        TMPFILES_PATH,
     ),
     # Stopping the daemons also stops foreign resources, which this project must not stop in any other way.
-    stop=f"systemctl stop pacemaker.service corosync.service || :; rm -f {detach.NOTE}; {_OURS_ALONE} || {{ {COPY_CIB}; }}; "
+    stop=f"systemctl stop pacemaker.service corosync.service || :; rm -f {detach.COROSYNC_RESULT_PATH}; {_ONLY_MANAGED_RESOURCES_CHECK} || {{ {BACK_UP_CIB_COMMAND}; }}; "
     # The last path belongs to Debian 12's log daemon, whose package leaves it behind.
-    f"rm -rf {_CIB}/* /var/lib/corosync/ringid_* {KEY} /var/lib/heartbeat/log_daemon",
+    f"rm -rf {_CIB_DIRECTORY}/* /var/lib/corosync/ringid_* {AUTHKEY_PATH} /var/lib/heartbeat/log_daemon",
     folders=(
         "/etc/corosync",
         "/var/lib/corosync",

@@ -5,32 +5,32 @@ from collections.abc import Generator, Iterable
 from pyinfra.api.command import PyinfraCommand, StringCommand
 from pyinfra.context import host
 
-from webha.cluster import administration, cib, conflicts, decisions
+from webha.cluster import admin_overrides, cib, conflicts, decisions
 from webha.cluster.facts import (
-    CONFIGURATION,
-    KEY,
-    LOOK_AT_PAGE,
-    RUNNING_CONFIGURATION,
-    RUNNING_KEY,
+    AUTHKEY_PATH,
+    COROSYNC_CONF_PATH,
+    PAGE_CHECK_COMMAND,
+    RUNNING_CONF_PATH,
+    RUNNING_KEY_DIGEST_PATH,
     Cluster,
     LiveCib,
     SitePage,
 )
-from webha.cluster.manifest import COPY_CIB
-from webha.cluster.patch import PATCH
+from webha.cluster.manifest import BACK_UP_CIB_COMMAND
+from webha.cluster.patch import PATCH_CIB_SCRIPT
 from webha.ground import shell
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
-from webha.run import ending
-from webha.run.across import Nodes, facts_of_all, is_due, read_secret, run_or_refuse
-from webha.run.looks import operation, read_or_refuse
+from webha.run import summary
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, read_secret_file, run_or_refuse
 
-_FIRST_PAGE_TIMEOUT = 300
-_DIAGNOSIS = "timeout 10 crm_mon -1rf; journalctl -u corosync -u pacemaker -n 15 --no-pager -o cat"
+_FIRST_PAGE_TIMEOUT_SECONDS = 300
+_DIAGNOSTICS_COMMAND = "timeout 10 crm_mon -1rf; journalctl -u corosync -u pacemaker -n 15 --no-pager -o cat"
 
 
 @operation()
-def stray_removed(cluster_name: str, nodes: Iterable[str]) -> Commands:
+def remove_default_cluster(cluster_name: str, nodes: Iterable[str]) -> Commands:
     """Remove Debian's default single-node cluster "debian" from this node.
 
     The cluster is stopped and its CIB is deleted, after a copy has been saved in /var/backups. A managed cluster that
@@ -46,16 +46,16 @@ def stray_removed(cluster_name: str, nodes: Iterable[str]) -> Commands:
 
         remove_default_cluster(cluster_name="hacloud", nodes=["web1", "web2", "web3"])
     """
-    peers = facts_of_all(Cluster, nodes)
+    peers = get_fact_from_hosts(Cluster, nodes)
     verdict = decisions.classify_existing_cluster(peers[host.name], cluster_name, peers)
-    if is_due(verdict):
-        discard_cib = f"; {COPY_CIB}; rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/ringid_*"
+    if needs_action(verdict):
+        discard_cib = f"; {BACK_UP_CIB_COMMAND}; rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/ringid_*"
         stop = "systemctl stop pacemaker.service corosync.service"
-        yield shell.script(stop if verdict.action == "stop" else stop + discard_cib)
+        yield shell.build_script(stop if verdict.action == "stop" else stop + discard_cib)
 
 
 @operation()
-def key_made(nodes: Iterable[str]) -> Commands:
+def generate_authkey(nodes: Iterable[str]) -> Commands:
     """Generate the Corosync key if no node has one yet.
 
     Run it on the first node only.
@@ -66,19 +66,19 @@ def key_made(nodes: Iterable[str]) -> Commands:
 
         generate_authkey(nodes=["web1", "web2", "web3"])
     """
-    verdict = decisions.key(facts_of_all(Cluster, nodes))
+    verdict = decisions.decide_key_source(get_fact_from_hosts(Cluster, nodes))
     if verdict.action == "refuse":
-        yield shell.refusal(verdict.reason)
+        yield shell.build_refusal(verdict.reason)
     elif verdict.action == "make":
-        yield shell.script(
-            'umask 077; corosync-keygen -k "$1.new" >/dev/null; chmod 400 "$1.new"; mv "$1.new" "$1"', KEY
+        yield shell.build_script(
+            'umask 077; corosync-keygen -k "$1.new" >/dev/null; chmod 400 "$1.new"; mv "$1.new" "$1"', AUTHKEY_PATH
         )
     else:
         host.noop(verdict.reason)
 
 
 @operation()
-def key_carried(nodes: Iterable[str]) -> Commands:
+def copy_authkey(nodes: Iterable[str]) -> Commands:
     """Copy the Corosync key from another node if this node does not have it.
 
     The key passes through the control machine's memory and is never written to a file there.
@@ -89,20 +89,22 @@ def key_carried(nodes: Iterable[str]) -> Commands:
 
         copy_authkey(nodes=["web1", "web2", "web3"])
     """
-    peers = facts_of_all(Cluster, nodes)
-    verdict = decisions.key(peers)
+    peers = get_fact_from_hosts(Cluster, nodes)
+    verdict = decisions.decide_key_source(peers)
     local_state = peers[host.name]
     if verdict.source is None or local_state is None:
-        yield shell.refusal(verdict.reason)
+        yield shell.build_refusal(verdict.reason)
     elif local_state.key:
         host.noop(verdict.reason)
     else:
-        content = read_secret(verdict.source, KEY)
-        yield shell.script('umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"; mv "$1.new" "$1"', KEY, stdin=content)
+        content = read_secret_file(verdict.source, AUTHKEY_PATH)
+        yield shell.build_script(
+            'umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"; mv "$1.new" "$1"', AUTHKEY_PATH, stdin=content
+        )
 
 
 @operation()
-def key_rotated(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
+def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
     """Replace the Corosync key on all nodes while the cluster is running.
 
     Run it on one node only. It is not idempotent: every call generates a new key.
@@ -116,55 +118,60 @@ def key_rotated(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
 
         rotate_authkey(nodes=["web1", "web2", "web3"])
     """
-    names, local_name = all_of(nodes), host.name
-    peers = facts_of_all(Cluster, names)
-    if missing := [name for name, peer in peers.items() if peer is None or not peer.runs]:
+    names, local_name = to_tuple(nodes), host.name
+    peers = get_fact_from_hosts(Cluster, names)
+    if missing := [name for name, peer in peers.items() if peer is None or not peer.is_running]:
         raise shell.RefusedError(
             f"Corosync on {', '.join(missing)} is not running or does not answer: that node would keep the old key"
         )
-    if problems := [line for peer in peers.values() if peer is not None for line in decisions.offline(peer.status, names)]:
+    if problems := [
+        line
+        for peer in peers.values()
+        if peer is not None
+        for line in decisions.find_membership_problems(peer.status, names)
+    ]:
         raise shell.RefusedError(f"{'; '.join(dict.fromkeys(problems))}: an offline node would keep the old key")
-    all_nodes = Nodes()
+    all_nodes = NodeRunner()
 
     def distribute_and_reload_key() -> None:
         def run_on_node(name: str, script: str, stdin: str | None = None) -> str:
-            return all_nodes.run(name, shell.script(script, KEY, stdin=stdin), 60)
+            return all_nodes.run(name, shell.build_script(script, AUTHKEY_PATH, stdin=stdin), 60)
 
         run_on_node(local_name, 'umask 077; corosync-keygen -k "$1.new" >/dev/null')
-        content = read_secret(local_name, f"{KEY}.new")
+        content = read_secret_file(local_name, f"{AUTHKEY_PATH}.new")
         for name in names:
             run_on_node(name, 'umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"', stdin=content)
         for name in names:
             run_on_node(name, 'mv "$1.new" "$1"')
         run_on_node(local_name, "corosync-cfgtool -R")
         for name in names:
-            run_on_node(name, _note_running())
+            run_on_node(name, _build_record_running_config_script())
 
     if (yield from run_or_refuse(distribute_and_reload_key, "{}: run this again".format)):
-        yield _online(names, 60)
+        yield _build_online_wait_command(names, 60)
 
 
-def _note_running() -> str:
+def _build_record_running_config_script() -> str:
     return (
-        f"mkdir -p /run/webha; sha256sum < {KEY} > {RUNNING_KEY}; "
-        f"cp {CONFIGURATION} {RUNNING_CONFIGURATION}.new; mv {RUNNING_CONFIGURATION}.new {RUNNING_CONFIGURATION}"
+        f"mkdir -p /run/webha; sha256sum < {AUTHKEY_PATH} > {RUNNING_KEY_DIGEST_PATH}; "
+        f"cp {COROSYNC_CONF_PATH} {RUNNING_CONF_PATH}.new; mv {RUNNING_CONF_PATH}.new {RUNNING_CONF_PATH}"
     )
 
 
-def _online(names: Iterable[str], seconds: int) -> StringCommand:
+def _build_online_wait_command(names: Iterable[str], seconds: int) -> StringCommand:
     conditions = " && ".join(
         f'printf \'%s\' "$s" | grep -q \'<node name="{name}".* online="true".* pending="false"\'' for name in names
     )
-    return shell.until(
+    return shell.build_wait_command(
         f"s=$(timeout 10 crm_mon -1 --output-as=xml) && {conditions} && printf '%s' \"$s\" | grep -q 'with_quorum=\"true\"'",
         seconds,
         f"{', '.join(names)} to be online with quorum",
-        _DIAGNOSIS,
+        _DIAGNOSTICS_COMMAND,
     )
 
 
 @operation()
-def configuration_in_force(seconds: int = 120) -> Commands:
+def activate_configuration(seconds: int = 120) -> Commands:
     """Make a running Corosync use the configuration on disk.
 
     Run it on one node at a time. It reloads Corosync if the change allows that (the token timeout, for example).
@@ -179,26 +186,28 @@ def configuration_in_force(seconds: int = 120) -> Commands:
 
         activate_configuration(seconds=120)
     """
-    verdict = decisions.in_force(host.get_fact(Cluster))
+    verdict = decisions.decide_config_activation(host.get_fact(Cluster))
     if verdict.action == "refuse":
-        yield shell.refusal(verdict.reason)
+        yield shell.build_refusal(verdict.reason)
     elif verdict.action in ("nothing", "start"):
         host.noop(verdict.reason)
     elif "authkey" in verdict.differing:
-        yield shell.refusal(
+        yield shell.build_refusal(
             "Corosync runs with another key than the one on disk: 'tasks/rotate.py --data part=corosync' gives all nodes a new one while they run"
         )
     elif verdict.action == "reload":
-        yield shell.script(f"corosync -t -c {CONFIGURATION}; corosync-cfgtool -R; {_note_running()}")
-    else:
-        yield shell.script(
-            f"corosync -t -c {CONFIGURATION}; systemctl stop pacemaker corosync; systemctl start corosync pacemaker"
+        yield shell.build_script(
+            f"corosync -t -c {COROSYNC_CONF_PATH}; corosync-cfgtool -R; {_build_record_running_config_script()}"
         )
-        yield _online([host.name], seconds)
+    else:
+        yield shell.build_script(
+            f"corosync -t -c {COROSYNC_CONF_PATH}; systemctl stop pacemaker corosync; systemctl start corosync pacemaker"
+        )
+        yield _build_online_wait_command([host.name], seconds)
 
 
 @operation()
-def former_forgotten(nodes: Iterable[str]) -> Commands:
+def remove_departed_nodes(nodes: Iterable[str]) -> Commands:
     """Remove the nodes from Pacemaker that are no longer in Corosync's nodelist.
 
     Run it on every node, because each has its own node cache (crm_node(8), --remove).
@@ -209,15 +218,15 @@ def former_forgotten(nodes: Iterable[str]) -> Commands:
 
         remove_departed_nodes(nodes=["web1", "web2", "web3"])
     """
-    departed = decisions.former(host.get_fact(Cluster), all_of(nodes))
+    departed = decisions.find_departed_nodes(host.get_fact(Cluster), to_tuple(nodes))
     if not departed:
         host.noop("Pacemaker knows the nodes that there are")
     for node in departed:
-        yield shell.run("crm_node", "--force", "--remove", node)
+        yield shell.build_command("crm_node", "--force", "--remove", node)
 
 
 @operation()
-def online(nodes: Iterable[str], seconds: int = 120, wait: bool = True) -> Commands:
+def wait_for_nodes_online(nodes: Iterable[str], seconds: int = 120, wait: bool = True) -> Commands:
     """Wait until all nodes, and no others, are online in one quorate cluster with a coordinator (DC).
 
     Does nothing if they already are. On a timeout it fails with the output of crm_mon.
@@ -230,29 +239,29 @@ def online(nodes: Iterable[str], seconds: int = 120, wait: bool = True) -> Comma
 
         wait_for_nodes_online(nodes=["web1", "web2", "web3"], seconds=120)
     """
-    names = all_of(nodes)
+    names = to_tuple(nodes)
     peer = host.get_fact(Cluster)
-    problems = decisions.offline(peer.status if peer else None, names)
+    problems = decisions.find_membership_problems(peer.status if peer else None, names)
     if not problems:
         host.noop("all nodes are online with quorum")
         return
-    unknown = decisions.strangers(peer.status if peer else None, names)
+    unknown = decisions.describe_unknown_nodes(peer.status if peer else None, names)
     if unknown:
         raise shell.RefusedError(
             "; ".join(unknown) + ": remove it with 'crm_node -R NAME --force', then run this again"
         )
     if not wait:
         raise shell.RefusedError("; ".join(problems) + ": run tasks/cluster.py first")
-    yield _online(names, seconds)
+    yield _build_online_wait_command(names, seconds)
 
 
-def replace_configuration(live: cib.Cib, configuration: str) -> StringCommand:
+def build_cib_patch_command(live: cib.Cib, configuration: str) -> StringCommand:
     """Return the command that replaces the configuration of the ``live`` CIB in one transaction."""
-    return shell.script(PATCH, live.version, stdin=configuration)
+    return shell.build_script(PATCH_CIB_SCRIPT, live.version, stdin=configuration)
 
 
 @operation()
-def configured(wanted: cib.Wanted) -> Commands:
+def cib_objects(wanted: cib.DesiredCib) -> Commands:
     """Manage properties, resources and constraints in Pacemaker's CIB.
 
     Run it on one node only. It compares with the live CIB first and sends nothing if there is no difference. An
@@ -270,17 +279,17 @@ def configured(wanted: cib.Wanted) -> Commands:
     live = read_or_refuse(
         LiveCib, "Pacemaker does not answer, so its configuration cannot be read; run tasks/cluster.py first"
     )
-    if problems := conflicts.unfit(live, wanted):
+    if problems := conflicts.find_merge_conflicts(live, wanted):
         raise shell.RefusedError("; ".join(problems))
-    configuration, changes = cib.merged(live, wanted)
+    configuration, changes = cib.merge_desired_objects(live, wanted)
     if not changes:
         host.noop("the cluster's configuration is as it should be")
         return
-    yield replace_configuration(live, configuration)
+    yield build_cib_patch_command(live, configuration)
 
 
 @operation()
-def running(everywhere: str, once: str, nodes: Iterable[str], seconds: int = 180) -> Commands:
+def wait_for_resources(everywhere: str, once: str, nodes: Iterable[str], seconds: int = 180) -> Commands:
     """Wait until a cloned resource runs on all nodes and a second resource runs on exactly one.
 
     Does nothing if both already do. Otherwise it first cleans up failed actions, which can keep a resource stopped or
@@ -298,29 +307,29 @@ def running(everywhere: str, once: str, nodes: Iterable[str], seconds: int = 180
 
         wait_for_resources(everywhere="WebServer", once="HA_VIP", nodes=["web1", "web2", "web3"])
     """
-    names = all_of(nodes)
+    names = to_tuple(nodes)
     peer = host.get_fact(Cluster)
     if peer is None or peer.status is None:
         raise shell.RefusedError("Pacemaker does not answer; run tasks/cluster.py first")
-    overrides = administration.administration(peer, (everywhere, f"{everywhere}-clone", once))
+    overrides = admin_overrides.describe_overrides(peer, (everywhere, f"{everywhere}-clone", once))
     for line in overrides:
-        ending.say_at_end(line)
-    if not decisions.misplaced(peer.status, everywhere, once, names):
-        host.noop(f"{everywhere} runs on all nodes, {once} on {', '.join(peer.status.places(once))}")
+        summary.add_final_note(line)
+    if not decisions.find_placement_problems(peer.status, everywhere, once, names):
+        host.noop(f"{everywhere} runs on all nodes, {once} on {', '.join(peer.status.get_active_nodes(once))}")
         return
-    if blockers := administration.forbidden(peer, everywhere, once):
+    if blockers := admin_overrides.describe_blocking_overrides(peer, everywhere, once):
         raise shell.RefusedError("; ".join(blockers))
     for name in (everywhere, once):
-        yield shell.run("crm_resource", "--cleanup", "--resource", name)
+        yield shell.build_command("crm_resource", "--cleanup", "--resource", name)
     count_instances = "timeout 10 crm_resource --resource {} --locate 2>/dev/null | grep -c ' running on: '"
     # crm_resource also prints "running on" for a resource that is still starting. A client that connects to the address
     # at that point waits 3 s for ARP to fail.
     is_starting = f"timeout 10 crm_mon -1 --resource {once} 2>/dev/null | grep -q ' Starting '"
-    yield shell.until(
+    yield shell.build_wait_command(
         f'[ "$({count_instances.format(everywhere)})" = {len(names)} ] && [ "$({count_instances.format(once)})" = 1 ] && ! {is_starting}',
         seconds,
         f"{everywhere} to run on all nodes and {once} on one",
-        _DIAGNOSIS,
+        _DIAGNOSTICS_COMMAND,
         # On busy nodes Pacemaker runs one action at a time, and each action has its own timeout.
         overtime="crm_resource --wait --timeout=10min >/dev/null 2>&1",
     )
@@ -352,27 +361,24 @@ def site_reachable(
         site_reachable(address="192.0.2.10", resource="HA_VIP", site="hacloud", schemes=["http", "https"])
     """
     failing_urls = []
-    for url in (f"{scheme}://{address}/" for scheme in all_of(schemes)):
+    for url in (f"{scheme}://{address}/" for scheme in to_tuple(schemes)):
         page = host.get_fact(SitePage, url=url)
         if page is not None and page.is_in_maintenance(site):
-            ending.say_at_end("The site is in maintenance mode: visitors get its maintenance page.")
-        elif page is None or not page.served(site, empty):
+            summary.add_final_note("The site is in maintenance mode: visitors get its maintenance page.")
+        elif page is None or not page.is_served_by(site, empty):
             failing_urls.append(url)
     for url in failing_urls:
         # Wait for a slow first page instead of retrying. Each abandoned request would keep rendering and slow down the
         # next one.
-        page_check = LOOK_AT_PAGE.format(seconds=_FIRST_PAGE_TIMEOUT, url=f"--connect-timeout 15 {url}")
-        yield shell.until(
+        page_check = PAGE_CHECK_COMMAND.format(seconds=_FIRST_PAGE_TIMEOUT_SECONDS, url=f"--connect-timeout 15 {url}")
+        yield shell.build_wait_command(
             f'case "$({page_check})" in [{"12345" if empty else "1234"}]??" {site} "*|"503 {site} maintenance") true;; *) false;; esac',
             seconds,
             f"a page of this site at {url} (if another site answers there: run tasks/apache.py, then 'apachectl -S' on its holder)",
-            f"{LOOK_AT_PAGE.format(seconds=15, url=url)}; {_DIAGNOSIS}",
+            f"{PAGE_CHECK_COMMAND.format(seconds=15, url=url)}; {_DIAGNOSTICS_COMMAND}",
         )
     if not failing_urls:
         host.noop(f"a page of this site answers at {address}")
     peer = host.get_fact(Cluster)
     if peer is not None and peer.status is not None:
-        ending.served(address, " and ".join(sorted(peer.status.places(resource))) or "no node")
-
-
-served = site_reachable  # former name, kept as an alias
+        summary.report_page_served(address, " and ".join(sorted(peer.status.get_active_nodes(resource))) or "no node")

@@ -3,7 +3,7 @@
 # The change is sent as a patch. Pacemaker applies a patch in one transaction, and rejects it with exit code 103
 # (CRM_EX_OLD) if the CIB version has changed in the meantime. Replacing a section would succeed at any version
 # (patchset.c, cib_process_replace). Status updates from nodes and resources also change the version, hence the retries.
-PATCH = r"""
+PATCH_CIB_SCRIPT = r"""
 refused() { echo "pacemaker did not take the configuration" >&2; exit 1; }
 folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cd "$folder"; cat > wanted
 for try in 1 2 3 4 5 6 7 8 9 10; do

@@ -4,20 +4,20 @@ from collections.abc import Mapping
 
 from webha.cluster.state import CrmStatus
 
-_COSTS = {
+_SPLIT_BRAIN_PROPERTIES = {
     "no-quorum-policy": "what a node without the majority does",
     "stonith-enabled": "whether a node that does not answer is switched off first",
 }
 
-_LEGACY = {"suicide": "fence"}  # "suicide" is Pacemaker's older name for "fence"
+_LEGACY_VALUES = {"suicide": "fence"}  # "suicide" is Pacemaker's older name for "fence"
 
 
-def properties(stonith_enabled: bool, other_properties: Mapping[str, str]) -> dict[str, str]:
+def build_cluster_properties(stonith_enabled: bool, other_properties: Mapping[str, str]) -> dict[str, str]:
     """Return the Pacemaker properties for the settings ``stonith_enabled`` and ``cluster_properties``."""
     return {"stonith-enabled": str(stonith_enabled).lower(), **other_properties}
 
 
-def unsafe(status: CrmStatus | None, desired: Mapping[str, str]) -> list[str]:
+def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str]) -> list[str]:
     """Describe the split-brain properties that differ from ``desired``, and fencing without a device.
 
     With fencing enabled but no fencing device, Pacemaker starts no resources.
@@ -25,9 +25,13 @@ def unsafe(status: CrmStatus | None, desired: Mapping[str, str]) -> list[str]:
     if status is None:
         return []
     problems = []
-    for name, meaning in _COSTS.items():
+    for name, meaning in _SPLIT_BRAIN_PROPERTIES.items():
         current = status.properties.get(name)
-        if name in desired and current is not None and _LEGACY.get(current, current) != _LEGACY.get(desired[name], desired[name]):
+        if (
+            name in desired
+            and current is not None
+            and _LEGACY_VALUES.get(current, current) != _LEGACY_VALUES.get(desired[name], desired[name])
+        ):
             problems.append(
                 f"{name} is {current}, but the settings say {desired[name]} ({meaning}): run tasks/cluster.py, or correct the setting"
             )

@@ -5,10 +5,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from xml.etree import ElementTree as ET
 
-from webha.cluster.corosync_conf import cluster_name
-from webha.ground.forms import AsJson
-from webha.ground.manifest import HEADER
-from webha_node.attributes import NOTE
+from webha.cluster.corosync_conf import parse_cluster_name
+from webha.ground.conversions import JsonSerializable
+from webha.ground.manifest import MANAGED_HEADER
+from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 
 
 @dataclass(frozen=True)
@@ -80,16 +80,16 @@ class CrmStatus:
     properties: Mapping[str, str] = field(default_factory=dict)  # the cluster options that crm_mon reports
     fencing: bool = False  # a fencing device is configured
 
-    def instances(self, resource_id: str) -> tuple[CrmResource, ...]:
+    def get_instances(self, resource_id: str) -> tuple[CrmResource, ...]:
         """Return the resource with the given id, or all its instances if it is cloned."""
         return tuple(resource for resource in self.resources if resource.id.partition(":")[0] == resource_id)
 
-    def places(self, resource_id: str) -> set[str]:
-        return {node for resource in self.instances(resource_id) for node in resource.nodes}
+    def get_active_nodes(self, resource_id: str) -> set[str]:
+        return {node for resource in self.get_instances(resource_id) for node in resource.nodes}
 
 
 @dataclass(frozen=True)
-class Peer(AsJson):
+class ClusterNodeState(JsonSerializable):
     """The Corosync and Pacemaker state of one node.
 
     ``corosync`` and ``pacemaker`` are the systemd states of the units, and ``key`` is the digest of the Corosync key.
@@ -115,29 +115,29 @@ class Peer(AsJson):
     notes: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def wrote(self) -> bool:
+    def has_managed_config(self) -> bool:
         """True if corosync.conf starts with this project's header."""
-        return HEADER in (self.configuration or "").partition("\n")[0]
+        return MANAGED_HEADER in (self.configuration or "").partition("\n")[0]
 
     @property
-    def runs_what_we_wrote(self) -> bool:
+    def is_running_managed_config(self) -> bool:
         """True if Corosync is running with a managed configuration, even if the file has changed since."""
-        return self.runs and HEADER in (self.running_configuration or "").partition("\n")[0]
+        return self.is_running and MANAGED_HEADER in (self.running_configuration or "").partition("\n")[0]
 
-    def runs_ours(self, name: str) -> bool:
+    def is_running_managed_cluster(self, name: str) -> bool:
         """Return True if Corosync is running with a managed configuration for the cluster ``name``."""
-        return self.runs_what_we_wrote and cluster_name(self.running_configuration) == name
+        return self.is_running_managed_config and parse_cluster_name(self.running_configuration) == name
 
     @property
-    def runs(self) -> bool:
+    def is_running(self) -> bool:
         return self.corosync in ("active", "activating", "reloading")
 
 
-Peers = Mapping[str, Peer | None]
+ClusterNodeStates = Mapping[str, ClusterNodeState | None]
 
 
 @dataclass(frozen=True)
-class Page(AsJson):
+class PageResponse(JsonSerializable):
     """The result of requesting a page: the HTTP status and the site that answered.
 
     ``status`` is 0 if nothing answered. ``site`` comes from the X-Webha-Site header and is empty without it.
@@ -151,7 +151,7 @@ class Page(AsJson):
         """Return True if the response is the maintenance page of ``site``."""
         return self.site == site and self.state == "maintenance"
 
-    def served(self, site: str, empty: bool = False) -> bool:
+    def is_served_by(self, site: str, empty: bool = False) -> bool:
         """Return True if the response comes from ``site`` and has a status below 500.
 
         With ``empty``, the site may not have a database yet, so any status is accepted.
@@ -159,10 +159,10 @@ class Page(AsJson):
         return 0 < self.status < (600 if empty else 500) and self.site == site  # 5xx: server errors
 
 
-def parse_page(text: str) -> Page:
+def parse_page(text: str) -> PageResponse:
     """Parse a page check's output: the HTTP status and, if present, site name and reason for a 503."""
     status, site, reason = [*text.strip().split(" ", 2), "", ""][:3]
-    return Page(int(status or 0), site, reason)
+    return PageResponse(int(status or 0), site, reason)
 
 
 def parse_crm_mon(text: str) -> CrmStatus:
@@ -182,7 +182,9 @@ def parse_crm_mon(text: str) -> CrmStatus:
     resources = tuple(
         CrmResource(
             resource.get("id", ""),
-            tuple(node.get("name", "") for node in resource.findall("node")) if resource.get("active") == "true" else (),
+            tuple(node.get("name", "") for node in resource.findall("node"))
+            if resource.get("active") == "true"
+            else (),
             resource.get("failed") == "true",
             resource.get("blocked") == "true",
             resource.get("managed") != "false",
@@ -206,7 +208,7 @@ def parse_crm_mon(text: str) -> CrmStatus:
                 ban.get("resource", ""),
                 ban.get("node", ""),
                 ban=True,
-                score=_score(ban.get("weight")),
+                score=_parse_score(ban.get("weight")),
             )
             for ban in root.findall("bans/ban")
         ),
@@ -217,7 +219,7 @@ def parse_crm_mon(text: str) -> CrmStatus:
     )
 
 
-def _score(text: str | None) -> int:
+def _parse_score(text: str | None) -> int:
     """Parse a score the way Pacemaker does; return 0 if the text is not a score."""
     word = (text or "").upper().removeprefix("+")
     if word.removeprefix("-") == "INFINITY":
@@ -226,7 +228,7 @@ def _score(text: str | None) -> int:
 
 
 @dataclass(frozen=True)
-class Written:
+class CibSummary:
     """A summary of the CIB on disk: resource ids, location preferences and ticket constraints.
 
     The fields have the same meaning as in :class:`ClusterNodeState`.
@@ -239,32 +241,32 @@ class Written:
     notes: Mapping[str, str] = field(default_factory=dict)
 
 
-_RESOURCES = ("primitive", "template", "group", "clone", "master", "bundle")  # from Pacemaker's resources-*.rng
+_RESOURCE_TAGS = ("primitive", "template", "group", "clone", "master", "bundle")  # from Pacemaker's resources-*.rng
 
 
-def parse_cib(text: str) -> Written:
+def parse_cib_summary(text: str) -> CibSummary:
     """Summarize the XML of a CIB file; empty text gives an empty summary.
 
     Raises ParseError if the XML is damaged.
     """
     if not text.strip():
-        return Written()
+        return CibSummary()
     root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only file)
-    resources = [element for element in root.iterfind("configuration/resources//*") if element.tag in _RESOURCES]
-    return Written(
+    resources = [element for element in root.iterfind("configuration/resources//*") if element.tag in _RESOURCE_TAGS]
+    return CibSummary(
         tuple(element.get("id", "") for element in resources),
         any(element.get("provider") == "webha" for element in resources),
-        *_constraints(root.find("configuration/constraints")),
+        *_parse_constraints(root.find("configuration/constraints")),
         notes={
             node.get("uname", ""): nvpair.get("value", "")
             for node in root.iterfind("configuration/nodes/node")
             for nvpair in node.iterfind("instance_attributes/nvpair")
-            if nvpair.get("name") == NOTE
+            if nvpair.get("name") == MAINTENANCE_ATTRIBUTE
         },
     )
 
 
-def _constraints(root: ET.Element | None) -> tuple[tuple[Placement, ...], tuple[Ticket, ...]]:
+def _parse_constraints(root: ET.Element | None) -> tuple[tuple[Placement, ...], tuple[Ticket, ...]]:
     """Parse the location preferences and ticket constraints in the CIB's constraints section.
 
     A rule counts only if it names nodes without a time limit, because a temporary move stays in the configuration after
@@ -275,32 +277,34 @@ def _constraints(root: ET.Element | None) -> tuple[tuple[Placement, ...], tuple[
     placements = [
         Placement(constraint.get("id", ""), resource, node, ban=False, score=score)
         for constraint in root.findall("rsc_location")
-        for resource in _resources(constraint)
-        for node, score in _preferred(constraint)
+        for resource in _get_constrained_resource_ids(constraint)
+        for node, score in _parse_node_scores(constraint)
         if node and score > 0
     ]
     tickets = [
         Ticket(constraint.get("id", ""), resource, constraint.get("ticket", ""))
         for constraint in root.findall("rsc_ticket")
-        for resource in _resources(constraint)
+        for resource in _get_constrained_resource_ids(constraint)
     ]
     return tuple(placements), tuple(tickets)
 
 
-def _resources(constraint: ET.Element) -> list[str]:
+def _get_constrained_resource_ids(constraint: ET.Element) -> list[str]:
     return [
         *filter(None, [constraint.get("rsc")]),
         *(reference.get("id", "") for reference in constraint.findall("resource_set/resource_ref")),
     ]
 
 
-def _preferred(location: ET.Element) -> list[tuple[str, int]]:
+def _parse_node_scores(location: ET.Element) -> list[tuple[str, int]]:
     """Return the nodes that a location constraint names, with their scores."""
-    node_scores = [(location.get("node", ""), _score(location.get("score")))]
+    node_scores = [(location.get("node", ""), _parse_score(location.get("score")))]
     for rule in location.findall("rule"):
         names = [
-            expression.get("value", "") for expression in rule if expression.get("attribute") == "#uname" and expression.get("operation") == "eq"
+            expression.get("value", "")
+            for expression in rule
+            if expression.get("attribute") == "#uname" and expression.get("operation") == "eq"
         ]
         if names and len(names) == len(rule) and (len(names) == 1 or rule.get("boolean-op") == "or"):
-            node_scores += [(name, _score(rule.get("score"))) for name in names]
+            node_scores += [(name, _parse_score(rule.get("score"))) for name in names]
     return node_scores

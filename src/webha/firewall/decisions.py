@@ -2,18 +2,18 @@
 
 from collections.abc import Iterable, Sequence
 
-from webha.firewall.state import RULES, SSH_UNIT, UNIT, Connection, Firewall, Opening, networks
+from webha.firewall.state import RULES_FILE, SSH_UNIT, UNIT, AllowRule, Connection, Firewall, parse_networks
 from webha.ground.inventory import Node
-from webha.ground.ports import PROTOCOLS, Port, asked
-from webha_node.ssh_ports import SERVERS
+from webha.ground.ports import PORTLESS_PROTOCOLS, Port, parse_allow_rule
+from webha_node.system.ssh_ports import SSH_SERVER_NAMES
 
-SSH, OF_SSH = 22, "ssh"
-FORWARDED = "docker-proxy"  # its traffic is forwarded to a container and never reaches the node itself
-MULTICAST = frozenset({"vrrp", "ospf", "pim"})  # these need IGMP, to answer a switch's membership queries
-DHCP = (Opening("DHCP", "udp", 68, 68), Opening("DHCP", "udp", 546, 546))  # always allowed by the template
+DEFAULT_SSH_PORT, SSH_RULE_LABEL = 22, "ssh"
+DOCKER_PROXY_PROCESS = "docker-proxy"  # its traffic is forwarded to a container and never reaches the node itself
+MULTICAST_PROTOCOLS = frozenset({"vrrp", "ospf", "pim"})  # these need IGMP, to answer a switch's membership queries
+DHCP_RULES = (AllowRule("DHCP", "udp", 68, 68), AllowRule("DHCP", "udp", 546, 546))  # always allowed by the template
 
 
-def openings(
+def build_allow_rules(
     ports: Iterable[Port],
     nodes: Sequence[Node],
     vip: str,
@@ -21,64 +21,76 @@ def openings(
     web_sources: Iterable[str] = (),
     database_sources: Iterable[str] = (),
     metrics_sources: Iterable[str] = (),
-    further: Iterable[str] = (),
-) -> tuple[Opening, ...]:
+    extra_rules: Iterable[str] = (),
+) -> tuple[AllowRule, ...]:
     """Return the allow rules for everything except SSH.
 
     They cover the stack's ``ports`` and the ``firewall_open`` entries in ``extra_rules`` (see
-    :func:`webha.ground.ports.asked`).
+    :func:`webha.ground.ports.parse_allow_rule`).
     """
     # The virtual IP is included because a node may use it as its source address if its route is more specific.
-    node_networks = networks([*(node.address for node in nodes), vip])
-    web_networks = networks(web_sources)
-    networks_by_setting = {"database_sources": networks(database_sources), "metrics_sources": networks(metrics_sources)}
+    node_networks = parse_networks([*(node.address for node in nodes), vip])
+    web_networks = parse_networks(web_sources)
+    networks_by_setting = {
+        "database_sources": parse_networks(database_sources),
+        "metrics_sources": parse_networks(metrics_sources),
+    }
     rules = []
     for port in ports:
         port_range = port.protocol, port.first, port.last
         if port.source == "anywhere":
-            rules.append(Opening(f"{port.service}, at the virtual IP", *port_range, at=vip))
+            rules.append(AllowRule(f"{port.service}, at the virtual IP", *port_range, at=vip))
             rules.append(
-                Opening(f"{port.service}, at a node's own address", *port_range, networks(map(str, (*node_networks, *web_networks))))
+                AllowRule(
+                    f"{port.service}, at a node's own address",
+                    *port_range,
+                    parse_networks(map(str, (*node_networks, *web_networks))),
+                )
             )
         elif port.source == "nodes":
-            rules.append(Opening(port.service, *port_range, node_networks))
+            rules.append(AllowRule(port.service, *port_range, node_networks))
         elif port.source in networks_by_setting:
-            rules.append(Opening(port.service, *port_range, networks_by_setting[port.source]))
-    extra_entries = list(map(asked, further))
+            rules.append(AllowRule(port.service, *port_range, networks_by_setting[port.source]))
+    extra_entries = list(map(parse_allow_rule, extra_rules))
     for entry in extra_entries:
-        source = None if entry.source is None else networks((entry.source,))
-        rules.append(Opening("firewall_open", entry.protocol, entry.first, entry.last, source))
-    if any(entry.protocol in MULTICAST for entry in extra_entries):
-        rules.append(Opening("by which a switch knows who wants what is sent to a group", "igmp", 0, 0))
+        source = None if entry.source is None else parse_networks((entry.source,))
+        rules.append(AllowRule("firewall_open", entry.protocol, entry.first, entry.last, source))
+    if any(entry.protocol in MULTICAST_PROTOCOLS for entry in extra_entries):
+        rules.append(AllowRule("by which a switch knows who wants what is sent to a group", "igmp", 0, 0))
     return tuple(rules)
 
 
-def ssh(ports: Iterable[int], sources: Iterable[str]) -> tuple[Opening, ...]:
+def build_ssh_rules(ports: Iterable[int], sources: Iterable[str]) -> tuple[AllowRule, ...]:
     """Return the allow rules for sshd's ``ports``, or for port 22 if no port is known."""
-    allowed = networks(sources)
+    allowed = parse_networks(sources)
     allows_any_source = {"0.0.0.0/0", "::/0"} <= {str(network) for network in allowed}
     return tuple(
-        Opening(OF_SSH, "tcp", port, port, None if allows_any_source else allowed) for port in sorted(set(ports)) or (SSH,)
+        AllowRule(SSH_RULE_LABEL, "tcp", port, port, None if allows_any_source else allowed)
+        for port in sorted(set(ports)) or (DEFAULT_SSH_PORT,)
     )
 
 
-def intruders(connections: Iterable[Connection], firewall: Firewall, allow_rules: Iterable[Opening]) -> list[Connection]:
+def find_forbidden_connections(
+    connections: Iterable[Connection], firewall: Firewall, allow_rules: Iterable[AllowRule]
+) -> list[Connection]:
     """Return the established connections that the new allow rules would no longer accept.
 
     SSH connections are exempt, so that logged-in users and the run itself stay connected.
     """
-    rules = [rule for rule in allow_rules if rule.why != OF_SSH]
+    rules = [rule for rule in allow_rules if rule.why != SSH_RULE_LABEL]
     listening_ports = {listener.port for listener in firewall.listeners if listener.protocol == "tcp"}
     return [
         connection
         for connection in connections
         if connection.port in listening_ports
-        and any(rule.is_about("tcp", connection.port) for rule in rules)
-        and not any(rule.is_about("tcp", connection.port) and rule.takes(connection.peer) for rule in rules)
+        and any(rule.is_for_port("tcp", connection.port) for rule in rules)
+        and not any(
+            rule.is_for_port("tcp", connection.port) and rule.is_source_allowed(connection.peer) for rule in rules
+        )
     ]
 
 
-def shut_to_visitors(firewall: Firewall, vip: str, ports: Iterable[Port]) -> str:
+def describe_blocked_web_ports(firewall: Firewall, vip: str, ports: Iterable[Port]) -> str:
     """Return a message naming the public ports that the rules on disk block at the virtual IP.
 
     The result is empty if no such port is blocked or there is no rules file.
@@ -90,27 +102,30 @@ def shut_to_visitors(firewall: Firewall, vip: str, ports: Iterable[Port]) -> str
     return f"the firewall blocks visitors at {vip}, port {' and '.join(blocked)}" if blocked else ""
 
 
-def closed_to_all(firewall: Firewall, allow_rules: Iterable[Opening]) -> list[str]:
+def describe_blocked_listeners(firewall: Firewall, allow_rules: Iterable[AllowRule]) -> list[str]:
     """Return a label for each listening service whose port no allow rule mentions.
 
     Once the rules are active, such a service can be reached only from the node itself.
     """
-    rules = [*allow_rules, *DHCP]
+    rules = [*allow_rules, *DHCP_RULES]
     return [
-        f"{listener.process or 'something'} ({listener.protocol} {listener.port})" if listener.port else f"{listener.process} ({listener.protocol})"
+        f"{listener.process or 'something'} ({listener.protocol} {listener.port})"
+        if listener.port
+        else f"{listener.process} ({listener.protocol})"
         for listener in firewall.listeners
-        if listener.process != FORWARDED and not any(rule.is_about(listener.protocol, listener.port) for rule in rules)
+        if listener.process != DOCKER_PROXY_PROCESS
+        and not any(rule.is_for_port(listener.protocol, listener.port) for rule in rules)
     ]
 
 
-def not_as_wished(firewall: Firewall | None, *, wanted: bool) -> list[str]:
+def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[str]:
     """Return a message for each problem with a node's firewall.
 
     If the firewall is disabled in the settings, the only check is that its table is no longer loaded.
     """
     if firewall is None:
         return ["unknown, cannot read its firewall rules"]
-    if not wanted:
+    if not enabled:
         return (
             ["the firewall is on, but the setting firewall is False: run tasks/firewall.py"] if firewall.loaded else []
         )
@@ -119,24 +134,30 @@ def not_as_wished(firewall: Firewall | None, *, wanted: bool) -> list[str]:
         return [f"its database, volume and cluster are open to the whole network{cause}: run tasks/firewall.py"]
     problems = []
     if firewall.in_force is None:
-        problems.append(f"unknown, whether the kernel has the rules of {RULES}")
+        problems.append(f"unknown, whether the kernel has the rules of {RULES_FILE}")
     elif not firewall.in_force:
         problems.append("somebody changed the firewall's rules: run tasks/firewall.py")
     if firewall.unit != "enabled":
         problems.append(f"its firewall will not start at the next boot: systemctl enable {UNIT}")
-    return problems + _shut_out(firewall)
+    return problems + _find_blocked_service_problems(firewall)
 
 
-def _shut_out(firewall: Firewall) -> list[str]:
+def _find_blocked_service_problems(firewall: Firewall) -> list[str]:
     """Return a message for each SSH server or portless protocol listener that the rules block.
 
     Portless protocols such as VRRP matter because two routers that cannot hear each other both take the address.
     """
     rules, problems = firewall.rules or "", []
     for listener in firewall.listeners:
-        if listener.process in SERVERS and listener.protocol == "tcp" and f"tcp dport {listener.port} accept" not in rules:
-            problems.append(f"the firewall blocks {listener.process} at port {listener.port}: systemctl restart {SSH_UNIT}")
-        if listener.port == 0 and f"l4proto {PROTOCOLS[listener.protocol]} accept" not in rules:
+        if (
+            listener.process in SSH_SERVER_NAMES
+            and listener.protocol == "tcp"
+            and f"tcp dport {listener.port} accept" not in rules
+        ):
+            problems.append(
+                f"the firewall blocks {listener.process} at port {listener.port}: systemctl restart {SSH_UNIT}"
+            )
+        if listener.port == 0 and f"l4proto {PORTLESS_PROTOCOLS[listener.protocol]} accept" not in rules:
             problems.append(
                 f"{listener.process or 'a program'} waits for {listener.protocol}, which the firewall blocks: put "
                 f'"{listener.protocol} from ADDRESS" into firewall_open and run tasks/firewall.py, or stop it'

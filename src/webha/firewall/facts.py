@@ -4,25 +4,25 @@ import re
 from ipaddress import ip_address
 from typing import ClassVar
 
-from webha.firewall.state import RULES, TABLE, UNIT, Connection, Firewall, Listener
+from webha.firewall.state import NFT_TABLE, RULES_FILE, UNIT, Connection, Firewall, Listener
 from webha.ground import probe
-from webha.ground.fact import ABSENT, ANY, Probe
-from webha.ground.ports import PROTOCOLS
-from webha_node.ssh_ports import CONFIGURED
-from webha_node.ssh_ports import ports as ssh_ports
+from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha.ground.ports import PORTLESS_PROTOCOLS
+from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT
+from webha_node.system.ssh_ports import parse_ssh_ports as ssh_ports
 
-EXISTS = 3  # the probe's exit status if the rules file exists
-_LIST = f"nft -s -t list table {TABLE}"  # omits the contents of sets, which change
-_THERE = f"command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; printf '%s\\n' \"$tables\" | grep -qx 'table {TABLE}'"
+FILE_EXISTS_STATUS = 3  # the probe's exit status if the rules file exists
+_LIST_TABLE_COMMAND = f"nft -s -t list table {NFT_TABLE}"  # omits the contents of sets, which change
+_TABLE_LOADED_SCRIPT = f"command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; printf '%s\\n' \"$tables\" | grep -qx 'table {NFT_TABLE}'"
 # Lists the rules file as the kernel represents it, by loading it into an empty network namespace.
-_MEANT = f"unshare -n sh -c 'nft -f {RULES} && {_LIST}'"
+_LIST_EXPECTED_COMMAND = f"unshare -n sh -c 'nft -f {RULES_FILE} && {_LIST_TABLE_COMMAND}'"
 # With the raw_diag kernel module, ss names a raw socket after its protocol: "icmp6", "udp" or "???" (iproute2,
 # misc/ss.c, proto_name). ss omits that column when it lists a single socket type, so raw sockets are listed separately
 # and labelled here.
-_SOCKETS = "ss -Hltunp && ss -Hlwnp | sed 's/^/raw /'"
-_SOCKET = re.compile(r"(tcp|udp|raw)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+|\*)\s+\S+(?:\s+users:\(\(\"([^\"]*)\")?")
-_PEER = re.compile(r"\d+\s+\d+\s+\S+:(\d+)\s+(\S+):(\d+)(?:\s.*)?")
-_LOOPBACK = re.compile(r"127\.|\[::1\]|\[::ffff:127\.|\S+%lo$")
+_LIST_SOCKETS_COMMAND = "ss -Hltunp && ss -Hlwnp | sed 's/^/raw /'"
+_SOCKET_LINE = re.compile(r"(tcp|udp|raw)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+|\*)\s+\S+(?:\s+users:\(\(\"([^\"]*)\")?")
+_CONNECTION_LINE = re.compile(r"\d+\s+\d+\s+\S+:(\d+)\s+(\S+):(\d+)(?:\s.*)?")
+_LOOPBACK_ADDRESS = re.compile(r"127\.|\[::1\]|\[::ffff:127\.|\S+%lo$")
 
 
 class FirewallState(Probe[Firewall]):
@@ -37,34 +37,34 @@ class FirewallState(Probe[Firewall]):
     """
 
     statuses: ClassVar = {
-        "installed": ABSENT,
-        "text": (EXISTS,),
+        "installed": NOT_FOUND_STATUSES,
+        "text": (FILE_EXISTS_STATUS,),
         "loaded": (1,),
-        "in force": ANY,
-        "ssh": ANY,
-        "unit": ANY,
-        "ufw": ANY,
-        "firewalld": ANY,
+        "in force": ANY_EXIT_STATUS,
+        "ssh": ANY_EXIT_STATUS,
+        "unit": ANY_EXIT_STATUS,
+        "ufw": ANY_EXIT_STATUS,
+        "firewalld": ANY_EXIT_STATUS,
     }
 
     def command(self) -> str:
         """Return the script that queries nftables, the rules file, sshd, the sockets, ufw and firewalld."""
-        return probe.script(
+        return probe.build_script(
             {
                 "installed": "command -v nft",
-                "text": f"[ ! -e {RULES} ] || {{ cat {RULES} && exit {EXISTS}; }}",
-                "loaded": _THERE,
-                "in force": f'meant=$({_MEANT}) && is=$({_LIST}) || exit 2; [ "$meant" = "$is" ] || exit 1',
+                "text": f"[ ! -e {RULES_FILE} ] || {{ cat {RULES_FILE} && exit {FILE_EXISTS_STATUS}; }}",
+                "loaded": _TABLE_LOADED_SCRIPT,
+                "in force": f'meant=$({_LIST_EXPECTED_COMMAND}) && is=$({_LIST_TABLE_COMMAND}) || exit 2; [ "$meant" = "$is" ] || exit 1',
                 "unit": f"systemctl show -p UnitFileState {UNIT}",
-                "ssh": CONFIGURED,
-                "sockets": _SOCKETS,
+                "ssh": SHOW_SSH_CONFIG_SCRIPT,
+                "sockets": _LIST_SOCKETS_COMMAND,
                 "ufw": "command -v ufw >/dev/null && ufw status",
                 "firewalld": "systemctl is-active firewalld.service",
             }
         )
 
     def answer(self, answers: probe.Answers) -> Firewall:
-        has_rules_file = answers["text"].status == EXISTS
+        has_rules_file = answers["text"].status == FILE_EXISTS_STATUS
         loaded = answers["installed"].ok and answers["loaded"].ok
         sockets = answers["sockets"].lines
         in_force = {0: True, 1: False}.get(answers["in force"].status) if loaded and has_rules_file else None
@@ -81,28 +81,28 @@ class FirewallState(Probe[Firewall]):
                 for name, is_active in (("ufw", ufw), ("firewalld", answers["firewalld"].text.strip() == "active"))
                 if is_active
             ),
-            listeners=_listeners(sockets),
+            listeners=_parse_listeners(sockets),
         )
 
 
-def _listeners(sockets: list[str]) -> tuple[Listener, ...]:
+def _parse_listeners(sockets: list[str]) -> tuple[Listener, ...]:
     """Parse the listening sockets that other machines can reach.
 
     Raw sockets are included only for protocols that the firewall knows.
     """
     listeners = set()
-    protocol_names = {number: name for name, number in PROTOCOLS.items()}
+    protocol_names = {number: name for name, number in PORTLESS_PROTOCOLS.items()}
     for line in sockets:
         if line.split()[0] not in ("tcp", "udp", "raw"):  # a warning, or a socket type that no rule can match
             continue
-        if (match := _SOCKET.match(line)) is None:
+        if (match := _SOCKET_LINE.match(line)) is None:
             raise probe.ProbeError(f"unexpected line {line!r}")
         protocol, address, port, process = match.groups()
         if port == "*":
             continue
         if protocol == "raw":
             protocol, port = protocol_names.get(int(port), ""), "0"
-        if protocol and not _LOOPBACK.match(address):
+        if protocol and not _LOOPBACK_ADDRESS.match(address):
             listeners.add(Listener(protocol, int(port), process or ""))
     return tuple(sorted(listeners, key=lambda listener: (listener.protocol, listener.port, listener.process)))
 
@@ -121,7 +121,7 @@ class Connections(Probe[tuple[Connection, ...]]):
     lasting: ClassVar = False  # connections change all the time
 
     def command(self) -> str:
-        return probe.script({"connections": "ss -Htn state established '( sport != :80 and sport != :443 )'"})
+        return probe.build_script({"connections": "ss -Htn state established '( sport != :80 and sport != :443 )'"})
 
     def answer(self, answers: probe.Answers) -> tuple[Connection, ...]:
         """Parse the output of ``ss``, leaving out loopback connections."""
@@ -129,7 +129,7 @@ class Connections(Probe[tuple[Connection, ...]]):
         for line in answers["connections"].lines:
             if not line.lstrip()[0].isdigit():  # a message, not a socket
                 continue
-            if (match := _PEER.fullmatch(line.strip())) is None:
+            if (match := _CONNECTION_LINE.fullmatch(line.strip())) is None:
                 raise probe.ProbeError(f"unexpected line {line!r}")
             port, peer, peer_port = match.groups()
             address = ip_address(peer.partition("%")[0].strip("[]"))

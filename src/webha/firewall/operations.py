@@ -10,66 +10,68 @@ from pyinfra.context import host
 
 from webha.firewall import decisions
 from webha.firewall.facts import Connections, FirewallState
-from webha.firewall.state import DROP_IN, RULES, SSH_UNIT, TABLE, UNIT, Opening
+from webha.firewall.state import NFT_TABLE, NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT, AllowRule
 from webha.ground import render, shell
-from webha.ground.manifest import HEADER, NOTES, UNITS
+from webha.ground.manifest import MANAGED_HEADER, RUNTIME_DIR, UNIT_DIR
 from webha.ground.ports import Port
-from webha.machine.operations import Commands, File, place
-from webha.run import ending
-from webha.run.looks import operation, read_or_refuse
+from webha.machine.operations import Commands, File, build_write_command
+from webha.run import summary
+from webha.run.fact_cache import operation, read_or_refuse
 
-SECONDS = 60  # the node restores the old rules by itself after this time
-EPHEMERAL = 32768  # start of Linux's range of ephemeral ports (ip_local_port_range)
-PATIENCE = 30  # for a new SSH connection through the new rules
-_UNDO = "webha-firewall-undo"
+ROLLBACK_SECONDS = 60  # the node restores the old rules by itself after this time
+FIRST_EPHEMERAL_PORT = 32768  # start of Linux's range of ephemeral ports (ip_local_port_range)
+CONNECT_TIMEOUT_SECONDS = 30  # for a new SSH connection through the new rules
+_ROLLBACK_UNIT = "webha-firewall-undo"
 
 # The rollback rules are validated and the rollback timer is started before the new rules are loaded. nft's listing does
 # not always reproduce the rules it came from, so the rollback uses the rules file if that matches the kernel.
-_TRY = f"""
-mkdir -p {NOTES}; umask 077; new={NOTES}/firewall.new before={NOTES}/firewall.before
+_TRY_RULES_SCRIPT = f"""
+mkdir -p {RUNTIME_DIR}; umask 077; new={RUNTIME_DIR}/firewall.new before={RUNTIME_DIR}/firewall.before
 cat > $new
 nft -c -f $new || {{ echo "nft refuses these rules, nothing was changed" >&2; exit 1; }}
 case $2 in
-  file) cp {RULES} $before;;
-  *) printf 'table {TABLE}\\ndelete table {TABLE}\\n' > $before; [ "$2" = none ] || nft -s -t list table {TABLE} >> $before;;
+  file) cp {RULES_FILE} $before;;
+  *) printf 'table {NFT_TABLE}\\ndelete table {NFT_TABLE}\\n' > $before; [ "$2" = none ] || nft -s -t list table {NFT_TABLE} >> $before;;
 esac
-nft -c -f $before || {{ echo "what filters here now cannot be brought back by nft, so nothing was changed: nft list table {TABLE}" >&2; exit 1; }}
-systemctl -q stop {_UNDO}.timer 2>/dev/null || :; systemctl reset-failed {_UNDO}.service 2>/dev/null || :
-systemd-run -q --collect --unit={_UNDO} --on-active="$1" --timer-property=AccuracySec=100ms nft -f $before
+nft -c -f $before || {{ echo "what filters here now cannot be brought back by nft, so nothing was changed: nft list table {NFT_TABLE}" >&2; exit 1; }}
+systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; systemctl reset-failed {_ROLLBACK_UNIT}.service 2>/dev/null || :
+systemd-run -q --collect --unit={_ROLLBACK_UNIT} --on-active="$1" --timer-property=AccuracySec=100ms nft -f $before
 nft -f $new
 """
-_BACK = f"nft -f {NOTES}/firewall.before; systemctl -q stop {_UNDO}.timer 2>/dev/null || :; rm -f {NOTES}/firewall.new {NOTES}/firewall.before"
+_ROLLBACK_SCRIPT = f"nft -f {RUNTIME_DIR}/firewall.before; systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before"
 # A connection made after the node has already rolled back proves nothing about the new rules.
-_KEEP = f"""
-systemctl -q is-active {_UNDO}.timer || {{ echo "the node took the former rules back before this run came in: run it again" >&2; exit 1; }}
-systemctl -q stop {_UNDO}.timer; rm -f {NOTES}/firewall.new {NOTES}/firewall.before
+_CONFIRM_RULES_SCRIPT = f"""
+systemctl -q is-active {_ROLLBACK_UNIT}.timer || {{ echo "the node took the former rules back before this run came in: run it again" >&2; exit 1; }}
+systemctl -q stop {_ROLLBACK_UNIT}.timer; rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before
 """
-_END = 'ss -K state established dst "$1" dport = :"$2" sport = :"$3" > /dev/null'
-_OPEN = f"""
-for unit in {SSH_UNIT} {UNIT}; do systemctl -q disable --now $unit 2>/dev/null || :; rm -f {UNITS}/$unit; done
-rm -f {DROP_IN} {RULES}; systemctl daemon-reload
-rmdir $(dirname {DROP_IN}) 2>/dev/null || :
+_CLOSE_CONNECTION_SCRIPT = 'ss -K state established dst "$1" dport = :"$2" sport = :"$3" > /dev/null'
+_REMOVE_FIREWALL_SCRIPT = f"""
+for unit in {SSH_UNIT} {UNIT}; do systemctl -q disable --now $unit 2>/dev/null || :; rm -f {UNIT_DIR}/$unit; done
+rm -f {NFTABLES_DROP_IN} {RULES_FILE}; systemctl daemon-reload
+rmdir $(dirname {NFTABLES_DROP_IN}) 2>/dev/null || :
 if command -v nft >/dev/null; then
-  tables=$(nft list tables); ! printf '%s\\n' "$tables" | grep -qx 'table {TABLE}' || nft delete table {TABLE}
+  tables=$(nft list tables); ! printf '%s\\n' "$tables" | grep -qx 'table {NFT_TABLE}' || nft delete table {NFT_TABLE}
 fi
 """
 
 
-def _knock(state: State, host: Host, errors: list[str]) -> bool:
+def _test_new_connection(state: State, host: Host, errors: list[str]) -> bool:
     """Open a new connection to the host, as this run did, and append any failure to ``errors``.
 
     Always return True, so that the operation continues and can roll the rules back.
     """
     try:
-        with gevent.Timeout(PATIENCE, TimeoutError(f"not within {PATIENCE} s")):
+        with gevent.Timeout(CONNECT_TIMEOUT_SECONDS, TimeoutError(f"not within {CONNECT_TIMEOUT_SECONDS} s")):
             connector = type(host.connector)(state, host)
             connector.connect()
-            succeeded, output = connector.run_shell_command(shell.run("true"), print_output=False, print_input=False)
+            succeeded, output = connector.run_shell_command(
+                shell.build_command("true"), print_output=False, print_input=False
+            )
             if not succeeded:
                 errors.append(output.stderr or "no command runs there")
             client = getattr(connector, "client", None)
             if client is None:
-                ending.say_at_end(
+                summary.add_final_note(
                     f"{host.name}: not connected by ssh from here, so the new rules were not tested for ssh"
                 )
             else:
@@ -80,7 +82,9 @@ def _knock(state: State, host: Host, errors: list[str]) -> bool:
 
 
 @operation()
-def closed(openings: Iterable[Opening], vip: str, ssh_sources: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
+def firewall_rules(
+    openings: Iterable[AllowRule], vip: str, ssh_sources: Iterable[str]
+) -> Generator[PyinfraCommand, None, None]:
     """Install nftables rules that block all incoming traffic except ``openings`` and SSH.
 
     The operation manages the table ``inet webha`` and its rules file, and touches no other table. It does nothing if
@@ -105,54 +109,59 @@ def closed(openings: Iterable[Opening], vip: str, ssh_sources: Iterable[str]) ->
     """
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: nft list ruleset")
     sources = list(ssh_sources)
-    allow_rules = (*decisions.ssh(state.ssh, sources), *openings)
+    allow_rules = (*decisions.build_ssh_rules(state.ssh, sources), *openings)
     web_ports = sorted({rule.ports for rule in allow_rules if rule.at == vip})
     rules_file = File(
-        RULES, render.render("firewall/firewall.nft.j2", openings=allow_rules, vip=vip, web=web_ports, ephemeral=EPHEMERAL)
+        RULES_FILE,
+        render.render(
+            "firewall/firewall.nft.j2", openings=allow_rules, vip=vip, web=web_ports, ephemeral=FIRST_EPHEMERAL_PORT
+        ),
     )
     if state.others:
         restricted_ports = ", ".join(f"{rule.protocol} {rule.ports}".rstrip() for rule in allow_rules if rule.sources)
-        ending.say_at_end(
+        summary.add_final_note(
             f"{host.name}: {' and '.join(state.others)} filters there too, and pyinfra-webha leaves its rules alone: "
             f"make sure that it lets the nodes reach each other at {restricted_ports}"
         )
     if state.rules == rules_file.content and state.in_force:
         host.noop("the rules are active")
         return
-    if state.rules is not None and HEADER not in state.rules:
-        raise shell.RefusedError(f"{RULES} exists, but was not written by pyinfra-webha: move it away first")
+    if state.rules is not None and MANAGED_HEADER not in state.rules:
+        raise shell.RefusedError(f"{RULES_FILE} exists, but was not written by pyinfra-webha: move it away first")
     rollback_source = "file" if state.in_force else "kernel" if state.loaded else "none"
-    yield shell.script(_TRY, str(SECONDS), rollback_source, stdin=str(rules_file.content))
+    yield shell.build_script(_TRY_RULES_SCRIPT, str(ROLLBACK_SECONDS), rollback_source, stdin=str(rules_file.content))
     errors: list[str] = []
-    yield FunctionCommand(_knock, (errors,), {})
+    yield FunctionCommand(_test_new_connection, (errors,), {})
     if errors:
-        yield shell.script(_BACK)
+        yield shell.build_script(_ROLLBACK_SCRIPT)
         raise shell.RefusedError(
             f"the new rules blocked new ssh connections ({errors[0]}), so the old ones were restored: "
             f"ssh_sources is {', '.join(sources)} and sshd's port there {', '.join(map(str, state.ssh)) or 'unknown'}; is the machine that you run "
             "this from among them, as the node sees it?"
         )
-    yield shell.script(_KEEP)
-    yield place(rules_file)
+    yield shell.build_script(_CONFIRM_RULES_SCRIPT)
+    yield build_write_command(rules_file)
     connections = host.get_fact(Connections)
     if connections is None:
-        ending.say_at_end(
+        summary.add_final_note(
             f"{host.name}: cannot tell which connections from before the new rules are still open: ss -tn"
         )
-    forbidden = decisions.intruders(connections or (), state, allow_rules)
+    forbidden = decisions.find_forbidden_connections(connections or (), state, allow_rules)
     for connection in forbidden:
-        yield shell.script(_END, connection.peer, str(connection.peer_port), str(connection.port))
+        yield shell.build_script(
+            _CLOSE_CONNECTION_SCRIPT, connection.peer, str(connection.peer_port), str(connection.port)
+        )
     if forbidden:
         listed = ", ".join(sorted({f"{connection.peer} at {connection.port}" for connection in forbidden}))
-        ending.say_at_end(f"{host.name}: closed connections that the new rules forbid: {listed}")
-    if blocked_listeners := decisions.closed_to_all(state, allow_rules):
-        ending.say_at_end(
+        summary.add_final_note(f"{host.name}: closed connections that the new rules forbid: {listed}")
+    if blocked_listeners := decisions.describe_blocked_listeners(state, allow_rules):
+        summary.add_final_note(
             f"{host.name}: {', '.join(blocked_listeners)} can now be reached from the machine itself only; firewall_open in group_data opens what others need"
         )
 
 
 @operation()
-def lets_visitors_in(vip: str, ports: Iterable[Port]) -> Commands:
+def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
     """Fail if the node's firewall rules block a public port at the virtual IP.
 
     A node without a rules file passes.
@@ -165,14 +174,14 @@ def lets_visitors_in(vip: str, ports: Iterable[Port]) -> Commands:
         assert_web_ports_open(vip="10.0.0.250", ports=ports.table(https="self-signed"))
     """
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: nft list ruleset")
-    if problem := decisions.shut_to_visitors(state, vip, ports):
-        yield shell.refusal(f"{problem}: run tasks/firewall.py with the same data first")
+    if problem := decisions.describe_blocked_web_ports(state, vip, ports):
+        yield shell.build_refusal(f"{problem}: run tasks/firewall.py with the same data first")
     else:
         host.noop(f"visitors may reach {vip}")
 
 
 @operation()
-def opened() -> Commands:
+def remove_firewall() -> Commands:
     """Remove the managed nftables table, its systemd units and its rules file.
 
     Example::
@@ -183,4 +192,4 @@ def opened() -> Commands:
     if state.rules is None and not state.loaded and not state.unit:
         host.noop("no rules of pyinfra-webha are loaded")
     else:
-        yield shell.script(_OPEN)
+        yield shell.build_script(_REMOVE_FIREWALL_SCRIPT)

@@ -4,19 +4,19 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from ipaddress import IPv4Network, IPv6Network, collapse_addresses, ip_address, ip_network
 
-from webha.ground.forms import AsJson
-from webha.ground.manifest import drop_in
-from webha.ground.ports import PROTOCOLS
+from webha.ground.conversions import JsonSerializable
+from webha.ground.manifest import get_drop_in_path
+from webha.ground.ports import PORTLESS_PROTOCOLS
 
 Network = IPv4Network | IPv6Network
-RULES = "/etc/webha/firewall.nft"
-TABLE = "inet webha"
+RULES_FILE = "/etc/webha/firewall.nft"
+NFT_TABLE = "inet webha"
 UNIT, SSH_UNIT = "webha-firewall.service", "webha-ssh.service"  # the second keeps sshd's current port open
-DROP_IN = drop_in("nftables.service")
+NFTABLES_DROP_IN = get_drop_in_path("nftables.service")
 
 
 @dataclass(frozen=True)
-class Opening:
+class AllowRule:
     """A firewall rule that allows traffic to the ports ``first`` to ``last`` of ``protocol``.
 
     ``why`` names the rule's purpose. For a protocol without ports (see ``PROTOCOLS``), both port numbers are 0.
@@ -32,7 +32,7 @@ class Opening:
     @property
     def ports(self) -> str:
         """The port or port range in nft syntax; empty for a protocol without ports."""
-        if self.protocol in PROTOCOLS:
+        if self.protocol in PORTLESS_PROTOCOLS:
             return ""
         return str(self.first) if self.first == self.last else f"{self.first}-{self.last}"
 
@@ -40,7 +40,7 @@ class Opening:
     def rules(self) -> list[str]:
         """The nft statements for this rule, one for each address family among its sources."""
         port_match = f"{self.protocol} dport {self.ports}"
-        accept_clause = f"{port_match if self.ports else f'meta l4proto {PROTOCOLS[self.protocol]}'} accept"
+        accept_clause = f"{port_match if self.ports else f'meta l4proto {PORTLESS_PROTOCOLS[self.protocol]}'} accept"
         destination_match = f"ip daddr {self.at} " if self.at else ""
         if self.sources is None:
             return [f"{destination_match}{accept_clause}"]
@@ -50,16 +50,16 @@ class Opening:
                 statements.append(f"{nft_family} saddr {{ {', '.join(listed)} }} {destination_match}{accept_clause}")
         return statements
 
-    def takes(self, source: str) -> bool:
+    def is_source_allowed(self, source: str) -> bool:
         address = ip_address(source)
         return self.sources is None or any(address in network for network in self.sources)
 
-    def is_about(self, protocol: str, port: int) -> bool:
+    def is_for_port(self, protocol: str, port: int) -> bool:
         """Return True if this rule applies to the given protocol and port, even if it allows no source."""
         return self.protocol == protocol and self.first <= port <= self.last
 
 
-def networks(addresses: Iterable[str]) -> tuple[Network, ...]:
+def parse_networks(addresses: Iterable[str]) -> tuple[Network, ...]:
     """Parse IPv4 and IPv6 addresses and networks into a sorted tuple without overlaps.
 
     nft requires that the elements of a set do not overlap.
@@ -71,7 +71,7 @@ def networks(addresses: Iterable[str]) -> tuple[Network, ...]:
 
 
 @dataclass(frozen=True)
-class Listener(AsJson):
+class Listener(JsonSerializable):
     """A process that listens on a port that other machines can reach, on one or more addresses.
 
     ``port`` is 0 for a protocol without ports, such as ``vrrp``.
@@ -83,7 +83,7 @@ class Listener(AsJson):
 
 
 @dataclass(frozen=True)
-class Connection(AsJson):
+class Connection(JsonSerializable):
     """A TCP connection between the node's ``port`` and ``peer_port`` at the address ``peer``."""
 
     port: int
@@ -92,7 +92,7 @@ class Connection(AsJson):
 
 
 @dataclass(frozen=True)
-class Firewall(AsJson):
+class Firewall(JsonSerializable):
     """The state of the firewall on one node."""
 
     rules: str | None  # content of the rules file; None if it does not exist

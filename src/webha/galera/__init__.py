@@ -3,6 +3,6 @@
 Its state and decision modules do not depend on pyinfra.
 """
 
-from webha.deploys import of_task
+from webha.deploys import create_task_deploy
 
-deploy = of_task("galera")
+deploy = create_task_deploy("galera")

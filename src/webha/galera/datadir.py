@@ -4,15 +4,15 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-PLACE = "/var/lib/mysql"
-MARK = "Made by pyinfra-webha"  # The COMMENT on databases that this project creates. It is stored in db.opt, so state transfers copy it.
+DATADIR = "/var/lib/mysql"
+MANAGED_DATABASE_COMMENT = "Made by pyinfra-webha"  # The COMMENT on databases that this project creates. It is stored in db.opt, so state transfers copy it.
 
-_SYSTEM = {"mysql", "performance_schema", "sys", "information_schema"}
+_SYSTEM_DATABASES = {"mysql", "performance_schema", "sys", "information_schema"}
 # The files of MariaDB 10.11 and 11.8, galera-4 26.4 and wsrep_sst_*. The suffixes .incomplete and .~rec~, and this
 # project's own, are left behind by killed processes. After a state transfer, Galera has been seen to write the end of a
 # TLS session (17 03 03 00 13 …) into multi-master.info, which had reused the file descriptor of its socket. MariaDB
 # then takes that for a replication connection and creates four files for it: mysqld-relay-bin-@0017@0003@0003.000001, …
-_FILES = re.compile(
+_MARIADB_FILE_PATTERN = re.compile(
     r"aria_log.*|ib_(buffer_pool(\.incomplete)?|logfile\d+)|innodb_status\.\d+|ibdata\d+|ibtmp\d+|undo_?\d+|lost\+found|\S+\.(flag|pem|pid|err|log|sst)"
     r"|(mariadb|mysql)_upgrade_info|(multi-)?master(-\S+)?\.info|relay-log(-\S+)?\.info|(\S+-bin|\S+-relay-bin-\S+|binlog)\.(\d+(\.idx)?|index|state|~rec~)"
     r"|\.?grastate\.dat(\.webha|\.new)?|gvwstate\.dat|galera\.cache|gcache\.\S+|donor_galera_info|sst_in_progress|\.sst|wsrep_\S+"
@@ -22,7 +22,7 @@ _FILES = re.compile(
 
 
 @dataclass(frozen=True)
-class Data:
+class DatadirContents:
     """The contents of MariaDB's data directory.
 
     ``here`` is true if the directory exists; an empty mount or empty symlink target does not count. ``databases``
@@ -36,7 +36,7 @@ class Data:
     joining: bool = False
 
 
-def parse(listing: str) -> Data:
+def parse_datadir_listing(listing: str) -> DatadirContents:
     """Parse a listing of the data directory with one file type (find's %y) and name per line.
 
     An example line is ``d shop``; ``d .`` stands for the directory itself. A file is foreign if MariaDB does not create
@@ -46,16 +46,18 @@ def parse(listing: str) -> Data:
     entries = {name: kind for kind, _, name in (line.partition(" ") for line in listing.splitlines()) if name}
     exists = bool(entries.keys() - {"lost+found"})
     entries.pop(".", None)
-    directories = {name for name, kind in entries.items() if kind == "d" and name[0] not in ".#" and name != "lost+found"}
-    known = directories | {name for name in entries if _FILES.fullmatch(name)}
+    directories = {
+        name for name, kind in entries.items() if kind == "d" and name[0] not in ".#" and name != "lost+found"
+    }
+    known = directories | {name for name in entries if _MARIADB_FILE_PATTERN.fullmatch(name)}
     foreign_files = sorted(entries.keys() - known)
     if not {"mysql", "grastate.dat"} & entries.keys():
         foreign_files += sorted(name for name in entries if name.startswith(("ibdata", "undo", "ib_logfile")))
     joining = bool({"sst_in_progress", ".sst", "rsync_sst.conf"} & entries.keys())
-    return Data(exists, tuple(sorted(directories - _SYSTEM)), tuple(foreign_files), joining)
+    return DatadirContents(exists, tuple(sorted(directories - _SYSTEM_DATABASES)), tuple(foreign_files), joining)
 
 
-def owning(databases: Iterable[str], foreign_files: Iterable[str]) -> str:
+def describe_local_data_at_risk(databases: Iterable[str], foreign_files: Iterable[str]) -> str:
     """Describe the local databases and files that keep a new node from joining the cluster.
 
     The message deliberately does not suggest dropping them. A MariaDB started for that purpose could join the cluster,
@@ -65,8 +67,8 @@ def owning(databases: Iterable[str], foreign_files: Iterable[str]) -> str:
     if databases := list(databases):
         descriptions.append(f"databases of its own ({', '.join(databases)})")
     if foreign_files := list(foreign_files):
-        descriptions.append(f"files in {PLACE} that are not MariaDB's ({', '.join(foreign_files)})")
+        descriptions.append(f"files in {DATADIR} that are not MariaDB's ({', '.join(foreign_files)})")
     return (
         f"has {' and '.join(descriptions)} and was never in the cluster: joining would erase them. "
-        f"Dump them if you need them, then stop MariaDB there and move them out of {PLACE}"
+        f"Dump them if you need them, then stop MariaDB there and move them out of {DATADIR}"
     )

@@ -2,15 +2,15 @@
 
 from collections.abc import Collection, Mapping
 
-from webha.galera.components import split_components
-from webha.galera.datadir import PLACE, owning
-from webha.galera.recovery import recovery_advice, unknown_age_refusal
-from webha.galera.state import Member, Members
-from webha.ground.inventory import CHANGE
+from webha.galera.components import describe_split_brain
+from webha.galera.datadir import DATADIR, describe_local_data_at_risk
+from webha.galera.recovery import describe_recovery_options, describe_unknown_age_problem
+from webha.galera.state import GaleraNodeState, GaleraNodeStates
+from webha.ground.inventory import CHANGE_NODES_COMMAND
 from webha.ground.verdict import Verdict, refuse
 
 
-def bootstrap(members: Members) -> Verdict:  # noqa: PLR0911  # one return per case
+def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # one return per case
     """Decide whether the first node may bootstrap a new primary component.
 
     It may only if every node answered, and none is in a primary component, is running, or has a cluster history. An
@@ -19,32 +19,36 @@ def bootstrap(members: Members) -> Verdict:  # noqa: PLR0911  # one return per c
     """
     unknown = sorted(name for name, member in members.items() if member is None)
     known = {name: member for name, member in members.items() if member is not None}
-    primary = sorted(name for name, member in known.items() if member.primary)
-    lockouts = [message for name, member in known.items() if not member.status and (message := shut_out(name, member))]
+    primary = sorted(name for name, member in known.items() if member.is_primary)
+    lockouts = [
+        message
+        for name, member in known.items()
+        if not member.status and (message := describe_root_lockout(name, member))
+    ]
     if lockouts and not primary:
         return refuse("; ".join(lockouts))
     if unknown:
         message = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
         has_history = any(member.grastate and member.grastate.has_history for member in known.values())
-        return refuse(f"{message}. {recovery_advice(members)}" if has_history and not primary else message)
+        return refuse(f"{message}. {describe_recovery_options(members)}" if has_history and not primary else message)
     if primary:
         return Verdict("nothing", f"a primary component is on {', '.join(primary)}")
-    running = sorted(name for name, member in known.items() if member.runs)
+    running = sorted(name for name, member in known.items() if member.is_running)
     if running:
         return refuse(
             f"mariadbd runs on {', '.join(running)} without a primary component. Bootstrapping would make a second cluster, so it was "
-            f"not done. See 'journalctl -u mariadb' there. {recovery_advice(members)}"
+            f"not done. See 'journalctl -u mariadb' there. {describe_recovery_options(members)}"
         )
     if any(member.grastate and member.grastate.has_history for member in known.values()):
         return refuse(
-            f"the nodes hold data of an existing cluster, so no new one is bootstrapped. {recovery_advice(members)}"
+            f"the nodes hold data of an existing cluster, so no new one is bootstrapped. {describe_recovery_options(members)}"
         )
-    if message := unknown_age_refusal(members):
+    if message := describe_unknown_age_problem(members):
         return refuse(message)
     return Verdict("bootstrap", "every node answered, and none was ever in a cluster")
 
 
-def shut_out(name: str, member: Member | None) -> str:
+def describe_root_lockout(name: str, member: GaleraNodeState | None) -> str:
     """Describe why root cannot log in to MariaDB through the socket, and how to fix that.
 
     Return "" if root can log in or the node does not answer.
@@ -59,7 +63,7 @@ def shut_out(name: str, member: Member | None) -> str:
     )
 
 
-def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911  # one return per case
+def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # one return per case
     """Decide whether the stopped node ``name`` may be started to join the primary component.
 
     The join is refused if there is no primary component. It is also refused if the node has data of another cluster, or
@@ -68,64 +72,70 @@ def may_join(name: str, members: Members) -> Verdict:  # noqa: PLR0911  # one re
     member = members[name]
     if member is None:
         return refuse(f"cannot read the database state of {name}")
-    if member.synced:
-        return Verdict("nothing", f"{name} is Synced in a primary component of {member.size}")
-    if message := shut_out(name, member):
+    if member.is_synced:
+        return Verdict("nothing", f"{name} is Synced in a primary component of {member.cluster_size}")
+    if message := describe_root_lockout(name, member):
         return refuse(message)
-    primary_nodes = {other: state for other, state in members.items() if other != name and state is not None and state.primary}
-    if not primary_nodes and not member.primary:
+    primary_nodes = {
+        other: state for other, state in members.items() if other != name and state is not None and state.is_primary
+    }
+    if not primary_nodes and not member.is_primary:
         return refuse(
-            f"no other node is in a primary component, so {name} has nothing to join: {bootstrap(members).reason}"
+            f"no other node is in a primary component, so {name} has nothing to join: {decide_bootstrap(members).reason}"
         )
     uuids = {state.uuid for state in primary_nodes.values()}
     if len(uuids) > 1:
         return refuse(f"the primary nodes belong to different clusters: {', '.join(sorted(map(str, uuids)))}")
-    if message := split_components(members):
+    if message := describe_split_brain(members):
         return refuse(message)
     if member.grastate is not None and member.grastate.has_history and uuids and member.grastate.uuid not in uuids:
         return refuse(
             f"{name} holds data of another cluster ({member.grastate.uuid}, the others: {uuids.pop()}): joining would erase them. "
-            f"On {name} only: stop MariaDB and move everything in {PLACE} elsewhere; it then takes a full copy"
+            f"On {name} only: stop MariaDB and move everything in {DATADIR} elsewhere; it then takes a full copy"
         )
-    if member.own:
-        return refuse(f"{name} {owning(member.unmarked, member.strangers)}")
+    if member.local_only_data:
+        return refuse(f"{name} {describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}")
     if not primary_nodes:
         return Verdict("join", f"{name} is joining")
     overwrite_note = (
-        f", with a full copy that replaces its own databases of unknown age ({', '.join(member.undated)})"
-        if member.undated
+        f", with a full copy that replaces its own databases of unknown age ({', '.join(member.databases_of_unknown_age)})"
+        if member.databases_of_unknown_age
         else ""
     )
     return Verdict("join", f"{name} can join {', '.join(sorted(primary_nodes))}{overwrite_note}")
 
 
-def yet_to_join(members: Members) -> list[str]:
+def find_nodes_yet_to_join(members: GaleraNodeStates) -> list[str]:
     """Return the nodes that have yet to join a new, empty cluster.
 
     The list is empty if there is a database to copy, or if any member is starting, rejoining or due for a restart.
     """
     unjoined = []
     for name, state in members.items():
-        if state is None or state.databases or state.stale or state.encryption == "either":
+        if state is None or state.databases or state.needs_restart or state.tls_mode == "either":
             return []
-        if not state.synced:
-            if state.runs or state.was_member:
+        if not state.is_synced:
+            if state.is_running or state.was_member:
                 return []
             unjoined.append(name)
     return unjoined
 
 
-def donors(name: str, members: Members, busy: Collection[str]) -> str:
+def choose_sst_donors(name: str, members: GaleraNodeStates, busy: Collection[str]) -> str:
     """Return the wsrep_sst_donor value for node ``name``: the synced nodes that are not ``busy``.
 
     Return "", which lets Galera choose, if no node is busy or no other donor exists. The trailing comma lets Galera
     fall back to any other node (Galera's manual, "wsrep_sst_donor").
     """
-    idle_donors = [other for other, state in members.items() if other not in (name, *busy) and state is not None and state.synced]
+    idle_donors = [
+        other
+        for other, state in members.items()
+        if other not in (name, *busy) and state is not None and state.is_synced
+    ]
     return f"{','.join(idle_donors)}," if busy and idle_donors else ""
 
 
-def may_restart(name: str, members: Members) -> Verdict:
+def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     """Decide whether node ``name`` may restart now to pick up a changed configuration.
 
     It may only while every other node is Synced. Two nodes are thus never down at once, even after an interrupted run.
@@ -133,50 +143,52 @@ def may_restart(name: str, members: Members) -> Verdict:
     member = members[name]
     if member is None:
         return refuse(f"cannot read the database state of {name}")
-    if not member.stale:
+    if not member.needs_restart:
         return Verdict("nothing", f"{name} runs the configuration on disk")
-    if message := shut_out(name, member):
+    if message := describe_root_lockout(name, member):
         return refuse(message)
-    unsynced = sorted(other for other, state in members.items() if other != name and (state is None or not state.synced))
+    unsynced = sorted(
+        other for other, state in members.items() if other != name and (state is None or not state.is_synced)
+    )
     if unsynced:
         return refuse(
             f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: only one node may be down "
             "at a time"
         )
-    if message := split_components(members):
+    if message := describe_split_brain(members):
         return refuse(message)
     return Verdict("restart", f"the configuration of {name} changed since mariadbd started")
 
 
-def cluster_problems(members: Members, sizes: bool = True) -> list[str]:
+def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list[str]:
     """Describe why the nodes do not form one healthy cluster; return [] if they do.
 
     With ``sizes=False``, a node may report a cluster size other than the number of nodes queried.
     """
-    split_brain = split_components(members)
+    split_brain = describe_split_brain(members)
     problems = [split_brain] if split_brain else []
     for name, member in sorted(members.items()):
         if member is None:
             problems.append(f"{name}: state unknown")
-        elif message := shut_out(name, member):
+        elif message := describe_root_lockout(name, member):
             problems.append(f"{name}: {message}")
-        elif not member.synced:
+        elif not member.is_synced:
             problems.append(
                 f"{name}: not Synced in a primary component ({member.unit}, {member.status.get('wsrep_local_state_comment', 'no answer')})"
             )
-        elif sizes and not split_brain and member.size != len(members):
-            problems.append(f"{name}: sees {member.size} of {len(members)} nodes")
+        elif sizes and not split_brain and member.cluster_size != len(members):
+            problems.append(f"{name}: sees {member.cluster_size} of {len(members)} nodes")
     uuids = {member.uuid for member in members.values() if member is not None and member.uuid}
     if len(uuids) > 1 and not split_brain:
         problems.append(f"more than one cluster: {', '.join(sorted(uuids))}")
     return problems
 
 
-def foreign_data(
-    members: Mapping[str, Member | None],
+def find_deploy_blockers(
+    members: Mapping[str, GaleraNodeState | None],
     site_database: str = "",
     *,
-    called: str = "",
+    cluster_name: str = "",
     addresses: Mapping[str, str] | None = None,
 ) -> list[str]:
     """Describe each node on which deploying the Galera configuration would be unsafe.
@@ -191,44 +203,62 @@ def foreign_data(
     Also reported are managed databases of unknown age on several nodes, and multiple primary components.
     """
     is_new_cluster = not any(state is not None and state.was_member for state in members.values())
-    managed_uuids = {str(state.uuid) for state in members.values() if state is not None and state.primary and state.configured}
+    managed_uuids = {
+        str(state.uuid) for state in members.values() if state is not None and state.is_primary and state.configured
+    }
     problem_by_node = {
-        name: _of_somebodys(name, member, managed_uuids, site_database, first=name == next(iter(members)) if is_new_cluster else None)
+        name: _describe_foreign_data(
+            name, member, managed_uuids, site_database, is_first=name == next(iter(members)) if is_new_cluster else None
+        )
         for name, member in members.items()
     }
     for name, member in members.items():
-        problem_by_node[name] = problem_by_node[name] or shut_out(name, member) or _of_another(member, called, addresses or {}, name)
+        problem_by_node[name] = (
+            problem_by_node[name]
+            or describe_root_lockout(name, member)
+            or _describe_cluster_mismatch(member, cluster_name, addresses or {}, name)
+        )
     # A node that is starting may be primary by the time its turn comes. The bootstrap checks again.
     is_any_starting = any(state is not None and state.unit == "activating" for state in members.values())
-    age_problem = "" if is_any_starting else unknown_age_refusal(members, site_database)
+    age_problem = "" if is_any_starting else describe_unknown_age_problem(members, site_database)
     if age_problem:  # this message covers an unmarked site database, so drop the advice to discard it
-        problem_by_node |= {name: "" for name, state in members.items() if state and state.configured and state.own == (site_database,)}
+        problem_by_node |= {
+            name: ""
+            for name, state in members.items()
+            if state and state.configured and state.local_only_data == (site_database,)
+        }
     return [
         *(f"{name}: {message}" for name, message in problem_by_node.items() if message),
-        *filter(None, (age_problem, split_components(members))),
+        *filter(None, (age_problem, describe_split_brain(members))),
     ]
 
 
-def _of_another(member: Member | None, cluster_name: str, addresses: Mapping[str, str], node_name: str) -> str:
+def _describe_cluster_mismatch(
+    member: GaleraNodeState | None, cluster_name: str, addresses: Mapping[str, str], node_name: str
+) -> str:
     """Describe a running mariadbd whose cluster name or member addresses differ from the settings."""
-    if member is None or not member.primary:
+    if member is None or not member.is_primary:
         return ""
-    running_name, running_addresses = member.status.get("wsrep_cluster_name"), set(member.addresses)
+    running_name, running_addresses = member.status.get("wsrep_cluster_name"), set(member.configured_addresses)
     if cluster_name and running_name and running_name != cluster_name:
         return (
             f"mariadbd runs in the cluster {running_name!r}, but galera_cluster_name is {cluster_name!r}: a member that restarts under another name "
             f"cannot join the others. Set it to {running_name!r}; to rename a cluster, stop MariaDB on all nodes first"
         )
     inventory_addresses = set(addresses.values())
-    if inventory_addresses and running_addresses and running_addresses | {addresses[node_name]} != inventory_addresses:  # a node need not list itself
+    if (
+        inventory_addresses and running_addresses and running_addresses | {addresses[node_name]} != inventory_addresses
+    ):  # a node need not list itself
         return (
             f"mariadbd runs in a cluster of {', '.join(sorted(running_addresses))}, but the inventory has {', '.join(sorted(inventory_addresses))}: correct "
-            f"inventory.py, or run '{CHANGE}'"
+            f"inventory.py, or run '{CHANGE_NODES_COMMAND}'"
         )
     return ""
 
 
-def _of_somebodys(name: str, member: Member | None, managed_uuids: set[str], site_database: str, *, first: bool | None) -> str:
+def _describe_foreign_data(
+    name: str, member: GaleraNodeState | None, managed_uuids: set[str], site_database: str, *, is_first: bool | None
+) -> str:
     """Describe the foreign data or setup that keeps a node out of the cluster; return "" if none.
 
     ``is_first`` tells whether this is the first node of a new cluster. It is None if a cluster exists or has existed.
@@ -238,54 +268,61 @@ def _of_somebodys(name: str, member: Member | None, managed_uuids: set[str], sit
     if member.elsewhere:
         return (
             f"mariadbd keeps its data in {', '.join(member.elsewhere)} (datadir in a file under /etc/mysql, or in its unit), but only "
-            f"{PLACE} is supported: move the data there, or make {PLACE} a link to them, and remove that line"
+            f"{DATADIR} is supported: move the data there, or make {DATADIR} a link to them, and remove that line"
         )
-    if member.configured is None and (member.primary or (member.grastate and member.grastate.has_history)):
+    if member.configured is None and (member.is_primary or (member.grastate and member.grastate.has_history)):
         uuid = member.uuid or (member.grastate.uuid if member.grastate else "unknown")
         if uuid not in managed_uuids:
             return (
-                f"{PLACE} holds data of another cluster ({uuid}): stop MariaDB there, back up its data if you need them, and move them "
+                f"{DATADIR} holds data of another cluster ({uuid}): stop MariaDB there, back up its data if you need them, and move them "
                 "away"
             )
-    return "" if member.was_member else _brought(name, member, site_database, first=first)
+    return "" if member.was_member else _describe_new_node_blocker(name, member, site_database, is_first=is_first)
 
 
-def _brought(name: str, member: Member, site_database: str, *, first: bool | None) -> str:
+def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database: str, *, is_first: bool | None) -> str:
     """Describe what must be cleaned up on a node that was never a member before it can join."""
     if member.instances:
         return f"has other instances of MariaDB ({', '.join(member.instances)}), which would read the new configuration too: remove them first"
-    if member.own and not first:
+    if member.local_only_data and not is_first:
         alternative = (
-            "" if first is None else f"; or put {name} first in inventory.py, and its databases become the cluster's"
+            "" if is_first is None else f"; or put {name} first in inventory.py, and its databases become the cluster's"
         )
-        return f"{owning(member.unmarked, member.strangers)}{alternative}"
-    if member.scattered and not first and member.configured is None:
+        return f"{describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}{alternative}"
+    if member.scattered and not is_first and member.configured is None:
         return (
             f"MariaDB keeps logs or tablespaces in {', '.join(member.scattered)}, which a state transfer would empty: remove those "
             "lines from the files under /etc/mysql first"
         )
-    if site_database in member.own and member.configured is None:
-        return f"already has a database {site_database}, which would be used as the site's: set drupal_db to another name"
-    if member.runs and member.configured is None:
+    if site_database in member.local_only_data and member.configured is None:
+        return (
+            f"already has a database {site_database}, which would be used as the site's: set drupal_db to another name"
+        )
+    if member.is_running and member.configured is None:
         databases_note = (
             f" with databases of its own ({', '.join(member.databases)}), which become the cluster's"
-            if member.own
+            if member.local_only_data
             else ""
         )
-        return f"MariaDB runs outside a cluster{databases_note}: run 'systemctl stop mariadb' there, then run this again"
+        return (
+            f"MariaDB runs outside a cluster{databases_note}: run 'systemctl stop mariadb' there, then run this again"
+        )
     return ""
 
 
-def not_ours(name: str, member: Member | None, managed_databases: set[str]) -> list[str]:
+def describe_unmanaged_data(name: str, member: GaleraNodeState | None, managed_databases: set[str]) -> list[str]:
     """Describe the databases and files in a node's data directory that this project did not create.
 
     ``managed_databases`` names the databases that are known to be managed even without the marker comment.
     """
     if member is None:
-        return [f"{name}: cannot read {PLACE}"]
-    foreign = [*(database for database in member.unmarked if database not in managed_databases), *member.strangers]
+        return [f"{name}: cannot read {DATADIR}"]
+    foreign = [
+        *(database for database in member.unmanaged_databases if database not in managed_databases),
+        *member.strangers,
+    ]
     if not foreign:
         return []
     return [
-        f"{name}: {PLACE} holds data that pyinfra-webha did not make ({', '.join(foreign)}): dump and drop them, or move them away, first"
+        f"{name}: {DATADIR} holds data that pyinfra-webha did not make ({', '.join(foreign)}): dump and drop them, or move them away, first"
     ]

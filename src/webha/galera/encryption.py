@@ -10,14 +10,17 @@ regardless of the failover settings, so that no node is suspected because of tha
 from collections.abc import Mapping
 from typing import Literal
 
-from webha.galera.state import Members
+from webha.galera.state import GaleraNodeStates
 
-Mode = Literal["off", "either", "on"]
+TlsMode = Literal["off", "either", "on"]
 
-PATIENT = {"evs.inactive_timeout": "PT15S", "evs.suspect_timeout": "PT5S"}  # Galera's defaults, which can be set at run time
+RELAXED_TIMEOUTS = {
+    "evs.inactive_timeout": "PT15S",
+    "evs.suspect_timeout": "PT5S",
+}  # Galera's defaults, which can be set at run time
 
 
-def options(mode: Mode, key_path: str, ca_path: str, configured: Mapping[str, str]) -> dict[str, str]:
+def build_provider_options(mode: TlsMode, key_path: str, ca_path: str, configured: Mapping[str, str]) -> dict[str, str]:
     """Return Galera's provider options: the TLS options for ``mode`` plus the ``configured`` ones.
 
     ``key_path`` and ``ca_path`` are paths on the node.
@@ -25,7 +28,9 @@ def options(mode: Mode, key_path: str, ca_path: str, configured: Mapping[str, st
     if mode == "off":
         return dict(configured)
     timeouts = (
-        PATIENT | {"evs.inactive_check_period": "PT0.5S", "gmcast.peer_timeout": "PT3S"} if mode == "either" else {}
+        RELAXED_TIMEOUTS | {"evs.inactive_check_period": "PT0.5S", "gmcast.peer_timeout": "PT3S"}
+        if mode == "either"
+        else {}
     )
     return {
         "socket.ssl": "yes",
@@ -38,31 +43,35 @@ def options(mode: Mode, key_path: str, ca_path: str, configured: Mapping[str, st
     }
 
 
-def without_own(configured: Mapping[str, str]) -> Mapping[str, str]:
+def reject_tls_options(configured: Mapping[str, str]) -> Mapping[str, str]:
     """Return the options unchanged, or raise ValueError if they set one that ``galera_tls`` controls."""
-    if conflicting := sorted(configured.keys() & options("on", "", "", {}).keys()):
+    if conflicting := sorted(configured.keys() & build_provider_options("on", "", "", {}).keys()):
         raise ValueError(
             f"wsrep_provider_options sets {', '.join(conflicting)}: only galera_tls turns TLS on or off, remove it there"
         )
     return configured
 
 
-def next_mode(members: Members, *, encrypted: bool) -> Mode:
+def choose_next_tls_mode(members: GaleraNodeStates, *, encrypted: bool) -> TlsMode:
     """Return the TLS mode to configure next on all nodes.
 
     That is the desired mode, or ``either`` while a running member accepts only the opposite kind of connection.
     """
     opposite_mode = "off" if encrypted else "on"
-    desired_mode: Mode = "on" if encrypted else "off"
-    return "either" if any(member is not None and member.encryption == opposite_mode for member in members.values()) else desired_mode
+    desired_mode: TlsMode = "on" if encrypted else "off"
+    return (
+        "either"
+        if any(member is not None and member.tls_mode == opposite_mode for member in members.values())
+        else desired_mode
+    )
 
 
-def unencrypted(members: Members, *, encrypted: bool) -> list[str]:
+def find_tls_mismatches(members: GaleraNodeStates, *, encrypted: bool) -> list[str]:
     """Describe each running member whose TLS mode differs from ``galera_tls``."""
     desired_mode = "on" if encrypted else "off"
     descriptions = {"off": "without TLS", "either": "with or without TLS", "on": "with TLS only"}
     return [
-        f"{name}: MariaDB talks to the other members {descriptions[member.encryption]}, but galera_tls is {encrypted}: run tasks/galera.py"
+        f"{name}: MariaDB talks to the other members {descriptions[member.tls_mode]}, but galera_tls is {encrypted}: run tasks/galera.py"
         for name, member in sorted(members.items())
-        if member is not None and member.encryption not in (None, desired_mode)
+        if member is not None and member.tls_mode not in (None, desired_mode)
     ]

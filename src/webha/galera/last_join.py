@@ -14,35 +14,35 @@ from webha.run import context
 
 def leave_to_the_site() -> None:
     """Say that tasks/gluster.py and tasks/drupal.py follow tasks/galera.py in this run."""
-    first: Any = context.members()[0]
+    first: Any = context.get_cluster_hosts()[0]
     first.site_follows = True
 
 
 def site_waits() -> bool:
-    return hasattr(context.members()[0], "site_follows")
+    return hasattr(context.get_cluster_hosts()[0], "site_follows")
 
 
 def note_begun(following: str | None) -> None:
     """Say that this run has started this host's database and has not waited for it, and that the last node is ``following``, if one is."""
-    first: Any = context.members()[0]
+    first: Any = context.get_cluster_hosts()[0]
     first.joining, first.joins_next = host.name, following
 
 
 def is_joining_here() -> bool:
-    return bool(getattr(context.members()[0], "joining", None) == host.name)
+    return bool(getattr(context.get_cluster_hosts()[0], "joining", None) == host.name)
 
 
 def is_next_here() -> bool:
-    return bool(getattr(context.members()[0], "joins_next", None) == host.name)
+    return bool(getattr(context.get_cluster_hosts()[0], "joins_next", None) == host.name)
 
 
 def another_follows() -> bool:
-    return getattr(context.members()[0], "joins_next", None) is not None
+    return getattr(context.get_cluster_hosts()[0], "joins_next", None) is not None
 
 
 def all_have_joined() -> bool:
     """Whether Galera's own step has waited for every member."""
-    return not hasattr(context.members()[0], "joining")
+    return not hasattr(context.get_cluster_hosts()[0], "joining")
 
 
 def is_left_to_the_site() -> bool:

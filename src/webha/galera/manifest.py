@@ -5,22 +5,40 @@ The recovery service (webha-galera-keeper) is installed by the cluster layer, be
 
 from typing import Any
 
-from webha.galera.facts import AUTHORITIES, CONFIGURATION, KEYS, KEYS_TAKEN, PURGED, SAID, STARTED_WITH
-from webha.ground.manifest import NOTES, Part, drop_in
-from webha_node.upkeep.debian import HELD
+from webha.galera.facts import (
+    GALERA_CONF_PATH,
+    KEEPER_MESSAGE_PATH,
+    LOADED_KEYS_DIGEST_PATH,
+    PURGED_MARKER_PATH,
+    RUNNING_CONF_DIGEST_PATH,
+    TLS_CA_PATH,
+    TLS_KEY_PAIR_PATH,
+)
+from webha.ground.manifest import RUNTIME_DIR, Component, get_drop_in_path
+from webha_node.upkeep.debian import MARIADB_DROP_IN as UPGRADE_DROP_IN
 
 KEEPER_UNIT = "webha-galera-keeper.service"
-MARIADB_DROP_IN = drop_in("mariadb.service")
+MARIADB_DROP_IN = get_drop_in_path("mariadb.service")
 TRANSFER_ACCOUNT: dict[str, Any] = {"account_name": "mysql", "grants": "RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR"}
 
 # Shell code for a reset, where $packages lists the packages to purge. It records that MariaDB was managed, so that its
 # data may still be deleted later if this run is interrupted.
-PURGING = f"case \" $packages \" in *' mariadb-server '*) mkdir -p $(dirname {PURGED}); : > {PURGED};; esac"
-RECOVERY = Part("Galera recovery service", files=(SAID, f"{NOTES}/galera-keeper.json"), units=(KEEPER_UNIT,))
-MARIADB = Part(
+RECORD_PURGE_SCRIPT = f"case \" $packages \" in *' mariadb-server '*) mkdir -p $(dirname {PURGED_MARKER_PATH}); : > {PURGED_MARKER_PATH};; esac"
+RECOVERY = Component(
+    "Galera recovery service", files=(KEEPER_MESSAGE_PATH, f"{RUNTIME_DIR}/galera-keeper.json"), units=(KEEPER_UNIT,)
+)
+MARIADB = Component(
     "MariaDB",
-    files=(CONFIGURATION, KEYS, AUTHORITIES, MARIADB_DROP_IN, str(HELD), STARTED_WITH, KEYS_TAKEN),
-    stop=f"systemctl stop mariadb.service || :; {PURGING}",
+    files=(
+        GALERA_CONF_PATH,
+        TLS_KEY_PAIR_PATH,
+        TLS_CA_PATH,
+        MARIADB_DROP_IN,
+        str(UPGRADE_DROP_IN),
+        RUNNING_CONF_DIGEST_PATH,
+        LOADED_KEYS_DIGEST_PATH,
+    ),
+    stop=f"systemctl stop mariadb.service || :; {RECORD_PURGE_SCRIPT}",
     folders=("/etc/mysql", MARIADB_DROP_IN.rpartition("/")[0], "/var/log/mysql"),
 )
 PARTS = (RECOVERY, MARIADB)

@@ -6,36 +6,43 @@ from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
 from webha.galera import encryption, last_join
-from webha.galera.datadir import PLACE
+from webha.galera.datadir import DATADIR
 from webha.galera.decisions import (
-    bootstrap,
-    cluster_problems,
-    donors,
-    may_join,
-    may_restart,
-    shut_out,
-    yet_to_join,
+    choose_sst_donors,
+    decide_bootstrap,
+    decide_join,
+    decide_restart,
+    describe_root_lockout,
+    find_cluster_problems,
+    find_nodes_yet_to_join,
 )
-from webha.galera.durability import endangered
-from webha.galera.encryption import next_mode
-from webha.galera.facts import AUTHORITIES, KEYS, KEYS_TAKEN, SQL, Account, Galera
+from webha.galera.durability import find_durability_problems
+from webha.galera.encryption import choose_next_tls_mode
+from webha.galera.facts import (
+    LOADED_KEYS_DIGEST_PATH,
+    SQL_COMMAND,
+    TLS_CA_PATH,
+    TLS_KEY_PAIR_PATH,
+    AccountGrants,
+    Galera,
+)
 from webha.ground import shell
-from webha.machine.operations import Commands, File, placed
-from webha.run import ending
-from webha.run.across import facts_of_all, is_due
-from webha.run.looks import operation, read_or_refuse
-from webha.vip.facts import Devices
+from webha.machine.operations import Commands, File, managed_files
+from webha.run import summary
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.remote import get_fact_from_hosts, needs_action
+from webha.vip.facts import VipDevices
 
-_DIAGNOSIS = (
-    f"{SQL} \"SHOW GLOBAL STATUS LIKE 'wsrep_%st%'\" 2>&1 | grep -E 'cluster_status|cluster_size|local_state_comment'; "
+_DIAGNOSTICS_COMMAND = (
+    f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep_%st%'\" 2>&1 | grep -E 'cluster_status|cluster_size|local_state_comment'; "
     "systemctl --no-pager -n 0 status mariadb; journalctl -u mariadb -n 15 --no-pager -o cat"
 )
 
 
-def synced(size: int) -> str:
+def build_synced_condition(size: int) -> str:
     """Return a shell condition: this node is Synced in a primary component of at least ``size`` nodes."""
     return (
-        f"s=$({SQL} \"SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment', "
+        f"s=$({SQL_COMMAND} \"SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment', "
         "'wsrep_ready', 'wsrep_connected', 'wsrep_cluster_size')\" 2>/dev/null) && "
         "for want in Primary Synced; do printf '%s\\n' \"$s\" | cut -f2 | grep -qx $want || exit 1; done; "
         '[ "$(printf \'%s\\n\' "$s" | cut -f2 | grep -cx ON)" = 2 ] && '
@@ -43,13 +50,16 @@ def synced(size: int) -> str:
     )
 
 
-def _wait(size: int, seconds: int) -> StringCommand:
-    return shell.until(
-        f"( {synced(size)} )", seconds, f"this node to be Synced in a primary component of {size} or more", _DIAGNOSIS
+def _build_synced_wait_command(size: int, seconds: int) -> StringCommand:
+    return shell.build_wait_command(
+        f"( {build_synced_condition(size)} )",
+        seconds,
+        f"this node to be Synced in a primary component of {size} or more",
+        _DIAGNOSTICS_COMMAND,
     )
 
 
-def _provider(option: str, value: str) -> str:
+def _build_set_provider_option_command(option: str, value: str) -> str:
     """Return the shell command that sets a provider option on a running Galera node.
 
     From MariaDB 11 on, each option is a server variable of its own and durations are plain numbers. The command tries
@@ -57,17 +67,17 @@ def _provider(option: str, value: str) -> str:
     """
     variable, plain_value = option.replace(".", "_"), value.removeprefix("PT").removesuffix("S")
     return (
-        f"{SQL} 'SET GLOBAL wsrep_provider_{variable}={plain_value}' 2>/dev/null || "
-        f"{SQL} \"SET GLOBAL wsrep_provider_options='{option}={value}'\""
+        f"{SQL_COMMAND} 'SET GLOBAL wsrep_provider_{variable}={plain_value}' 2>/dev/null || "
+        f"{SQL_COMMAND} \"SET GLOBAL wsrep_provider_options='{option}={value}'\""
     )
 
 
 @operation()
-def configured(between: File, wished: File, nodes: Iterable[str], *, tls: bool) -> Commands:
+def configuration_file(between: File, wished: File, nodes: Iterable[str], *, tls: bool) -> Commands:
     """Manage Galera's configuration file, using a transitional version while TLS is being switched.
 
     A running cluster switches to TLS, or back, in two rounds (:mod:`webha.galera.encryption`), and this operation is
-    the first. Otherwise it behaves like :func:`webha.machine.operations.placed`.
+    the first. Otherwise it behaves like :func:`webha.machine.operations.managed_files`.
 
     + between: transitional file that accepts both plain and TLS connections, written while a running member accepts
       only the opposite of ``tls``
@@ -84,24 +94,30 @@ def configured(between: File, wished: File, nodes: Iterable[str], *, tls: bool) 
             tls=True,
         )
     """
-    members = facts_of_all(Galera, nodes)
-    mode = next_mode(members, encrypted=tls)
-    unresponsive = [name for name, state in members.items() if state is not None and state.runs and state.encryption is None]
+    members = get_fact_from_hosts(Galera, nodes)
+    mode = choose_next_tls_mode(members, encrypted=tls)
+    unresponsive = [
+        name for name, state in members.items() if state is not None and state.is_running and state.tls_mode is None
+    ]
     if (
         unresponsive
         and mode == ("on" if tls else "off")
-        and any(state and state.encryption not in (None, mode) for state in members.values())
+        and any(state and state.tls_mode not in (None, mode) for state in members.values())
     ):
         raise shell.RefusedError(
             f"cannot tell whether MariaDB on {', '.join(unresponsive)} uses TLS between the members, and the others differ: run this again when it answers"
         )
-    if mode == "either" and (member := members[host.name]) is not None and member.encryption not in (None, mode):
-        yield shell.script("; ".join(_provider(name, value) for name, value in encryption.PATIENT.items()))
-    yield from placed._inner(files=[between if mode == "either" else wished])
+    if mode == "either" and (member := members[host.name]) is not None and member.tls_mode not in (None, mode):
+        yield shell.build_script(
+            "; ".join(
+                _build_set_provider_option_command(name, value) for name, value in encryption.RELAXED_TIMEOUTS.items()
+            )
+        )
+    yield from managed_files._inner(files=[between if mode == "either" else wished])
 
 
 @operation()
-def keys_in_force() -> Commands:
+def reload_tls_keys() -> Commands:
     """Make a running mariadbd reload its TLS key and CAs from disk, without dropping connections.
 
     This covers both replication and client connections. The operation compares the files with the recorded digest of
@@ -113,17 +129,17 @@ def keys_in_force() -> Commands:
         reload_tls_keys()
     """
     member = read_or_refuse(Galera, "cannot read the state of the database")
-    if member.keys is None or member.keys == member.keys_taken or member.encryption in (None, "off"):
+    if member.keys is None or member.keys == member.keys_taken or member.tls_mode in (None, "off"):
         host.noop("mariadbd has read the keys on disk, or will when it starts")
     else:
-        yield shell.script(
-            f"{_provider('socket.ssl_reload', '1')}; {SQL} 'FLUSH SSL'; "
-            f"cat {KEYS} {AUTHORITIES} | sha256sum > {KEYS_TAKEN}"
+        yield shell.build_script(
+            f"{_build_set_provider_option_command('socket.ssl_reload', '1')}; {SQL_COMMAND} 'FLUSH SSL'; "
+            f"cat {TLS_KEY_PAIR_PATH} {TLS_CA_PATH} | sha256sum > {LOADED_KEYS_DIGEST_PATH}"
         )
 
 
 @operation()
-def settled(seconds: int = 1800) -> Commands:
+def wait_for_start_or_stop(seconds: int = 1800) -> Commands:
     """Wait until mariadbd has finished starting or stopping, as begun by an earlier run for example.
 
     Does nothing if the unit is in a stable state. On a timeout it fails with the unit's last log lines.
@@ -136,21 +152,21 @@ def settled(seconds: int = 1800) -> Commands:
     """
     member = read_or_refuse(Galera, "cannot read the state of the database")
     if member.unit in ("activating", "deactivating"):
-        yield shell.until(
+        yield shell.build_wait_command(
             "case $(systemctl show -p ActiveState --value mariadb) in activating|deactivating) false;; esac",
             seconds,
             "mariadbd to finish starting or stopping",
-            _DIAGNOSIS,
+            _DIAGNOSTICS_COMMAND,
         )
     else:
         host.noop(f"mariadbd is {member.unit}")
 
 
 @operation()
-def bootstrapped(nodes: Iterable[str], seconds: int = 120) -> Commands:
+def bootstrap_cluster(nodes: Iterable[str], seconds: int = 120) -> Commands:
     """Bootstrap a new Galera cluster if no primary component exists.
 
-    Run it on the first node only. It runs ``galera_new_cluster`` only if :func:`webha.galera.decisions.bootstrap` finds
+    Run it on the first node only. It runs ``galera_new_cluster`` only if :func:`webha.galera.decisions.decide_bootstrap` finds
     that every node answered and none was ever a member. It does nothing if a node is already primary. In every other
     case it fails and says what to do.
 
@@ -161,10 +177,10 @@ def bootstrapped(nodes: Iterable[str], seconds: int = 120) -> Commands:
 
         bootstrap_cluster(nodes=["web1", "web2", "web3"])
     """
-    verdict = bootstrap(facts_of_all(Galera, nodes))
-    if is_due(verdict):
-        yield shell.script("systemctl reset-failed mariadb.service || :; galera_new_cluster")
-        yield _wait(1, seconds)
+    verdict = decide_bootstrap(get_fact_from_hosts(Galera, nodes))
+    if needs_action(verdict):
+        yield shell.build_script("systemctl reset-failed mariadb.service || :; galera_new_cluster")
+        yield _build_synced_wait_command(1, seconds)
 
 
 @operation()
@@ -182,12 +198,12 @@ def account(account_name: str, grants: str) -> Commands:
         account(account_name="mysql", grants="RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR")
     """
     member = host.get_fact(Galera)
-    if message := shut_out("this node", member):
+    if message := describe_root_lockout("this node", member):
         raise shell.RefusedError(message)
-    if member is None or not member.synced:
+    if member is None or not member.is_synced:
         raise shell.RefusedError(f"account {account_name}: this node is not a Synced member; run tasks/galera.py first")
     current_grants = read_or_refuse(
-        Account, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
+        AccountGrants, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
     )
     # Every account has USAGE, but SHOW GRANTS does not always list it.
     desired_grants = {grant.strip().upper() for grant in grants.split(",")} - {"USAGE"}
@@ -197,14 +213,14 @@ def account(account_name: str, grants: str) -> Commands:
     statements = (
         "CREATE USER IF NOT EXISTS '$1'@localhost IDENTIFIED VIA unix_socket; GRANT $2 ON *.* TO '$1'@localhost"
     )
-    yield shell.script(f'{SQL} "{statements}"', account_name, grants)
+    yield shell.build_script(f'{SQL_COMMAND} "{statements}"', account_name, grants)
 
 
 # On both Debian releases, mariadb.service passes MYSQLD_OPTS to mariadbd. The chown is for a new disk mounted at the
 # data directory, which is owned by root.
-_JOIN = f"""
+_JOIN_SCRIPT = f"""
 systemctl reset-failed mariadb.service || :
-[ ! -d {PLACE}/ ] || chown mysql: {PLACE}/
+[ ! -d {DATADIR}/ ] || chown mysql: {DATADIR}/
 if [ -n "$1" ]; then
   systemctl set-environment "MYSQLD_OPTS=--wsrep-sst-donor=$1"; trap 'systemctl unset-environment MYSQLD_OPTS' EXIT
 fi
@@ -213,13 +229,13 @@ systemctl start mariadb.service
 
 
 @operation()
-def member(
+def join_cluster(
     node: str, nodes: Iterable[str], seconds: int = 1800, vip: str | None = None, *, wait: bool = True
 ) -> Commands:
     """Start a stopped node so that it joins the cluster, and wait until it is Synced.
 
     Run it on one node at a time. It does nothing if the node is already Synced, and fails if
-    :func:`webha.galera.decisions.may_join` refuses the join. If possible, the donor is a node without the virtual IP,
+    :func:`webha.galera.decisions.decide_join` refuses the join. If possible, the donor is a node without the virtual IP,
     because a donor's visitors would have to wait.
 
     + node: name of the node that joins, which is the current host
@@ -232,22 +248,26 @@ def member(
 
         join_cluster(node="web2", nodes=["web1", "web2", "web3"], vip="192.0.2.10")
     """
-    members = facts_of_all(Galera, nodes)
-    if not is_due(may_join(node, members)):
+    members = get_fact_from_hosts(Galera, nodes)
+    if not needs_action(decide_join(node, members)):
         return
-    unjoined = yet_to_join(members)
+    unjoined = find_nodes_yet_to_join(members)
     remaining = [name for name in unjoined if name != node]
     if not wait and node in unjoined and remaining in ([], list(members)[-1:]):
-        yield shell.script("systemctl reset-failed mariadb.service || :; systemctl --no-block start mariadb.service")
+        yield shell.build_script(
+            "systemctl reset-failed mariadb.service || :; systemctl --no-block start mariadb.service"
+        )
         last_join.note_begun(remaining[0] if remaining else None)
         return
-    vip_devices = facts_of_all(Devices, nodes, vip=vip) if vip else {}
-    yield shell.script(_JOIN, donors(node, members, [name for name, devices in vip_devices.items() if devices]))
-    yield _wait(2, seconds)
+    vip_devices = get_fact_from_hosts(VipDevices, nodes, vip=vip) if vip else {}
+    yield shell.build_script(
+        _JOIN_SCRIPT, choose_sst_donors(node, members, [name for name, devices in vip_devices.items() if devices])
+    )
+    yield _build_synced_wait_command(2, seconds)
 
 
 @operation()
-def joined(nodes: Iterable[str]) -> Commands:
+def wait_for_join(nodes: Iterable[str]) -> Commands:
     """Wait until this node has joined the cluster, and start it again if its start has failed.
 
     + nodes: names of all nodes in the cluster
@@ -256,12 +276,12 @@ def joined(nodes: Iterable[str]) -> Commands:
 
         wait_for_join(nodes=["web1", "web2", "web3"])
     """
-    yield from settled._inner()
-    yield from member._inner(host.name, nodes)
+    yield from wait_for_start_or_stop._inner()
+    yield from join_cluster._inner(host.name, nodes)
 
 
 @operation()
-def configuration_in_force(node: str, nodes: Iterable[str], seconds: int = 1800) -> Commands:
+def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800) -> Commands:
     """Restart mariadbd if it was started with a configuration other than the one on disk.
 
     Run it on one node at a time. The decision depends on what is running, not on what this run changed, so the next run
@@ -276,15 +296,15 @@ def configuration_in_force(node: str, nodes: Iterable[str], seconds: int = 1800)
 
         activate_configuration(node="web2", nodes=["web1", "web2", "web3"])
     """
-    members = facts_of_all(Galera, nodes)
-    verdict = may_restart(node, members)
-    if is_due(verdict):
-        yield shell.run("systemctl", "restart", "mariadb.service")
-        yield _wait(len(members), seconds)
+    members = get_fact_from_hosts(Galera, nodes)
+    verdict = decide_restart(node, members)
+    if needs_action(verdict):
+        yield shell.build_command("systemctl", "restart", "mariadb.service")
+        yield _build_synced_wait_command(len(members), seconds)
 
 
 @operation()
-def whole(nodes: Iterable[str]) -> Commands:
+def assert_synced(nodes: Iterable[str]) -> Commands:
     """Assert that all nodes are Synced members of one cluster, and fail with the problems if not.
 
     It never changes anything. Settings that can lose acknowledged writes are reported at the end of the run.
@@ -295,11 +315,11 @@ def whole(nodes: Iterable[str]) -> Commands:
 
         assert_synced(nodes=["web1", "web2", "web3"])
     """
-    members = facts_of_all(Galera, nodes)
-    for line in endangered(members):
-        ending.say_at_end(line)
-    problems = cluster_problems(members)
+    members = get_fact_from_hosts(Galera, nodes)
+    for line in find_durability_problems(members):
+        summary.add_final_note(line)
+    problems = find_cluster_problems(members)
     if problems:
-        yield shell.refusal("; ".join(problems))
+        yield shell.build_refusal("; ".join(problems))
     else:
         host.noop("all nodes are Synced in one primary component")

@@ -1,12 +1,12 @@
 """Recovery advice for the administrator when no node is in a primary component."""
 
-from webha.galera.datadir import PLACE
-from webha.galera.state import Member, Members
+from webha.galera.datadir import DATADIR
+from webha.galera.state import GaleraNodeState, GaleraNodeStates
 
-_FORGET = f"rm -f {PLACE}/grastate.dat; galera_new_cluster"  # without grastate.dat, Galera skips its safe_to_bootstrap check
+_FORCE_BOOTSTRAP_COMMAND = f"rm -f {DATADIR}/grastate.dat; galera_new_cluster"  # without grastate.dat, Galera skips its safe_to_bootstrap check
 
 
-def unknown_age_refusal(members: Members, site_database: str = "") -> str:
+def describe_unknown_age_problem(members: GaleraNodeStates, site_database: str = "") -> str:
     """Describe why bootstrapping is unsafe when it is unknown which node has the newest databases.
 
     Return "" if the first node may bootstrap. All other nodes then overwrite their data with a full copy from it. So if
@@ -14,7 +14,7 @@ def unknown_age_refusal(members: Members, site_database: str = "") -> str:
     counts as managed if it has the marker comment, or if it is named ``site_database`` on a node with the managed
     configuration.
     """
-    databases_by_node = _undated(members, site_database)
+    databases_by_node = _find_databases_of_unknown_age(members, site_database)
     if not databases_by_node or any(member is not None and member.was_member for member in members.values()):
         return ""
     interrupted = [name for name in databases_by_node if (member := members[name]) is not None and member.joining]
@@ -28,18 +28,24 @@ def unknown_age_refusal(members: Members, site_database: str = "") -> str:
     description = f"databases of unknown age (no grastate.dat, or one without a UUID) are on {listing}"
     if interrupted == list(databases_by_node):
         return (
-            f"{description}: none of them is complete. Restore a backup; to start from scratch, save the content of {PLACE} on "
+            f"{description}: none of them is complete. Restore a backup; to start from scratch, save the content of {DATADIR} on "
             f"{', '.join(interrupted)} and move it away"
         )
-    are_all_configured = all(member is not None and member.configured for name, member in members.items() if name in databases_by_node)
+    are_all_configured = all(
+        member is not None and member.configured for name, member in members.items() if name in databases_by_node
+    )
     if len(databases_by_node) == 1:
         only_node = next(iter(databases_by_node))
-        instructions = f"On {only_node}: '{_FORGET}'" if are_all_configured else f"Put {only_node} first in inventory.py"
+        instructions = (
+            f"On {only_node}: '{_FORCE_BOOTSTRAP_COMMAND}'"
+            if are_all_configured
+            else f"Put {only_node} first in inventory.py"
+        )
         return f"{description}. Bootstrapping on {first} would overwrite them, so it was not done. {instructions}, then run this again"
     instructions = (
-        f"Only on the node whose data you keep: '{_FORGET}'"
+        f"Only on the node whose data you keep: '{_FORCE_BOOTSTRAP_COMMAND}'"
         if are_all_configured
-        else f"Put the node whose data you keep first in inventory.py, save the content of {PLACE} on the others and move it away"
+        else f"Put the node whose data you keep first in inventory.py, save the content of {DATADIR} on the others and move it away"
     )
     return (
         f"{description}. Cannot tell which node has the newest data. Bootstrapping would overwrite the others, so it was not done. "
@@ -49,55 +55,71 @@ def unknown_age_refusal(members: Members, site_database: str = "") -> str:
     )
 
 
-def _undated(members: Members, site_database: str = "") -> dict[str, tuple[str, ...]]:
+def _find_databases_of_unknown_age(members: GaleraNodeStates, site_database: str = "") -> dict[str, tuple[str, ...]]:
     """Return, for each node without a cluster history, the managed databases that it has."""
     databases_by_node = {}
     for name, member in members.items():
         if member is not None and not member.was_member:
-            site_databases = (site_database,) if site_database in member.unmarked and member.configured is not None else ()
-            if databases := (*member.undated, *site_databases):
+            site_databases = (
+                (site_database,)
+                if site_database in member.unmanaged_databases and member.configured is not None
+                else ()
+            )
+            if databases := (*member.databases_of_unknown_age, *site_databases):
                 databases_by_node[name] = databases
     return databases_by_node
 
 
-def recovery_advice(members: Members) -> str:
+def describe_recovery_options(members: GaleraNodeStates) -> str:
     """Describe each node's state and the commands that restore a lost primary component.
 
     The text is for an administrator who has to decide. It names the most advanced node only among those whose positions
     are known, and warns that unreachable nodes may have newer data.
     """
-    listing = "; ".join(f"{name}: {_describe(member)}" for name, member in sorted(members.items()))
-    return f"{listing}. {_command(members)}"
+    listing = "; ".join(f"{name}: {_describe_node_state(member)}" for name, member in sorted(members.items()))
+    return f"{listing}. {_describe_recovery_steps(members)}"
 
 
-def _describe(member: Member | None) -> str:
+def _describe_node_state(member: GaleraNodeState | None) -> str:
     if member is None:
         return "not reached"
-    description = ", ".join(("no cluster history", *(f"database {database}" for database in member.undated)))
+    description = ", ".join(
+        ("no cluster history", *(f"database {database}" for database in member.databases_of_unknown_age))
+    )
     if member.grastate and member.grastate.has_history:
         state = member.grastate
         description = f"cluster {state.uuid}, seqno {state.seqno}, safe_to_bootstrap {int(state.safe_to_bootstrap)}"
-        if state.seqno < 0 and member.position is not None:
-            description += f", recovered seqno {member.position}"
+        if state.seqno < 0 and member.last_seqno is not None:
+            description += f", recovered seqno {member.last_seqno}"
     keeper_note = f", webha-galera-keeper: {member.keeper}" if member.keeper else ""
     return f"{description}, {member.unit}{keeper_note}"
 
 
-def _command(members: Members) -> str:
+def _describe_recovery_steps(members: GaleraNodeStates) -> str:
     unreachable = sorted(name for name, member in members.items() if member is None)
-    with_history = {name: member for name, member in sorted(members.items()) if member and member.grastate and member.grastate.has_history}
+    with_history = {
+        name: member
+        for name, member in sorted(members.items())
+        if member and member.grastate and member.grastate.has_history
+    }
     if len({member.grastate.uuid for member in with_history.values() if member.grastate}) > 1:
         return "These are different clusters: decide whose data to keep, and save the other's /var/lib/mysql first"
-    without_position = sorted(_undated(members))
+    without_position = sorted(_find_databases_of_unknown_age(members))
     if not with_history:
         return (
-            unknown_age_refusal(members)
+            describe_unknown_age_problem(members)
             or "No node was ever in a cluster: stop MariaDB where it runs, then run this again"
         )
-    positions = {name: member.position for name, member in with_history.items() if member.position is not None}
+    positions = {name: member.last_seqno for name, member in with_history.items() if member.last_seqno is not None}
     safe = [name for name, member in with_history.items() if member.grastate and member.grastate.safe_to_bootstrap]
     most_advanced = max(positions, key=lambda name: (positions[name], name in safe), default=None)
-    if most_advanced is not None and safe == [most_advanced] and not unreachable and not without_position and not any(member.runs for member in with_history.values()):
+    if (
+        most_advanced is not None
+        and safe == [most_advanced]
+        and not unreachable
+        and not without_position
+        and not any(member.is_running for member in with_history.values())
+    ):
         return f"{most_advanced} was the last to stop: run 'galera_new_cluster' there, then run this again"
     if unreachable:
         summary = f"{', '.join(unreachable)} may have newer transactions. Start it if you can; the cluster then recovers by itself"
@@ -117,7 +139,7 @@ def _command(members: Members) -> str:
         if unreachable
         else ""
     )
-    forced_alternative = f" (on {', '.join(without_position)} '{_FORGET}')" if without_position else ""
+    forced_alternative = f" (on {', '.join(without_position)} '{_FORCE_BOOTSTRAP_COMMAND}')" if without_position else ""
     return (
         f"{summary}. {manual_intro}: on {', '.join(sorted([*with_history, *without_position]))} 'systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb; "
         f"systemctl kill -s KILL mariadb' (one that waits for the others does not stop by itself) and compare the output of 'galera_recovery'; "

@@ -3,15 +3,15 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 from webha.ground.probe import ProbeError
 from webha.secrets.certificates import Certificate
-from webha_node import grastate
-from webha_node.grastate import Grastate
+from webha_node.galera import grastate
+from webha_node.galera.grastate import Grastate
 
 
 @dataclass(frozen=True)
-class Member(AsJson):
+class GaleraNodeState(JsonSerializable):
     """The MariaDB and Galera state of one node; ``unit`` is the systemd state of mariadb.service."""
 
     installed: bool
@@ -40,20 +40,20 @@ class Member(AsJson):
     shut_out: str | None = None
 
     @property
-    def runs(self) -> bool:
+    def is_running(self) -> bool:
         return self.unit in ("active", "activating", "reloading", "deactivating")
 
     @property
-    def primary(self) -> bool:
+    def is_primary(self) -> bool:
         return self.status.get("wsrep_cluster_status") == "Primary"
 
     @property
     def was_member(self) -> bool:
         """True if the node's data belongs, or once belonged, to a Galera cluster."""
-        return self.primary or (self.grastate is not None and self.grastate.has_history)
+        return self.is_primary or (self.grastate is not None and self.grastate.has_history)
 
     @property
-    def lost_history(self) -> bool:
+    def has_lost_history(self) -> bool:
         """True if the node was a member although its grastate.dat names no cluster.
 
         The evidence is that it has the managed configuration and a managed database. Galera writes a zero UUID while a
@@ -64,48 +64,48 @@ class Member(AsJson):
         return has_blank_grastate and self.configured is not None and not set(self.made).isdisjoint(self.databases)
 
     @property
-    def undated(self) -> tuple[str, ...]:
+    def databases_of_unknown_age(self) -> tuple[str, ...]:
         """The managed databases on a node whose grastate.dat does not give their cluster and position."""
         return () if self.was_member else tuple(database for database in self.databases if database in self.made)
 
     @property
-    def unmarked(self) -> tuple[str, ...]:
+    def unmanaged_databases(self) -> tuple[str, ...]:
         """The databases that lack this project's marker comment."""
         return tuple(database for database in self.databases if database not in self.made)
 
     @property
-    def own(self) -> tuple[str, ...]:
+    def local_only_data(self) -> tuple[str, ...]:
         """The unmanaged databases and foreign files that only this node has and that joining would erase."""
-        if self.was_member or self.lost_history or (self.joining and self.configured is not None):
+        if self.was_member or self.has_lost_history or (self.joining and self.configured is not None):
             return ()
-        return (*self.unmarked, *self.strangers)
+        return (*self.unmanaged_databases, *self.strangers)
 
     @property
-    def synced(self) -> bool:
+    def is_synced(self) -> bool:
         """True if the node is a working member: Primary, Synced, ready and connected.
 
         An active systemd unit implies none of these.
         """
         return (
-            self.primary
+            self.is_primary
             and self.status.get("wsrep_local_state_comment") == "Synced"
             and self.status.get("wsrep_ready") == "ON"
             and self.status.get("wsrep_connected") == "ON"
         )
 
     @property
-    def size(self) -> int:
+    def cluster_size(self) -> int:
         """The number of nodes in this node's component, or 0 if it is in none."""
         return int(self.status.get("wsrep_cluster_size", "0"))
 
     @property
-    def addresses(self) -> tuple[str, ...]:
+    def configured_addresses(self) -> tuple[str, ...]:
         """The hosts in the running server's wsrep_cluster_address, itself included; empty if unknown."""
         address_list = self.status.get("wsrep_cluster_address", "").removeprefix("gcomm://").partition("?")[0]
         return tuple(address.strip().partition(":")[0] for address in address_list.split(",") if address.strip())
 
     @property
-    def component(self) -> frozenset[str]:
+    def component_addresses(self) -> frozenset[str]:
         """The addresses of the nodes in this node's component; empty if unknown."""
         address_list = self.status.get("wsrep_incoming_addresses", "")
         return frozenset(address.strip() for address in address_list.split(",") if address.strip() not in ("", "AUTO"))
@@ -116,7 +116,7 @@ class Member(AsJson):
         return self.status.get("wsrep_cluster_state_uuid")
 
     @property
-    def position(self) -> int | None:
+    def last_seqno(self) -> int | None:
         """The seqno of the last transaction on a node that is not serving, or None if it is unknown.
 
         Finding an unknown seqno requires stopping MariaDB and running galera_recovery. As in Galera itself, a seqno in
@@ -129,7 +129,7 @@ class Member(AsJson):
         return self.recovered[1] if self.recovered and self.recovered[0] == self.grastate.uuid else None
 
     @property
-    def encryption(self) -> str | None:
+    def tls_mode(self) -> str | None:
         """The running server's TLS mode for replication: ``off``, ``either``, ``on``, or None if unknown.
 
         ``either`` means that it accepts both plain and TLS connections.
@@ -138,27 +138,28 @@ class Member(AsJson):
         if provider_options is None:
             return None
         options = {
-            name.strip(): value.strip().lower() for name, _, value in (option.partition("=") for option in provider_options.split(";"))
+            name.strip(): value.strip().lower()
+            for name, _, value in (option.partition("=") for option in provider_options.split(";"))
         }
-        if options.get("socket.ssl") not in _YES:
+        if options.get("socket.ssl") not in _TRUE_VALUES:
             return "off"
-        return "either" if options.get("socket.dynamic") in _YES else "on"
+        return "either" if options.get("socket.dynamic") in _TRUE_VALUES else "on"
 
     @property
-    def stale(self) -> bool:
+    def needs_restart(self) -> bool:
         """True if mariadbd is running with a configuration that differs from the one on disk."""
-        return self.runs and self.running != self.configured
+        return self.is_running and self.running != self.configured
 
 
-_YES = ("yes", "true", "on", "1")  # the values that Galera accepts as true
+_TRUE_VALUES = ("yes", "true", "on", "1")  # the values that Galera accepts as true
 
-Members = Mapping[str, Member | None]
+GaleraNodeStates = Mapping[str, GaleraNodeState | None]
 
 
 def parse_grastate(text: str) -> Grastate:
     """Parse grastate.dat; raise ProbeError if the file is incomplete."""
     try:
-        return grastate.parse(text)
+        return grastate.parse_grastate(text)
     except ValueError as error:
         raise ProbeError(str(error)) from error
 
@@ -181,7 +182,8 @@ def parse_grants(text: str) -> frozenset[str]:
             continue
         target = rest.partition(" TO ")[0]
         privileges |= {
-            privilege.strip().upper() + ("" if target == "*.*" else f" ON {target}" if separator else "") for privilege in grant.split(",")
+            privilege.strip().upper() + ("" if target == "*.*" else f" ON {target}" if separator else "")
+            for privilege in grant.split(",")
         }
         if rest.endswith(" WITH GRANT OPTION"):
             privileges.add("GRANT OPTION")

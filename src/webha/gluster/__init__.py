@@ -3,7 +3,6 @@
 Its state and decision modules do not depend on pyinfra.
 """
 
-from webha.deploys import of_task
-from webha.gluster.state import mount_unit as mount_unit  # re-exported for tests/lab
+from webha.deploys import create_task_deploy
 
-deploy = of_task("gluster")
+deploy = create_task_deploy("gluster")

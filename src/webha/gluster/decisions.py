@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
-from webha.gluster.state import PoolMember, Store, Volume
-from webha.ground.inventory import CHANGE, SMALLEST_CLUSTER
+from webha.gluster.state import GlusterNodeState, PoolMember, Volume
+from webha.ground.inventory import CHANGE_NODES_COMMAND, MIN_CLUSTER_NODES
 from webha.ground.verdict import Verdict, refuse
 
 
@@ -15,7 +15,7 @@ class PoolVerdict(Verdict):
     names: tuple[str, ...] = ()
 
 
-def to_probe(
+def decide_peer_probes(
     local_name: str, names: tuple[str, ...], aliases: Mapping[str, tuple[str, ...]], pool: tuple[PoolMember, ...] | None
 ) -> PoolVerdict:
     """Decide which peers ``local_name`` must probe; refuse if the pool has a foreign member.
@@ -25,11 +25,11 @@ def to_probe(
     """
     if pool is None:
         return PoolVerdict("refuse", "glusterd does not answer, so its pool cannot be read")
-    if foreign_peers := strangers(names, aliases, pool):
+    if foreign_peers := find_foreign_peers(names, aliases, pool):
         return PoolVerdict(
             "refuse",
             f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: "
-            f"'gluster peer detach' it, or remove this node from its old pool first; '{CHANGE}' lets nodes leave that are off",
+            f"'gluster peer detach' it, or remove this node from its old pool first; '{CHANGE_NODES_COMMAND}' lets nodes leave that are off",
         )
     known_hostnames = {alias for peer in pool for alias in peer.hostnames}
     missing = tuple(name for name in names if name != local_name and name not in known_hostnames)
@@ -38,13 +38,17 @@ def to_probe(
     return PoolVerdict("nothing", f"{local_name} knows all nodes by name")
 
 
-def strangers(names: Iterable[str], aliases: Mapping[str, tuple[str, ...]], pool: Iterable[PoolMember]) -> list[str]:
+def find_foreign_peers(
+    names: Iterable[str], aliases: Mapping[str, tuple[str, ...]], pool: Iterable[PoolMember]
+) -> list[str]:
     """Return the host names of the pool members that match none of ``names`` or their aliases."""
     inventory_hostnames = {alias for name in names for alias in (name, *aliases.get(name, ()))}
     return [peer.hostnames[0] for peer in pool if inventory_hostnames.isdisjoint(peer.hostnames)]
 
 
-def to_create(name: str, bricks: tuple[str, ...], states: Mapping[str, Store | None]) -> Verdict:  # noqa: PLR0911  # one return per case
+def decide_volume_creation(
+    name: str, bricks: tuple[str, ...], states: Mapping[str, GlusterNodeState | None]
+) -> Verdict:  # noqa: PLR0911  # one return per case
     """Decide whether to create the volume, start it, or do nothing.
 
     The verdict is a refusal if a volume of that name has other bricks, or if a brick directory contains foreign files.
@@ -53,10 +57,10 @@ def to_create(name: str, bricks: tuple[str, ...], states: Mapping[str, Store | N
         if state is None or state.volumes is None:
             return refuse(f"glusterd on {node} does not answer, so cannot tell whether the volume {name} exists")
     known_states = {node: state for node, state in states.items() if state is not None}
-    volume = next((candidate for state in known_states.values() if (candidate := state.volume(name))), None)
+    volume = next((candidate for state in known_states.values() if (candidate := state.get_volume(name))), None)
     if volume is not None:
-        if not _fits(volume, bricks):
-            return refuse(_other_bricks(volume, bricks))
+        if not _has_expected_bricks(volume, bricks):
+            return refuse(_describe_brick_mismatch(volume, bricks))
         if volume.status != "Started":
             return Verdict("start", f"volume {name} is {volume.status}")
         return Verdict("nothing", f"volume {name} is started")
@@ -74,47 +78,51 @@ def to_create(name: str, bricks: tuple[str, ...], states: Mapping[str, Store | N
     return Verdict("create", f"there is no volume {name}")
 
 
-def _fits(volume: Volume, desired_bricks: Collection[str]) -> bool:
+def _has_expected_bricks(volume: Volume, desired_bricks: Collection[str]) -> bool:
     """Return True if the volume is a full replica set whose bricks are all in ``desired_bricks``.
 
     A subset is enough, because a node that was added to the cluster later only mounts the volume and has no brick.
     """
-    return set(volume.bricks) <= set(desired_bricks) and SMALLEST_CLUSTER <= len(volume.bricks) == volume.replica
+    return set(volume.bricks) <= set(desired_bricks) and MIN_CLUSTER_NODES <= len(volume.bricks) == volume.replica
 
 
-def _other_bricks(volume: Volume, desired_bricks: Collection[str]) -> str:
+def _describe_brick_mismatch(volume: Volume, desired_bricks: Collection[str]) -> str:
     return (
         f"volume {volume.name} exists with other bricks ({', '.join(volume.bricks)}, replica {volume.replica}), "
         f"wanted: {', '.join(sorted(desired_bricks))}"
     )
 
 
-def differing(volume: Volume, options: Mapping[str, str]) -> dict[str, str]:
+def find_differing_options(volume: Volume, options: Mapping[str, str]) -> dict[str, str]:
     """Return the entries of ``options`` that are unset or have a different value on the volume."""
     return {name: value for name, value in options.items() if volume.options.get(name) != value}
 
 
-def unsafe(volume: Volume, options: Mapping[str, str]) -> list[str]:
+def describe_unsafe_options(volume: Volume, options: Mapping[str, str]) -> list[str]:
     """Describe the split-brain (quorum) options whose value on the volume differs from ``options``."""
-    quorum_options = {name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options}
+    quorum_options = {
+        name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options
+    }
     return [
         f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, but the settings say {value} (whether a minority may write): "
         "run tasks/gluster.py, or correct the setting"
-        for name, value in differing(volume, quorum_options).items()
+        for name, value in find_differing_options(volume, quorum_options).items()
     ]
 
 
-def foreign_data(
-    states: Mapping[str, Store | None], volume: str, brick: str, root: str, names: Collection[str] = ()
+def describe_foreign_data(
+    states: Mapping[str, GlusterNodeState | None], volume: str, brick: str, root: str, names: Collection[str] = ()
 ) -> list[str]:
     """Describe each node whose brick directory or docroot contains data from outside the volume.
 
     If the node ``names`` are given, also report an existing volume that consists of other bricks.
     """
-    existing_volume = next((candidate for state in states.values() if state is not None and (candidate := state.volume(volume))), None)
+    existing_volume = next(
+        (candidate for state in states.values() if state is not None and (candidate := state.get_volume(volume))), None
+    )
     desired_bricks = {f"{name}:{brick}" for name in names}
-    if existing_volume is not None and desired_bricks and not _fits(existing_volume, desired_bricks):
-        return [_other_bricks(existing_volume, desired_bricks)]
+    if existing_volume is not None and desired_bricks and not _has_expected_bricks(existing_volume, desired_bricks):
+        return [_describe_brick_mismatch(existing_volume, desired_bricks)]
     problems = []
     managed_ids = {state.known[volume] for state in states.values() if state is not None and volume in state.known}
     for name, state in states.items():
@@ -144,8 +152,14 @@ def foreign_data(
     return problems
 
 
-def not_ours(
-    name: str, state: Store | None, managed_ids: Collection[str], *, volume: str, brick: str, marked: bool
+def describe_unmanaged_storage(
+    name: str,
+    state: GlusterNodeState | None,
+    managed_ids: Collection[str],
+    *,
+    volume: str,
+    brick: str,
+    has_release_marker: bool,
 ) -> list[str]:
     """Describe the volumes and brick contents on a node that this project did not provably create.
 
@@ -167,7 +181,11 @@ def not_ours(
         problems.append(
             f"{name}: {brick} belongs to another volume than {volume} (id {state.brick_id}): save its files and move it away"
         )
-    elif state.brick == "used" and state.brick_holds and not (marked or state.brick_site & {"release", "unpack"}):
+    elif (
+        state.brick == "used"
+        and state.brick_holds
+        and not (has_release_marker or state.brick_site & {"release", "unpack"})
+    ):
         problems.append(
             f"{name}: the volume {volume} has files that pyinfra-webha did not put there ({', '.join(state.brick_holds)}): move them away first"
         )
@@ -178,7 +196,7 @@ def not_ours(
     return problems
 
 
-def volume_ids(states: Iterable[Store | None], volume: str) -> frozenset[str]:
+def collect_volume_ids(states: Iterable[GlusterNodeState | None], volume: str) -> frozenset[str]:
     """Return the ids under which the nodes know ``volume``.
 
     There is only one, unless another volume with the same name was created.

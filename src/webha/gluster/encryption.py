@@ -1,40 +1,40 @@
 """Gluster's TLS settings for management (secure-access) and data traffic (client.ssl, server.ssl).
 
 glusterd, bricks and clients each use either TLS or plain connections, never both. A volume in use is therefore switched
-one brick at a time (:mod:`webha.gluster.rolling`), which works because volfiles set TLS for each brick separately.
+one brick at a time (:mod:`webha.gluster.rolling_restart`), which works because volfiles set TLS for each brick separately.
 Source: Gluster's administrator guide, "SSL".
 """
 
 from collections.abc import Mapping, Sequence
 
-from webha.gluster.state import Store, Volume
+from webha.gluster.state import GlusterNodeState, Volume
 
-_KINDS = ("client.ssl", "server.ssl")
+_DATA_TLS_OPTIONS = ("client.ssl", "server.ssl")
 
 
-def options(allowed: Sequence[str], *, tls: bool) -> dict[str, str]:
+def build_tls_options(allowed: Sequence[str], *, tls: bool) -> dict[str, str]:
     """Return the volume options that enable TLS, or an empty dict if ``tls`` is false.
 
     ``allowed`` lists the certificate names that may mount the volume.
     """
-    return dict.fromkeys(_KINDS, "on") | {"auth.ssl-allow": ",".join(allowed)} if tls else {}
+    return dict.fromkeys(_DATA_TLS_OPTIONS, "on") | {"auth.ssl-allow": ",".join(allowed)} if tls else {}
 
 
-def without_own(configured: Mapping[str, str]) -> Mapping[str, str]:
+def reject_tls_options(configured: Mapping[str, str]) -> Mapping[str, str]:
     """Return the options unchanged, or raise ValueError if they set one that ``gluster_tls`` controls."""
-    if conflicting := sorted(configured.keys() & {*_KINDS, "auth.ssl-allow"}):
+    if conflicting := sorted(configured.keys() & {*_DATA_TLS_OPTIONS, "auth.ssl-allow"}):
         raise ValueError(
             f"gluster_options sets {', '.join(conflicting)}: only gluster_tls turns TLS on or off, remove it there"
         )
     return configured
 
 
-def encrypts(volume: Volume) -> bool:
+def is_tls_enabled(volume: Volume) -> bool:
     """Return True if the options of ``volume`` enable TLS for both clients and bricks."""
-    return all(volume.options.get(option) == "on" for option in _KINDS)
+    return all(volume.options.get(option) == "on" for option in _DATA_TLS_OPTIONS)
 
 
-def management(states: Mapping[str, Store | None], *, tls: bool) -> bool:
+def needs_management_tls(states: Mapping[str, GlusterNodeState | None], *, tls: bool) -> bool:
     """Return True if glusterd must use TLS on a node that has no volume yet.
 
     Such a node follows the nodes that have a volume. If there are none, it follows ``tls``.
@@ -43,17 +43,23 @@ def management(states: Mapping[str, Store | None], *, tls: bool) -> bool:
     return any(tls_flags) if tls_flags else tls
 
 
-def not_yet(states: Mapping[str, Store | None], volume: str, *, tls: bool) -> list[str]:
+def describe_tls_mismatches(states: Mapping[str, GlusterNodeState | None], volume: str, *, tls: bool) -> list[str]:
     """Describe where Gluster's use of TLS differs from ``tls``; nodes that do not answer are skipped."""
-    active_states = {name: state for name, state in sorted(states.items()) if state is not None and state.glusterd == "active"}
+    active_states = {
+        name: state for name, state in sorted(states.items()) if state is not None and state.glusterd == "active"
+    }
     descriptions = {True: "with TLS only", False: "without TLS"}
     problems = [
         f"{name}: glusterd talks to the others {descriptions[state.management]}"
         for name, state in active_states.items()
         if state.management != tls
     ]
-    existing_volume = next((state.volume(volume) for state in active_states.values() if state.volume(volume) is not None), None)
-    if existing_volume is not None and encrypts(existing_volume) != tls:
-        problems.append(f"the volume {volume} is served {descriptions[encrypts(existing_volume)]}")
-    problems += [f"{name}: a change to or from TLS was interrupted" for name, state in active_states.items() if state.moving]
+    existing_volume = next(
+        (state.get_volume(volume) for state in active_states.values() if state.get_volume(volume) is not None), None
+    )
+    if existing_volume is not None and is_tls_enabled(existing_volume) != tls:
+        problems.append(f"the volume {volume} is served {descriptions[is_tls_enabled(existing_volume)]}")
+    problems += [
+        f"{name}: a change to or from TLS was interrupted" for name, state in active_states.items() if state.moving
+    ]
     return problems

@@ -6,25 +6,29 @@ from typing import ClassVar
 
 from webha.gluster import state
 from webha.ground import probe
-from webha.ground.fact import ABSENT, ANY, Probe
-from webha.machine.state import active_states
-from webha.secrets.facts import certificates_of, parse_certificates
-from webha.site.state import HEADER, MARKER, STAGING
-from webha_node import docroot
+from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha.machine.state import parse_active_states
+from webha.secrets.facts import build_read_certificates_command, parse_certificates
+from webha.site.state import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
+from webha_node.gluster import docroot
 from webha_node.site.apps import APPS
 
-_ATTRIBUTES = re.compile(r"[-A-Za-z]{15,}")  # the flags column of lsattr
+_LSATTR_FLAGS_PATTERN = re.compile(r"[-A-Za-z]{15,}")  # the flags column of lsattr
 
-SECURE = "/var/lib/glusterd/secure-access"  # glusterd uses TLS for management if this file exists
-CERTIFICATE, KEY, AUTHORITIES = (f"/etc/ssl/glusterfs.{extension}" for extension in ("pem", "key", "ca"))  # Gluster's default paths
-FORMERLY = "/usr/lib/ssl"  # the directory where Gluster 10 (Debian 12) looks for those files
-MANAGEMENT = "/run/webha/glusterd.management"  # records whether the running glusterd uses TLS
-FILTER = "/run/webha/gluster-filter"  # script that writes each brick's TLS setting into the volfiles
-IN_CLEAR = "/var/lib/webha/gluster-in-clear"  # during a TLS switch, lists the nodes whose bricks do not use TLS
-IDENTITY = "/var/lib/glusterd/glusterd.info"  # glusterd's own file, with UUID= and operating-version=
-REPLACING = str(docroot.REPLACING)
+SECURE_ACCESS_PATH = "/var/lib/glusterd/secure-access"  # glusterd uses TLS for management if this file exists
+TLS_CERTIFICATE_PATH, TLS_KEY_PATH, TLS_CA_PATH = (
+    f"/etc/ssl/glusterfs.{extension}" for extension in ("pem", "key", "ca")
+)  # Gluster's default paths
+GLUSTER_10_TLS_DIRECTORY = "/usr/lib/ssl"  # the directory where Gluster 10 (Debian 12) looks for those files
+RUNNING_MANAGEMENT_TLS_PATH = "/run/webha/glusterd.management"  # records whether the running glusterd uses TLS
+VOLFILE_FILTER_PATH = "/run/webha/gluster-filter"  # script that writes each brick's TLS setting into the volfiles
+PLAINTEXT_BRICKS_PATH = (
+    "/var/lib/webha/gluster-in-clear"  # during a TLS switch, lists the nodes whose bricks do not use TLS
+)
+GLUSTERD_INFO_PATH = "/var/lib/glusterd/glusterd.info"  # glusterd's own file, with UUID= and operating-version=
+REPLACING_MARKER_PATH = str(docroot.REPLACEMENT_MARKER_PATH)
 # List the Gluster processes that were started before the newest TLS file was written, with one second of tolerance.
-_STALE = """
+_FIND_STALE_PROCESSES_SCRIPT = """
 [ -e {key} ] || exit 0
 newest=$(stat -c %Y {certificate} {key} {authorities}) || exit 1
 newest=$(printf '%s\\n' $newest | sort -n | tail -n 1); now=$(date +%s)
@@ -34,26 +38,26 @@ older glusterd '^/usr/sbin/glusterd( |$)'; older brick "^/usr/sbin/glusterfsd .*
 older client '^/usr/sbin/glusterfs .*glustershd'
 """
 
-_SETTINGS = " ".join(app.settings for app in APPS.values())
-FEW = 5  # enough file names to show an administrator what is there
-CLI = "timeout 20 gluster --mode=script"
+_APP_SETTINGS_FILES = " ".join(app.settings for app in APPS.values())
+MAX_LISTED_FILES = 5  # enough file names to show an administrator what is there
+GLUSTER_CLI = "timeout 20 gluster --mode=script"
 # A shell function for gluster commands that change something. They get the CLI's own two-minute timeout and are
 # retried, because glusterd rejects them at once while another transaction holds its lock (glusterd-locks.c,
 # glusterd_mgmt_v3_lock). There is no retry after a timeout, because glusterd may have carried out the command.
-CHANGE = """
+CHANGE_GLUSTER_FUNCTION = """
 change_gluster() {
   for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; [ $? != 124 ] || break; sleep 2; done
   echo "gluster $*: ${said:-no answer within 120 s}" >&2; return 1
 }
 """
-CHANGE_TIMEOUT = 800  # covers all retries, and exceeds systemd's timeouts for stopping and starting glusterd
+CHANGE_TIMEOUT_SECONDS = 800  # covers all retries, and exceeds systemd's timeouts for stopping and starting glusterd
 
 
-_RUNNING = "systemctl is-active -q glusterd || exit 9"
-_PEERS = f"{_RUNNING}; {CLI} peer status --xml"
+_REQUIRE_GLUSTERD_COMMAND = "systemctl is-active -q glusterd || exit 9"
+_PEER_STATUS_COMMAND = f"{_REQUIRE_GLUSTERD_COMMAND}; {GLUSTER_CLI} peer status --xml"
 
 
-class Pool(Probe[tuple[state.PoolMember, ...]]):
+class PoolPeers(Probe[tuple[state.PoolMember, ...]]):
     """The other members of this node's trusted storage pool, or None if glusterd does not answer.
 
     Example::
@@ -63,15 +67,15 @@ class Pool(Probe[tuple[state.PoolMember, ...]]):
     """
 
     def command(self) -> str:
-        return probe.script({"pool": _PEERS})
+        return probe.build_script({"pool": _PEER_STATUS_COMMAND})
 
     def answer(self, answers: probe.Answers) -> tuple[state.PoolMember, ...]:
         """Parse the peer list; the pool is unknown, not empty, if glusterd does not answer."""
         return state.parse_pool(answers["pool"].text)
 
 
-class Gluster(Probe[state.Store]):
-    """The state of GlusterFS on a node, as a :class:`webha.gluster.state.Store`.
+class Gluster(Probe[state.GlusterNodeState]):
+    """The state of GlusterFS on a node, as a :class:`webha.gluster.state.GlusterNodeState`.
 
     Requires root. The gluster CLI runs with a timeout, because it hangs when a peer has vanished.
 
@@ -84,41 +88,47 @@ class Gluster(Probe[state.Store]):
         # GlusterNodeState(installed=True, glusterd="active", brick="used", mounted="fuse.glusterfs", ...)
     """
 
-    statuses: ClassVar = {"installed": ABSENT, "pool": ANY, "volumes": ANY, "reachable": ANY, "sealed": ANY}
+    statuses: ClassVar = {
+        "installed": NOT_FOUND_STATUSES,
+        "pool": ANY_EXIT_STATUS,
+        "volumes": ANY_EXIT_STATUS,
+        "reachable": ANY_EXIT_STATUS,
+        "sealed": ANY_EXIT_STATUS,
+    }
 
     def command(self, brick: str, root: str) -> str:
         """Return the script that queries systemd, glusterd, the brick directory and the mount table."""
         quoted_brick, quoted_root = quote(brick), quote(root)
-        return probe.script(
+        return probe.build_script(
             {
                 "installed": "command -v glusterd",
                 "glusterd": "systemctl show -p ActiveState --value glusterd.service",
-                "pool": _PEERS,
-                "volumes": f"{_RUNNING}; {CLI} volume info --xml",
+                "pool": _PEER_STATUS_COMMAND,
+                "volumes": f"{_REQUIRE_GLUSTERD_COMMAND}; {GLUSTER_CLI} volume info --xml",
                 "brick": f"if [ ! -e {quoted_brick} ] && [ ! -L {quoted_brick} ]; then echo absent; elif [ ! -d {quoted_brick} ]; then echo foreign; "
                 f"elif getfattr -h -n trusted.glusterfs.volume-id {quoted_brick}/. >/dev/null 2>&1; then echo used; "
                 f'elif [ -z "$(find {quoted_brick}/. -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit)" ]; then echo empty; else echo foreign; fi',
                 "brick id": f"getfattr -h -n trusted.glusterfs.volume-id --only-values {quoted_brick}/. 2>/dev/null | od -An -tx1 | tr -d ' \\n'",
-                "brick holds": f"[ ! -d {quoted_brick} ] || ls -A {quoted_brick}/. | grep -vxE 'lost\\+found|\\.glusterfs(-.*)?|\\.trashcan|\\.webha-.*' | head -n {FEW} || :",
-                "brick site": f"cd {quoted_brick} 2>/dev/null || exit 0; [ ! -e {MARKER} ] || echo release; [ ! -e {STAGING} ] || echo unpack; "
-                f"for one in {_SETTINGS}; do [ ! -e $one ] || {{ head -n 3 $one | grep -qF {quote(HEADER)} && echo settings; }} || echo own-settings; done",
+                "brick holds": f"[ ! -d {quoted_brick} ] || ls -A {quoted_brick}/. | grep -vxE 'lost\\+found|\\.glusterfs(-.*)?|\\.trashcan|\\.webha-.*' | head -n {MAX_LISTED_FILES} || :",
+                "brick site": f"cd {quoted_brick} 2>/dev/null || exit 0; [ ! -e {RELEASE_MARKER} ] || echo release; [ ! -e {STAGING_DIR} ] || echo unpack; "
+                f"for one in {_APP_SETTINGS_FILES}; do [ ! -e $one ] || {{ head -n 3 $one | grep -qF {quote(SETTINGS_HEADER)} && echo settings; }} || echo own-settings; done",
                 # Read from files, because glusterd may be stopped. A volume's id never changes.
-                "known": f"grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info {IDENTITY}; ls {REPLACING} 2>/dev/null || :",
-                "management": f"[ ! -e {MANAGEMENT} ] || cat {MANAGEMENT}",
-                "secure": f"[ ! -e {SECURE} ] || echo yes",
-                "moving": f"[ ! -e {IN_CLEAR} ] || echo yes",
-                "stale": _STALE.format(
-                    certificate=CERTIFICATE,
-                    key=KEY,
-                    authorities=AUTHORITIES,
+                "known": f"grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info {GLUSTERD_INFO_PATH}; ls {REPLACING_MARKER_PATH} 2>/dev/null || :",
+                "management": f"[ ! -e {RUNNING_MANAGEMENT_TLS_PATH} ] || cat {RUNNING_MANAGEMENT_TLS_PATH}",
+                "secure": f"[ ! -e {SECURE_ACCESS_PATH} ] || echo yes",
+                "moving": f"[ ! -e {PLAINTEXT_BRICKS_PATH} ] || echo yes",
+                "stale": _FIND_STALE_PROCESSES_SCRIPT.format(
+                    certificate=TLS_CERTIFICATE_PATH,
+                    key=TLS_KEY_PATH,
+                    authorities=TLS_CA_PATH,
                     brick=re.escape(brick),
                     root=re.escape(root),
                 ),
-                "certificates": certificates_of(CERTIFICATE),
-                "authorities": certificates_of(AUTHORITIES),
+                "certificates": build_read_certificates_command(TLS_CERTIFICATE_PATH),
+                "authorities": build_read_certificates_command(TLS_CA_PATH),
                 "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | tail -n 1",
                 "source": f"findmnt -n -o SOURCE --mountpoint {quoted_root} | tail -n 1",
-                "under": f"findmnt -n --mountpoint {quoted_root} >/dev/null || [ ! -d {quoted_root} ] || ls -A {quoted_root} | head -n {FEW}",
+                "under": f"findmnt -n --mountpoint {quoted_root} >/dev/null || [ ! -d {quoted_root} ] || ls -A {quoted_root} | head -n {MAX_LISTED_FILES}",
                 "reachable": f"timeout 10 stat -t {quoted_root} >/dev/null",
                 # To see the directory underneath the mount, bind-mount its parent in a private mount namespace.
                 "sealed": f'd=$(dirname {quoted_root}); [ -d "$d" ] || exit 1; command -v lsattr >/dev/null || exit 1; '
@@ -127,27 +137,29 @@ class Gluster(Probe[state.Store]):
             }
         )
 
-    def answer(self, answers: probe.Answers) -> state.Store:
+    def answer(self, answers: probe.Answers) -> state.GlusterNodeState:
         """Build the node's state from the probe output.
 
         ``pool`` and ``volumes`` are None if glusterd is not running or does not answer.
         """
         sealed = answers["sealed"]
         info_lines = answers["known"].lines
-        glusterd_info = dict(line.partition(":")[2].partition("=")[::2] for line in info_lines if line.startswith(IDENTITY))
-        return state.Store(
+        glusterd_info = dict(
+            line.partition(":")[2].partition("=")[::2] for line in info_lines if line.startswith(GLUSTERD_INFO_PATH)
+        )
+        return state.GlusterNodeState(
             installed=answers["installed"].ok,
-            glusterd=active_states(answers["glusterd"])[0],
+            glusterd=parse_active_states(answers["glusterd"])[0],
             pool=state.parse_pool(answers["pool"].text) if answers["pool"].ok else None,
             volumes=state.parse_volumes(answers["volumes"].text) if answers["volumes"].ok else None,
-            brick=_one_of(answers["brick"], "absent", "empty", "used", "foreign"),
-            brick_id=probe.first_word(answers["brick id"]),
+            brick=_parse_choice(answers["brick"], "absent", "empty", "used", "foreign"),
+            brick_id=probe.get_first_word(answers["brick id"]),
             brick_holds=tuple(answers["brick holds"].lines),
             brick_site=frozenset(answers["brick site"].lines),
-            known=dict(_known(line) for line in info_lines if ":volume-id=" in line),
+            known=dict(_parse_volume_id_line(line) for line in info_lines if ":volume-id=" in line),
             under=tuple(answers["under"].lines),
-            mounted=probe.first_word(answers["mounted"]),
-            source=probe.first_word(answers["source"]),
+            mounted=probe.get_first_word(answers["mounted"]),
+            source=probe.get_first_word(answers["source"]),
             reachable=answers["reachable"].ok,
             management=answers["management"].text.strip() == "on",
             secure=answers["secure"].text.strip() == "yes",
@@ -157,19 +169,19 @@ class Gluster(Probe[state.Store]):
             authorities=parse_certificates(answers["authorities"]),
             uuid=glusterd_info.get("UUID"),
             operating=glusterd_info.get("operating-version"),
-            replacing=REPLACING in info_lines,
-            sealed="i" in sealed.text if _ATTRIBUTES.fullmatch(sealed.text.strip()) else None,
+            replacing=REPLACING_MARKER_PATH in info_lines,
+            sealed="i" in sealed.text if _LSATTR_FLAGS_PATTERN.fullmatch(sealed.text.strip()) else None,
         )
 
 
-def _one_of(answer: probe.Answer, *choices: str) -> str:
+def _parse_choice(answer: probe.Answer, *choices: str) -> str:
     word = answer.text.strip()
     if word not in choices:
         raise probe.ProbeError(f"neither {' nor '.join(choices)}: {word}")
     return word
 
 
-def _known(line: str) -> tuple[str, str]:
+def _parse_volume_id_line(line: str) -> tuple[str, str]:
     """Parse a grep line into the volume's name and its id without dashes.
 
     The line has the form ``/var/lib/glusterd/vols/NAME/info:volume-id=UUID``.
@@ -178,9 +190,9 @@ def _known(line: str) -> tuple[str, str]:
     return path.split("/")[-2], volume_id.strip().replace("-", "")
 
 
-def settled(count: int | str) -> str:
+def build_peers_connected_condition(count: int | str) -> str:
     """Return a shell condition: this node has ``count`` peers, all connected and full pool members.
 
     ``count`` is a number or a shell variable.
     """
-    return f'[ "$({CLI} peer status --xml | grep -c "<state>{state.CONNECTED}</state>")" = {count} ] && [ "$({CLI} peer status --xml | grep -c "<connected>1</connected>")" = {count} ]'
+    return f'[ "$({GLUSTER_CLI} peer status --xml | grep -c "<state>{state.PEER_IN_CLUSTER_STATE}</state>")" = {count} ] && [ "$({GLUSTER_CLI} peer status --xml | grep -c "<connected>1</connected>")" = {count} ]'

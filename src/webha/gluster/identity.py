@@ -7,10 +7,10 @@ glusterd identifies peers by UUID, not by name. A new machine gets a new UUID, s
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from webha.gluster.state import Store, Volume
+from webha.gluster.state import GlusterNodeState, Volume
 from webha.ground.verdict import Verdict, refuse
 
-Stores = Mapping[str, Store | None]
+GlusterNodeStates = Mapping[str, GlusterNodeState | None]
 
 
 @dataclass(frozen=True)
@@ -26,18 +26,18 @@ class IdentityVerdict(Verdict):
     peers: tuple[tuple[str, str], ...] = ()
 
 
-def volume_of(name: str, states: Stores) -> Volume | None:
+def find_volume(name: str, states: GlusterNodeStates) -> Volume | None:
     """Return the volume ``name`` as reported by the first node that knows it, or None."""
-    return next((volume for state in states.values() if state is not None and (volume := state.volume(name))), None)
+    return next((volume for state in states.values() if state is not None and (volume := state.get_volume(name))), None)
 
 
-def holders(volume: str, states: Stores) -> tuple[str, ...]:
+def find_brick_nodes(volume: str, states: GlusterNodeStates) -> tuple[str, ...]:
     """Return the nodes that have a brick of ``volume``; empty if no node knows the volume."""
-    existing_volume = volume_of(volume, states)
-    return existing_volume.holders if existing_volume is not None else ()
+    existing_volume = find_volume(volume, states)
+    return existing_volume.brick_nodes if existing_volume is not None else ()
 
 
-def newcomers(volume: str, states: Stores) -> list[str]:
+def find_nodes_to_add(volume: str, states: GlusterNodeStates) -> list[str]:
     """Return the nodes that have yet to join the pool in which ``volume`` exists."""
     known_states = {name: state for name, state in states.items() if state is not None}
     if not any(volume in state.known for state in known_states.values()):
@@ -45,18 +45,21 @@ def newcomers(volume: str, states: Stores) -> list[str]:
     return [name for name, state in known_states.items() if state.replacing or volume not in state.known]
 
 
-def moves(volume: Volume, names: Iterable[str], brick: str) -> dict[str, str]:
+def plan_brick_moves(volume: Volume, names: Iterable[str], brick: str) -> dict[str, str]:
     """Map each brick whose node is not in ``names`` to the brick that replaces it.
 
     The replacement is "" if every remaining node already has a brick.
     """
     remaining_nodes = list(names)
-    nodes_without_brick = [name for name in remaining_nodes if name not in volume.holders]
+    nodes_without_brick = [name for name in remaining_nodes if name not in volume.brick_nodes]
     lost_bricks = [old_brick for old_brick in volume.bricks if old_brick.rpartition(":")[0] not in remaining_nodes]
-    return {old_brick: f"{name}:{brick}" if name else "" for old_brick, name in zip(lost_bricks, [*nodes_without_brick, *[""] * len(lost_bricks)], strict=False)}
+    return {
+        old_brick: f"{name}:{brick}" if name else ""
+        for old_brick, name in zip(lost_bricks, [*nodes_without_brick, *[""] * len(lost_bricks)], strict=False)
+    }
 
 
-def known_as(name: str, states: Stores) -> frozenset[str]:
+def find_peer_uuids(name: str, states: GlusterNodeStates) -> frozenset[str]:
     """Return the UUIDs under which the other nodes know the node ``name``.
 
     The set is empty if their pools do not contain it or they do not answer.
@@ -65,7 +68,7 @@ def known_as(name: str, states: Stores) -> frozenset[str]:
     return frozenset(peer.uuid for pool in pools for peer in pool if name in peer.hostnames and peer.uuid)
 
 
-def replaced(name: str, states: Stores) -> bool:
+def is_replacement_machine(name: str, states: GlusterNodeStates) -> bool:
     """Return True if the node is a new machine that uses the name of a pool member.
 
     Such a node has no volume yet. A node whose replacement was interrupted counts too.
@@ -73,20 +76,20 @@ def replaced(name: str, states: Stores) -> bool:
     state = states[name]
     if state is None:
         return False
-    known_uuids = known_as(name, states)
+    known_uuids = find_peer_uuids(name, states)
     return state.replacing or (bool(known_uuids) and state.uuid not in known_uuids and not state.known)
 
 
-def new_machines(states: Stores) -> list[str]:
+def describe_replacement_machines(states: GlusterNodeStates) -> list[str]:
     """Describe each new machine that uses a pool member's name, with the command that adds it."""
     return [
         f"{name} is a new machine in the place of a member of the cluster: 'pyinfra inventory.py tasks/replace.py --data node={name}' takes it in"
         for name in states
-        if replaced(name, states)
+        if is_replacement_machine(name, states)
     ]
 
 
-def to_adopt(name: str, states: Stores) -> IdentityVerdict:
+def decide_uuid_adoption(name: str, states: GlusterNodeStates) -> IdentityVerdict:
     """Decide whether node ``name`` adopts the UUID under which the pool knows that name.
 
     The verdict is a refusal if the other nodes disagree or do not answer, or if the node belongs to another pool.
@@ -96,15 +99,20 @@ def to_adopt(name: str, states: Stores) -> IdentityVerdict:
         return IdentityVerdict("refuse", f"cannot read the state of glusterd on {name}")
     # Ignore other new machines, which have neither a volume nor a pool.
     others = {other: state for other, state in states.items() if other != name and (state is None or state.known)}
-    if unresponsive := [other for other, state in others.items() if state is None or state.pool is None or not state.uuid]:
+    if unresponsive := [
+        other for other, state in others.items() if state is None or state.pool is None or not state.uuid
+    ]:
         return IdentityVerdict(
-            "refuse", f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell by what the pool knows {name}"
+            "refuse",
+            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell by what the pool knows {name}",
         )
-    known_uuids = known_as(name, states)
+    known_uuids = find_peer_uuids(name, states)
     if not known_uuids or local_state.uuid in known_uuids:
         return IdentityVerdict("nothing", f"the pool knows {name} as it is")
     if len(known_uuids) > 1:
-        return IdentityVerdict("refuse", f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))})")
+        return IdentityVerdict(
+            "refuse", f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))})"
+        )
     if local_state.known or local_state.pool:
         return IdentityVerdict(
             "refuse", f"{name} belongs to another Gluster pool: take it out of that first (gluster peer detach)"
@@ -119,7 +127,7 @@ def to_adopt(name: str, states: Stores) -> IdentityVerdict:
     )
 
 
-def to_fill(name: str, volume: str, brick: str, states: Stores) -> Verdict:
+def decide_brick_reset(name: str, volume: str, brick: str, states: GlusterNodeStates) -> Verdict:
     """Decide whether a node's brick must be reset and refilled from the other bricks.
 
     That is needed if the directory is not a brick yet, or if a run was interrupted before the brick was marked for
@@ -128,7 +136,7 @@ def to_fill(name: str, volume: str, brick: str, states: Stores) -> Verdict:
     local_state = states[name]
     if local_state is None:
         return refuse(f"cannot read the state of {brick} on {name}")
-    existing_volume = volume_of(volume, states)
+    existing_volume = find_volume(volume, states)
     if existing_volume is None:
         return refuse(f"there is no volume {volume}: run tasks/gluster.py")
     if f"{name}:{brick}" not in existing_volume.bricks:
@@ -140,7 +148,9 @@ def to_fill(name: str, volume: str, brick: str, states: Stores) -> Verdict:
     return Verdict("nothing", f"{brick} on {name} is a brick of {volume}")
 
 
-def owed(heals_by_source: Mapping[str, Mapping[str, int] | None], excluded: Iterable[str]) -> list[str]:
+def describe_pending_heals(
+    heals_by_source: Mapping[str, Mapping[str, int] | None], excluded: Iterable[str]
+) -> list[str]:
     """Describe the pending heals between nodes, ignoring the nodes in ``excluded``.
 
     ``heals_by_source`` maps each node to the number of files that it has pending for each other node, or to None if

@@ -5,45 +5,55 @@ The volume is not listed here, nor is its mount unit, whose name depends on the 
 
 from pathlib import PurePosixPath
 
-from webha.gluster.facts import AUTHORITIES, CERTIFICATE, FILTER, FORMERLY, IN_CLEAR, KEY, MANAGEMENT, REPLACING, SECURE
-from webha.ground.manifest import LIBRARY, NOTES, Part, drop_in
-from webha_node.docroot import TIMER
-from webha_node.site.distribute import PROGRESS
+from webha.gluster.facts import (
+    GLUSTER_10_TLS_DIRECTORY,
+    PLAINTEXT_BRICKS_PATH,
+    REPLACING_MARKER_PATH,
+    RUNNING_MANAGEMENT_TLS_PATH,
+    SECURE_ACCESS_PATH,
+    TLS_CA_PATH,
+    TLS_CERTIFICATE_PATH,
+    TLS_KEY_PATH,
+    VOLFILE_FILTER_PATH,
+)
+from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_in_path
+from webha_node.gluster.docroot import TIMER_UNIT
 from webha_node.site.fetch import FETCH_UNIT
-from webha_node.site.layout import LOCAL
-from webha_node.site.serving import NOTE
+from webha_node.site.layout import LOCAL_RELEASES_DIR
+from webha_node.site.local_releases import PROGRESS_FILE
+from webha_node.site.web_server import SERVED_RELEASE_FILE
 
-KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", TIMER
-GLUSTERD_DROP_IN = drop_in("glusterd.service")
-GSYNCD_PYTHON = f"{LIBRARY}/gsyncd-python"
-TMPFILES = "/etc/tmpfiles.d/webha-gluster.conf"
-LOGS = {"/var/log/glusterfs": "0755 root root", "/var/log/glusterfs/bricks": "0755 root root"}
+KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", TIMER_UNIT
+GLUSTERD_DROP_IN = get_drop_in_path("glusterd.service")
+GSYNCD_PYTHON = f"{PROGRAM_DIR}/gsyncd-python"
+TMPFILES_PATH = "/etc/tmpfiles.d/webha-gluster.conf"
+LOG_DIRECTORIES = {"/var/log/glusterfs": "0755 root root", "/var/log/glusterfs/bricks": "0755 root root"}
 
-DOCROOT_MOUNT = Part(
+DOCROOT_MOUNT = Component(
     "the mount",
     # As long as it runs, the docroot keeper copies releases to this node's disk and records that. It is therefore
     # removed together with those files.
-    files=(f"{NOTES}/gluster-clients", str(LOCAL), str(NOTE), str(PROGRESS)),
+    files=(f"{RUNTIME_DIR}/gluster-clients", str(LOCAL_RELEASES_DIR), str(SERVED_RELEASE_FILE), str(PROGRESS_FILE)),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),
     stop=f"systemctl stop {KEEPER_SERVICE} || :; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
 )
-GLUSTERD = Part(
+GLUSTERD = Component(
     "glusterd",
     files=(
         GLUSTERD_DROP_IN,
         GSYNCD_PYTHON,
-        TMPFILES,
+        TMPFILES_PATH,
         *(
             f"{folder}/{PurePosixPath(tls_path).name}"
-            for folder in ("/etc/ssl", FORMERLY)
-            for tls_path in (CERTIFICATE, KEY, AUTHORITIES)
+            for folder in ("/etc/ssl", GLUSTER_10_TLS_DIRECTORY)
+            for tls_path in (TLS_CERTIFICATE_PATH, TLS_KEY_PATH, TLS_CA_PATH)
         ),
-        SECURE,
-        IN_CLEAR,
-        FILTER,
-        MANAGEMENT,
-        REPLACING,
+        SECURE_ACCESS_PATH,
+        PLAINTEXT_BRICKS_PATH,
+        VOLFILE_FILTER_PATH,
+        RUNNING_MANAGEMENT_TLS_PATH,
+        REPLACING_MARKER_PATH,
     ),
     stop="systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha",
     folders=(GLUSTERD_DROP_IN.rpartition("/")[0],),

@@ -6,14 +6,21 @@ from pyinfra.api.command import PyinfraCommand
 from pyinfra.context import host
 
 from webha.gluster import decisions, encryption, identity
-from webha.gluster.facts import CHANGE, CLI, SECURE, Gluster, Pool, settled
-from webha.gluster.rolling import QUORUM, Rolling
+from webha.gluster.facts import (
+    CHANGE_GLUSTER_FUNCTION,
+    GLUSTER_CLI,
+    SECURE_ACCESS_PATH,
+    Gluster,
+    PoolPeers,
+    build_peers_connected_condition,
+)
+from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION, RollingRestart
 from webha.ground import shell
-from webha.ground.forms import all_of
-from webha.ground.manifest import HEADER
-from webha.machine.operations import RELOAD_FOR, Commands
-from webha.run.across import Nodes, facts_of_all, run_or_refuse
-from webha.run.looks import operation, read_or_refuse
+from webha.ground.conversions import to_tuple
+from webha.ground.manifest import MANAGED_HEADER
+from webha.machine.operations import RELOAD_IF_STALE_SCRIPT, Commands
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 
 
 @operation()
@@ -35,23 +42,33 @@ def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds:
             aliases={"web1": ("192.0.2.11",), "web2": ("192.0.2.12",), "web3": ("192.0.2.13",)},
         )
     """
-    names = all_of(nodes)
-    pool = host.get_fact(Pool)
-    verdict = decisions.to_probe(host.name, names, aliases, pool)
+    names = to_tuple(nodes)
+    pool = host.get_fact(PoolPeers)
+    verdict = decisions.decide_peer_probes(host.name, names, aliases, pool)
     if verdict.action == "refuse":
-        yield shell.refusal(verdict.reason)
+        yield shell.build_refusal(verdict.reason)
     elif verdict.action == "probe":
         for name in verdict.names:
-            yield shell.script(f'{CHANGE}change_gluster peer probe "$1"', name)
-        yield shell.until(settled(len(names) - 1), seconds, "all peers to connect", f"{CLI} peer status")
-    elif not all(peer.settled for peer in pool or ()):
-        yield shell.until(settled(len(names) - 1), seconds, "all peers to connect", f"{CLI} peer status")
+            yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster peer probe "$1"', name)
+        yield shell.build_wait_command(
+            build_peers_connected_condition(len(names) - 1),
+            seconds,
+            "all peers to connect",
+            f"{GLUSTER_CLI} peer status",
+        )
+    elif not all(peer.is_connected_member for peer in pool or ()):
+        yield shell.build_wait_command(
+            build_peers_connected_condition(len(names) - 1),
+            seconds,
+            "all peers to connect",
+            f"{GLUSTER_CLI} peer status",
+        )
     else:
         host.noop(verdict.reason)
 
 
 @operation()
-def management(nodes: Iterable[str], brick: str, root: str, *, tls: bool) -> Commands:
+def management_tls(nodes: Iterable[str], brick: str, root: str, *, tls: bool) -> Commands:
     """Enable or disable TLS for glusterd's management traffic on a node that has no volume yet.
 
     The node follows the nodes that already have a volume, or ``tls`` if there are none. glusterd is restarted if
@@ -69,21 +86,23 @@ def management(nodes: Iterable[str], brick: str, root: str, *, tls: bool) -> Com
             nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal", tls=True
         )
     """
-    states = facts_of_all(Gluster, nodes, brick=brick, root=root)
+    states = get_fact_from_hosts(Gluster, nodes, brick=brick, root=root)
     state = states[host.name]
     if state is None:
         raise shell.RefusedError("cannot read the state of glusterd")
-    use_tls = encryption.management(states, tls=tls)
+    use_tls = encryption.needs_management_tls(states, tls=tls)
     if state.known or (state.secure == use_tls and (state.glusterd != "active" or state.management == use_tls)):
         host.noop("TLS between the daemons is as set" if not state.known else "it has a volume")
         return
-    yield shell.script(f"umask 077; echo '# {HEADER}' > {SECURE}" if use_tls else f"rm -f {SECURE}")
+    yield shell.build_script(
+        f"umask 077; echo '# {MANAGED_HEADER}' > {SECURE_ACCESS_PATH}" if use_tls else f"rm -f {SECURE_ACCESS_PATH}"
+    )
     if state.glusterd == "active":
-        yield shell.run("systemctl", "restart", "glusterd.service")
+        yield shell.build_command("systemctl", "restart", "glusterd.service")
 
 
 @operation()
-def encrypted(
+def volume_tls(
     *,
     volume: str,
     nodes: Iterable[str],
@@ -98,7 +117,7 @@ def encrypted(
     """Switch glusterd, bricks and clients on all nodes to TLS or back, while the volume stays in use.
 
     Run it on one node only. It restarts one brick at a time, remounts all clients after each, and waits for healing in
-    between. Visitors see the virtual IP move (:mod:`webha.gluster.rolling`).
+    between. Visitors see the virtual IP move (:mod:`webha.gluster.rolling_restart`).
 
     Does nothing if TLS is already as desired, and resumes an interrupted switch. Fails if a node does not answer or a
     brick is not running.
@@ -126,28 +145,35 @@ def encrypted(
             tls=True,
         )
     """
-    names = all_of(nodes)
-    states = facts_of_all(Gluster, names, brick=brick, root=root)
-    unresponsive = [name for name, state in states.items() if state is None or state.glusterd != "active" or state.volumes is None]
-    mismatches = encryption.not_yet(states, volume, tls=tls)
+    names = to_tuple(nodes)
+    states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
+    unresponsive = [
+        name for name, state in states.items() if state is None or state.glusterd != "active" or state.volumes is None
+    ]
+    mismatches = encryption.describe_tls_mismatches(states, volume, tls=tls)
     is_switching = any(state.moving for state in states.values() if state is not None)
     if begun and not is_switching and None not in states.values():
         host.noop("no change was interrupted")
     elif unresponsive:
-        yield shell.refusal(f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell whether it uses TLS")
+        yield shell.build_refusal(
+            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell whether it uses TLS"
+        )
     elif not mismatches:
         host.noop("TLS of daemons, bricks and clients is as set")
     else:
-        rolling = Rolling(names, volume, brick, root, unit, vip, Nodes(), identity.holders(volume, states))
-        existing_volume = identity.volume_of(volume, states)
-        previous_quorum = existing_volume.options.get(QUORUM, "") if existing_volume is not None else ""
+        rolling = RollingRestart(
+            names, volume, brick, root, unit, vip, NodeRunner(), identity.find_brick_nodes(volume, states)
+        )
+        existing_volume = identity.find_volume(volume, states)
+        previous_quorum = existing_volume.options.get(SERVER_QUORUM_OPTION, "") if existing_volume is not None else ""
         yield from run_or_refuse(
-            lambda: rolling.encrypt(options, previous_quorum, tls=tls, resumed=is_switching), _unfinished("; ".join(mismatches))
+            lambda: rolling.switch_tls(options, previous_quorum, tls=tls, resumed=is_switching),
+            _make_failure_formatter("; ".join(mismatches)),
         )
 
 
 @operation()
-def keys_in_force(
+def activate_tls_keys(
     *, volume: str, nodes: Iterable[str], brick: str, unit: str, root: str, vip: str
 ) -> Generator[PyinfraCommand, None, None]:
     """Restart the Gluster processes, on all nodes, that were started before their TLS keys changed.
@@ -173,19 +199,26 @@ def keys_in_force(
             vip="192.0.2.10",
         )
     """
-    names = all_of(nodes)
-    states = facts_of_all(Gluster, names, brick=brick, root=root)
-    stale = {name: state.stale for name, state in states.items() if state is not None and state.stale and state.management}
+    names = to_tuple(nodes)
+    states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
+    stale = {
+        name: state.stale for name, state in states.items() if state is not None and state.stale and state.management
+    }
     if None in states.values():
-        yield shell.refusal("cannot tell on every node which TLS keys Gluster runs with")
+        yield shell.build_refusal("cannot tell on every node which TLS keys Gluster runs with")
     elif not stale:
         host.noop("Gluster runs with the keys on disk")
     else:
-        rolling = Rolling(names, volume, brick, root, unit, vip, Nodes(), identity.holders(volume, states))
-        yield from run_or_refuse(lambda: rolling.renew(stale), _unfinished("Gluster still runs with the old keys"))
+        rolling = RollingRestart(
+            names, volume, brick, root, unit, vip, NodeRunner(), identity.find_brick_nodes(volume, states)
+        )
+        yield from run_or_refuse(
+            lambda: rolling.restart_stale_processes(stale),
+            _make_failure_formatter("Gluster still runs with the old keys"),
+        )
 
 
-def _unfinished(problem: str) -> Callable[[str], str]:
+def _make_failure_formatter(problem: str) -> Callable[[str], str]:
     return lambda error: f"{problem}. Changing that failed: {error}. Run tasks/gluster.py again: it continues from here"
 
 
@@ -196,7 +229,7 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
     Run it on one node only. The options are set before the volume starts, so that the first mount already uses them.
     Does nothing if the volume is started and has these options.
 
-    Fails if :func:`webha.gluster.decisions.to_create` refuses: the volume has other bricks, a brick directory contains
+    Fails if :func:`webha.gluster.decisions.decide_volume_creation` refuses: the volume has other bricks, a brick directory contains
     files, or a node does not answer.
 
     + volume: name of the volume
@@ -215,31 +248,35 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
             options={"cluster.quorum-type": "auto"},
         )
     """
-    names = all_of(nodes)
+    names = to_tuple(nodes)
     bricks = tuple(f"{name}:{brick}" for name in names)
-    states = facts_of_all(Gluster, names, brick=brick, root=root)
-    verdict = decisions.to_create(volume, bricks, states)
+    states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
+    verdict = decisions.decide_volume_creation(volume, bricks, states)
     if verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason)
     local_state = states[host.name]
-    existing = local_state.volume(volume) if local_state is not None else None
+    existing = local_state.get_volume(volume) if local_state is not None else None
     if verdict.action == "create":
         # "force" is needed, as in the how-to, because the bricks are on the root file system.
-        yield shell.script(
-            f'{CHANGE}change_gluster volume create "$@" force', volume, "replica", str(len(names)), *bricks
+        yield shell.build_script(
+            f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume create "$@" force',
+            volume,
+            "replica",
+            str(len(names)),
+            *bricks,
         )
-    changed = decisions.differing(existing, options) if existing is not None else dict(options)
+    changed = decisions.find_differing_options(existing, options) if existing is not None else dict(options)
     # An existing volume is switched to TLS by :func:`volume_tls`, not here.
-    if existing is not None and not encryption.encrypts(existing):
+    if existing is not None and not encryption.is_tls_enabled(existing):
         changed = {name: value for name, value in changed.items() if ".ssl" not in name}
     if changed:
-        yield shell.script(
-            f'{CHANGE}change_gluster volume set "$@"',
+        yield shell.build_script(
+            f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"',
             volume,
             *(word for pair in sorted(changed.items()) for word in pair),
         )
     if verdict.action in ("create", "start"):
-        yield shell.script(f'{CHANGE}change_gluster volume start "$1"', volume)
+        yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume start "$1"', volume)
     if verdict.action == "nothing" and not changed:
         host.noop(f"volume {volume} is started with its options")
 
@@ -259,13 +296,13 @@ def brick_directory(brick: str, root: str) -> Commands:
     """
     state = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
     if state.brick == "absent":
-        yield shell.script('mkdir -p -m 755 "$1"', brick)
+        yield shell.build_script('mkdir -p -m 755 "$1"', brick)
     else:
         host.noop(f"{brick} exists")
 
 
 @operation()
-def mountpoint_sealed(brick: str, root: str) -> Commands:
+def immutable_mountpoint(brick: str, root: str) -> Commands:
     """Make the docroot's mount point immutable, so that nothing is written there while unmounted.
 
     Does nothing if it is already immutable. Fails if the unmounted directory contains files, because the mount would
@@ -282,13 +319,13 @@ def mountpoint_sealed(brick: str, root: str) -> Commands:
     if state.sealed:
         host.noop(f"the directory under {root} is immutable")
     elif state.mounted:
-        yield shell.script(
+        yield shell.build_script(
             'unshare -m sh -euc \'mount --make-rprivate /; mount --bind "$1" /mnt; chattr +i "/mnt/$2"\' sh '
             '"$(dirname "$1")" "$(basename "$1")"',
             root,
         )
     else:
-        yield shell.script(
+        yield shell.build_script(
             'mkdir -p "$1"; if [ -n "$(ls -A "$1")" ]; then echo "refused: $1 has files that exist on this node only: move them away, '
             'the volume is mounted over them" >&2; exit 1; fi; chattr +i "$1"',
             root,
@@ -296,7 +333,7 @@ def mountpoint_sealed(brick: str, root: str) -> Commands:
 
 
 @operation()
-def mounted(unit: str, brick: str, root: str, seconds: int = 60) -> Commands:
+def mount_volume(unit: str, brick: str, root: str, seconds: int = 60) -> Commands:
     """Mount the volume at the docroot with the GlusterFS client, and wait until it responds.
 
     Does nothing if the mount is already working. Fails if another type of file system is mounted there.
@@ -314,13 +351,15 @@ def mounted(unit: str, brick: str, root: str, seconds: int = 60) -> Commands:
     """
     state = read_or_refuse(Gluster, f"cannot tell what is mounted at {root}", brick=brick, root=root)
     if state.mounted not in (None, "fuse.glusterfs"):
-        yield shell.refusal(f"{root} is a mount of type {state.mounted}: unmount it first")
+        yield shell.build_refusal(f"{root} is a mount of type {state.mounted}: unmount it first")
     elif state.mounted and state.reachable:
         host.noop(f"the volume is mounted at {root}")
     else:
         unmount_dead = "" if not state.mounted else f"umount -l {root}; "
-        yield shell.script(f'{unmount_dead}{RELOAD_FOR}; systemctl reset-failed "$1" 2>/dev/null || :', unit)
-        yield shell.until(
+        yield shell.build_script(
+            f'{unmount_dead}{RELOAD_IF_STALE_SCRIPT}; systemctl reset-failed "$1" 2>/dev/null || :', unit
+        )
+        yield shell.build_wait_command(
             f"systemctl start {unit!r} && timeout 10 stat -t {root} >/dev/null",
             seconds,
             f"the volume to be mounted at {root}",

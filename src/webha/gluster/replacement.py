@@ -7,30 +7,38 @@ from pyinfra.api.command import PyinfraCommand
 from pyinfra.context import host
 
 from webha.gluster import encryption, identity
-from webha.gluster.debts import Debts
-from webha.gluster.decisions import strangers
-from webha.gluster.facts import CHANGE, CHANGE_TIMEOUT, CLI, IDENTITY, REPLACING, Gluster, settled
+from webha.gluster.decisions import find_foreign_peers
+from webha.gluster.facts import (
+    CHANGE_GLUSTER_FUNCTION,
+    CHANGE_TIMEOUT_SECONDS,
+    GLUSTER_CLI,
+    GLUSTERD_INFO_PATH,
+    REPLACING_MARKER_PATH,
+    Gluster,
+    build_peers_connected_condition,
+)
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
-from webha.gluster.rolling import QUORUM
+from webha.gluster.pending_heals import PendingHeals
+from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.ground import shell
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
-from webha.run.across import Nodes, facts_of_all, is_due, run_or_refuse
-from webha.run.looks import operation
+from webha.run.fact_cache import operation
 from webha.run.progress import Progress
+from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 
-_PEERS = "/var/lib/glusterd/peers"
+_PEERS_DIRECTORY = "/var/lib/glusterd/peers"
 # Write the peer files in glusterd's own format (glusterd-store.c, glusterd_store_peer_write); state 3 is "Peer in
 # Cluster". glusterd learns the volumes from its peers when it connects. The brick directory must exist by then, or
 # glusterd cannot resolve its path and fails to start again (glusterd-store.c, glusterd_store_retrieve_bricks). The
 # marker is written first and the UUID last, so that an interrupted run is repeated.
-_ADOPT = f"""
+_ADOPT_UUID_SCRIPT = f"""
 systemctl stop glusterd.service
-mkdir -p {REPLACING.rpartition("/")[0]} "$3"; : > {REPLACING}
-umask 077; mkdir -p {_PEERS}; rm -f {_PEERS}/*
-while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid" "$name" > "{_PEERS}/$uuid"; done
-printf 'UUID=%s\\noperating-version=%s\\n' "$1" "$2" > {IDENTITY}.new
-sync; mv {IDENTITY}.new {IDENTITY}
+mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$3"; : > {REPLACING_MARKER_PATH}
+umask 077; mkdir -p {_PEERS_DIRECTORY}; rm -f {_PEERS_DIRECTORY}/*
+while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid" "$name" > "{_PEERS_DIRECTORY}/$uuid"; done
+printf 'UUID=%s\\noperating-version=%s\\n' "$1" "$2" > {GLUSTERD_INFO_PATH}.new
+sync; mv {GLUSTERD_INFO_PATH}.new {GLUSTERD_INFO_PATH}
 """
 # Before reset-brick starts this brick, it records on the other bricks that this one needs a full heal
 # (glusterd-replace-brick.c). Without that record, clients would trust an empty brick. The docroot keeper is stopped,
@@ -38,18 +46,18 @@ sync; mv {IDENTITY}.new {IDENTITY}
 # path of its own brick in memory, and would take the same brick for a new one (glusterd-utils.c,
 # glusterd_import_new_brick). A disk's lost+found has no gfid and would keep the top directory from ever being healed
 # (afr-self-heal-entry.c, afr_selfheal_recreate_entry), so it is removed. e2fsck recreates it when needed.
-_FILL = f"""{CHANGE}
-mkdir -p {REPLACING.rpartition("/")[0]} "$3"; : > {REPLACING}
+_RESET_BRICK_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
+mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$3"; : > {REPLACING_MARKER_PATH}
 if systemctl is-active -q {KEEPER_TIMER}; then
   systemctl stop {KEEPER_TIMER} {KEEPER_SERVICE}; trap 'systemctl start {KEEPER_TIMER}' EXIT
 fi
-{shell.waiting('timeout 20 gluster --mode=script volume info "$1" >/dev/null 2>&1', 60, "glusterd to learn of the volume from the others")}
+{shell.build_wait_loop('timeout 20 gluster --mode=script volume info "$1" >/dev/null 2>&1', 60, "glusterd to learn of the volume from the others")}
 systemctl restart glusterd.service
-{shell.waiting(settled("$4"), 60, "all peers to connect")}
+{shell.build_wait_loop(build_peers_connected_condition("$4"), 60, "all peers to connect")}
 [ ! -d "$3/lost+found" ] || rmdir "$3/lost+found"
 change_gluster volume reset-brick "$1" "$2:$3" start
 change_gluster volume reset-brick "$1" "$2:$3" "$2:$3" commit force
-sync; rm {REPLACING}
+sync; rm {REPLACING_MARKER_PATH}
 change_gluster volume heal "$1" || : # now, not when the daemon looks again (cluster.heal-timeout)
 """
 
@@ -58,29 +66,31 @@ change_gluster volume heal "$1" || : # now, not when the daemon looks again (clu
 # call did the move. Gluster commits on this node first and never rolls back, and only the new node marks its brick as
 # needing a full heal (glusterd-mgmt.c, glusterd_mgmt_v3_commit). A brick can therefore be in the volume although the
 # command failed.
-_MOVE = f"""
-moved() {{ there=$({CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: //p' | grep -qxF -- "$2"; }}
+_MOVE_BRICK_SCRIPT = f"""
+moved() {{ there=$({GLUSTER_CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: //p' | grep -qxF -- "$2"; }}
 move() {{
   case $3 in
     *:*) timeout 120 gluster --mode=script volume replace-brick "$1" "$2" "$3" commit force;;
     *) timeout 120 gluster --mode=script volume remove-brick "$1" replica "$3" "$2" force;;
   esac && echo committed || {{ sleep 2; false; }}
 }}
-{shell.waiting('moved "$@" || move "$@"', 180, "another node to take the brick of the one that left", f"{CLI} peer status")}
+{shell.build_wait_loop('moved "$@" || move "$@"', 180, "another node to take the brick of the one that left", f"{GLUSTER_CLI} peer status")}
 """
 # While the marker exists, reset_empty_brick marks the brick for healing again and the docroot keeper does not start it.
-_PREPARE_BRICK = f"""
-mkdir -p {REPLACING.rpartition("/")[0]} "$1"; : > {REPLACING}; sync {REPLACING}
+_PREPARE_BRICK_SCRIPT = f"""
+mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$1"; : > {REPLACING_MARKER_PATH}; sync {REPLACING_MARKER_PATH}
 [ ! -d "$1/lost+found" ] || rmdir "$1/lost+found"
 """
 # A probed node imports the volume in the background (glusterd-utils.c, glusterd_compare_friend_data). Until it has
 # finished, each attempt to move the brick fails and slows that node down.
-_KNOWS_VOLUME = shell.waiting(f'{CLI} volume info "$1" >/dev/null 2>&1', 300, "glusterd to learn of the volume")
+_WAIT_FOR_VOLUME_SCRIPT = shell.build_wait_loop(
+    f'{GLUSTER_CLI} volume info "$1" >/dev/null 2>&1', 300, "glusterd to learn of the volume"
+)
 # A detach reaches only the peers that are connected at that moment (glusterd-sm.c), so each node is checked.
-_DETACH = f"""{CHANGE}
-forgotten() {{ there=$({CLI} pool list) && ! printf '%s\\n' "$there" | awk '{{ print $2 }}' | grep -qxF -- "$1"; }}
+_DETACH_PEER_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
+forgotten() {{ there=$({GLUSTER_CLI} pool list) && ! printf '%s\\n' "$there" | awk '{{ print $2 }}' | grep -qxF -- "$1"; }}
 forgotten "$1" || change_gluster peer detach "$1" force || :
-{shell.waiting('forgotten "$1"', 60, "glusterd to forget the node that left")}
+{shell.build_wait_loop('forgotten "$1"', 60, "glusterd to forget the node that left")}
 """
 
 
@@ -88,17 +98,17 @@ forgotten "$1" || change_gluster peer detach "$1" force || :
 class _PoolEditor:
     """A helper that changes the pool and the volume by running commands from the node ``own``."""
 
-    nodes: Nodes
+    nodes: NodeRunner
     own: str
     volume: str
     brick: str
 
-    def run(self, name: str, text: str, *arguments: str) -> str:
-        return self.nodes.run(name, shell.script(text, *arguments), CHANGE_TIMEOUT)
+    def run_script(self, name: str, text: str, *arguments: str) -> str:
+        return self.nodes.run(name, shell.build_script(text, *arguments), CHANGE_TIMEOUT_SECONDS)
 
     def set_options(self, options: Mapping[str, str]) -> None:
         arguments = (word for pair in sorted(options.items()) for word in pair)
-        self.run(self.own, f'{CHANGE}change_gluster volume set "$@"', self.volume, *arguments)
+        self.run_script(self.own, f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"', self.volume, *arguments)
 
     def move_bricks(self, moves: Mapping[str, str], brick_count: int) -> bool:
         """Replace or remove each lost brick; return True if all new bricks are marked for healing.
@@ -110,27 +120,32 @@ class _PoolEditor:
             new_node = new_brick.partition(":")[0]
             if not new_node:
                 brick_count -= 1
-                self.run(self.own, _MOVE, self.volume, old_brick, str(brick_count))
+                self.run_script(self.own, _MOVE_BRICK_SCRIPT, self.volume, old_brick, str(brick_count))
                 continue
-            Progress.how_far = f"waiting for {new_node} to join the pool"
-            self.run(new_node, _PREPARE_BRICK, self.brick)
-            self.run(self.own, f'{CHANGE}[ "$1" = "$2" ] || change_gluster peer probe "$1"', new_node, self.own)
-            self.run(new_node, _KNOWS_VOLUME, self.volume)
-            Progress.how_far = f"waiting for {new_node} to start its brick"
-            if "committed" in self.run(self.own, _MOVE, self.volume, old_brick, new_brick).split():
-                self.run(new_node, f"rm {REPLACING}")
+            Progress.detail = f"waiting for {new_node} to join the pool"
+            self.run_script(new_node, _PREPARE_BRICK_SCRIPT, self.brick)
+            self.run_script(
+                self.own,
+                f'{CHANGE_GLUSTER_FUNCTION}[ "$1" = "$2" ] || change_gluster peer probe "$1"',
+                new_node,
+                self.own,
+            )
+            self.run_script(new_node, _WAIT_FOR_VOLUME_SCRIPT, self.volume)
+            Progress.detail = f"waiting for {new_node} to start its brick"
+            if "committed" in self.run_script(self.own, _MOVE_BRICK_SCRIPT, self.volume, old_brick, new_brick).split():
+                self.run_script(new_node, f"rm {REPLACING_MARKER_PATH}")
             else:
                 all_marked = False
         return all_marked
 
     def detach_peer(self, peer: str, members: Iterable[str]) -> None:
-        Progress.how_far = f"detaching {peer}"
+        Progress.detail = f"detaching {peer}"
         for name in sorted(members, key=lambda name: name != self.own):
-            self.run(name, _DETACH, peer)
+            self.run_script(name, _DETACH_PEER_SCRIPT, peer)
 
 
 @operation()
-def former_left(
+def remove_departed_peers(
     *,
     volume: str,
     nodes: Iterable[str],
@@ -162,32 +177,36 @@ def former_left(
             options={"auth.ssl-allow": "web1,web2,web4"},
         )
     """
-    names, local_name = all_of(nodes), host.name
-    states = facts_of_all(Gluster, names, brick=brick, root=root)
-    local_state, existing_volume = states[local_name], identity.volume_of(volume, states)
+    names, local_name = to_tuple(nodes), host.name
+    states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
+    local_state, existing_volume = states[local_name], identity.find_volume(volume, states)
     if local_state is None or local_state.pool is None:
         raise shell.RefusedError(f"glusterd on {local_name} does not answer, so its pool cannot be read")
     pools = {name: state.pool for name, state in states.items() if state is not None and state.pool is not None}
     # Consider only the pools of nodes that have the volume. A new machine may have a pool of its own, which a later
     # step rejects.
     members = [name for name in pools if name == local_name or volume in (states[name] or local_state).known]
-    departed = list(dict.fromkeys(peer for name in members for peer in strangers(names, aliases, pools[name])))
-    moves = identity.moves(existing_volume, names, brick) if existing_volume is not None else {}
+    departed = list(dict.fromkeys(peer for name in members for peer in find_foreign_peers(names, aliases, pools[name])))
+    moves = identity.plan_brick_moves(existing_volume, names, brick) if existing_volume is not None else {}
     if not departed and not moves:
         host.noop("the pool has no other members")
         return
-    editor = _PoolEditor(Nodes(), local_name, volume, brick)
+    editor = _PoolEditor(NodeRunner(), local_name, volume, brick)
 
     def move_bricks_and_detach_peers() -> None:
         # The lost node counts for server quorum until it is detached, so quorum would depend on the new machine. If
         # that machine failed, both good bricks would be stopped (glusterd-server-quorum.c). Client quorum still
         # protects writes.
-        suspends_quorum = any(moves.values()) and existing_volume is not None and existing_volume.options.get(QUORUM) == "server"
+        suspends_quorum = (
+            any(moves.values())
+            and existing_volume is not None
+            and existing_volume.options.get(SERVER_QUORUM_OPTION) == "server"
+        )
         if suspends_quorum:
-            editor.set_options({QUORUM: "none"})
+            editor.set_options({SERVER_QUORUM_OPTION: "none"})
         all_marked = True
         if moves and existing_volume is not None:
-            if options and encryption.encrypts(existing_volume):
+            if options and encryption.is_tls_enabled(existing_volume):
                 editor.set_options(options)
             all_marked = editor.move_bricks(moves, len(existing_volume.bricks))
         for peer in departed:
@@ -195,17 +214,17 @@ def former_left(
         # Restoring server quorum may start bricks. If a brick is not yet marked for healing, or the run is interrupted,
         # the gluster.volume operation restores it later.
         if suspends_quorum and all_marked:
-            editor.set_options({QUORUM: "server"})
+            editor.set_options({SERVER_QUORUM_OPTION: "server"})
 
     yield from run_or_refuse(move_bricks_and_detach_peers, "{}: run this again".format)
 
 
 @operation()
-def identity_taken(nodes: Iterable[str], brick: str, root: str) -> Commands:
+def adopt_peer_uuid(nodes: Iterable[str], brick: str, root: str) -> Commands:
     """Give this replacement machine the Gluster UUID of the lost node whose name it has taken.
 
     glusterd is left stopped if anything was changed. Does nothing if the pool already knows the node's UUID. Fails if
-    :func:`webha.gluster.identity.to_adopt` refuses.
+    :func:`webha.gluster.identity.decide_uuid_adoption` refuses.
 
     + nodes: names of all nodes in the cluster
     + brick: path of the brick directory
@@ -215,14 +234,14 @@ def identity_taken(nodes: Iterable[str], brick: str, root: str) -> Commands:
 
         adopt_peer_uuid(nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
-    verdict = identity.to_adopt(host.name, facts_of_all(Gluster, nodes, brick=brick, root=root))
-    if is_due(verdict):
+    verdict = identity.decide_uuid_adoption(host.name, get_fact_from_hosts(Gluster, nodes, brick=brick, root=root))
+    if needs_action(verdict):
         peers = [f"{uuid} {name}" for name, uuid in verdict.peers]
-        yield shell.script(_ADOPT, verdict.uuid, verdict.operating, brick, stdin=peers)
+        yield shell.build_script(_ADOPT_UUID_SCRIPT, verdict.uuid, verdict.operating, brick, stdin=peers)
 
 
 @operation()
-def brick_filled(volume: str, nodes: Iterable[str], brick: str, root: str) -> Commands:
+def reset_empty_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Commands:
     """Reset this node's brick if it is empty, so that the other bricks start to heal it.
 
     Does nothing if the brick already belongs to the volume. Fails if the directory contains files that belong to no
@@ -239,13 +258,15 @@ def brick_filled(volume: str, nodes: Iterable[str], brick: str, root: str) -> Co
             volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal"
         )
     """
-    verdict = identity.to_fill(host.name, volume, brick, facts_of_all(Gluster, nodes, brick=brick, root=root))
-    if is_due(verdict):
-        yield shell.script(_FILL, volume, host.name, brick, str(len(all_of(nodes)) - 1))
+    verdict = identity.decide_brick_reset(
+        host.name, volume, brick, get_fact_from_hosts(Gluster, nodes, brick=brick, root=root)
+    )
+    if needs_action(verdict):
+        yield shell.build_script(_RESET_BRICK_SCRIPT, volume, host.name, brick, str(len(to_tuple(nodes)) - 1))
 
 
 @operation()
-def healed(volume: str, nodes: Iterable[str], brick: str, seconds: int = 24 * 3600) -> Commands:
+def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 24 * 3600) -> Commands:
     """Wait until no brick of the volume has pending heals.
 
     Run it on one node only. Does nothing if no heals are pending.
@@ -259,15 +280,15 @@ def healed(volume: str, nodes: Iterable[str], brick: str, seconds: int = 24 * 36
 
         wait_for_heal(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster")
     """
-    names = all_of(nodes)
+    names = to_tuple(nodes)
     if all(
         counts is not None and not any(counts.values())
-        for counts in facts_of_all(Debts, names, volume=volume, brick=brick).values()
+        for counts in get_fact_from_hosts(PendingHeals, names, volume=volume, brick=brick).values()
     ):
         host.noop("no brick lacks anything")
         return
     heal_command = f'gluster --mode=script volume heal "{volume}"'
-    yield shell.until(
+    yield shell.build_wait_command(
         f"said=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && bricks=$(printf '%s\\n' \"$said\" | grep -c '^Brick ') && "
         '[ "$(printf \'%s\\n\' "$said" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
         seconds,

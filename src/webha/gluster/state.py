@@ -4,15 +4,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from xml.etree import ElementTree as ET
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 from webha.ground.probe import ProbeError
 from webha.secrets.certificates import Certificate
 
-CONNECTED = "3"  # glusterd's peer state "Peer in Cluster"
+PEER_IN_CLUSTER_STATE = "3"  # glusterd's peer state "Peer in Cluster"
 
 
 @dataclass(frozen=True)
-class PoolMember(AsJson):
+class PoolMember(JsonSerializable):
     """Another node of the trusted pool, with its UUID and all host names that glusterd has for it."""
 
     hostnames: tuple[str, ...]
@@ -21,9 +21,9 @@ class PoolMember(AsJson):
     uuid: str = ""
 
     @property
-    def settled(self) -> bool:
+    def is_connected_member(self) -> bool:
         """True if the peer is connected and is a full member of the pool."""
-        return self.connected and self.state == CONNECTED
+        return self.connected and self.state == PEER_IN_CLUSTER_STATE
 
 
 @dataclass(frozen=True)
@@ -37,13 +37,13 @@ class Volume:
     options: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def holders(self) -> tuple[str, ...]:
+    def brick_nodes(self) -> tuple[str, ...]:
         """The names of the nodes that have a brick of this volume."""
         return tuple(brick.rpartition(":")[0] for brick in self.bricks)
 
 
 @dataclass(frozen=True)
-class Store(AsJson):
+class GlusterNodeState(JsonSerializable):
     """The GlusterFS state of one node: glusterd, brick directory, docroot mount and TLS."""
 
     installed: bool
@@ -53,7 +53,9 @@ class Store(AsJson):
     brick: str = "absent"  # One of absent, empty, used (has a volume id) or foreign (has files but no volume id, or is not a directory).
     brick_id: str | None = None  # the volume id that the brick directory carries
     brick_holds: tuple[str, ...] = ()  # the first few file names in the brick directory
-    brick_site: frozenset[str] = frozenset()  # Traces of a site on the brick. "release", "unpack" (interrupted) and "settings" come from this project; "own-settings" is a foreign settings file.
+    brick_site: frozenset[str] = (
+        frozenset()
+    )  # Traces of a site on the brick. "release", "unpack" (interrupted) and "settings" come from this project; "own-settings" is a foreign settings file.
     known: Mapping[str, str] = field(default_factory=dict)  # volume name to id, from glusterd's own files
     under: tuple[str, ...] = ()  # the first few file names in the docroot while nothing is mounted there
     mounted: str | None = None  # type of the file system mounted at the docroot; None if there is none
@@ -70,13 +72,13 @@ class Store(AsJson):
     operating: str | None = None  # glusterd's operating-version, the version of the pool's protocol
     replacing: bool = False  # the node is in the middle of replacing a lost machine
 
-    def volume(self, name: str) -> Volume | None:
+    def get_volume(self, name: str) -> Volume | None:
         return next((volume for volume in self.volumes or () if volume.name == name), None)
 
 
 def parse_pool(text: str) -> tuple[PoolMember, ...]:
     """Parse the output of ``gluster peer status --xml``."""
-    root = _checked(text)
+    root = _parse_cli_xml(text)
     return tuple(
         PoolMember(
             tuple(name.text or "" for name in peer.findall("hostnames/hostname")) or (peer.findtext("hostname", ""),),
@@ -90,7 +92,7 @@ def parse_pool(text: str) -> tuple[PoolMember, ...]:
 
 def parse_volumes(text: str) -> tuple[Volume, ...]:
     """Parse the output of ``gluster volume info --xml``."""
-    root = _checked(text)
+    root = _parse_cli_xml(text)
     return tuple(
         Volume(
             volume.findtext("name", ""),
@@ -103,7 +105,7 @@ def parse_volumes(text: str) -> tuple[Volume, ...]:
     )
 
 
-def _checked(text: str) -> ET.Element:
+def _parse_cli_xml(text: str) -> ET.Element:
     try:
         root = ET.fromstring(text.strip())  # noqa: S314 (from our own node's root-only command)
     except ET.ParseError as error:
@@ -113,7 +115,7 @@ def _checked(text: str) -> ET.Element:
     return root
 
 
-def mount_unit(path: str) -> str:
+def get_mount_unit_name(path: str) -> str:
     """Return the name of the systemd mount unit of ``path`` (systemd.unit(5), "String escaping")."""
 
     def escape_character(character: str, is_first: bool) -> str:
@@ -124,4 +126,6 @@ def mount_unit(path: str) -> str:
         return "".join(f"\\x{byte:02x}" for byte in character.encode())
 
     normalized_path = "/".join(part for part in path.split("/") if part) or "/"
-    return "".join(escape_character(character, index == 0) for index, character in enumerate(normalized_path)) + ".mount"
+    return (
+        "".join(escape_character(character, index == 0) for index, character in enumerate(normalized_path)) + ".mount"
+    )

@@ -26,8 +26,8 @@ class Exporter:
         return (self.command or self.package)[:15]
 
 
-NODE = Exporter("node", 9100, "prometheus-node-exporter")
-DATABASE = Exporter("database", 9104, "prometheus-mysqld-exporter")
-WEB = Exporter("web", 9117, "prometheus-apache-exporter")
-CLUSTER = Exporter("cluster", 9664, "prometheus-hacluster-exporter", "ha_cluster_exporter")
-EXPORTERS = (NODE, DATABASE, WEB, CLUSTER)
+NODE_EXPORTER = Exporter("node", 9100, "prometheus-node-exporter")
+DATABASE_EXPORTER = Exporter("database", 9104, "prometheus-mysqld-exporter")
+WEB_EXPORTER = Exporter("web", 9117, "prometheus-apache-exporter")
+CLUSTER_EXPORTER = Exporter("cluster", 9664, "prometheus-hacluster-exporter", "ha_cluster_exporter")
+EXPORTERS = (NODE_EXPORTER, DATABASE_EXPORTER, WEB_EXPORTER, CLUSTER_EXPORTER)

@@ -15,10 +15,10 @@ from pyinfra.api.facts import FactBase
 from webha.ground import probe
 
 T = TypeVar("T")
-ANY = range(256)
-ABSENT = (1, 127)  # exit statuses of ``command -v`` for a missing program, depending on the shell
+ANY_EXIT_STATUS = range(256)
+NOT_FOUND_STATUSES = (1, 127)  # exit statuses of ``command -v`` for a missing program, depending on the shell
 # The exceptions that a parser raises on output in an unexpected format.
-MALFORMED = (ValueError, KeyError, IndexError, SyntaxError, AttributeError, TypeError, StopIteration, OverflowError)
+PARSE_ERRORS = (ValueError, KeyError, IndexError, SyntaxError, AttributeError, TypeError, StopIteration, OverflowError)
 
 _source: ContextVar[tuple[str, str]] = ContextVar("source", default=("the node", ""))
 
@@ -28,7 +28,7 @@ class UnreadableFactError(FactProcessError):
 
 
 @contextmanager
-def name_source(node: str, script: str) -> Iterator[None]:
+def set_fact_source(node: str, script: str) -> Iterator[None]:
     """Set the node and script that error messages name for facts parsed inside the block."""
     token = _source.set((node, script))
     try:
@@ -38,7 +38,7 @@ def name_source(node: str, script: str) -> Iterator[None]:
 
 
 class Probe(FactBase[Any], Generic[T]):
-    """The base class for facts whose command is a :func:`webha.ground.probe.script`.
+    """The base class for facts whose command is a :func:`webha.ground.probe.build_script`.
 
     :meth:`answer` turns the script's output into one typed value. A value of None means unknown: the node did not
     answer, or its output had an unexpected format. It never means "nothing is there".
@@ -46,7 +46,7 @@ class Probe(FactBase[Any], Generic[T]):
     A query that exits with a non-zero status makes the whole fact unknown, unless ``statuses`` lists that status as
     valid for the query. :meth:`answer` then interprets it.
 
-    If ``lasting`` is true, the value is cached for other operations until something changes (:mod:`webha.run.looks`).
+    If ``lasting`` is true, the value is cached for other operations until something changes (:mod:`webha.run.fact_cache`).
     """
 
     abstract = True
@@ -57,7 +57,7 @@ class Probe(FactBase[Any], Generic[T]):
     def default() -> None:
         """Return None, which means that the state is unknown."""
 
-    def again(self, output: list[str], last_retry: Mapping[str, Any]) -> Mapping[str, Any] | None:  # noqa: ARG002  # used by subclasses
+    def plan_retry(self, output: list[str], last_retry: Mapping[str, Any]) -> Mapping[str, Any] | None:  # noqa: ARG002  # used by subclasses
         """Return the arguments for querying a slow node again for what ``output`` lacks, or None to stop.
 
         ``last_retry`` holds the arguments of the previous retry, and is empty the first time.
@@ -72,14 +72,14 @@ class Probe(FactBase[Any], Generic[T]):
         """Build the fact's value from the node's answers."""
         raise FactProcessError(f"{type(self).__name__} understands nothing")
 
-    def read(self, output: list[str]) -> T:
+    def parse_output(self, output: list[str]) -> T:
         """Parse the node's output into the fact's value; raise ProbeError if a query failed."""
-        return self._parse(self._split(output))
+        return self._parse_answers(self._split_output(output))
 
-    def _split(self, output: list[str]) -> probe.Answers:
-        return probe.read(output)
+    def _split_output(self, output: list[str]) -> probe.Answers:
+        return probe.parse_answers(output)
 
-    def _parse(self, answers: probe.Answers) -> T:
+    def _parse_answers(self, answers: probe.Answers) -> T:
         for query in answers:
             answer = answers[query]
             if not answer.ok and answer.status not in self.statuses.get(query, ()):
@@ -90,23 +90,23 @@ class Probe(FactBase[Any], Generic[T]):
         """Parse the output for pyinfra; unreadable output fails this host only."""
         answers = probe.Answers()
         try:
-            answers = self._split(output)
-            return self._parse(answers)
-        except MALFORMED as error:
+            answers = self._split_output(output)
+            return self._parse_answers(answers)
+        except PARSE_ERRORS as error:
             # Without "from None", pyinfra would print the cause instead of this message.
             raise UnreadableFactError(_describe_error(type(self).__name__, answers, error)) from None
 
 
-class Together(Probe[T]):
+class ParallelProbe(Probe[T]):
     """The base class for facts whose queries run in parallel, so that a failed one affects no other.
 
-    The fact's command is a :func:`webha.ground.probe.together`.
+    The fact's command is a :func:`webha.ground.probe.build_parallel_script`.
     """
 
-    def _split(self, output: list[str]) -> probe.Answers:
-        return probe.apart(output)
+    def _split_output(self, output: list[str]) -> probe.Answers:
+        return probe.split_output(output)
 
-    def _parse(self, answers: probe.Answers) -> T:
+    def _parse_answers(self, answers: probe.Answers) -> T:
         return self.answer(answers)
 
 
@@ -122,9 +122,9 @@ def _describe_error(fact: str, answers: probe.Answers, error: Exception) -> str:
     return f"cannot read {source} on {node}: unexpected output {shorten(' / '.join(lines), 300, placeholder=' …')!r} ({error})"
 
 
-def read_part(fact: Probe[T], answer: probe.Answer) -> T | None:
+def parse_nested_fact(fact: Probe[T], answer: probe.Answer) -> T | None:
     """Parse an answer that holds the output of another fact; return None if it is cut off or malformed."""
     try:
-        return fact.read(answer.text.splitlines())
-    except MALFORMED:
+        return fact.parse_output(answer.text.splitlines())
+    except PARSE_ERRORS:
         return None

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network, ip_address
 from itertools import combinations
 
-SMALLEST_CLUSTER = 3
-CHANGE = "pyinfra inventory.py tasks/nodes.py"  # applies a changed inventory to a running cluster
+MIN_CLUSTER_NODES = 3
+CHANGE_NODES_COMMAND = "pyinfra inventory.py tasks/nodes.py"  # applies a changed inventory to a running cluster
 # Pacemaker, Galera and Gluster identify a node by this name. It appears in shell commands and configuration files.
-_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
-LONGEST_PREFIX = 30  # leaves room for one node and the virtual IP
+_NODE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
+MAX_PREFIX_LENGTH = 30  # leaves room for one node and the virtual IP
 
 
 @dataclass(frozen=True)
@@ -22,44 +22,46 @@ class Node:
     fqdn: str
 
 
-def addressed_as(nodes: Iterable[Node], vip: str, floating_ip: str | None, server_name: str) -> list[str]:
+def list_site_hostnames(nodes: Iterable[Node], vip: str, floating_ip: str | None, server_name: str) -> list[str]:
     """Return all addresses and host names under which the site can be requested."""
     node_hostnames = [hostname for node in nodes for hostname in (node.address, node.name, node.fqdn)]
-    return [hostname for hostname in (vip, floating_ip, server_name, *node_hostnames, "localhost", "127.0.0.1") if hostname]
+    return [
+        hostname for hostname in (vip, floating_ip, server_name, *node_hostnames, "localhost", "127.0.0.1") if hostname
+    ]
 
 
-def certified_for(server_name: str, vip: str, floating_ip: str | None) -> list[str]:
+def list_certificate_names(server_name: str, vip: str, floating_ip: str | None) -> list[str]:
     """Return the names and addresses that the site's certificate covers, with the common name first."""
     return [name for name in dict.fromkeys((server_name, vip, floating_ip)) if name]
 
 
-def network_of(nodes: Sequence[Node], netmask: int | str) -> IPv4Network:
+def get_cluster_subnet(nodes: Sequence[Node], netmask: int | str) -> IPv4Network:
     return IPv4Network(f"{nodes[0].address}/{netmask}", strict=False)
 
 
-def problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[str]:
+def find_inventory_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[str]:
     """Return a message for each problem that prevents these nodes from forming a cluster."""
     errors = []
-    if len(nodes) < SMALLEST_CLUSTER:
+    if len(nodes) < MIN_CLUSTER_NODES:
         errors.append(
-            f"{len(nodes)} node(s) in the inventory's group 'nodes', but {SMALLEST_CLUSTER} are needed to keep a majority when one fails: "
+            f"{len(nodes)} node(s) in the inventory's group 'nodes', but {MIN_CLUSTER_NODES} are needed to keep a majority when one fails: "
             "add machines to inventory.py"
         )
     errors += [
         f"{node.name!r} cannot be a node's name: use letters, digits, ., - and _, 63 at most"
         for node in nodes
-        if not _NAME.fullmatch(node.name)
+        if not _NODE_NAME_PATTERN.fullmatch(node.name)
     ]
     for first, second in combinations(nodes, 2):
         if first.address == second.address:
             errors.append(f"{first.name} and {second.name} have the same address {first.address}: give each its own")
-    if not 1 <= netmask <= LONGEST_PREFIX:
+    if not 1 <= netmask <= MAX_PREFIX_LENGTH:
         errors.append(f"vip_netmask {netmask} is not a prefix length: for 255.255.255.0 it is 24")
     errors += [f"{node.name}: {node.address!r} is not an IPv4 address" for node in nodes if not _is_ipv4(node.address)]
     if not _is_ipv4(vip):
         errors.append(f"vip {vip!r} is not an IPv4 address")
     if not errors:
-        errors += _vip_problems(nodes, vip, netmask)
+        errors += _find_vip_problems(nodes, vip, netmask)
     return errors
 
 
@@ -70,8 +72,8 @@ def _is_ipv4(text: str) -> bool:
         return False
 
 
-def _vip_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[str]:
-    subnet = network_of(nodes, netmask)
+def _find_vip_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[str]:
+    subnet = get_cluster_subnet(nodes, netmask)
     errors = [
         f"{node.name}: address {node.address} is outside {subnet}, the subnet of {nodes[0].name}: "
         "the nodes must share one network for the virtual IP to move between them"

@@ -7,16 +7,16 @@ from dataclasses import dataclass
 
 from webha_node import values
 
-HEADER = "Written by pyinfra-webha"  # appears in the first lines of every managed file
-LIBRARY = "/usr/local/lib/webha"
-ARCHIVE = f"{LIBRARY}/node.pyz"  # the webha_node package as a zip archive
-VALUES = str(values.PATH)
-UNITS = "/etc/systemd/system"
-NOTES = "/run/webha"  # holds each daemon's start-up digest and its last message
+MANAGED_HEADER = "Written by pyinfra-webha"  # appears in the first lines of every managed file
+PROGRAM_DIR = "/usr/local/lib/webha"
+NODE_ARCHIVE = f"{PROGRAM_DIR}/node.pyz"  # the webha_node package as a zip archive
+NODE_VALUES_FILE = str(values.NODE_CONFIG_PATH)
+UNIT_DIR = "/etc/systemd/system"
+RUNTIME_DIR = "/run/webha"  # holds each daemon's start-up digest and its last message
 
 
 @dataclass(frozen=True)
-class Part:
+class Component:
     """A group of managed files and systemd units that are installed and removed together."""
 
     name: str
@@ -30,25 +30,25 @@ class Part:
     def paths(self) -> tuple[str, ...]:
         """All managed paths: unit files, other files, and the start-up digests of the daemons."""
         return (
-            *(f"{UNITS}/{unit}" for unit in (*self.units, *self.companions)),
+            *(f"{UNIT_DIR}/{unit}" for unit in (*self.units, *self.companions)),
             *self.files,
-            *(f"{NOTES}/{unit}.sha256" for unit in self.units),
+            *(f"{RUNTIME_DIR}/{unit}.sha256" for unit in self.units),
         )
 
     @property
-    def stopping(self) -> str:
+    def stop_script(self) -> str:
         """The shell commands that disable the units and stop everything the component runs."""
         return f"systemctl -q disable --now {' '.join(self.units)} || :; {self.stop}" if self.units else self.stop
 
 
-def program(name: str, unit: str = "") -> str:
+def build_program_command(name: str, unit: str = "") -> str:
     """Return the command line that runs the node program ``name``.
 
     With ``unit``, the program records a digest of the files that it was started with.
     """
-    return f"/usr/bin/python3 -Iu {ARCHIVE} {name} {unit}".rstrip()
+    return f"/usr/bin/python3 -Iu {NODE_ARCHIVE} {name} {unit}".rstrip()
 
 
-def drop_in(unit: str) -> str:
+def get_drop_in_path(unit: str) -> str:
     """Return the path of the managed systemd drop-in for one of Debian's units."""
-    return f"{UNITS}/{unit}.d/webha.conf"
+    return f"{UNIT_DIR}/{unit}.d/webha.conf"

@@ -11,10 +11,10 @@ from typing import Literal
 
 from webha.ground.exporters import EXPORTERS
 
-_HIGHEST = 65535
+_MAX_PORT = 65535
 # IP protocol numbers (iana.org, "Protocol Numbers"). Numbers are used because nft only knows the names from
 # /etc/protocols.
-PROTOCOLS: Mapping[str, int] = {
+PORTLESS_PROTOCOLS: Mapping[str, int] = {
     "igmp": 2,
     "ipip": 4,
     "gre": 47,
@@ -26,9 +26,9 @@ PROTOCOLS: Mapping[str, int] = {
     "l2tp": 115,
     "sctp": 132,
 }
-_FROM = r"(?: from ([0-9A-Fa-f.:/]+))?"
-_ASKED = re.compile(rf"(tcp|udp) (\d{{1,5}})(?:-(\d{{1,5}}))?{_FROM}", re.ASCII)
-_WHOLE = re.compile(rf"({'|'.join(PROTOCOLS)}){_FROM}", re.ASCII)
+_SOURCE_PATTERN = r"(?: from ([0-9A-Fa-f.:/]+))?"
+_PORT_RULE_PATTERN = re.compile(rf"(tcp|udp) (\d{{1,5}})(?:-(\d{{1,5}}))?{_SOURCE_PATTERN}", re.ASCII)
+_PROTOCOL_RULE_PATTERN = re.compile(rf"({'|'.join(PORTLESS_PROTOCOLS)}){_SOURCE_PATTERN}", re.ASCII)
 
 
 @dataclass(frozen=True)
@@ -53,14 +53,22 @@ class Port:
     otherwise: str = ""  # advice for a user who needs the port for something else
 
 
-def table(
+def list_stack_ports(
     corosync_port: int = 5405, https: str = "off", health_port: int = 8081, *, metrics: bool = False
 ) -> tuple[Port, ...]:
     """Return all ports that the stack listens on; the arguments are the settings of the same names."""
     https_port = Port("Apache over TLS", 443, 443, "tcp", "anywhere", ("apache2",), 'set https to "off"')
     tls_ports = () if https == "off" else (https_port,)
     exporters = tuple(
-        Port("metrics", exporter.port, exporter.port, "tcp", "metrics_sources", (exporter.process,), "set metrics to False")
+        Port(
+            "metrics",
+            exporter.port,
+            exporter.port,
+            "tcp",
+            "metrics_sources",
+            (exporter.process,),
+            "set metrics to False",
+        )
         for exporter in EXPORTERS
         if metrics
     )
@@ -85,7 +93,7 @@ def table(
 
 
 @dataclass(frozen=True)
-class Asked:
+class AllowRule:
     """An extra firewall opening that the operator has configured."""
 
     protocol: str  # tcp, udp, or one of PORTLESS_PROTOCOLS, for which ``first`` and ``last`` are 0
@@ -94,25 +102,25 @@ class Asked:
     source: str | None  # an address or a network; None means any source
 
 
-def asked(text: str) -> Asked:
+def parse_allow_rule(text: str) -> AllowRule:
     """Parse a firewall rule such as ``tcp 9100``; raise ValueError if it is invalid.
 
     The other forms are ``udp 60000-61000 from 10.0.0.0/8`` and ``vrrp from 10.0.0.0/24``.
     """
-    if protocol_match := _WHOLE.fullmatch(text):
-        return Asked(protocol_match[1], 0, 0, _network(protocol_match[2]))
-    port_match = _ASKED.fullmatch(text)
+    if protocol_match := _PROTOCOL_RULE_PATTERN.fullmatch(text):
+        return AllowRule(protocol_match[1], 0, 0, _normalize_network(protocol_match[2]))
+    port_match = _PORT_RULE_PATTERN.fullmatch(text)
     if port_match is None:
         raise ValueError(
             f"{text!r} is none of the kind 'tcp 9100', 'udp 60000-61000 from 10.0.0.0/8', 'vrrp from 10.0.0.0/24' "
-            f"(also {', '.join(sorted(set(PROTOCOLS) - {'vrrp'}))})"
+            f"(also {', '.join(sorted(set(PORTLESS_PROTOCOLS) - {'vrrp'}))})"
         )
     protocol, first, last, source = port_match.groups()
     port_range = int(first), int(last or first)
-    if not 0 < port_range[0] <= port_range[1] <= _HIGHEST:
-        raise ValueError(f"{text!r}: ports go from 1 to {_HIGHEST}, the lower one first")
-    return Asked(protocol, *port_range, _network(source))
+    if not 0 < port_range[0] <= port_range[1] <= _MAX_PORT:
+        raise ValueError(f"{text!r}: ports go from 1 to {_MAX_PORT}, the lower one first")
+    return AllowRule(protocol, *port_range, _normalize_network(source))
 
 
-def _network(source: str | None) -> str | None:
+def _normalize_network(source: str | None) -> str | None:
     return str(ip_network(source, strict=False)) if source else None

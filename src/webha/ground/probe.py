@@ -10,27 +10,27 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from shlex import quote
 
-OPENING = "@@webha-begin"
-CLOSING = "@@webha-end"
-STDERR = "@@webha-stderr"
+BEGIN_MARKER = "@@webha-begin"
+END_MARKER = "@@webha-end"
+STDERR_MARKER = "@@webha-stderr"
 # Programs use the language of the login user, but the parsers and search patterns expect English.
-ENGLISH = "export LC_ALL=C.UTF-8; unset LANGUAGE"
+SET_ENGLISH_LOCALE = "export LC_ALL=C.UTF-8; unset LANGUAGE"
 # Use this for the cluster's own addresses. Otherwise a proxy set in /etc/environment or ~/.curlrc would answer instead.
-CURL = "curl -q --noproxy '*'"
+CURL_WITHOUT_PROXY = "curl -q --noproxy '*'"
 
 
 # Drops bytes that are not UTF-8, such as a file name or message in another encoding. They would make all following
 # output unreadable.
-_AS_TEXT = "| iconv -c -f UTF-8 -t UTF-8"
+_UTF8_FILTER = "| iconv -c -f UTF-8 -t UTF-8"
 
 # Matches lines on standard error that are neither output nor a failure. Indented lines after a match continue it.
-_WARNING = re.compile(
+_WARNING_PATTERN = re.compile(
     r"(\S+: )*(warning|notice|deprecated)\b|[WN]: |PHP (Warning|Notice|Deprecated)\b|(\[[^]]*\] )*\[\w*:warn\]|AH00558: "
     r"|Dump was interrupted|\S+: Deprecated program name",
     re.IGNORECASE,
 )
 
-_BEFORE, _AFTER = "webha_errors=$( { ", "\n} 2>&1 >&3 3>&- </dev/null )"
+_COMMAND_PREFIX, _COMMAND_SUFFIX = "webha_errors=$( { ", "\n} 2>&1 >&3 3>&- </dev/null )"
 
 
 class ProbeError(ValueError):
@@ -71,36 +71,36 @@ class Answers(dict[str, Answer]):
         raise ProbeError(f"the node did not answer {key!r}")
 
 
-def script(queries: Mapping[str, str]) -> str:
+def build_script(queries: Mapping[str, str]) -> str:
     """Return a shell script that runs ``queries`` (name to command) in turn and frames each output."""
-    parts = [ENGLISH, "exec 3>&1"]
+    parts = [SET_ENGLISH_LOCALE, "exec 3>&1"]
     for name, command in queries.items():
         parts.append(
-            f"printf '%s\\n' '{OPENING} {name}'; {_BEFORE}{command}{_AFTER}; webha_status=$?; "
-            f"""[ -z "$webha_errors" ] || printf '\\n%s\\n%s' '{STDERR} {name}' "$webha_errors"; """
-            f"printf '\\n%s %s\\n' '{CLOSING} {name}' $webha_status"
+            f"printf '%s\\n' '{BEGIN_MARKER} {name}'; {_COMMAND_PREFIX}{command}{_COMMAND_SUFFIX}; webha_status=$?; "
+            f"""[ -z "$webha_errors" ] || printf '\\n%s\\n%s' '{STDERR_MARKER} {name}' "$webha_errors"; """
+            f"printf '\\n%s %s\\n' '{END_MARKER} {name}' $webha_status"
         )
-    return f"{{ {'; '.join(parts)}; }} {_AS_TEXT}"
+    return f"{{ {'; '.join(parts)}; }} {_UTF8_FILTER}"
 
 
 def find_command(text: str, query: str) -> str | None:
     """Return the command of the named query in a script from :func:`build_script`, or None."""
-    _, separator, rest = text.partition(f"'{OPENING} {query}'; {_BEFORE}")
-    return rest.partition(_AFTER)[0] if separator else None
+    _, separator, rest = text.partition(f"'{BEGIN_MARKER} {query}'; {_COMMAND_PREFIX}")
+    return rest.partition(_COMMAND_SUFFIX)[0] if separator else None
 
 
 # An awk program that prints the framed output of every query. Its input lines are the begin markers. A query that has
 # no exit status yet is reported as timed out.
-_TELL = f"""{{
+_PRINT_ANSWERS_AWK = f"""{{
   file = d "/" (NR - 1); status = 124
   print
   while ((getline line < file) > 0) print "|" line
   getline status < (file ".status")
-  print "\\n{CLOSING} " substr($0, {len(OPENING) + 2}) " " status
+  print "\\n{END_MARKER} " substr($0, {len(BEGIN_MARKER) + 2}) " " status
 }}"""
 
 
-def together(queries: Mapping[str, str], seconds: int, lanes: int | None = None) -> str:
+def build_parallel_script(queries: Mapping[str, str], seconds: int, lanes: int | None = None) -> str:
     """Return a shell script that runs ``queries`` in parallel and collects their output for ``seconds``.
 
     ``lanes`` limits how many queries run at once, for slow nodes. If there are more queries than lanes, each gets half
@@ -116,21 +116,23 @@ def together(queries: Mapping[str, str], seconds: int, lanes: int | None = None)
         for index, command in enumerate(queries.values())
     ]
     lanes = min(lanes or len(commands), len(commands))
-    background_jobs = "\n".join(f"( {'; '.join(commands[lane::lanes])} ) > /dev/null 2>&1 < /dev/null &" for lane in range(lanes))
-    begin_markers = " ".join(f"'{OPENING} {name}'" for name in queries)
+    background_jobs = "\n".join(
+        f"( {'; '.join(commands[lane::lanes])} ) > /dev/null 2>&1 < /dev/null &" for lane in range(lanes)
+    )
+    begin_markers = " ".join(f"'{BEGIN_MARKER} {name}'" for name in queries)
     # The script starts only sleep(1) while it waits, and one process to print all answers, because a node with little
     # CPU needs it for the queries. It prefers a temporary directory in memory, because a full or read-only disk is one
     # of the conditions that the queries detect.
     return (
-        f"d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) || exit 1\n{ENGLISH}\n"
+        f"d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) || exit 1\n{SET_ENGLISH_LOCALE}\n"
         f"read begun _ < /proc/uptime; export begun; end=$(( ${{begun%.*}} + {seconds} + 1 ))\n{background_jobs}\n"
         f'while set -- $d/*.status; {{ [ ! -e "$1" ] || [ $# -lt {len(queries)} ]; }} && read now _ < /proc/uptime && '
         "[ ${now%.*} -le $end ]; do sleep 0.1; done\n"
-        f"printf '%s\\n' {begin_markers} | awk -v d=$d {quote(_TELL)} {_AS_TEXT}\nrm -rf $d"
+        f"printf '%s\\n' {begin_markers} | awk -v d=$d {quote(_PRINT_ANSWERS_AWK)} {_UTF8_FILTER}\nrm -rf $d"
     )
 
 
-def many(scripts: Sequence[str], seconds: int) -> str:
+def build_batch_script(scripts: Sequence[str], seconds: int) -> str:
     """Return a shell script that runs several probe scripts, a few at a time, each for up to ``seconds``.
 
     Pass it to a shell on standard input, because it can exceed the 128 KiB limit for one argument. Parse the output
@@ -146,7 +148,7 @@ cd /; rm -rf "$d"
 """
 
 
-def each(output: Iterable[str]) -> dict[int, list[str]]:
+def split_batch_output(output: Iterable[str]) -> dict[int, list[str]]:
     """Split the output of :func:`build_batch_script` into the lines of each finished script, by index."""
     lines_by_script: dict[int, list[str]] = {}
     for line in output:
@@ -156,16 +158,16 @@ def each(output: Iterable[str]) -> dict[int, list[str]]:
     return lines_by_script
 
 
-def read(output: Iterable[str]) -> Answers:
+def parse_answers(output: Iterable[str]) -> Answers:
     """Parse a probe's output into answers, ignoring lines outside the frames, such as a login banner."""
     answers = Answers()
     name: str | None = None
     text: list[str] = []
     for line in output:
-        if line.startswith(f"{OPENING} "):
+        if line.startswith(f"{BEGIN_MARKER} "):
             name, text = line.split(" ", 1)[1], []
-        elif name is not None and line.startswith(f"{CLOSING} {name} "):
-            answers[name] = Answer(_join_streams(text, f"{STDERR} {name}"), int(line.rsplit(" ", 1)[1]))
+        elif name is not None and line.startswith(f"{END_MARKER} {name} "):
+            answers[name] = Answer(_join_streams(text, f"{STDERR_MARKER} {name}"), int(line.rsplit(" ", 1)[1]))
             name = None
         elif name is not None:
             text.append(line)
@@ -181,22 +183,22 @@ def _join_streams(lines: list[str], separator: str) -> str:
     parts = ["\n".join(lines[:separator_index]).rstrip("\n")]
     in_warning = False
     for line in lines[separator_index + 1 :]:
-        in_warning = bool(_WARNING.match(line)) or (in_warning and line[:1].isspace())
+        in_warning = bool(_WARNING_PATTERN.match(line)) or (in_warning and line[:1].isspace())
         if not in_warning:
             parts.append(line)
     return "\n".join(filter(None, parts))
 
 
-def apart(output: Iterable[str]) -> Answers:
+def split_output(output: Iterable[str]) -> Answers:
     """Split the output of :func:`build_parallel_script` into answers, which may hold nested probes."""
     return Answers(
         {
             name: Answer("\n".join(line.removeprefix("|") for line in answer.text.splitlines()), answer.status)
-            for name, answer in read(output).items()
+            for name, answer in parse_answers(output).items()
         }
     )
 
 
-def first_word(answer: Answer) -> str | None:
+def get_first_word(answer: Answer) -> str | None:
     """Return the first word of an answer, or None if the answer is empty."""
     return next(iter(answer.text.split()), None)

@@ -5,14 +5,14 @@ import shlex
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
-from webha.ground.shipped import TEMPLATES
+from webha.ground.package_data import TEMPLATES_DIR
 
 
-def _php_quoted(text: str) -> str:
+def _quote_php_string(text: str) -> str:
     return "'" + text.replace("\\", "\\\\").replace("'", "\\'") + "'"
 
 
-def _ini_quoted(value: object) -> str:
+def _quote_ini_value(value: object) -> str:
     """Format a value for php.ini, in single quotes if it contains characters special to the parser.
 
     An expression of PHP constants, such as E_ALL & ~E_DEPRECATED, stays unquoted, because PHP would not evaluate it
@@ -26,17 +26,17 @@ def _ini_quoted(value: object) -> str:
 
 
 _environment = Environment(
-    loader=FileSystemLoader(TEMPLATES),
+    loader=FileSystemLoader(TEMPLATES_DIR),
     undefined=StrictUndefined,
     keep_trailing_newline=True,
     trim_blocks=True,
     lstrip_blocks=True,
     autoescape=False,  # noqa: S701 (configuration files, not HTML)
 )
-_environment.filters["phpquote"] = _php_quoted
+_environment.filters["phpquote"] = _quote_php_string
 _environment.filters["regexquote"] = lambda value: re.escape(str(value))
 _environment.filters["shellquote"] = shlex.quote
-_environment.filters["iniquote"] = _ini_quoted
+_environment.filters["iniquote"] = _quote_ini_value
 
 
 def render(template: str, **values: object) -> str:

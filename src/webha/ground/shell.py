@@ -5,15 +5,15 @@ from shlex import quote
 
 from pyinfra.api.command import QuoteString, StringCommand
 
-from webha.ground.probe import ENGLISH
+from webha.ground.probe import SET_ENGLISH_LOCALE
 
 
-def run(*words: str) -> StringCommand:
+def build_command(*words: str) -> StringCommand:
     """Return a command made of ``words``, each of them shell-quoted."""
     return StringCommand(*(QuoteString(word) for word in words))
 
 
-def script(text: str, *arguments: str, stdin: str | Sequence[str] | None = None) -> StringCommand:
+def build_script(text: str, *arguments: str, stdin: str | Sequence[str] | None = None) -> StringCommand:
     """Return a command that runs ``text`` as a shell script and stops at the first error.
 
     ``arguments`` become ``$1``, ``$2`` and so on. The script uses Debian's default umask rather than the login's (027
@@ -23,9 +23,9 @@ def script(text: str, *arguments: str, stdin: str | Sequence[str] | None = None)
     ``stdin`` is passed on standard input, so it appears neither in the process list nor in pyinfra's log. pyinfra
     appends a newline to it, or to each of its items, if there is none.
     """
-    command = ["sh", "-euc", f"umask 022; {ENGLISH}\n{text}", "webha", *arguments]
+    command = ["sh", "-euc", f"umask 022; {SET_ENGLISH_LOCALE}\n{text}", "webha", *arguments]
     if stdin is None:
-        return run(*command)
+        return build_command(*command)
     stdin_data = stdin if isinstance(stdin, (str, list)) else list(stdin)
     return StringCommand(*(QuoteString(word) for word in command), _stdin=stdin_data)
 
@@ -41,7 +41,7 @@ class RefusedError(Exception):
     """
 
 
-def refusal(reason: str) -> Refusal:
+def build_refusal(reason: str) -> Refusal:
     """Return a command that fails the host with the message ``reason`` and changes nothing.
 
     This is a command rather than an exception, because an exception in an operation ends the run before the other hosts
@@ -50,7 +50,9 @@ def refusal(reason: str) -> Refusal:
     return Refusal("printf", "'%s\\n'", QuoteString(f"refused: {reason}"), ">&2;", "exit", "1")
 
 
-def until(condition: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> StringCommand:
+def build_wait_command(
+    condition: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false"
+) -> StringCommand:
     """Return a command that waits up to ``seconds`` for the shell ``condition`` to succeed.
 
     On a timeout it fails with "… waiting for ``goal``", where ``goal`` is a phrase like "all peers to connect". It then
@@ -59,10 +61,12 @@ def until(condition: str, seconds: int, goal: str, diagnosis: str = ":", overtim
     ``overtime`` runs once when the time is up and waits for work that is still in progress. If it succeeds,
     ``condition`` gets one more try.
     """
-    return run("sh", "-c", f"{ENGLISH}; {waiting(condition, seconds, goal, diagnosis, overtime)}")
+    return build_command(
+        "sh", "-c", f"{SET_ENGLISH_LOCALE}; {build_wait_loop(condition, seconds, goal, diagnosis, overtime)}"
+    )
 
 
-def waiting(condition: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> str:
+def build_wait_loop(condition: str, seconds: int, goal: str, diagnosis: str = ":", overtime: str = "false") -> str:
     """Return the loop of :func:`build_wait_command` as shell text, for use inside a larger script.
 
     ``condition`` may use that script's arguments.

@@ -3,6 +3,6 @@
 The typed state and the decisions in this package are independent of pyinfra.
 """
 
-from webha.deploys import of_task
+from webha.deploys import create_task_deploy
 
-deploy = of_task("hosts")
+deploy = create_task_deploy("hosts")

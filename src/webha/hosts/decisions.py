@@ -4,13 +4,13 @@ from collections.abc import Iterable
 
 from webha.ground.inventory import Node
 
-BEGIN = "# webha: the cluster's nodes"
-END = "# webha: end"
-HIDDEN = "# webha hides: "
-CLOUD_INIT_NAMES = ("{{fqdn}}", "{{hostname}}")
+BEGIN_MARKER = "# webha: the cluster's nodes"
+END_MARKER = "# webha: end"
+DISABLED_LINE_PREFIX = "# webha hides: "
+CLOUD_INIT_PLACEHOLDERS = ("{{fqdn}}", "{{hostname}}")
 
 
-def with_nodes(text: str, nodes: Iterable[Node], own_names: Iterable[str] = ()) -> str:
+def add_node_entries(text: str, nodes: Iterable[Node], own_names: Iterable[str] = ()) -> str:
     """Return the hosts file ``text`` with a block that lists every node.
 
     Debian maps a host's own name to 127.0.1.1, which would make Galera, Corosync and Gluster announce an address that
@@ -20,32 +20,32 @@ def with_nodes(text: str, nodes: Iterable[Node], own_names: Iterable[str] = ()) 
     """
     node_list = list(nodes)
     node_names = {name for node in node_list for name in (node.name, node.fqdn)} | set(own_names)
-    block = [BEGIN, *(f"{node.address} {node.fqdn} {node.name}" for node in node_list), END]
-    other_lines = [_hide(line, node_names) for line in _lines(without_nodes(text))]
+    block = [BEGIN_MARKER, *(f"{node.address} {node.fqdn} {node.name}" for node in node_list), END_MARKER]
+    other_lines = [_comment_out_loopback_line(line, node_names) for line in _split_lines(remove_node_entries(text))]
     return "\n".join([*other_lines, *block]) + "\n"
 
 
-def without_nodes(text: str) -> str:
+def remove_node_entries(text: str) -> str:
     """Return the hosts file ``text`` as it was before :func:`add_node_entries`.
 
     If the block's end marker is missing, its lines are kept, because they may be the administrator's.
     """
     other_lines: list[str] = []
     block: list[str] | None = None
-    for line in _lines(text):
-        if line == BEGIN:
+    for line in _split_lines(text):
+        if line == BEGIN_MARKER:
             other_lines += block or []
             block = []
-        elif line == END and block is not None:
+        elif line == END_MARKER and block is not None:
             block = None
         elif block is not None:
             block.append(line)
         else:
             other_lines.append(line)
-    return "".join(f"{line.removeprefix(HIDDEN)}\n" for line in [*other_lines, *(block or [])])
+    return "".join(f"{line.removeprefix(DISABLED_LINE_PREFIX)}\n" for line in [*other_lines, *(block or [])])
 
 
-def _lines(text: str) -> list[str]:
+def _split_lines(text: str) -> list[str]:
     """Split ``text`` at newline characters only.
 
     ``str.splitlines`` also splits at other characters, which must be preserved in the administrator's lines.
@@ -54,7 +54,7 @@ def _lines(text: str) -> list[str]:
     return lines if lines[-1] else lines[:-1]
 
 
-def elsewhere(text: str, nodes: Iterable[Node], local_node: str) -> list[str]:
+def find_conflicting_entries(text: str, nodes: Iterable[Node], local_node: str) -> list[str]:
     """Return a message for each line of a hosts file that maps a node's name to a wrong IPv4 address.
 
     Such a line overrides the managed block, or is returned alongside it. Fully qualified names are not checked, because
@@ -62,7 +62,7 @@ def elsewhere(text: str, nodes: Iterable[Node], local_node: str) -> list[str]:
     to: only Gluster resolves names, and it takes that address to mean itself.
     """
     problems = []
-    for line in _lines(text):
+    for line in _split_lines(text):
         address, *names = line.split("#", 1)[0].split() or [""]
         line_names = {name.lower() for name in names}
         for node in nodes:
@@ -74,8 +74,8 @@ def elsewhere(text: str, nodes: Iterable[Node], local_node: str) -> list[str]:
     return problems
 
 
-def _hide(line: str, node_names: set[str]) -> str:
+def _comment_out_loopback_line(line: str, node_names: set[str]) -> str:
     fields = line.split("#", 1)[0].split()
     if fields and fields[0].startswith("127.") and fields[0] != "127.0.0.1" and node_names & set(fields[1:]):
-        return HIDDEN + line
+        return DISABLED_LINE_PREFIX + line
     return line

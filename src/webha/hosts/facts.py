@@ -4,23 +4,23 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from webha.ground import probe
+from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
-from webha.ground.forms import AsJson
 
-HOSTS = "/etc/hosts"
-EXISTS = 3  # the probe's exit status if the template exists
-TEMPLATE = "/etc/cloud/templates/hosts.debian.tmpl"
+HOSTS_FILE = "/etc/hosts"
+FILE_EXISTS_STATUS = 3  # the probe's exit status if the template exists
+CLOUD_INIT_TEMPLATE = "/etc/cloud/templates/hosts.debian.tmpl"
 
 
 @dataclass(frozen=True)
-class HostsState(AsJson):
+class HostsState(JsonSerializable):
     """The content of /etc/hosts and of cloud-init's template, which is None if the node has none."""
 
     hosts: str
     template: str | None
 
 
-class Hosts(Probe[HostsState]):
+class HostsFiles(Probe[HostsState]):
     r"""The content of the node's /etc/hosts and of cloud-init's template for it.
 
     Example::
@@ -29,18 +29,20 @@ class Hosts(Probe[HostsState]):
         # HostsState(hosts="127.0.0.1 localhost\n…", template=None)
     """
 
-    statuses: ClassVar = {"template": (EXISTS,)}
+    statuses: ClassVar = {"template": (FILE_EXISTS_STATUS,)}
 
     def command(self) -> str:
-        return probe.script(
+        return probe.build_script(
             {
                 # The file is written back as it was read, so it must be valid UTF-8.
-                "hosts": f"iconv -f UTF-8 -t UTF-8 {HOSTS} >/dev/null && cat {HOSTS}",
-                "template": f"[ ! -e {TEMPLATE} ] || {{ iconv -f UTF-8 -t UTF-8 {TEMPLATE} >/dev/null && cat {TEMPLATE} && exit {EXISTS}; }}",
+                "hosts": f"iconv -f UTF-8 -t UTF-8 {HOSTS_FILE} >/dev/null && cat {HOSTS_FILE}",
+                "template": f"[ ! -e {CLOUD_INIT_TEMPLATE} ] || {{ iconv -f UTF-8 -t UTF-8 {CLOUD_INIT_TEMPLATE} >/dev/null && cat {CLOUD_INIT_TEMPLATE} && exit {FILE_EXISTS_STATUS}; }}",
             }
         )
 
     def answer(self, answers: probe.Answers) -> HostsState:
         """Return the content of both files. Exit status 3 of the template query means that it exists."""
         template = answers["template"]
-        return HostsState(answers["hosts"].text + "\n", template.text + "\n" if template.status == EXISTS else None)
+        return HostsState(
+            answers["hosts"].text + "\n", template.text + "\n" if template.status == FILE_EXISTS_STATUS else None
+        )

@@ -4,18 +4,18 @@ from collections.abc import Iterable
 from typing import ClassVar
 
 from webha.ground import probe
-from webha.ground.fact import ANY, Probe
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
+from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.lock import state
-from webha.lock.commands import DEAD
-from webha.lock.manifest import FOLDER, JOURNAL, LOCK
-from webha_node.lock import LONGEST
+from webha.lock.commands import STALE_LOCK_TEST
+from webha.lock.manifest import JOURNAL_FILE, LOCK_DIR, LOCK_FILE
+from webha_node.system.lock import MAX_LOCK_BYTES
 
-FREE = 3  # the lock query exits with this if the node is not locked
+NO_LOCK_EXIT_STATUS = 3  # the lock query exits with this if the node is not locked
 
 
-class Runs(Probe[state.Notes]):
-    """The node's lock and selected journal entries, as a :class:`webha.lock.state.Notes`.
+class LockAndJournal(Probe[state.NodeLockState]):
+    """The node's lock and selected journal entries, as a :class:`webha.lock.state.NodeLockState`.
 
     If the lock file exists but is unreadable, or its directory is inaccessible, the state is unknown rather than free.
 
@@ -29,23 +29,26 @@ class Runs(Probe[state.Notes]):
     """
 
     lasting: ClassVar = False  # other runs can take the lock at any time, so never cache it
-    statuses: ClassVar = {"lock": (FREE,), "journal": ANY}
+    statuses: ClassVar = {"lock": (NO_LOCK_EXIT_STATUS,), "journal": ANY_EXIT_STATUS}
 
     def command(self, last: int = 0, ids: Iterable[str] = ()) -> str:
         """Return a script that reads both files as base64, because their content is untrusted."""
-        lines = "; ".join([f"tail -n {last} {JOURNAL}", *(f"grep -F {run_id} {JOURNAL}" for run_id in all_of(ids))])
-        return probe.script(
+        lines = "; ".join(
+            [f"tail -n {last} {JOURNAL_FILE}", *(f"grep -F {run_id} {JOURNAL_FILE}" for run_id in to_tuple(ids))]
+        )
+        return probe.build_script(
             {
-                "lock": f"if [ -e {LOCK} ] || [ -L {LOCK} ]; then {{ {DEAD}; }} && exit {FREE}; "
-                f"[ -f {LOCK} ] && [ -r {LOCK} ] && head -c {LONGEST} {LOCK} | base64 -w0; "
-                f"elif [ -e {FOLDER} ] && ! [ -x {FOLDER} ]; then exit 1; else exit {FREE}; fi",
-                "journal": f"[ ! -e {JOURNAL} ] || {{ [ -r {JOURNAL} ] && {{ {lines}; }} | base64 -w0; }}",
+                "lock": f"if [ -e {LOCK_FILE} ] || [ -L {LOCK_FILE} ]; then {{ {STALE_LOCK_TEST}; }} && exit {NO_LOCK_EXIT_STATUS}; "
+                f"[ -f {LOCK_FILE} ] && [ -r {LOCK_FILE} ] && head -c {MAX_LOCK_BYTES} {LOCK_FILE} | base64 -w0; "
+                f"elif [ -e {LOCK_DIR} ] && ! [ -x {LOCK_DIR} ]; then exit 1; else exit {NO_LOCK_EXIT_STATUS}; fi",
+                "journal": f"[ ! -e {JOURNAL_FILE} ] || {{ [ -r {JOURNAL_FILE} ] && {{ {lines}; }} | base64 -w0; }}",
             }
         )
 
-    def answer(self, answers: probe.Answers) -> state.Notes:
+    def answer(self, answers: probe.Answers) -> state.NodeLockState:
         """Parse the lock and the journal; exit status 3 of the lock query means that there is no lock."""
         lock, journal = answers["lock"], answers["journal"]
-        return state.Notes(
-            state.lock(lock.text) if lock.ok else None, state.entries(journal.text) if journal.ok else None
+        return state.NodeLockState(
+            state.decode_lock(lock.text) if lock.ok else None,
+            state.decode_journal(journal.text) if journal.ok else None,
         )

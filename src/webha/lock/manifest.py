@@ -1,8 +1,8 @@
 """Paths of the cluster lock and the run journal on every node; a reset of all layers removes both."""
 
-from webha_node import lock
+from webha_node.system import lock
 
-FOLDER = str(lock.LOCK.parent)
-LOCK = str(lock.LOCK)
-JOURNAL = f"{FOLDER}/journal"
-KEPT = 1000
+LOCK_DIR = str(lock.LOCK_PATH.parent)
+LOCK_FILE = str(lock.LOCK_PATH)
+JOURNAL_FILE = f"{LOCK_DIR}/journal"
+MAX_JOURNAL_LINES = 1000

@@ -10,25 +10,31 @@ from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Any
 
-from webha.ground.forms import AsJson
-from webha_node.lock import INVALID, Run, of_json, printable, read
+from webha.ground.conversions import JsonSerializable
+from webha_node.system.lock import (
+    INVALID_LOCK_ERRORS,
+    LockHolder,
+    parse_holder_json,
+    parse_lock_file,
+    sanitize_for_display,
+)
 
-MOST_NAMES = 40
+MAX_OPERATIONS_PER_ENTRY = 40
 
 
 @dataclass(frozen=True)
-class Lock(AsJson):
+class Lock(JsonSerializable):
     """An existing lock file."""
 
     digest: str  # SHA-256 of the content, so that a takeover replaces exactly the lock that was seen
-    run: Run | None  # None if the file is invalid; it still counts as held
+    run: LockHolder | None  # None if the file is invalid; it still counts as held
 
 
 @dataclass(frozen=True)
-class Entry(AsJson):
+class JournalEntry(JsonSerializable):
     """One line of the journal, which records what a run did and when it ended (``until``)."""
 
-    run: Run
+    run: LockHolder
     until: int
     result: str  # done, failed, refused, interrupted (by the user) or displaced (its lock was taken over)
     changed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # operation name to hosts
@@ -39,51 +45,54 @@ class Entry(AsJson):
 
     @property
     def raw(self) -> bytes:
-        bounded = {"changed": _bounded(self.changed), "unfinished": _bounded(self.unfinished)}
+        bounded = {"changed": _truncate_operations(self.changed), "unfinished": _truncate_operations(self.unfinished)}
         return f"{json.dumps({**self.to_json(), **bounded})}\n".encode()
 
 
 @dataclass(frozen=True)
-class Notes(AsJson):
+class NodeLockState(JsonSerializable):
     """The lock and the journal entries of one node."""
 
     lock: Lock | None  # None if the node is not locked
-    journal: tuple[Entry, ...] | None = ()  # the requested entries; None if the journal is unreadable
+    journal: tuple[JournalEntry, ...] | None = ()  # the requested entries; None if the journal is unreadable
 
 
-def lock(encoded: str) -> Lock:
+def decode_lock(encoded: str) -> Lock:
     """Parse a lock file from its base64 content; raise ValueError if the input is not base64."""
     raw = b64decode(encoded, validate=True)
-    return Lock(sha256(raw).hexdigest(), read(raw))
+    return Lock(sha256(raw).hexdigest(), parse_lock_file(raw))
 
 
-def entries(encoded: str) -> tuple[Entry, ...]:
+def decode_journal(encoded: str) -> tuple[JournalEntry, ...]:
     """Parse base64 journal lines and skip invalid ones; raise ValueError if the input is not base64."""
-    parsed = map(_entry, b64decode(encoded, validate=True).splitlines())
+    parsed = map(_parse_entry, b64decode(encoded, validate=True).splitlines())
     return tuple(entry for entry in parsed if entry is not None)
 
 
-def _entry(line: bytes) -> Entry | None:
+def _parse_entry(line: bytes) -> JournalEntry | None:
     try:
         record = json.loads(line)
-        return Entry(
-            of_json(record["run"]),
+        return JournalEntry(
+            parse_holder_json(record["run"]),
             int(record["until"]),
-            printable(record["result"]),
-            _hosts(record["changed"]),
-            _hosts(record["unfinished"]),
-            tuple(Lock(printable(replaced["digest"]), replaced["run"] and of_json(replaced["run"])) for replaced in record["took"]),
-            tuple(map(printable, record["left"])),
+            sanitize_for_display(record["result"]),
+            _parse_operation_hosts(record["changed"]),
+            _parse_operation_hosts(record["unfinished"]),
+            tuple(
+                Lock(sanitize_for_display(replaced["digest"]), replaced["run"] and parse_holder_json(replaced["run"]))
+                for replaced in record["took"]
+            ),
+            tuple(map(sanitize_for_display, record["left"])),
         )
-    except INVALID:
+    except INVALID_LOCK_ERRORS:
         return None
 
 
-def _hosts(operations: Any) -> dict[str, tuple[str, ...]]:
-    return {printable(name): tuple(map(printable, hosts)) for name, hosts in operations.items()}
+def _parse_operation_hosts(operations: Any) -> dict[str, tuple[str, ...]]:
+    return {sanitize_for_display(name): tuple(map(sanitize_for_display, hosts)) for name, hosts in operations.items()}
 
 
-def _bounded(operations: Mapping[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
-    omitted = len(operations) - MOST_NAMES
-    shown = {printable(name): hosts for name, hosts in list(operations.items())[:MOST_NAMES]}
+def _truncate_operations(operations: Mapping[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
+    omitted = len(operations) - MAX_OPERATIONS_PER_ENTRY
+    shown = {sanitize_for_display(name): hosts for name, hosts in list(operations.items())[:MAX_OPERATIONS_PER_ENTRY]}
     return shown | ({f"and {omitted} more": ()} if omitted > 0 else {})

@@ -3,18 +3,18 @@
 import re
 from collections.abc import Sequence
 
-from webha.machine.facts import INSTALLED, START_BLOCK, START_BLOCK_MARK
+from webha.machine.facts import INSTALLED_PACKAGES_FILE, POLICY_RC_FILE, POLICY_RC_MARKER
 
-HELD = "/var/lib/webha/install"  # exists while apt runs; /run and /tmp may be mounted noexec
-ALONE = f"{HELD}.lock"  # neither path belongs to a layer, so any reset removes both
+INSTALL_WORK_DIR = "/var/lib/webha/install"  # exists while apt runs; /run and /tmp may be mounted noexec
+INSTALL_LOCK_FILE = f"{INSTALL_WORK_DIR}.lock"  # neither path belongs to a layer, so any reset removes both
 # The first pattern matches extensions that can be installed without the PHP CLI and Apache module. The second matches
 # the packages that provide those.
-_EXTENSION = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
-_PHP = re.compile(r"php[\d.]*(-cli|-fpm)?|libapache2-mod-php[\d.]*")
+_PHP_EXTENSION_PATTERN = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
+_PHP_RUNTIME_PATTERN = re.compile(r"php[\d.]*(-cli|-fpm)?|libapache2-mod-php[\d.]*")
 
 # Another apt may be running (apt-daily at boot, or one left by a killed run), and dpkg itself does not wait for its
 # lock.
-DPKG_AT_REST = """left=300
+FINISH_DPKG_SCRIPT = """left=300
 while ! report=$(dpkg --configure -a --force-confdef --force-confold 2>&1); do
   case $report in *"lock was locked"*) ;; *) printf '%s\\n' "$report" >&2; exit 1;; esac
   left=$((left - 1)); [ "$left" -gt 0 ] || { printf '%s\\n' "$report" >&2; exit 1; }; sleep 2
@@ -22,7 +22,7 @@ done"""
 
 # A systemctl wrapper for the packages' maintainer scripts, which request a daemon-reload about 30 times. It defers the
 # reload until a unit is started or reloaded, or until apt ends.
-_SYSTEMCTL = """#!/bin/sh
+_SYSTEMCTL_WRAPPER = """#!/bin/sh
 asked=${0%/*}/asked real=/bin/systemctl
 case $* in
   daemon-reload|"--system daemon-reload") exec touch "$asked";;
@@ -32,31 +32,31 @@ exec "$real" "$@"
 """
 
 # Package lists younger than an hour are reused. If they lack a package, they are fetched again.
-INSTALL = f"""
+INSTALL_SCRIPT = f"""
 # In the locale C the packages' own scripts, which start thousands of programs, take a tenth less.
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 # needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: the next apt does its work (its apt-pinvoke).
 export NEEDRESTART_SUSPEND=1
 # One that a killed run left goes on, and would take the block away from this one when it ends.
-mkdir -p $(dirname {ALONE}); umask 077; exec 9> {ALONE}; umask 022
+mkdir -p $(dirname {INSTALL_LOCK_FILE}); umask 077; exec 9> {INSTALL_LOCK_FILE}; umask 022
 flock -w 1800 9 || {{ echo "refused: an earlier run still installs packages: look for its apt-get, then run this again" >&2; exit 1; }}
-block={START_BLOCK}
+block={POLICY_RC_FILE}
 if ! [ -e "$block" ]; then
-  printf '#!/bin/sh\\n# %s\\nexit 101\\n' '{START_BLOCK_MARK}' > "$block"; chmod 755 "$block"
+  printf '#!/bin/sh\\n# %s\\nexit 101\\n' '{POLICY_RC_MARKER}' > "$block"; chmod 755 "$block"
 fi
-held={HELD}
+held={INSTALL_WORK_DIR}
 ended() {{
   if [ -e "$held/asked" ]; then systemctl daemon-reload || :; fi
   rm -rf "$held"
-  if grep -qs '{START_BLOCK_MARK}' "$block"; then rm -f "$block"; fi
+  if grep -qs '{POLICY_RC_MARKER}' "$block"; then rm -f "$block"; fi
 }}
 trap ended EXIT
-{DPKG_AT_REST}
+{FINISH_DPKG_SCRIPT}
 [ $# -gt 0 ] || exit 0
 # What was not here before is ours, and goes with a reset. Noted first: an install that is cut off is ours too.
-mkdir -p $(dirname {INSTALLED}); printf '%s\\n' "$@" >> {INSTALLED}
+mkdir -p $(dirname {INSTALLED_PACKAGES_FILE}); printf '%s\\n' "$@" >> {INSTALLED_PACKAGES_FILE}
 mkdir -p "$held"; cat > "$held/new" <<'END'
-{_SYSTEMCTL}END
+{_SYSTEMCTL_WRAPPER}END
 chmod 755 "$held/new"; mv "$held/new" "$held/systemctl"
 path=$PATH; eval "$(apt-config shell path DPkg::Path)"; apt="apt-get -q -y -o DPkg::Path=$held:$path"
 # Translated descriptions are a third of the lists. Where the machine has none yet they are left to its next apt update.
@@ -71,11 +71,15 @@ apt="$apt --no-remove"
 """
 
 
-def transactions(names: Sequence[str]) -> list[Sequence[str]]:
+def plan_transactions(names: Sequence[str]) -> list[Sequence[str]]:
     """Split the packages into apt transactions: normally one, but PHP's extensions go before PHP.
 
     If both are unpacked together, each extension's script enables it for the CLI and for Apache, and the scripts of
     those two packages then repeat all of that work.
     """
-    extensions = [name for name in names if _EXTENSION.fullmatch(name)] if any(map(_PHP.fullmatch, names)) else []
+    extensions = (
+        [name for name in names if _PHP_EXTENSION_PATTERN.fullmatch(name)]
+        if any(map(_PHP_RUNTIME_PATTERN.fullmatch, names))
+        else []
+    )
     return [extensions, [name for name in names if name not in extensions]] if extensions else [names]

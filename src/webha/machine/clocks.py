@@ -12,15 +12,15 @@ from pyinfra.api.command import StringCommand
 from pyinfra.context import inventory
 
 from webha.machine.state import Machine
-from webha.run import looks
-from webha.run.across import run_or_none
+from webha.run import fact_cache
+from webha.run.remote import run_or_none
 
-TRIES = 3
-CLOSE = 0.2  # an answer this fast is precise enough to need no further attempt
-PATIENCE = 20
+MAX_ATTEMPTS = 3
+FAST_ROUND_TRIP_SECONDS = 0.2  # an answer this fast is precise enough to need no further attempt
+CLOCK_TIMEOUT_SECONDS = 20
 
 
-def compared(machines: Mapping[str, Machine | None], max_skew: float) -> dict[str, Machine | None]:
+def refine_clock_offsets(machines: Mapping[str, Machine | None], max_skew: float) -> dict[str, Machine | None]:
     """Return ``machines``, with their clock offsets measured again if they differ by over ``max_skew``.
 
     Each new offset is the value within its measured range that is closest to the median of all nodes.
@@ -28,7 +28,7 @@ def compared(machines: Mapping[str, Machine | None], max_skew: float) -> dict[st
     offsets = [machine.clock_offset for machine in machines.values() if machine is not None]
     if not offsets or max(offsets) - min(offsets) <= max_skew:
         return dict(machines)
-    offset_ranges = {name: span(name) for name, machine in machines.items() if machine is not None}
+    offset_ranges = {name: measure_offset_range(name) for name, machine in machines.items() if machine is not None}
     midpoints = [sum(bounds) / 2 for bounds in offset_ranges.values() if bounds is not None]
     median_offset = median(midpoints) if midpoints else 0.0
     return {
@@ -39,16 +39,16 @@ def compared(machines: Mapping[str, Machine | None], max_skew: float) -> dict[st
     }
 
 
-def span(name: str) -> tuple[float, float] | None:
+def measure_offset_range(name: str) -> tuple[float, float] | None:
     """Return the lower and upper bound of a node's clock offset in seconds, or None without an answer.
 
     A positive offset means that the node is ahead of the control machine.
     """
     bounds: tuple[float, float] | None = None
-    for _ in range(TRIES):
+    for _ in range(MAX_ATTEMPTS):
         start = time.time()
-        with looks.harmless():
-            lines = run_or_none(inventory.get_host(name), StringCommand("date", "+%s.%N"), PATIENCE)
+        with fact_cache.read_only():
+            lines = run_or_none(inventory.get_host(name), StringCommand("date", "+%s.%N"), CLOCK_TIMEOUT_SECONDS)
         end = time.time()
         try:
             node_time = float((lines or [""])[-1])
@@ -56,6 +56,6 @@ def span(name: str) -> tuple[float, float] | None:
             continue
         low, high = node_time - end, node_time - start
         bounds = (low, high) if bounds is None else (max(low, bounds[0]), min(high, bounds[1]))
-        if end - start <= CLOSE:
+        if end - start <= FAST_ROUND_TRIP_SECONDS:
             break
     return bounds

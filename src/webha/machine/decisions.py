@@ -11,10 +11,10 @@ from webha.settings.schema import Settings
 MINIMUM_RAM_MB = 1200  # an idle node uses 850 MB, and an overloaded one with four PHP workers 200 MB more
 FORMER_MINIMUM_RAM_MB = 900  # the minimum in 0.3.0; existing clusters above it only get a warning
 REBOOT_GAP_MINUTES = 15  # for a node to boot and catch up before the next one goes down
-_DAY_MINUTES = 24 * 60
+_MINUTES_PER_DAY = 24 * 60
 
 
-def shortcomings(
+def find_machine_problems(
     machines: Mapping[str, Machine | None], addresses: Mapping[str, str], data: Settings, releases: Collection[int]
 ) -> list[str]:
     """Return a message for each problem that prevents ``machines`` from forming the cluster.
@@ -29,7 +29,10 @@ def shortcomings(
                 f"{name}: cannot read its state: is it a Debian machine that lets you in as root or with sudo?"
             )
         else:
-            problems += [f"{name}: {sentence}" for sentence in _of_one(machine, addresses[name], data, releases, ram_mb)]
+            problems += [
+                f"{name}: {sentence}"
+                for sentence in _find_node_problems(machine, addresses[name], data, releases, ram_mb)
+            ]
     known = {name: machine for name, machine in machines.items() if machine is not None}
     for (first_name, first), (second_name, second) in combinations(sorted(known.items()), 2):
         skew = abs(first.clock_offset - second.clock_offset)
@@ -38,11 +41,11 @@ def shortcomings(
                 f"{first_name} and {second_name}: their clocks are {skew:.1f} s apart, at most {data.maximum_clock_skew:g} s are allowed: "
                 "install chrony or systemd-timesyncd on both"
             )
-    problems += _vip_problems(known, data.vip)
+    problems += _find_vip_conflicts(known, data.vip)
     return problems
 
 
-def mixed(releases: Mapping[str, int | None]) -> list[str]:
+def find_mixed_release_problems(releases: Mapping[str, int | None]) -> list[str]:
     """Return a message if the nodes run different Debian releases.
 
     Such nodes form either no cluster, or one that falls apart at a reboot. A Pacemaker 3.0 coordinator rejects a node
@@ -59,13 +62,13 @@ def mixed(releases: Mapping[str, int | None]) -> list[str]:
     ]
 
 
-def under_way(releases: Mapping[str, int | None], *, recorded: bool) -> list[str]:
+def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded: bool) -> list[str]:
     """Return a message that a Debian release upgrade is in progress, and how to finish it.
 
     ``recorded`` says whether any node has a record of the upgrade. Without one, only mixed releases are reported.
     """
     if not recorded:
-        return mixed(releases)
+        return find_mixed_release_problems(releases)
     newest = max((release for release in releases.values() if release is not None), default=0)
     older = [name for name, release in sorted(releases.items()) if release is not None and release < newest]
     remaining = f"{', '.join(older)} still to go" if older else "its last step is left"
@@ -74,13 +77,13 @@ def under_way(releases: Mapping[str, int | None], *, recorded: bool) -> list[str
     ]
 
 
-def dropped_by_networkd(machines: Mapping[str, Machine | None], vip: str) -> list[str]:
+def find_networkd_vip_problems(machines: Mapping[str, Machine | None], vip: str) -> list[str]:
     """Return a message for each node on which a restart of systemd-networkd would remove ``vip``."""
     links = {name: machine.vip_link for name, machine in machines.items() if machine is not None}
     return [
         f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run tasks/vip.py"
         for name, link in links.items()
-        if link is not None and link.drops
+        if link is not None and link.can_drop_address
     ]
 
 
@@ -110,7 +113,7 @@ def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
     colliding = {
         name
         for first, second in combinations(minutes, 2)
-        if min(gap := abs(minutes[first] - minutes[second]), _DAY_MINUTES - gap) < REBOOT_GAP_MINUTES
+        if min(gap := abs(minutes[first] - minutes[second]), _MINUTES_PER_DAY - gap) < REBOOT_GAP_MINUTES
         for name in (first, second)
     }
     if not colliding:
@@ -121,17 +124,17 @@ def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
     ]
 
 
-def masked(unit_file_state: str) -> bool:
+def is_masked(unit_file_state: str) -> bool:
     """Return True if a unit's UnitFileState is masked, so that systemd cannot start it at all."""
     return unit_file_state.startswith("masked")
 
 
-def kept_down(unit: str, unit_file_state: str) -> str:
+def describe_boot_problem(unit: str, unit_file_state: str) -> str:
     """Return why ``unit`` will not start at the next boot, and the command that fixes it.
 
     The result is empty if the unit's UnitFileState shows no problem.
     """
-    if masked(unit_file_state):
+    if is_masked(unit_file_state):
         return f"{unit} is masked, so nothing starts it: systemctl unmask {unit}, then 'systemctl enable --now {unit}'"
     if unit_file_state in ("disabled", "enabled-runtime"):
         return f"{unit} will not start at the next boot: systemctl enable {unit}"
@@ -145,11 +148,15 @@ def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) 
     return FORMER_MINIMUM_RAM_MB if "glusterd" in processes else MINIMUM_RAM_MB
 
 
-def _of_one(machine: Machine, address: str, data: Settings, releases: Collection[int], ram_mb: int) -> list[str]:
+def _find_node_problems(
+    machine: Machine, address: str, data: Settings, releases: Collection[int], ram_mb: int
+) -> list[str]:
     problems = []
     if machine.system != "debian" or machine.release not in releases:
         supported = " or ".join(map(str, releases))
-        problems.append(f"runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian {supported}")
+        problems.append(
+            f"runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian {supported}"
+        )
     if not machine.root:
         problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
     if machine.ram_mb < ram_mb:
@@ -166,14 +173,14 @@ def _of_one(machine: Machine, address: str, data: Settings, releases: Collection
             f"does not have its address {address} (it has {', '.join(machine.addresses)}): set 'address' in inventory.py "
             "to the address that the other nodes reach"
         )
-    stack_ports = ports.table(data.corosync_port, data.https, data.health_port, metrics=data.metrics)
+    stack_ports = ports.list_stack_ports(data.corosync_port, data.https, data.health_port, metrics=data.metrics)
     required_ports = {(str(port.protocol), port.first): port for port in stack_ports if port.holders}
     for listener in machine.listeners:
         port = required_ports.get((listener.protocol, listener.port))
         # A port that the stack binds only on 127.0.0.1 is also taken if a foreign virtual host listens on it at every
         # address.
         is_foreign = port is not None and (
-            listener.process not in port.holders or (port.source == "nobody" and listener.everywhere)
+            listener.process not in port.holders or (port.source == "nobody" and listener.is_non_loopback)
         )
         if port and listener.process and is_foreign:
             alternative = f", or {port.otherwise}" if port.otherwise else ""
@@ -183,10 +190,14 @@ def _of_one(machine: Machine, address: str, data: Settings, releases: Collection
     return list(dict.fromkeys(problems))
 
 
-def _vip_problems(machines: Mapping[str, Machine], vip: str) -> list[str]:
+def _find_vip_conflicts(machines: Mapping[str, Machine], vip: str) -> list[str]:
     node_macs = {address for machine in machines.values() for address in machine.hardware}
     foreign_macs = sorted(
-        {machine.vip_holder for machine in machines.values() if machine.vip_holder and machine.vip_holder not in node_macs}
+        {
+            machine.vip_holder
+            for machine in machines.values()
+            if machine.vip_holder and machine.vip_holder not in node_macs
+        }
     )
     if foreign_macs:
         return [

@@ -6,12 +6,12 @@ from shlex import quote
 from typing import ClassVar
 
 from webha.ground import manifest, probe
-from webha.ground.fact import ANY, Probe
-from webha.ground.forms import all_of
-from webha.ground.manifest import ARCHIVE, HEADER, LIBRARY, NOTES, UNITS, VALUES
+from webha.ground.conversions import to_tuple
+from webha.ground.fact import ANY_EXIT_STATUS, Probe
+from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE, PROGRAM_DIR, RUNTIME_DIR, UNIT_DIR
 from webha.machine import networkd, state
-from webha.machine.state import DaemonState, FileState, PackageState, UnitState, dpkg_lines
-from webha_node.upkeep.debian import RECORD
+from webha.machine.state import DaemonState, FileState, PackageState, UnitState, get_dpkg_lines
+from webha_node.upkeep import debian
 
 
 class Files(Probe[dict[str, FileState]]):
@@ -26,11 +26,11 @@ class Files(Probe[dict[str, FileState]]):
     """
 
     def command(self, paths: str | tuple[str, ...]) -> str:
-        quoted = " ".join(map(quote, all_of(paths)))
-        return probe.script(
+        quoted = " ".join(map(quote, to_tuple(paths)))
+        return probe.build_script(
             {
                 "files": f'for f in {quoted}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || exit 1; '
-                f'head -n 5 "$f" | grep -qaF {quote(HEADER)} && echo ours || echo other; '
+                f'head -n 5 "$f" | grep -qaF {quote(MANAGED_HEADER)} && echo ours || echo other; '
                 'elif [ -e "$f" ]; then echo "$f is not a file"; exit 1; else echo absent; fi; done',
                 "paths": f"printf '%s\\n' {quoted}",
             }
@@ -61,9 +61,9 @@ class Directories(Probe[dict[str, str | None]]):
     """
 
     def command(self, paths: str | tuple[str, ...]) -> str:
-        paths = all_of(paths)
+        paths = to_tuple(paths)
         quoted = " ".join(map(quote, paths))
-        return probe.script(
+        return probe.build_script(
             {path: f"[ ! -d {quote(path)} ] || stat -c '%a %U:%G' {quote(path)}" for path in paths}
             | {"paths": f"printf '%s\\n' {quoted}"}
         )
@@ -72,13 +72,15 @@ class Directories(Probe[dict[str, str | None]]):
         return {path: answers[path].text.strip() or None for path in answers["paths"].lines}
 
 
-INSTALLED = "/var/lib/webha/packages"  # the packages that webha added to the node, one per line
-UPGRADE = str(RECORD)  # if any node has it, an upgrade is in progress; its first line marks it as managed
-START_BLOCK = "/usr/sbin/policy-rc.d"
-START_BLOCK_MARK = "webha: services stay down while their packages install"
+INSTALLED_PACKAGES_FILE = "/var/lib/webha/packages"  # the packages that webha added to the node, one per line
+UPGRADE_RECORD_FILE = str(
+    debian.UPGRADE_RECORD_FILE
+)  # if any node has it, an upgrade is in progress; its first line marks it as managed
+POLICY_RC_FILE = "/usr/sbin/policy-rc.d"
+POLICY_RC_MARKER = "webha: services stay down while their packages install"
 
 
-class Written(Probe[dict[str, tuple[str, ...]]]):
+class ManagedPrograms(Probe[dict[str, tuple[str, ...]]]):
     """The managed programs and units on the node, from any version of this package.
 
     They are recognised by their directory or name, and by the managed-file header. The result maps each path to the
@@ -92,11 +94,11 @@ class Written(Probe[dict[str, tuple[str, ...]]]):
 
     def command(self) -> str:
         """Return a script that searches only the locations that this package alone writes to."""
-        return probe.script(
+        return probe.build_script(
             {
-                "files": f"cd {UNITS}; for f in {LIBRARY}/* {UNITS}/webha-* {VALUES}; do "
-                f"[ -f $f ] && head -n 5 $f | grep -qaF {quote(HEADER)} || continue; "
-                f"echo $f $(grep -lsF -- $([ $f = {VALUES} ] && echo {ARCHIVE} || echo $f) webha-*); done; true"
+                "files": f"cd {UNIT_DIR}; for f in {PROGRAM_DIR}/* {UNIT_DIR}/webha-* {NODE_VALUES_FILE}; do "
+                f"[ -f $f ] && head -n 5 $f | grep -qaF {quote(MANAGED_HEADER)} || continue; "
+                f"echo $f $(grep -lsF -- $([ $f = {NODE_VALUES_FILE} ] && echo {NODE_ARCHIVE} || echo $f) webha-*); done; true"
             }
         )
 
@@ -120,12 +122,12 @@ class Packages(Probe[PackageState]):
     statuses: ClassVar = {"packages": (1,), "audit": (1,), "block": (1, 2)}
 
     def command(self, names: str | tuple[str, ...]) -> str:
-        return probe.script(
+        return probe.build_script(
             {
                 "packages": "dpkg-query -W -f='${db:Status-Abbrev} ${Package}\\n' "
-                + " ".join(map(quote, all_of(names))),
+                + " ".join(map(quote, to_tuple(names))),
                 "audit": "dpkg --audit",
-                "block": f"grep -qs {quote(START_BLOCK_MARK)} {START_BLOCK}",
+                "block": f"grep -qs {quote(POLICY_RC_MARKER)} {POLICY_RC_FILE}",
             }
         )
 
@@ -133,10 +135,10 @@ class Packages(Probe[PackageState]):
         """Count only packages in dpkg's state ``ii`` or ``hi``, not unpacked or half-configured ones."""
         installed = frozenset(
             line.split()[1]
-            for line in dpkg_lines(answers["packages"])
+            for line in get_dpkg_lines(answers["packages"])
             if line.startswith(("ii ", "hi ")) and len(line.split()) > 1
         )
-        return PackageState(installed, bool(dpkg_lines(answers["audit"])), answers["block"].ok)
+        return PackageState(installed, bool(get_dpkg_lines(answers["audit"])), answers["block"].ok)
 
 
 class Units(Probe[dict[str, UnitState]]):
@@ -156,11 +158,11 @@ class Units(Probe[dict[str, UnitState]]):
 
     def command(self, names: str | tuple[str, ...]) -> str:
         """Return a script that prints one block of properties per unit and lists the drop-ins on disk."""
-        quoted = " ".join(map(quote, all_of(names)))
-        return probe.script(
+        quoted = " ".join(map(quote, to_tuple(names)))
+        return probe.build_script(
             {
                 "units": f"systemctl show -p Id,LoadState,ActiveState,UnitFileState,NeedDaemonReload,DropInPaths -- {quoted}",
-                "drop-ins": f"for u in {quoted}; do ls -d {UNITS}/$u.d/*.conf 2>/dev/null; done; true",
+                "drop-ins": f"for u in {quoted}; do ls -d {UNIT_DIR}/$u.d/*.conf 2>/dev/null; done; true",
             }
         )
 
@@ -168,7 +170,9 @@ class Units(Probe[dict[str, UnitState]]):
         states = {}
         for block in filter(None, answers["units"].text.split("\n\n")):
             properties = dict(line.partition("=")[::2] for line in block.splitlines())
-            drop_ins = {path for path in answers["drop-ins"].lines if path.startswith(f"{UNITS}/{properties['Id']}.d/")}
+            drop_ins = {
+                path for path in answers["drop-ins"].lines if path.startswith(f"{UNIT_DIR}/{properties['Id']}.d/")
+            }
             states[properties["Id"]] = UnitState(
                 properties["LoadState"] == "loaded",
                 properties["ActiveState"],
@@ -195,11 +199,11 @@ class Daemon(Probe[DaemonState]):
 
     def command(self, unit: str, program: str) -> str:
         """Return a script that reads the unit's state and the digests on disk and at start-up."""
-        return probe.script(
+        return probe.build_script(
             {
                 "unit": f"systemctl show -p ActiveState,UnitFileState -- {unit}",
-                "configured": f"{manifest.program('digest')} {quote(program)} {unit} 2>/dev/null || true",
-                "running": f"cat {NOTES}/{unit}.sha256 2>/dev/null || true",
+                "configured": f"{manifest.build_program_command('digest')} {quote(program)} {unit} 2>/dev/null || true",
+                "running": f"cat {RUNTIME_DIR}/{unit}.sha256 2>/dev/null || true",
             }
         )
 
@@ -208,19 +212,19 @@ class Daemon(Probe[DaemonState]):
         return DaemonState(
             properties["ActiveState"],
             properties["UnitFileState"],
-            probe.first_word(answers["configured"]),
-            probe.first_word(answers["running"]),
+            probe.get_first_word(answers["configured"]),
+            probe.get_first_word(answers["running"]),
         )
 
 
 # Prints the time at which unattended-upgrades reboots the machine, or nothing if it does not.
-_REBOOT_TIME = (
+_REBOOT_TIME_QUERY = (
     '[ -e /usr/bin/unattended-upgrade ] || exit 0; on=; at=now; eval "$(apt-config shell '
     'on Unattended-Upgrade::Automatic-Reboot/b at Unattended-Upgrade::Automatic-Reboot-Time 2>/dev/null)"; '
     '[ "$on" != true ] || echo "$at"'
 )
-_LISTENER = re.compile(r"(tcp|udp)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s")
-_PROCESS = re.compile(r'users:\(\("([^"]+)"')
+_LISTENER_PATTERN = re.compile(r"(tcp|udp)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s")
+_PROCESS_PATTERN = re.compile(r'users:\(\("([^"]+)"')
 
 
 class Machine(Probe[state.Machine]):
@@ -237,7 +241,7 @@ class Machine(Probe[state.Machine]):
     """
 
     lasting: ClassVar = False  # not cached: the clock is compared with the control machine's on each read
-    statuses: ClassVar = {"vip": (3,), "device": ANY}
+    statuses: ClassVar = {"vip": (3,), "device": ANY_EXIT_STATUS}
 
     def command(self, vip: str) -> str:
         """Return the probe script, which reads the clock last so that the value is as recent as possible."""
@@ -247,7 +251,7 @@ class Machine(Probe[state.Machine]):
             f"ip -4 -o address show | grep -qF ' {vip}/' && exit 3; bash -c 'echo > /dev/udp/$1/9' bash {quoted_vip} 2>/dev/null; sleep 1; "
             f"ip neighbour show to {quoted_vip} | grep -E 'REACHABLE|DELAY|PROBE' | sed -n 's/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
         )
-        return probe.script(
+        return probe.build_script(
             {
                 "os": '. /etc/os-release; echo "$ID ${VERSION_ID:-}"',
                 "user": "id -u",
@@ -257,8 +261,8 @@ class Machine(Probe[state.Machine]):
                 "hardware": "cat /sys/class/net/*/address 2>/dev/null; true",  # a container's link may vanish during the read
                 "listeners": "ss -H -l -n -t -u -p",
                 "vip": vip_holder_query,
-                **networkd.questions(vip),
-                "reboot time": _REBOOT_TIME,
+                **networkd.build_link_queries(vip),
+                "reboot time": _REBOOT_TIME_QUERY,
                 "clock": "date +%s.%N",
             }
         )
@@ -269,8 +273,8 @@ class Machine(Probe[state.Machine]):
         system, _, version = answers["os"].text.strip().partition(" ")
         listeners = []
         for line in answers["listeners"].lines:
-            if socket := _LISTENER.match(line):
-                process = _PROCESS.search(line)
+            if socket := _LISTENER_PATTERN.match(line):
+                process = _PROCESS_PATTERN.search(line)
                 listeners.append(state.Listener(int(socket[3]), process[1] if process else "", socket[1], socket[2]))
         return state.Machine(
             system=system,
@@ -282,7 +286,7 @@ class Machine(Probe[state.Machine]):
             addresses=tuple(answers["addresses"].lines),
             hardware=tuple(answers["hardware"].lines),
             listeners=tuple(listeners),
-            vip_holder=probe.first_word(answers["vip"]),
-            vip_link=networkd.link(answers) if "device" in answers else None,
-            reboot_time=probe.first_word(answers["reboot time"]) if "reboot time" in answers else None,
+            vip_holder=probe.get_first_word(answers["vip"]),
+            vip_link=networkd.parse_link(answers) if "device" in answers else None,
+            reboot_time=probe.get_first_word(answers["reboot time"]) if "reboot time" in answers else None,
         )

@@ -8,21 +8,21 @@ from collections.abc import Mapping
 
 from webha.ground import render, shell
 from webha.machine.facts import Directories
-from webha.machine.operations import Commands, File, placed
-from webha.run.looks import operation, read_or_refuse
+from webha.machine.operations import Commands, File, managed_files
+from webha.run.fact_cache import operation, read_or_refuse
 
 
-def creating(path: str) -> str:
+def build_tmpfiles_command(path: str) -> str:
     """Return the command that creates the missing directories of the tmpfiles.d file at ``path``."""
     return f"/usr/bin/systemd-tmpfiles --create {path}"
 
 
 @operation()
-def logs(path: str, task: str, folders: Mapping[str, str]) -> Commands:
+def log_directories(path: str, task: str, folders: Mapping[str, str]) -> Commands:
     """Ensure that log directories exist, and install a tmpfiles.d file that recreates them at boot.
 
     An existing directory keeps its mode and owner, because an administrator may have set them. The file is installed
-    with :func:`webha.machine.operations.placed`.
+    with :func:`webha.machine.operations.managed_files`.
 
     + path: path of the tmpfiles.d file
     + task: name of the task that manages the file, for its header
@@ -38,6 +38,6 @@ def logs(path: str, task: str, folders: Mapping[str, str]) -> Commands:
     """
     file = File(path, render.render("node/logs.conf.j2", task=task, folders=folders))
     existing = read_or_refuse(Directories, f"cannot read {', '.join(folders)}", paths=tuple(folders))
-    yield from placed._inner(files=[file])
+    yield from managed_files._inner(files=[file])
     if None in existing.values():
-        yield shell.run(*creating(path).split())
+        yield shell.build_command(*build_tmpfiles_command(path).split())

@@ -16,19 +16,19 @@ from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
 from webha.ground import shell
-from webha.ground.encoded import Encoded
-from webha.ground.forms import all_of
-from webha.ground.manifest import ARCHIVE, LIBRARY, NOTES, UNITS, VALUES
+from webha.ground.base64_stream import Base64Lines
+from webha.ground.conversions import to_tuple
+from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, PROGRAM_DIR, RUNTIME_DIR, UNIT_DIR
 from webha.machine import apt
-from webha.machine.decisions import masked
-from webha.machine.facts import Daemon, Files, Packages, Units, Written
+from webha.machine.decisions import is_masked
+from webha.machine.facts import Daemon, Files, ManagedPrograms, Packages, Units
 from webha.machine.state import FileState
-from webha.run.looks import operation, read_or_refuse
-from webha_node.launcher import COMPILED
+from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.launcher import BYTECODE_CACHE_DIR
 
 Commands = Generator[StringCommand, None, None]
 # Reloads systemd, unless it reports that the unit $1 is unchanged on disk.
-RELOAD_FOR = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
+RELOAD_IF_STALE_SCRIPT = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
 
 
 @dataclass(frozen=True)
@@ -57,14 +57,14 @@ class File:
     def digest(self) -> str:
         return sha256(self.raw).hexdigest()
 
-    def differs(self, state: FileState) -> bool:
+    def needs_update(self, state: FileState) -> bool:
         """Return True if the file on the node has a different content, mode or owner."""
         return (state.mode, state.owner, state.sha256) != (self.mode, self.owner, self.digest)
 
 
 # The content arrives on standard input. The file gets its final name only when it is complete and has its final mode,
 # so an interrupted run leaves the old file, and a secret is never readable by others.
-_PLACE = """
+_WRITE_FILE_SCRIPT = """
 directory=$(dirname "$1"); mkdir -p "$directory"; rm -f "$directory"/.webha.??????
 umask 077; new=$(mktemp "$directory/.webha.XXXXXX"); trap 'rm -f "$new"' EXIT
 base64 -d > "$new"; chown "$3" "$new"; chmod "$2" "$new"
@@ -75,38 +75,38 @@ trap - EXIT
 """
 
 
-def place(file: File) -> StringCommand:
+def build_write_command(file: File) -> StringCommand:
     """Return the command that writes ``file`` on the node atomically."""
-    return shell.script(_PLACE, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
+    return shell.build_script(_WRITE_FILE_SCRIPT, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
 
 
-def place_new(file: File) -> StringCommand:
+def build_write_if_absent_command(file: File) -> StringCommand:
     """Return the command that writes ``file`` only if nothing exists at its path, not even a broken link.
 
     Use it for files that belong to the user once they exist.
     """
-    script = f'if [ -e "$1" ] || [ -L "$1" ]; then cat > /dev/null; exit 0; fi{_PLACE}'
-    return shell.script(script, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
+    script = f'if [ -e "$1" ] || [ -L "$1" ]; then cat > /dev/null; exit 0; fi{_WRITE_FILE_SCRIPT}'
+    return shell.build_script(script, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
 
 
-_SEND = """
+_UPLOAD_SCRIPT = """
 umask 077; rm -f "$1" "$1".??????; new=$(mktemp "$1.XXXXXX"); trap 'rm -f "$new"' EXIT
 base64 -d > "$new" || { cat > /dev/null; df -h "$(dirname "$1")" >&2; exit 1; } # all is read, so that this is heard
 mv -f "$new" "$1"; trap - EXIT
 """
 
 
-def send(local: Path, remote: str) -> StringCommand:
+def build_upload_command(local: Path, remote: str) -> StringCommand:
     """Return the command that copies a local file of any size to ``remote``, readable only by root.
 
     Like all other files, it is sent over standard input. pyinfra's own upload needs an sftp subsystem and, under sudo,
     a second copy in /tmp.
     """
-    return shell.script(_SEND, remote, stdin=Encoded(local))
+    return shell.build_script(_UPLOAD_SCRIPT, remote, stdin=Base64Lines(local))
 
 
-SCRATCH = "/var/tmp"  # noqa: S108  # only for root's own files, named by mktemp or after a checksum
-_ROOM = """
+SCRATCH_DIR = "/var/tmp"  # noqa: S108  # only for root's own files, named by mktemp or after a checksum
+_FREE_SPACE_SCRIPT = """
 what=$1; shift
 while [ $# -gt 0 ]; do
   free=$(df -Pk "$1" | awk 'NR == 2 { print $4 }')
@@ -118,13 +118,17 @@ done
 """
 
 
-def room(bytes_by_directory: Mapping[str, int], purpose: str) -> StringCommand:
+def require_free_space(bytes_by_directory: Mapping[str, int], purpose: str) -> StringCommand:
     """Return a command that fails if a directory has fewer free bytes than ``purpose`` needs there."""
-    return shell.script(_ROOM, purpose, *(word for path, size in bytes_by_directory.items() for word in (path, str(size // 1024))))
+    return shell.build_script(
+        _FREE_SPACE_SCRIPT,
+        purpose,
+        *(word for path, size in bytes_by_directory.items() for word in (path, str(size // 1024))),
+    )
 
 
 @operation()
-def placed(files: Iterable[File]) -> Commands:
+def managed_files(files: Iterable[File]) -> Commands:
     r"""Ensure that files have the desired content, mode and owner.
 
     Missing parent directories are created, and systemd is reloaded if a unit file changed. The operation refuses if it
@@ -142,25 +146,27 @@ def placed(files: Iterable[File]) -> Commands:
         "cannot read the state of " + ", ".join(file.path for file in desired),
         paths=tuple(file.path for file in desired),
     )
-    outdated = [file for file in desired if file.differs(states[file.path])]
+    outdated = [file for file in desired if file.needs_update(states[file.path])]
     if not outdated:
         host.noop("files are as they should be: " + ", ".join(file.path for file in desired))
         return
-    foreign = [file.path for file in outdated if states[file.path].exists and not (states[file.path].ours or file.shipped)]
+    foreign = [
+        file.path for file in outdated if states[file.path].exists and not (states[file.path].ours or file.shipped)
+    ]
     if foreign:
         raise shell.RefusedError(
             f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
         )
     for file in outdated:
-        yield place(file)
+        yield build_write_command(file)
     if new_units := [Path(file.path).name for file in outdated if file.at_boot and not states[file.path].exists]:
-        yield shell.run("systemctl", "--no-reload", "-q", "enable", "--", *new_units)
-    if any(file.path.startswith(f"{UNITS}/") for file in outdated):
-        yield shell.run("systemctl", "daemon-reload")
+        yield shell.build_command("systemctl", "--no-reload", "-q", "enable", "--", *new_units)
+    if any(file.path.startswith(f"{UNIT_DIR}/") for file in outdated):
+        yield shell.build_command("systemctl", "daemon-reload")
 
 
 @operation()
-def removed(paths: Iterable[str]) -> Commands:
+def remove_managed_files(paths: Iterable[str]) -> Commands:
     """Remove managed files if they exist.
 
     A file without the managed-file header is left in place.
@@ -171,10 +177,10 @@ def removed(paths: Iterable[str]) -> Commands:
 
         remove_managed_files(paths=["/etc/sysctl.d/webha.conf"])
     """
-    all_paths = all_of(paths)
+    all_paths = to_tuple(paths)
     states = read_or_refuse(Files, "cannot read the state of " + ", ".join(all_paths), paths=all_paths)
     if present := [path for path, file_state in states.items() if file_state.exists and file_state.ours]:
-        yield shell.run("rm", "-f", "--", *present)
+        yield shell.build_command("rm", "-f", "--", *present)
     else:
         host.noop("none of these is here: " + ", ".join(all_paths))
 
@@ -196,14 +202,14 @@ def packages(names: str | Iterable[str]) -> Commands:
 
         packages(names=["corosync", "pacemaker"])
     """
-    desired = all_of(names)
+    desired = to_tuple(names)
     state = read_or_refuse(Packages, "cannot read from dpkg which packages are installed", names=desired)
     missing = [name for name in desired if name not in state.installed]
     if not missing and not state.interrupted and not state.start_blocked:
         host.noop("installed: " + " ".join(desired))
         return
-    for transaction in apt.transactions(missing):
-        yield shell.script(apt.INSTALL, *transaction)
+    for transaction in apt.plan_transactions(missing):
+        yield shell.build_script(apt.INSTALL_SCRIPT, *transaction)
 
 
 @operation()
@@ -233,27 +239,27 @@ def unit(
 
         unit(unit="logrotate.timer", running=True, enabled=True, wish=True)
     """
-    states = host.get_fact(Units, names=(unit, *all_of(starts)))
+    states = host.get_fact(Units, names=(unit, *to_tuple(starts)))
     if not states:
         raise shell.RefusedError(f"cannot read the state of {unit} from systemd")
     state = next(iter(states.values()))
-    if masked(state.enabled) and wish:
+    if is_masked(state.enabled) and wish:
         host.noop(f"{unit} is masked by an administrator")
         return
-    if masked(state.enabled) and (enabled or running):
+    if is_masked(state.enabled) and (enabled or running):
         raise shell.RefusedError(
             f"{unit} is masked, so nothing starts it: run systemctl unmask {unit} there, then run this again"
         )
     commands = []
     if any(unit_state.stale for unit_state in states.values()):
-        commands.append(shell.run("systemctl", "daemon-reload"))
+        commands.append(shell.build_command("systemctl", "daemon-reload"))
     if enabled is not None and (state.enabled in ("enabled", "static", "enabled-runtime")) != enabled:
-        commands.append(shell.run("systemctl", "--no-reload", "-q", "enable" if enabled else "disable", unit))
-        commands.append(shell.run("systemctl", "daemon-reload"))
+        commands.append(shell.build_command("systemctl", "--no-reload", "-q", "enable" if enabled else "disable", unit))
+        commands.append(shell.build_command("systemctl", "daemon-reload"))
     if running is not None and (state.active in ("active", "reloading")) != running:
         verb = "start" if running else "stop"
         change_script = f'timeout {seconds} systemctl {verb} "$1" || {{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }}'
-        commands.append(shell.script(change_script, unit))
+        commands.append(shell.build_script(change_script, unit))
     if not commands:
         host.noop(f"{unit} is {state.active}, {state.enabled}")
     yield from commands
@@ -275,15 +281,15 @@ def daemon(unit: str, program: str) -> Commands:
     """
     state = host.get_fact(Daemon, unit=unit, program=program)
     if state is None or state.configured is None:
-        yield shell.refusal(
+        yield shell.build_refusal(
             f"{unit}: cannot read its state, its unit file or the files of {program}; 'node.pyz digest {program} {unit}' says why"
         )
     elif state.active == "active" and state.enabled == "enabled" and state.running == state.configured:
         host.noop(f"{unit} runs what is on disk")
     else:
         enable = 'systemctl --no-reload -q enable "$1"; systemctl daemon-reload'
-        yield shell.script(
-            f'{RELOAD_FOR if state.enabled == "enabled" else enable}; systemctl reset-failed "$1" 2>/dev/null || :; '
+        yield shell.build_script(
+            f'{RELOAD_IF_STALE_SCRIPT if state.enabled == "enabled" else enable}; systemctl reset-failed "$1" 2>/dev/null || :; '
             'systemctl restart "$1" && sleep 1 && systemctl is-active -q "$1" || '
             '{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }',
             unit,
@@ -291,17 +297,17 @@ def daemon(unit: str, program: str) -> Commands:
 
 
 # A directory is removed together with its last file.
-_FORGET = f"""
+_REMOVE_PROGRAMS_SCRIPT = f"""
 rm -f -- "$@"; systemctl daemon-reload
 for path do
-  case $path in {UNITS}/*) rm -f "{NOTES}/${{path##*/}}.sha256";; {ARCHIVE}) rm -rf {COMPILED};; esac
+  case $path in {UNIT_DIR}/*) rm -f "{RUNTIME_DIR}/${{path##*/}}.sha256";; {NODE_ARCHIVE}) rm -rf {BYTECODE_CACHE_DIR};; esac
 done
-for folder in {LIBRARY} {VALUES.rpartition("/")[0]}; do [ ! -d "$folder" ] || rmdir --ignore-fail-on-non-empty "$folder"; done
+for folder in {PROGRAM_DIR} {NODE_VALUES_FILE.rpartition("/")[0]}; do [ ! -d "$folder" ] || rmdir --ignore-fail-on-non-empty "$folder"; done
 """
 
 
 @operation()
-def former_removed(known: Iterable[str]) -> Commands:
+def remove_obsolete_programs(known: Iterable[str]) -> Commands:
     """Remove the managed programs and units that another version of this package left behind.
 
     Obsolete units are stopped first. A program is kept as long as a remaining managed unit runs it, because another
@@ -315,13 +321,15 @@ def former_removed(known: Iterable[str]) -> Commands:
             known=["/usr/local/lib/webha/node.pyz", "/etc/systemd/system/webha-watch.service"],
         )
     """
-    installed = read_or_refuse(Written, f"cannot read {LIBRARY} and {UNITS}")
-    current_paths = set(all_of(known))
-    units = [path.rpartition("/")[2] for path in installed if path.startswith(f"{UNITS}/") and path not in current_paths]
+    installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}")
+    current_paths = set(to_tuple(known))
+    units = [
+        path.rpartition("/")[2] for path in installed if path.startswith(f"{UNIT_DIR}/") and path not in current_paths
+    ]
     obsolete = [path for path, users in installed.items() if path not in current_paths and not set(users) - set(units)]
     if not obsolete:
         host.noop("no leftovers of another version")
         return
     if units:
-        yield shell.script('systemctl -q disable --now "$@" || :', *units)
-    yield shell.script(_FORGET, *obsolete)
+        yield shell.build_script('systemctl -q disable --now "$@" || :', *units)
+    yield shell.build_script(_REMOVE_PROGRAMS_SCRIPT, *obsolete)

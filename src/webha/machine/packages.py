@@ -8,7 +8,7 @@ from webha.settings.schema import Settings
 _PHP_HANDLERS = {"fpm": "php-fpm", "mod_php": "libapache2-mod-php"}
 
 
-def of_layers(data: Settings, php_handler: str | None = None) -> dict[str, tuple[str, ...]]:
+def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dict[str, tuple[str, ...]]:
     """Return the packages that each layer needs with these settings, including disabled layers.
 
     Without ``php_handler``, Apache's packages include those of both handlers.
@@ -27,15 +27,15 @@ def of_layers(data: Settings, php_handler: str | None = None) -> dict[str, tuple
     }
 
 
-def of_deploy(data: Settings, php_handler: str | None = None) -> tuple[str, ...]:
+def list_deploy_packages(data: Settings, php_handler: str | None = None) -> tuple[str, ...]:
     """Return the packages of all enabled layers, without duplicates."""
     optional_layers = {"firewall": data.firewall, "backup": data.backup_target is not None, "metrics": data.metrics}
     disabled = {layer for layer, is_enabled in optional_layers.items() if not is_enabled}
-    layers = of_layers(data, php_handler)
+    layers = get_packages_by_layer(data, php_handler)
     return tuple(dict.fromkeys(name for layer, names in layers.items() if layer not in disabled for name in names))
 
 
-def mariadb_repository(data: Settings, suite: str) -> dict[str, Any]:
+def build_mariadb_repository_arguments(data: Settings, suite: str) -> dict[str, Any]:
     """Return the arguments for the operation that adds MariaDB's apt repository for the Debian ``suite``.
 
     They come from the ``mariadb_repository`` settings; see :func:`webha.machine.repository.repository`.

@@ -8,16 +8,16 @@ from pyinfra.context import inventory
 
 from webha.ground import probe
 from webha.ground.fact import Probe
-from webha.machine.decisions import mixed
-from webha.machine.facts import UPGRADE
+from webha.machine.decisions import find_mixed_release_problems
+from webha.machine.facts import UPGRADE_RECORD_FILE
 from webha.run import survey
-from webha.run.across import ask
 from webha.run.distribution import Distribution
+from webha.run.remote import query_fact
 
-RESTORE = "restore.py"  # restores a site whatever releases the nodes run, and runs the steps needed for that
+RESTORE_TASK_FILE = "restore.py"  # restores a site whatever releases the nodes run, and runs the steps needed for that
 
 
-class Upgrading(Probe[bool]):
+class UpgradeInProgress(Probe[bool]):
     """A flag that is true if the node has a record of an unfinished Debian release upgrade.
 
     Example::
@@ -27,38 +27,46 @@ class Upgrading(Probe[bool]):
     """
 
     def command(self) -> str:
-        return probe.script({"upgrade": f"[ ! -e {UPGRADE} ] || echo under way"})
+        return probe.build_script({"upgrade": f"[ ! -e {UPGRADE_RECORD_FILE} ] || echo under way"})
 
     def answer(self, answers: probe.Answers) -> bool:
         return bool(answers["upgrade"].lines)
 
 
-def would_begin(names: Iterable[str], release: int) -> bool:
+def is_new_upgrade(names: Iterable[str], release: int) -> bool:
     """Return True if an upgrade to ``release`` would start now, rather than resume or do nothing.
 
     That is the case if a node runs an older release and no node has a record of an upgrade in progress.
     """
     hosts = [inventory.get_host(name) for name in names]
-    systems = [ask(node, Distribution(), survey.SECONDS) for node in hosts]
-    has_older_node = any(system is not None and system.release is not None and system.release < release for system in systems)
-    return has_older_node and not any(ask(node, Upgrading(), survey.SECONDS) for node in hosts)
+    systems = [query_fact(node, Distribution(), survey.FACT_TIMEOUT_SECONDS) for node in hosts]
+    has_older_node = any(
+        system is not None and system.release is not None and system.release < release for system in systems
+    )
+    return has_older_node and not any(
+        query_fact(node, UpgradeInProgress(), survey.FACT_TIMEOUT_SECONDS) for node in hosts
+    )
 
 
-def refuse_mixed() -> None:
+def require_same_release() -> None:
     """Stop the run before any change if the nodes run different Debian releases.
 
     Tasks that make decisions for the whole cluster call this. See :func:`find_release_mismatch` for the exceptions.
     """
-    survey.preflight(
-        lambda systems: not_alike({name: system.release for name, system in systems.items() if system is not None}),
+    survey.run_preflight_check(
+        lambda systems: find_release_mismatch(
+            {name: system.release for name, system in systems.items() if system is not None}
+        ),
         Distribution(),
     )
 
 
-def not_alike(releases: Mapping[str, int | None]) -> list[str]:
+def find_release_mismatch(releases: Mapping[str, int | None]) -> list[str]:
     """Return a message if the nodes' Debian releases differ, except during a restore or an upgrade."""
-    problems = mixed(releases)
-    if not problems or any(Path(argument).name == RESTORE for argument in sys.argv):
+    problems = find_mixed_release_problems(releases)
+    if not problems or any(Path(argument).name == RESTORE_TASK_FILE for argument in sys.argv):
         return []
-    upgrade_flags: list[bool | None] = [ask(inventory.get_host(name), Upgrading(), survey.SECONDS) for name in releases]
+    upgrade_flags: list[bool | None] = [
+        query_fact(inventory.get_host(name), UpgradeInProgress(), survey.FACT_TIMEOUT_SECONDS) for name in releases
+    ]
     return [] if any(upgrade_flags) else problems

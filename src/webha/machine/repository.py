@@ -6,23 +6,27 @@ from pathlib import Path
 from pyinfra.context import host
 
 from webha.ground import shell
-from webha.ground.manifest import HEADER
+from webha.ground.manifest import MANAGED_HEADER
 from webha.machine import openpgp
 from webha.machine.facts import Files
-from webha.machine.operations import Commands, File, place
-from webha.run.looks import operation, read_or_refuse
+from webha.machine.operations import Commands, File, build_write_command
+from webha.run.fact_cache import operation, read_or_refuse
 
 
-def _unnamed(file: bytes, fingerprint: str | None) -> str:
+def _describe_key_problem(file: bytes, fingerprint: str | None) -> str:
     """Return why the key file does not match ``fingerprint``, or an empty string if it matches."""
     try:
-        actual = sorted(set(openpgp.fingerprints(file)))
+        actual = sorted(set(openpgp.read_fingerprints(file)))
     except ValueError as error:
         return f"{error}: take it from the repository's owner again"
     if fingerprint is None:
         return f"its fingerprint is {', '.join(actual)}: compare it with the one that the repository's owner publishes, then set mariadb_repository_fingerprint to it"
     expected = fingerprint.replace(" ", "").upper()
-    return "" if actual == [expected] else f"it holds {', '.join(actual)}, but mariadb_repository_fingerprint is {expected}"
+    return (
+        ""
+        if actual == [expected]
+        else f"it holds {', '.join(actual)}, but mariadb_repository_fingerprint is {expected}"
+    )
 
 
 @operation()
@@ -54,21 +58,23 @@ def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: st
         raise shell.RefusedError(
             f"{key}: no such key file on the control machine; download the repository's signing key to it"
         )
-    keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.armoured(path.read_bytes()))
+    keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.convert_to_armour(path.read_bytes()))
     stanza = f"Types: deb\nURIs: {uri}\nSuites: {suite}\nComponents: main\nSigned-By: {keyring.path}\n"
-    source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {HEADER}.\n{stanza}")
+    source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {MANAGED_HEADER}.\n{stanza}")
     states = read_or_refuse(Files, "cannot read the state of the apt sources", paths=(keyring.path, source.path))
     source_state = states[source.path]
     # A file with only the stanza also counts as managed, because versions up to 0.2 wrote it without the header.
     if source_state.exists and not source_state.ours and source_state.sha256 != sha256(stanza.encode()).hexdigest():
         raise shell.RefusedError(f"{source.path} exists, but was not written by pyinfra-webha: move it away first")
-    outdated = [file for file in (keyring, source) if file.differs(states[file.path])]
+    outdated = [file for file in (keyring, source) if file.needs_update(states[file.path])]
     installed_digest = states[keyring.path].sha256
-    if installed_digest != sha256(keyring.raw).hexdigest() and (problem := _unnamed(keyring.raw, fingerprint)):
+    if installed_digest != sha256(keyring.raw).hexdigest() and (
+        problem := _describe_key_problem(keyring.raw, fingerprint)
+    ):
         raise shell.RefusedError(f"{key}: {problem}")
     if not outdated:
         host.noop(f"repository {uri} is configured")
         return
     for file in outdated:
-        yield place(file)
-    yield shell.run("apt-get", "-q", "update")
+        yield build_write_command(file)
+    yield shell.build_command("apt-get", "-q", "update")

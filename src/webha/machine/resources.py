@@ -21,7 +21,7 @@ class NodeResources(Probe[Resources]):
     """
 
     def command(self, configuration: str) -> str:
-        return probe.script(
+        return probe.build_script(
             {
                 "total memory": "awk '$1 == \"MemTotal:\" { print $2 }' /proc/meminfo",
                 "cores": "nproc",

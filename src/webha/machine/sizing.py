@@ -6,7 +6,7 @@ See docs/decisions/0029-web-tier.md.
 from dataclasses import dataclass
 from math import ceil
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 from webha.settings.schema import Settings
 
 AUTO = "auto"
@@ -22,7 +22,7 @@ _RESERVED_CONNECTIONS = 30  # for cron, backups, health checks and administrator
 
 
 @dataclass(frozen=True)
-class Resources(AsJson):
+class Resources(JsonSerializable):
     """A node's memory and cores, and the sizes in its MariaDB configuration (None if not set there)."""
 
     ram_mb: int

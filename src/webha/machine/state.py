@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from webha.ground import probe
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 from webha.machine.networkd import Link
 
 ACTIVE_STATES = frozenset(
@@ -11,7 +11,7 @@ ACTIVE_STATES = frozenset(
 )
 
 
-def active_states(answer: probe.Answer) -> list[str]:
+def parse_active_states(answer: probe.Answer) -> list[str]:
     """Parse the output of ``systemctl show -p ActiveState --value UNIT…`` into one state per unit.
 
     Raises ProbeError if the command failed or printed anything other than known states.
@@ -21,7 +21,7 @@ def active_states(answer: probe.Answer) -> list[str]:
     return answer.lines
 
 
-def dpkg_lines(answer: probe.Answer) -> list[str]:
+def get_dpkg_lines(answer: probe.Answer) -> list[str]:
     """Return the output lines of dpkg or dpkg-query; raise ProbeError if the command failed."""
     if answer.status not in (0, 1):  # 1 means that dpkg does not know one of the packages
         raise probe.ProbeError(f"dpkg does not say: {answer.text}")
@@ -41,13 +41,13 @@ class Listener:
     address: str = ""
 
     @property
-    def everywhere(self) -> bool:
+    def is_non_loopback(self) -> bool:
         """True if the socket is known to listen on an address other than loopback."""
         return bool(self.address) and not self.address.startswith(("127.", "[::1]"))
 
 
 @dataclass(frozen=True)
-class Machine(AsJson):
+class Machine(JsonSerializable):
     """The state of one machine before the deploy.
 
     ``root`` is true if commands run as root, and ``hardware`` holds the MAC addresses of its interfaces.
@@ -68,7 +68,7 @@ class Machine(AsJson):
 
 
 @dataclass(frozen=True)
-class FileState(AsJson):
+class FileState(JsonSerializable):
     """The state of one file; ``mode``, ``owner`` and ``sha256`` are None if it does not exist."""
 
     mode: str | None  # in octal, as stat(1) prints it: 644
@@ -83,7 +83,7 @@ class FileState(AsJson):
 
 
 @dataclass(frozen=True)
-class PackageState(AsJson):
+class PackageState(JsonSerializable):
     """The queried packages that are fully installed, and any traces of an interrupted installation.
 
     ``interrupted`` means that dpkg has unfinished work. ``start_blocked`` means that the policy-rc.d that blocks
@@ -96,7 +96,7 @@ class PackageState(AsJson):
 
 
 @dataclass(frozen=True)
-class UnitState(AsJson):
+class UnitState(JsonSerializable):
     """The current state of one systemd unit.
 
     ``active`` is its ActiveState and ``enabled`` its UnitFileState. ``stale`` means that it needs a daemon-reload.
@@ -109,7 +109,7 @@ class UnitState(AsJson):
 
 
 @dataclass(frozen=True)
-class DaemonState(AsJson):
+class DaemonState(JsonSerializable):
     """The state of a managed daemon's unit, and the digests of its program and unit file.
 
     ``configured`` is the digest of the files on disk, and ``running`` is the digest recorded when the daemon started.

@@ -2,47 +2,60 @@
 
 from collections.abc import Mapping
 
-from webha.ground.exporters import CLUSTER, DATABASE, NODE, WEB, Exporter
-from webha.metrics.state import USER, ExporterState
-from webha_node.metrics import FILE, LINK
-from webha_node.sql import SOCKET
+from webha.ground.exporters import CLUSTER_EXPORTER, DATABASE_EXPORTER, NODE_EXPORTER, WEB_EXPORTER, Exporter
+from webha.metrics.state import EXPORTER_USER, ExporterState
+from webha_node.monitor.metrics import EXPORTER_LINK, METRICS_PATH
+from webha_node.system.sql import SOCKET_PATH
 
-_OLD = 12  # its exporters take different options
+_DEBIAN_BOOKWORM = 12  # its exporters take different options
 # These collectors need privileges that the account lacks, and their metrics are irrelevant for Galera.
-_LEFT_OUT = ("slave_status", "info_schema.innodb_cmp", "info_schema.innodb_cmpmem", "info_schema.query_response_time")
+_DISABLED_MYSQL_COLLECTORS = (
+    "slave_status",
+    "info_schema.innodb_cmp",
+    "info_schema.innodb_cmpmem",
+    "info_schema.query_response_time",
+)
 
 
-def options(exporter: Exporter, debian: int, address: str, health_port: int) -> tuple[str, ...]:
+def build_exporter_options(exporter: Exporter, debian: int, address: str, health_port: int) -> tuple[str, ...]:
     """Return an exporter's command-line options for a Debian release, listening only on ``address``."""
     # prometheus-apache-exporter 0.12 in Debian 12 has a different name for this option.
-    listen_option = "telemetry.address" if exporter is WEB and debian == _OLD else "web.listen-address"
+    listen_option = (
+        "telemetry.address" if exporter is WEB_EXPORTER and debian == _DEBIAN_BOOKWORM else "web.listen-address"
+    )
     arguments = [f"--{listen_option}={address}:{exporter.port}"]
-    if exporter is NODE:  # on by default in Debian; its D-Bus query per unit and scrape is half the cost of all exporters
+    if (
+        exporter is NODE_EXPORTER
+    ):  # on by default in Debian; its D-Bus query per unit and scrape is half the cost of all exporters
         arguments.append("--no-collector.systemd")
-    if exporter is WEB:
+    if exporter is WEB_EXPORTER:
         arguments.append(f"--scrape_uri=http://127.0.0.1:{health_port}/server-status?auto")
-    if exporter is DATABASE:
-        arguments += [f"--no-collect.{collector}" for collector in _LEFT_OUT]
-        arguments += [] if debian == _OLD else ["--config.my-cnf=%d/my.cnf"]  # %d: systemd's credentials directory
+    if exporter is DATABASE_EXPORTER:
+        arguments += [f"--no-collect.{collector}" for collector in _DISABLED_MYSQL_COLLECTORS]
+        arguments += (
+            [] if debian == _DEBIAN_BOOKWORM else ["--config.my-cnf=%d/my.cnf"]
+        )  # %d: systemd's credentials directory
     return tuple(arguments)
 
 
-def service(exporter: Exporter, debian: int) -> tuple[str, ...]:
+def build_service_directives(exporter: Exporter, debian: int) -> tuple[str, ...]:
     """Return the systemd ``[Service]`` directives that are specific to this exporter."""
-    if exporter is DATABASE and debian == _OLD:  # mysqld_exporter 0.14; version 0.15 removed this variable
-        return (f"Environment=DATA_SOURCE_NAME={USER}@unix({SOCKET})/",)
-    if exporter is DATABASE:
-        return (f"SetCredential=my.cnf:[client]\\nuser={USER}\\nsocket={SOCKET}\\n",)
-    if exporter is NODE:  # webha-watch writes its metrics to that file
-        return (f"ExecStartPre=+/usr/bin/ln -sfn {FILE} {LINK}",)
-    if exporter is CLUSTER:
+    if (
+        exporter is DATABASE_EXPORTER and debian == _DEBIAN_BOOKWORM
+    ):  # mysqld_exporter 0.14; version 0.15 removed this variable
+        return (f"Environment=DATA_SOURCE_NAME={EXPORTER_USER}@unix({SOCKET_PATH})/",)
+    if exporter is DATABASE_EXPORTER:
+        return (f"SetCredential=my.cnf:[client]\\nuser={EXPORTER_USER}\\nsocket={SOCKET_PATH}\\n",)
+    if exporter is NODE_EXPORTER:  # webha-watch writes its metrics to that file
+        return (f"ExecStartPre=+/usr/bin/ln -sfn {METRICS_PATH} {EXPORTER_LINK}",)
+    if exporter is CLUSTER_EXPORTER:
         # Corosync accepts the user root and the group root (cs_ipcs_connection_accept); Pacemaker accepts the group
         # haclient.
-        return (f"User={USER}", "Group=root", "SupplementaryGroups=haclient")
+        return (f"User={EXPORTER_USER}", "Group=root", "SupplementaryGroups=haclient")
     return ()
 
 
-def to_start(states: Mapping[str, ExporterState], desired_digests: Mapping[str, str]) -> list[str]:
+def find_units_to_restart(states: Mapping[str, ExporterState], desired_digests: Mapping[str, str]) -> list[str]:
     """Return the units that are inactive, not enabled, or running with an outdated drop-in.
 
     ``desired_digests`` maps each unit to the digest of its current drop-in.

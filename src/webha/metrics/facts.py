@@ -3,9 +3,9 @@
 from shlex import quote
 
 from webha.ground import probe
+from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe
-from webha.ground.forms import all_of
-from webha.metrics.state import MARK, ExporterState
+from webha.metrics.state import DIGEST_VARIABLE, ExporterState
 
 
 class Exporters(Probe[dict[str, ExporterState]]):
@@ -23,20 +23,24 @@ class Exporters(Probe[dict[str, ExporterState]]):
 
     def command(self, units: str | tuple[str, ...]) -> str:
         """Return the script that queries systemd and reads each exporter process's environment."""
-        quoted_units = " ".join(map(quote, all_of(units)))
-        return probe.script(
+        quoted_units = " ".join(map(quote, to_tuple(units)))
+        return probe.build_script(
             {
                 "units": f"systemctl show -p Id,ActiveState,UnitFileState,MainPID -- {quoted_units}",
                 "marks": f"for p in $(systemctl show -p MainPID --value -- {quoted_units}); do "
-                f"[ ! -r /proc/$p/environ ] || tr '\\0' '\\n' < /proc/$p/environ | sed -n \"s/^{MARK}=/$p /p\"; done",
+                f"[ ! -r /proc/$p/environ ] || tr '\\0' '\\n' < /proc/$p/environ | sed -n \"s/^{DIGEST_VARIABLE}=/$p /p\"; done",
             }
         )
 
     def answer(self, answers: probe.Answers) -> dict[str, ExporterState]:
         """Parse the output of ``systemctl show``, which has one block per unit."""
         digests_by_pid = dict(line.split() for line in answers["marks"].lines)
-        blocks = [dict(line.split("=", 1) for line in block.split("\n")) for block in answers["units"].text.split("\n\n")]
+        blocks = [
+            dict(line.split("=", 1) for line in block.split("\n")) for block in answers["units"].text.split("\n\n")
+        ]
         return {
-            block["Id"]: ExporterState(block["ActiveState"], block["UnitFileState"], digests_by_pid.get(block["MainPID"], ""))
+            block["Id"]: ExporterState(
+                block["ActiveState"], block["UnitFileState"], digests_by_pid.get(block["MainPID"], "")
+            )
             for block in blocks
         }

@@ -3,26 +3,29 @@
 from typing import Any
 
 from webha.ground.exporters import EXPORTERS
-from webha.ground.manifest import Part, drop_in
-from webha.machine.facts import INSTALLED
-from webha.metrics.state import USER
-from webha_node.metrics import FILE, LINK
+from webha.ground.manifest import Component, get_drop_in_path
+from webha.machine.facts import INSTALLED_PACKAGES_FILE
+from webha.metrics.state import EXPORTER_USER
+from webha_node.monitor.metrics import EXPORTER_LINK, METRICS_PATH
 
-ACCOUNT: dict[str, Any] = {"account_name": USER, "grants": "USAGE"}  # any MariaDB account may read the server status
-DROP_INS = tuple(drop_in(exporter.unit) for exporter in EXPORTERS)
+EXPORTER_ACCOUNT: dict[str, Any] = {
+    "account_name": EXPORTER_USER,
+    "grants": "USAGE",
+}  # any MariaDB account may read the server status
+DROP_INS = tuple(get_drop_in_path(exporter.unit) for exporter in EXPORTERS)
 
 # Disable the exporters that we installed. One that was installed before keeps running with its own configuration.
-_STOP = f"""rm -f {" ".join(DROP_INS)} {LINK} {FILE}; systemctl daemon-reload
+_STOP_SCRIPT = f"""rm -f {" ".join(DROP_INS)} {EXPORTER_LINK} {METRICS_PATH}; systemctl daemon-reload
 while read -r unit package; do
-  if grep -qsx "$package" {INSTALLED}; then systemctl -q disable --now "$unit" || :; else systemctl -q try-restart "$unit" || :; fi
+  if grep -qsx "$package" {INSTALLED_PACKAGES_FILE}; then systemctl -q disable --now "$unit" || :; else systemctl -q try-restart "$unit" || :; fi
 done <<EXPORTERS
 {chr(10).join(f"{exporter.unit} {exporter.package}" for exporter in EXPORTERS)}
 EXPORTERS"""
 
-METRICS = Part(
+METRICS_PART = Component(
     "exporters of metrics",
-    files=(*DROP_INS, str(LINK), str(FILE)),
-    stop=_STOP,
+    files=(*DROP_INS, str(EXPORTER_LINK), str(METRICS_PATH)),
+    stop=_STOP_SCRIPT,
     folders=(*(path.rpartition("/")[0] for path in DROP_INS), "/var/lib/prometheus", "/var/log/prometheus"),
 )
-PARTS = (METRICS,)
+PARTS = (METRICS_PART,)

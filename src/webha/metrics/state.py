@@ -2,14 +2,16 @@
 
 from dataclasses import dataclass
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 
-USER = "prometheus"  # the user that Debian runs all exporters as
-MARK = "WEBHA_CONFIGURATION"  # environment variable with the digest of the drop-in that a process was started with
+EXPORTER_USER = "prometheus"  # the user that Debian runs all exporters as
+DIGEST_VARIABLE = (
+    "WEBHA_CONFIGURATION"  # environment variable with the digest of the drop-in that a process was started with
+)
 
 
 @dataclass(frozen=True)
-class ExporterState(AsJson):
+class ExporterState(JsonSerializable):
     """The systemd state of one exporter.
 
     + active: the unit's ActiveState

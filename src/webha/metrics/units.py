@@ -6,14 +6,14 @@ from typing import Any
 
 from webha.ground import render
 from webha.ground.exporters import Exporter
-from webha.ground.manifest import drop_in
+from webha.ground.manifest import get_drop_in_path
 from webha.machine.operations import File
-from webha.metrics.decisions import options, service
-from webha.metrics.state import MARK
+from webha.metrics.decisions import build_exporter_options, build_service_directives
+from webha.metrics.state import DIGEST_VARIABLE
 
 
 @dataclass(frozen=True)
-class Started:
+class ExporterUnit:
     """The desired configuration of an exporter: its unit name, drop-in file and the drop-in's digest.
 
     The running process has the digest in its environment.
@@ -24,7 +24,9 @@ class Started:
     file: File
 
 
-def started(exporter: Exporter, *, debian: int, address: str, health_port: int, rights: Any, docroot: str) -> Started:
+def build_exporter_unit(
+    exporter: Exporter, *, debian: int, address: str, health_port: int, rights: Any, docroot: str
+) -> ExporterUnit:
     """Render the drop-in for an exporter that listens on ``address``.
 
     ``rights`` are the unit's sandbox settings (see ``webha.programs.rights``).
@@ -32,12 +34,14 @@ def started(exporter: Exporter, *, debian: int, address: str, health_port: int, 
     text = render.render(
         "metrics/exporter.service.conf.j2",
         exporter=exporter,
-        options=options(exporter, debian, address, health_port),
-        service=service(exporter, debian),
+        options=build_exporter_options(exporter, debian, address, health_port),
+        service=build_service_directives(exporter, debian),
         rights=rights,
         docroot=docroot,
     )
     digest = sha256(text.encode()).hexdigest()
-    return Started(
-        exporter.unit, digest, File(drop_in(exporter.unit), f"{text.rstrip()}\nEnvironment={MARK}={digest}\n")
+    return ExporterUnit(
+        exporter.unit,
+        digest,
+        File(get_drop_in_path(exporter.unit), f"{text.rstrip()}\nEnvironment={DIGEST_VARIABLE}={digest}\n"),
     )

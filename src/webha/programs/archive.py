@@ -9,14 +9,14 @@ from functools import cache
 from pathlib import Path
 
 import webha_node
-from webha.ground.manifest import HEADER
+from webha.ground.manifest import MANAGED_HEADER
 
-_PREFIX = f"#!/usr/bin/python3\n# {HEADER}: its programs on the nodes, a zipapp of the package webha_node (unzip -l shows it).\n"
-_BEGINNING = (1980, 1, 1, 0, 0, 0)  # the earliest time that the zip format can store
+_SHEBANG_HEADER = f"#!/usr/bin/python3\n# {MANAGED_HEADER}: its programs on the nodes, a zipapp of the package webha_node (unzip -l shows it).\n"
+_ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # the earliest time that the zip format can store
 
 
 @cache
-def archive() -> bytes:
+def build_zipapp() -> bytes:
     """Return the bytes of the ``webha_node`` zipapp.
 
     The standard library's ``zipapp`` is not used because it records the files' modification times. The files are stored
@@ -26,10 +26,10 @@ def archive() -> bytes:
     sources = {f"webha_node/{path.relative_to(root).as_posix()}": path.read_bytes() for path in root.rglob("*.py")}
     sources["__main__.py"] = sources.pop("webha_node/launcher.py")
     buffer = io.BytesIO()
-    buffer.write(_PREFIX.encode())
+    buffer.write(_SHEBANG_HEADER.encode())
     with zipfile.ZipFile(buffer, "w") as zip_file:
         for name, content in sorted(sources.items()):
-            entry = zipfile.ZipInfo(name, _BEGINNING)
+            entry = zipfile.ZipInfo(name, _ZIP_EPOCH)
             entry.create_system, entry.external_attr = 3, 0o644 << 16
             zip_file.writestr(entry, content)
     return buffer.getvalue()

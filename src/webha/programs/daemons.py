@@ -1,12 +1,12 @@
 """The systemd unit file for one of this project's daemons."""
 
 from webha.ground import render
-from webha.ground.manifest import UNITS, program
+from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.machine.operations import File
 from webha.programs import rights
 
 
-def daemon(
+def build_daemon_unit(
     unit: str,
     name: str,
     *,
@@ -24,15 +24,15 @@ def daemon(
     + watchdog: seconds without a keep-alive after which systemd restarts the daemon; 0 if it sends none
     """
     return File(
-        f"{UNITS}/{unit}",
+        f"{UNIT_DIR}/{unit}",
         render.render(
             "node/daemon.service.j2",
             task=task,
-            program=program(name, unit),
+            program=build_program_command(name, unit),
             description=description,
             after=after,
             urgent=urgent,
-            rights=rights.of(name),
+            rights=rights.get_program_rights(name),
             docroot=docroot,
             watchdog=watchdog,
         ),

@@ -6,12 +6,19 @@ See systemd.exec(5) and capabilities(7).
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
-_SOCKETS = ("AF_UNIX", "AF_INET", "AF_INET6")
-_DATABASE = "/etc/mysql"
+_DEFAULT_ADDRESS_FAMILIES = ("AF_UNIX", "AF_INET", "AF_INET6")
+_MYSQL_CONFIG_DIR = "/etc/mysql"
 # Paths with our keys and those of the daemons. They are hidden from a program unless it lists them in ``reads``.
-_KEYS = ("/etc/ssl/private", "/etc/ssl/glusterfs.key", "/etc/apache2", "/etc/corosync", "/var/lib/glusterd", _DATABASE)
+_SECRET_PATHS = (
+    "/etc/ssl/private",
+    "/etc/ssl/glusterfs.key",
+    "/etc/apache2",
+    "/etc/corosync",
+    "/var/lib/glusterd",
+    _MYSQL_CONFIG_DIR,
+)
 # Directives that need a private mount namespace, and the paths that each one hides or makes read-only.
-_TREE = {
+_MOUNT_PROTECTIONS = {
     "ProtectHome=yes": ("/home", "/root", "/run/user"),
     "PrivateTmp=yes": ("/tmp", "/var/tmp"),  # noqa: S108  # these directories are hidden, not used
     # Not "strict", for which systemd touches every mount: a hanging docroot would keep the daemon from starting.
@@ -20,11 +27,11 @@ _TREE = {
 
 
 @dataclass(frozen=True)
-class Rights:
+class UnitRights:
     """The privileges of one unit, in systemd's terms."""
 
     capabilities: tuple[str, ...] = ()
-    families: tuple[str, ...] = _SOCKETS
+    families: tuple[str, ...] = _DEFAULT_ADDRESS_FAMILIES
     calls: tuple[str, ...] = ()  # system calls needed in addition to @system-service
     # True if the unit runs in the host's mount namespace, because its mounts must be visible to all processes or
     # because it runs when no private namespace can be created. No paths are hidden from such a unit.
@@ -34,54 +41,67 @@ class Rights:
     @property
     def hidden(self) -> tuple[str, ...]:
         """The paths that are hidden from the unit, provided that they exist when it starts."""
-        return tuple(path for path in _KEYS if path not in self.reads)
+        return tuple(path for path in _SECRET_PATHS if path not in self.reads)
 
     def tree(self, docroot: str) -> tuple[str, ...]:
         """Return the mount protection directives, except those that would hide or write-protect the docroot."""
         docroot_parents = {str(parent) for parent in PurePosixPath(docroot).parents}
-        return tuple(directive for directive, protected_paths in _TREE.items() if not docroot_parents & set(protected_paths))
+        return tuple(
+            directive
+            for directive, protected_paths in _MOUNT_PROTECTIONS.items()
+            if not docroot_parents & set(protected_paths)
+        )
 
 
 # Pacemaker's IPC channel belongs to Pacemaker's own account even when the client is root. A program that writes an
 # attribute therefore needs DAC_OVERRIDE, while one that only reads the configuration needs just DAC_READ_SEARCH. SETUID
 # and SETGID are for runuser, which is used to query a MariaDB that locks root out and to read a data directory's
 # position. Starting and stopping units needs root but no capability.
-_OF = {
-    "aside": Rights(("CAP_DAC_READ_SEARCH",)),
+_PROGRAM_RIGHTS = {
+    "aside": UnitRights(("CAP_DAC_READ_SEARCH",)),
     # Copies other users' files with their ownership, and lowers its own priority (nice, ionice).
-    "backup": Rights(
+    "backup": UnitRights(
         ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_FSETID", "CAP_MKNOD", "CAP_SETGID", "CAP_SETUID"),
         calls=("@resources",),
-        reads=(_DATABASE, "/etc/corosync", "/var/lib/glusterd", "/etc/ssl/glusterfs.key"),
+        reads=(_MYSQL_CONFIG_DIR, "/etc/corosync", "/var/lib/glusterd", "/etc/ssl/glusterfs.key"),
     ),
-    "docroot-keeper": Rights(
+    "docroot-keeper": UnitRights(
         ("CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SYS_ADMIN", "CAP_SYS_PTRACE"),
-        (*_SOCKETS, "AF_NETLINK"),
+        (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"),
         calls=("@mount",),
         shared=True,
     ),
-    "galera-keeper": Rights(
-        ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"), reads=(_DATABASE,)
+    "galera-keeper": UnitRights(
+        ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"),
+        reads=(_MYSQL_CONFIG_DIR,),
     ),
-    "guard": Rights(("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN", "CAP_NET_RAW"), (*_SOCKETS, "AF_NETLINK", "AF_PACKET")),
-    "handover": Rights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
-    "ready": Rights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
+    "guard": UnitRights(
+        ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN", "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")
+    ),
+    "handover": UnitRights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
+    "ready": UnitRights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
     # Finds out which process owns each socket, and loads nft rules.
-    "ssh-ports": Rights(("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_SOCKETS, "AF_NETLINK"), shared=True),
+    "ssh-ports": UnitRights(
+        ("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
+    ),
     # Uses ARP to find out who answers for the virtual IP.
-    "watch": Rights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), (*_SOCKETS, "AF_NETLINK", "AF_PACKET")),
+    "watch": UnitRights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")),
 }
 # Debian's Prometheus exporters, which do not run as root. The node exporter measures the host's mounts and queries the
 # clock's synchronisation.
-EXPORTERS = {
-    "node": Rights(families=(*_SOCKETS, "AF_NETLINK"), calls=("adjtimex", "clock_adjtime"), shared=True),
-    "database": Rights(),
-    "web": Rights(),
-    "cluster": Rights(),
+EXPORTER_RIGHTS = {
+    "node": UnitRights(
+        families=(*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), calls=("adjtimex", "clock_adjtime"), shared=True
+    ),
+    "database": UnitRights(),
+    "web": UnitRights(),
+    "cluster": UnitRights(),
 }
-RULES = Rights(("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True)  # for nft, which loads the firewall rules
+FIREWALL_RIGHTS = UnitRights(
+    ("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True
+)  # for nft, which loads the firewall rules
 
 
-def of(program: str) -> Rights:
+def get_program_rights(program: str) -> UnitRights:
     """Return the privileges of a node program. Raises KeyError if it has no unit of its own."""
-    return _OF[program]
+    return _PROGRAM_RIGHTS[program]

@@ -8,39 +8,44 @@ from typing import Any
 
 from pyinfra.context import host
 
-from webha.firewall.state import RULES
-from webha.gluster.state import mount_unit
+from webha.firewall.state import RULES_FILE
+from webha.gluster.state import get_mount_unit_name
 from webha.ground.inventory import Node
-from webha.ground.manifest import ARCHIVE, HEADER, VALUES
+from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE
 from webha.machine.operations import File
-from webha.programs.archive import archive
+from webha.programs.archive import build_zipapp
 from webha.run import context
 from webha_node import PROGRAMS
-from webha_node.values import checked
+from webha_node.values import validate_values
 
 
-def files(nodes: Iterable[Node]) -> list[File]:
+def build_program_files(nodes: Iterable[Node]) -> list[File]:
     """Return the files that the node programs need: the zipapp and this node's settings file.
 
     Every step that installs a program uploads both files in full, so that each step can run on its own.
     """
-    content: dict[str, Any] = {"": f"{HEADER}: the values of its programs on this node"}
-    all_values = _known({node.name: node.address for node in nodes})
+    content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
+    all_values = _collect_program_values({node.name: node.address for node in nodes})
     for program, module in PROGRAMS.items():
-        if program != "backup" or context.settings().backup_target is not None:
+        if program != "backup" or context.get_settings().backup_target is not None:
             values_class = import_module(module).Values
-            program_values = {field.name: all_values.get(f"{program} {field.name}", all_values.get(field.name)) for field in fields(values_class)}
-            content[program] = vars(context.or_stop(checked, values_class, program_values, f"the nodes' values: {program}"))
+            program_values = {
+                field.name: all_values.get(f"{program} {field.name}", all_values.get(field.name))
+                for field in fields(values_class)
+            }
+            content[program] = vars(
+                context.call_or_abort(validate_values, values_class, program_values, f"the nodes' values: {program}")
+            )
     text = json.dumps(content, indent=1, ensure_ascii=True)
-    return [File(VALUES, f"{text}\n"), File(ARCHIVE, archive())]
+    return [File(NODE_VALUES_FILE, f"{text}\n"), File(NODE_ARCHIVE, build_zipapp())]
 
 
-def _known(addresses: dict[str, str]) -> dict[str, Any]:
+def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
     """Return all settings, keyed by their field names in the programs' ``Values`` classes.
 
     If two programs use the same field name for different values, the key is prefixed with the program's name.
     """
-    settings, timers = context.settings(), context.timers()
+    settings, timers = context.get_settings(), context.get_failover_timers()
     root = str(settings.drupal_root)
     return {
         "name": host.name,
@@ -51,17 +56,17 @@ def _known(addresses: dict[str, str]) -> dict[str, Any]:
         "volume": settings.gluster_volume,
         "brick": settings.gluster_brick,
         "root": root,
-        "unit": mount_unit(root),
+        "unit": get_mount_unit_name(root),
         "site": settings.server_name,
         "https": int(settings.https != "off"),
         "page": int(settings.status_page),
         "health_port": int(settings.health_port),
-        "rules": RULES,
+        "rules": RULES_FILE,
         "database": settings.drupal_db,
         "user": settings.drupal_db_user,
         "detection": timers.detection,
         "window": max(10.0, 3 * timers.detection),
-        "confirm": _confirm(len(addresses), timers.corosync_token),
+        "confirm": _compute_confirm_seconds(len(addresses), timers.corosync_token),
         "guard patience": timers.guard_patience,
         "ready patience": timers.ready_patience,
         "interval": timers.ready_interval,
@@ -72,8 +77,8 @@ def _known(addresses: dict[str, str]) -> dict[str, Any]:
     }
 
 
-def _confirm(node_count: int, token_ms: int) -> float:
-    """Return how many seconds a node must stay lost before ``webha_node.reaper`` reports it.
+def _compute_confirm_seconds(node_count: int, token_ms: int) -> float:
+    """Return how many seconds a node must stay lost before ``webha_node.failover.reaper`` reports it.
 
     In a cluster of three, the minority is a single node, which does not wait for another node's Corosync token.
     """

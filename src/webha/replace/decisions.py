@@ -7,77 +7,96 @@ off.
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
-from webha.cluster.corosync_conf import ring
-from webha.cluster.state import Peer
-from webha.galera.decisions import cluster_problems
-from webha.galera.state import Member
+from webha.cluster.corosync_conf import parse_nodelist
+from webha.cluster.state import ClusterNodeState
+from webha.galera.decisions import find_cluster_problems
+from webha.galera.state import GaleraNodeState
 from webha.gluster import identity
-from webha.gluster.state import Store
-from webha.ground.forms import AsJson
+from webha.gluster.state import GlusterNodeState
+from webha.ground.conversions import JsonSerializable
 
 
 @dataclass(frozen=True)
-class Place(AsJson):
+class Membership(JsonSerializable):
     """One node's view of its membership in the cluster. A part that it did not report is None."""
 
-    galera: Member | None = None
-    cluster: Peer | None = None
-    gluster: Store | None = None
+    galera: GaleraNodeState | None = None
+    cluster: ClusterNodeState | None = None
+    gluster: GlusterNodeState | None = None
     debts: Mapping[str, int] | None = None  # pending heals from this node's brick, by the node that needs them
     serves: bool = False  # whether the node's brick process is running
     answering: tuple[str, ...] = ()  # "IP MAC" for each machine that answers for a new node's address
     holds_vip: bool = False  # whether the node has the virtual IP
 
 
-Places = Mapping[str, Place | None]
-Addresses = Mapping[str, str]  # IP address by node name
+MembershipByNode = Mapping[str, Membership | None]
+AddressByNode = Mapping[str, str]  # IP address by node name
 
 
-def refusals(new_nodes: Collection[str], nodes: Addresses, memberships: Places, volume: str) -> list[str]:
+def find_node_change_problems(
+    new_nodes: Collection[str], nodes: AddressByNode, memberships: MembershipByNode, volume: str
+) -> list[str]:
     """Return the reasons why nodes cannot join or leave the cluster now.
 
     ``nodes`` is the inventory and ``new_nodes`` names the joining nodes. Members that are not in the inventory are
     leaving.
     """
     if unreadable := [
-        node for node, membership in memberships.items() if membership is None or None in (membership.galera, membership.cluster, membership.gluster)
+        node
+        for node, membership in memberships.items()
+        if membership is None or None in (membership.galera, membership.cluster, membership.gluster)
     ]:
         return [f"{node}: cannot read its state" for node in unreadable]
     reported = {node: membership for node, membership in memberships.items() if membership is not None}
     others = {node: membership for node, membership in reported.items() if node not in new_nodes}
-    departing = leaving(nodes, others)
+    departing = find_departing_nodes(nodes, others)
     if not new_nodes and not departing:
         return []
-    problems = [line for name in new_nodes for line in _alive(name, nodes[name], reported[name], others)]
+    problems = [
+        line for name in new_nodes for line in _find_old_machine_problems(name, nodes[name], reported[name], others)
+    ]
     for name, address in departing:
-        if current_name := next((node for node in others if _runs_as(name, address, node, nodes[node], others[node])), None):
-            problems.append(_renamed(current_name, nodes[current_name], name, address))
+        if current_name := next(
+            (node for node in others if _is_renamed_member(name, address, node, nodes[node], others[node])), None
+        ):
+            problems.append(_describe_renamed_member(current_name, nodes[current_name], name, address))
         elif name not in new_nodes:
-            problems += _alive(name, address, None, others)
-    return problems + _not_whole(others, volume) + _few(nodes, others)
+            problems += _find_old_machine_problems(name, address, None, others)
+    return problems + _find_remaining_node_problems(others, volume) + _find_majority_problems(nodes, others)
 
 
-def leaving(nodes: Addresses, others: Places) -> list[tuple[str, str]]:
+def find_departing_nodes(nodes: AddressByNode, others: MembershipByNode) -> list[tuple[str, str]]:
     """Return the name and address of each node that is in Corosync but no longer in the inventory."""
     configurations = [
-        membership.cluster.running_configuration for membership in others.values() if membership is not None and membership.cluster is not None
+        membership.cluster.running_configuration
+        for membership in others.values()
+        if membership is not None and membership.cluster is not None
     ]
-    return sorted({node for text in configurations for node in ring(text or "")} - set(nodes.items()))
+    return sorted({node for text in configurations for node in parse_nodelist(text or "")} - set(nodes.items()))
 
 
-def _alive(name: str, address: str, replacement: Place | None, others: Mapping[str, Place]) -> list[str]:
+def _find_old_machine_problems(
+    name: str, address: str, replacement: Membership | None, others: Mapping[str, Membership]
+) -> list[str]:
     """Return a message if the old machine is still visible in Corosync, Galera, Gluster or by ARP.
 
     Two machines with the same name would keep displacing each other in the cluster.
     """
-    galera, cluster, gluster = (replacement.galera, replacement.cluster, replacement.gluster) if replacement is not None else (None, None, None)
+    galera, cluster, gluster = (
+        (replacement.galera, replacement.cluster, replacement.gluster)
+        if replacement is not None
+        else (None, None, None)
+    )
     evidence = [
         f"{other} hears it in {service}"
         for other, membership in others.items()
         for service, is_visible in (
-            ("Corosync", _online(name, membership.cluster) and not (cluster and cluster.runs)),
-            ("Galera", _in_component(address, membership.galera) and not (galera and galera.runs)),
-            ("Gluster", _connected(name, membership.gluster) and not (gluster and gluster.glusterd == "active")),
+            ("Corosync", _is_online_in_pacemaker(name, membership.cluster) and not (cluster and cluster.is_running)),
+            ("Galera", _is_in_galera_component(address, membership.galera) and not (galera and galera.is_running)),
+            (
+                "Gluster",
+                _is_connected_gluster_peer(name, membership.gluster) and not (gluster and gluster.glusterd == "active"),
+            ),
         )
         if is_visible
     ]
@@ -90,17 +109,23 @@ def _alive(name: str, address: str, replacement: Place | None, others: Mapping[s
     return [f"the old machine {name} is still on ({'; '.join(evidence)}): switch it off for good, then run this again"]
 
 
-def _runs_as(member_name: str, member_address: str, name: str, address: str, membership: Place) -> bool:
+def _is_renamed_member(member_name: str, member_address: str, name: str, address: str, membership: Membership) -> bool:
     """Return True if an inventory node is running in the cluster under another name or address."""
-    ring_nodes = ring((membership.cluster.running_configuration if membership.cluster is not None else None) or "")
-    return (name == member_name or address == member_address) and (member_name, member_address) in ring_nodes and (name, address) not in ring_nodes
+    ring_nodes = parse_nodelist(
+        (membership.cluster.running_configuration if membership.cluster is not None else None) or ""
+    )
+    return (
+        (name == member_name or address == member_address)
+        and (member_name, member_address) in ring_nodes
+        and (name, address) not in ring_nodes
+    )
 
 
-def _renamed(name: str, address: str, member_name: str, member_address: str) -> str:
+def _describe_renamed_member(name: str, address: str, member_name: str, member_address: str) -> str:
     return f"{name} ({address}) runs as {member_name} ({member_address}): a node keeps its name and address while it is a member, so write {member_name} and {member_address} into inventory.py"
 
 
-def _online(name: str, peer: Peer | None) -> bool:
+def _is_online_in_pacemaker(name: str, peer: ClusterNodeState | None) -> bool:
     return (
         peer is not None
         and peer.status is not None
@@ -108,40 +133,44 @@ def _online(name: str, peer: Peer | None) -> bool:
     )
 
 
-def _in_component(address: str, member: Member | None) -> bool:
-    return member is not None and any(endpoint.partition(":")[0] == address for endpoint in member.component)
+def _is_in_galera_component(address: str, member: GaleraNodeState | None) -> bool:
+    return member is not None and any(endpoint.partition(":")[0] == address for endpoint in member.component_addresses)
 
 
-def _connected(name: str, gluster_state: Store | None) -> bool:
-    return gluster_state is not None and any(name in peer.hostnames and peer.connected for peer in gluster_state.pool or ())
+def _is_connected_gluster_peer(name: str, gluster_state: GlusterNodeState | None) -> bool:
+    return gluster_state is not None and any(
+        name in peer.hostnames and peer.connected for peer in gluster_state.pool or ()
+    )
 
 
-def _not_whole(others: Mapping[str, Place], volume: str) -> list[str]:
+def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str) -> list[str]:
     """Return a message for each health problem of the remaining nodes.
 
     If one of them is unhealthy too, the change could destroy the last good copy of the data.
     """
     # A donor is skipped: it is busy with a state transfer that an earlier run started.
-    members = {other: membership.galera for other, membership in others.items() if not _gives(membership.galera)}
-    problems = cluster_problems(members, sizes=False)
-    brick_nodes = identity.holders(volume, {other: membership.gluster for other, membership in others.items()})
+    members = {other: membership.galera for other, membership in others.items() if not _is_donor(membership.galera)}
+    problems = find_cluster_problems(members, sizes=False)
+    brick_nodes = identity.find_brick_nodes(volume, {other: membership.gluster for other, membership in others.items()})
     for other, membership in others.items():
         status = membership.cluster.status if membership.cluster is not None else None
         if status is None or not status.quorate:
             problems.append(f"{other}: Pacemaker does not answer, or has no quorum")
         gluster_state = membership.gluster
-        volume_state = gluster_state.volume(volume) if gluster_state is not None else None
+        volume_state = gluster_state.get_volume(volume) if gluster_state is not None else None
         if volume_state is None or volume_state.status != "Started":
             problems.append(f"{other}: the volume {volume} is {volume_state.status if volume_state else 'not known'}")
         elif other in brick_nodes and not membership.serves:
             problems.append(f"{other}: its brick does not run: gluster volume start {volume} force")
     pending_heals = {other: membership.debts for other, membership in others.items() if other in brick_nodes}
     # Pending heals for a machine that is gone or new need not finish first.
-    problems += identity.owed(pending_heals, {lacking for counts in pending_heals.values() for lacking in counts or ()} - others.keys())
+    problems += identity.describe_pending_heals(
+        pending_heals, {lacking for counts in pending_heals.values() for lacking in counts or ()} - others.keys()
+    )
     return [f"{line} (the others must be whole first)" for line in problems]
 
 
-def _few(nodes: Addresses, others: Mapping[str, Place]) -> list[str]:
+def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membership]) -> list[str]:
     """Return a message if the online members are not a majority of the inventory's nodes.
 
     Corosync counts new nodes towards quorum before they are online.
@@ -155,28 +184,42 @@ def _few(nodes: Addresses, others: Mapping[str, Place]) -> list[str]:
     ]
 
 
-def _gives(member: Member | None) -> bool:
-    return member is not None and member.primary and member.status.get("wsrep_local_state_comment") == "Donor/Desynced"
+def _is_donor(member: GaleraNodeState | None) -> bool:
+    return (
+        member is not None and member.is_primary and member.status.get("wsrep_local_state_comment") == "Donor/Desynced"
+    )
 
 
-def plan(new_nodes: Collection[str], nodes: Addresses, memberships: Places, volume: str) -> list[str]:
+def describe_node_changes(
+    new_nodes: Collection[str], nodes: AddressByNode, memberships: MembershipByNode, volume: str
+) -> list[str]:
     """Return a few lines that tell the user what will happen to each joining and leaving node."""
     reported = {node: membership for node, membership in memberships.items() if membership is not None}
     others = {node: membership for node, membership in reported.items() if node not in new_nodes}
     gluster_states = {node: membership.gluster for node, membership in reported.items()}
     donors = [node for node, membership in others.items() if not membership.holds_vip] or list(others)
-    departing = leaving(nodes, others)
-    volume_state = identity.volume_of(volume, gluster_states)
-    brick_moves = identity.moves(volume_state, nodes, volume_state.bricks[0].rpartition(":")[2]) if volume_state is not None else {}
+    departing = find_departing_nodes(nodes, others)
+    volume_state = identity.find_volume(volume, gluster_states)
+    brick_moves = (
+        identity.plan_brick_moves(volume_state, nodes, volume_state.bricks[0].rpartition(":")[2])
+        if volume_state is not None
+        else {}
+    )
     new_brick_nodes = [brick.partition(":")[0] for brick in brick_moves.values()]
     lines = []
     for name in new_nodes:
         gluster_state = gluster_states[name]
-        verb = "takes" if identity.replaced(name, gluster_states) or volume_state is None or name not in volume_state.holders else "has"
-        is_synced = (member := reported[name].galera) is not None and member.synced
+        verb = (
+            "takes"
+            if identity.is_replacement_machine(name, gluster_states)
+            or volume_state is None
+            or name not in volume_state.brick_nodes
+            else "has"
+        )
+        is_synced = (member := reported[name].galera) is not None and member.is_synced
         is_brick_filled = gluster_state is not None and gluster_state.brick == "used" and not gluster_state.replacing
-        if volume_state is not None and name not in (*volume_state.holders, *new_brick_nodes):
-            files_plan = f"it mounts the volume, whose copies stay on {', '.join(volume_state.holders)}"
+        if volume_state is not None and name not in (*volume_state.brick_nodes, *new_brick_nodes):
+            files_plan = f"it mounts the volume, whose copies stay on {', '.join(volume_state.brick_nodes)}"
         elif is_brick_filled:
             files_plan = "its brick belongs to the volume"
         else:
@@ -187,5 +230,7 @@ def plan(new_nodes: Collection[str], nodes: Addresses, memberships: Places, volu
             f"  files:    {files_plan}",
         ]
     lines += [f"{name} ({address}) leaves the cluster." for name, address in departing]
-    former_members = [name for name in new_nodes if volume_state is not None and name in volume_state.holders] or departing
+    former_members = [
+        name for name in new_nodes if volume_state is not None and name in volume_state.brick_nodes
+    ] or departing
     return lines + ["A machine that was a member has its keys: it must stay off."] * bool(former_members)

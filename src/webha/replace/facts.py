@@ -9,23 +9,23 @@ from typing import ClassVar
 
 from webha.cluster.facts import Cluster
 from webha.galera.facts import Galera
-from webha.gluster.debts import Debts
 from webha.gluster.facts import Gluster
+from webha.gluster.pending_heals import PendingHeals
 from webha.ground import probe
-from webha.ground.fact import Probe, Together, read_part
-from webha.replace.decisions import Place
-from webha_node import readiness
-from webha_node.site.distribute import PROGRESS
+from webha.ground.fact import ParallelProbe, Probe, parse_nested_fact
+from webha.replace.decisions import Membership
 from webha_node.site.fetch import FETCH_UNIT
+from webha_node.site.local_releases import PROGRESS_FILE
+from webha_node.system import readiness
 
-LOOK = probe.CURL + " -s -m 10 http://127.0.0.1:{}/"
-SECONDS = 45  # for all queries together; each of the two gluster CLI calls may take 20 s
+HEALTH_PAGE_COMMAND = probe.CURL_WITHOUT_PROXY + " -s -m 10 http://127.0.0.1:{}/"
+QUERY_TIMEOUT_SECONDS = 45  # for all queries together; each of the two gluster CLI calls may take 20 s
 
 
-class Places(Together[Place]):
+class ClusterMembership(ParallelProbe[Membership]):
     """The node's view of Galera, Pacemaker and Gluster, for checking that nodes may join or leave.
 
-    The value is a :class:`webha.replace.decisions.Place`, in which a part that did not answer is None. This fact needs
+    The value is a :class:`webha.replace.decisions.Membership`, in which a part that did not answer is None. This fact needs
     root.
 
     + volume: name of the Gluster volume
@@ -44,12 +44,12 @@ class Places(Together[Place]):
 
     def command(self, volume: str, brick: str, root: str, vip: str, addresses: Sequence[str] = ()) -> str:
         """Return the script that queries all layers in parallel and probes ``addresses`` by ARP."""
-        return probe.together(
+        return probe.build_parallel_script(
             {
                 "galera": Galera().command(),
                 "cluster": Cluster().command(),
                 "gluster": Gluster().command(brick, root),
-                "debts": Debts().command(volume, brick),
+                "debts": PendingHeals().command(volume, brick),
                 "serves": f"pgrep -f '^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)} '",
                 # With -b, every request is broadcast, so that a second machine with the address receives it too
                 # (arping(8)).
@@ -58,22 +58,22 @@ class Places(Together[Place]):
                 'arping -b -c 3 -w 3 -I "$dev" $one | sed -n "s/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/$one \\1/p"; done | sort -u',
                 "vip": f"ip -4 -o address show to {quote(vip)}/32",
             },
-            SECONDS,
+            QUERY_TIMEOUT_SECONDS,
         )
 
-    def answer(self, answers: probe.Answers) -> Place:
-        return Place(
-            galera=read_part(Galera(), answers["galera"]),
-            cluster=read_part(Cluster(), answers["cluster"]),
-            gluster=read_part(Gluster(), answers["gluster"]),
-            debts=read_part(Debts(), answers["debts"]),
+    def answer(self, answers: probe.Answers) -> Membership:
+        return Membership(
+            galera=parse_nested_fact(Galera(), answers["galera"]),
+            cluster=parse_nested_fact(Cluster(), answers["cluster"]),
+            gluster=parse_nested_fact(Gluster(), answers["gluster"]),
+            debts=parse_nested_fact(PendingHeals(), answers["debts"]),
             serves=answers["serves"].ok,
             answering=tuple(line.lower() for line in answers["answering"].lines) if answers["answering"].ok else (),
             holds_vip=" inet " in answers["vip"].text,
         )
 
 
-class Health(Probe[str]):
+class HealthPage(Probe[str]):
     """The text of the node's health page: ``ready``, or a description of what is wrong.
 
     The value is empty if the page does not respond.
@@ -89,7 +89,7 @@ class Health(Probe[str]):
     lasting: ClassVar = False  # the value must always be current
 
     def command(self, health_port: int) -> str:
-        return probe.script({"page": f"{LOOK.format(health_port)} || :"})
+        return probe.build_script({"page": f"{HEALTH_PAGE_COMMAND.format(health_port)} || :"})
 
     def answer(self, answers: probe.Answers) -> str:
         return answers["page"].text.strip()
@@ -104,7 +104,7 @@ class ReadinessState:
     fetch: str  # invocation ID of the unit that is unpacking the release; empty if it is not running
     percent: str  # percentage of the release read so far; empty if unknown
 
-    def describe(self) -> str:
+    def describe_progress(self) -> str:
         """Return a short description of the unpacking progress or of the remaining problems."""
         if self.fetch:
             return f"unpacking the release, {self.percent} %" if self.percent else "unpacking the release"
@@ -125,12 +125,12 @@ class Readiness(Probe[ReadinessState]):
     lasting: ClassVar = False
 
     def command(self, health_port: int) -> str:
-        return probe.script(
+        return probe.build_script(
             {
-                "page": f"{LOOK.format(health_port)} || :",
-                "findings": f"cat {readiness.NOTE} 2>/dev/null || :",
+                "page": f"{HEALTH_PAGE_COMMAND.format(health_port)} || :",
+                "findings": f"cat {readiness.REPORT_PATH} 2>/dev/null || :",
                 "fetch": f"systemctl show -p InvocationID --value {FETCH_UNIT}",
-                "percent": f"cat {PROGRESS} 2>/dev/null || :",
+                "percent": f"cat {PROGRESS_FILE} 2>/dev/null || :",
             }
         )
 

@@ -5,51 +5,51 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from webha.cluster import decisions as cluster
-from webha.cluster.state import Peer
+from webha.cluster.state import ClusterNodeState
 from webha.galera import decisions as galera
-from webha.galera.state import Member
+from webha.galera.state import GaleraNodeState
 from webha.gluster import decisions as gluster
-from webha.gluster.state import Store
-from webha.ground.forms import AsJson
-from webha.ground.manifest import HEADER
-from webha.site.decisions import not_ours
-from webha.site.state import Site
+from webha.gluster.state import GlusterNodeState
+from webha.ground.conversions import JsonSerializable
+from webha.ground.manifest import MANAGED_HEADER
+from webha.site.decisions import describe_unmanaged_site
+from webha.site.state import SiteState
 
 # The layers in teardown order: each comes before the layers that it depends on.
 LAYERS = ("cloud", "vip", "metrics", "backup", "drupal", "gluster", "cluster", "apache", "galera", "firewall", "hosts")
 # Matches the command lines that this project's package installations leave in apt's history log.
-_OUR_APT = re.compile(
+_MANAGED_INSTALL_PATTERN = re.compile(
     re.escape("-o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold ")
     + r"(--no-remove )?install --no-install-recommends "
 )
 # Defines the shell function `ours`, which succeeds if a path is managed: it is in a known location, or the file starts
 # with this project's header.
-OURS = (
+IS_MANAGED_PATH_SCRIPT = (
     'ours() { case $1 in /usr/local/lib/webha/*|/run/webha/*|/run/webha-*.lock|/run/webha-watch|/run/webha-watch/*|/run/webha-php|/var/lib/webha/php-switch|/var/lib/webha/site|/var/lib/webha/backup|/var/lib/webha/alerts|/var/lib/webha/failovers|/var/lib/webha/upgrades-wait|/usr/lib/ocf/resource.d/webha/*|/var/cache/webha-*) [ -e "$1" ];; '
     '*) [ -f "$1" ] && head -n 5 "$1" | grep -qaF \'{header}\';; esac; }'
-).replace("{header}", HEADER)
+).replace("{header}", MANAGED_HEADER)
 # Lists the packages that apt would autoremove. A package that is only suggested by another counts as unneeded.
-SUPERFLUOUS = (
+LIST_AUTOREMOVABLE_SCRIPT = (
     "said=$(apt-get -s -o APT::AutoRemove::SuggestsImportant=false autoremove) && printf '%s\\n' \"$said\" | "
     "sed -n 's/^\\(Remv\\|Purg\\) \\([^ ]*\\).*/\\2/p' | sort"
 )
 
 
 @dataclass(frozen=True)
-class Plan:
+class ResetPlan:
     """The layers to erase, in order. If the reset is refused, ``refusal`` holds the reason."""
 
     layers: tuple[str, ...]
     refusal: str | None = None
 
     @property
-    def whole(self) -> bool:
+    def is_full_reset(self) -> bool:
         """True if all layers are erased, in which case the run journal and this run's lock are removed too."""
         return self.layers == LAYERS
 
 
 @dataclass(frozen=True)
-class Remains(AsJson):
+class Leftovers(JsonSerializable):
     """The managed packages and paths of a layer that are still on a node."""
 
     packages: tuple[str, ...]
@@ -57,37 +57,37 @@ class Remains(AsJson):
 
 
 @dataclass(frozen=True)
-class Belongings(AsJson):
+class NodeLayers(JsonSerializable):
     """The state of each layer that holds data on one node. A layer that could not be read is None."""
 
-    galera: Member | None
-    cluster: Peer | None
-    gluster: Store | None
-    drupal: Site | None
+    galera: GaleraNodeState | None
+    cluster: ClusterNodeState | None
+    gluster: GlusterNodeState | None
+    drupal: SiteState | None
 
 
-def plan(layer: str | None, confirm: str | None, cluster_name: str) -> Plan:
+def plan_reset(layer: str | None, confirm: str | None, cluster_name: str) -> ResetPlan:
     """Return the layers to erase: those in the comma-separated ``layer``, or all if it is None.
 
     A reset erases a database and a file system, which must not happen by accident. The plan is therefore a refusal
     unless ``confirm`` equals the cluster's name. An unknown layer is refused too.
     """
     if confirm != cluster_name:
-        return Plan(
+        return ResetPlan(
             (),
             f"this permanently erases databases and files: to go on, repeat with --data confirm={cluster_name} "
             f"(and --data layer=NAME for one of {', '.join(LAYERS)})",
         )
     if layer is None:
-        return Plan(LAYERS)
+        return ResetPlan(LAYERS)
     requested = {name.strip() for name in str(layer).split(",")}
     unknown = sorted(requested - set(LAYERS))
     if unknown:
-        return Plan((), f"no layer {', '.join(unknown)}: choose from {', '.join(LAYERS)}")
-    return Plan(tuple(name for name in LAYERS if name in requested))
+        return ResetPlan((), f"no layer {', '.join(unknown)}: choose from {', '.join(LAYERS)}")
+    return ResetPlan(tuple(name for name in LAYERS if name in requested))
 
 
-def ours(record: Collection[str], history: str) -> frozenset[str]:
+def find_managed_packages(record: Collection[str], history: str) -> frozenset[str]:
     """Return the packages that this project installed, based on its own record and apt's history.
 
     ``history`` is apt's history log, oldest entry first. For every package that it mentions, it overrides ``record``,
@@ -101,23 +101,28 @@ def ours(record: Collection[str], history: str) -> frozenset[str]:
         if kind == "Start-Date":
             is_managed_install = False
         elif kind == "Commandline":
-            is_managed_install = bool(_OUR_APT.search(rest))
+            is_managed_install = bool(_MANAGED_INSTALL_PATTERN.search(rest))
         elif kind in ("Install", "Remove", "Purge"):
             for name, details in re.findall(r"([^\s,:()]+):\w+ \(([^)]*)\)", rest):
-                managed_by_package[name] = kind == "Install" and is_managed_install and not details.endswith("automatic")
+                managed_by_package[name] = (
+                    kind == "Install" and is_managed_install and not details.endswith("automatic")
+                )
     return frozenset(
-        {name for name in record if name not in managed_by_package} | {name for name, is_managed in managed_by_package.items() if is_managed}
+        {name for name in record if name not in managed_by_package}
+        | {name for name, is_managed in managed_by_package.items() if is_managed}
     )
 
 
-def packages(packages_by_layer: Mapping[str, Collection[str]], layer: str, erased_layers: Collection[str]) -> tuple[str, ...]:
+def find_removable_packages(
+    packages_by_layer: Mapping[str, Collection[str]], layer: str, erased_layers: Collection[str]
+) -> tuple[str, ...]:
     """Return the packages of ``layer`` that none of the remaining layers needs."""
     still_needed = {name for other, names in packages_by_layer.items() if other not in erased_layers for name in names}
     return tuple(name for name in packages_by_layer[layer] if name not in still_needed)
 
 
-def foreign_data(
-    nodes: Mapping[str, Belongings | None],
+def find_foreign_data_problems(
+    nodes: Mapping[str, NodeLayers | None],
     layers: Collection[str],
     *,
     database: str,
@@ -135,16 +140,22 @@ def foreign_data(
     readable = {name: state for name, state in nodes.items() if state is not None}
     sites = [state.drupal for state in readable.values() if state.drupal is not None]
     bricks = [state.gluster.brick_site for state in readable.values() if state.gluster is not None]
-    is_managed_site = any(entry.ours for entry in sites) or any({"release", "settings"} <= entry for entry in bricks)
-    has_release_marker = any(entry.release is not None for entry in sites) or any("release" in entry for entry in bricks)
-    volumes = gluster.volume_ids((state.gluster for state in readable.values()), volume)
+    is_managed_site = any(entry.is_managed for entry in sites) or any(
+        {"release", "settings"} <= entry for entry in bricks
+    )
+    has_release_marker = any(entry.release is not None for entry in sites) or any(
+        "release" in entry for entry in bricks
+    )
+    volumes = gluster.collect_volume_ids((state.gluster for state in readable.values()), volume)
     for name, state in readable.items():
         if "drupal" in layers:
-            problems += not_ours(name, state.drupal, database, root, is_managed_site)
+            problems += describe_unmanaged_site(name, state.drupal, database, root, is_managed_site)
         if "gluster" in layers:
-            problems += gluster.not_ours(name, state.gluster, volumes, volume=volume, brick=brick, marked=has_release_marker)
+            problems += gluster.describe_unmanaged_storage(
+                name, state.gluster, volumes, volume=volume, brick=brick, has_release_marker=has_release_marker
+            )
         if "cluster" in layers:
-            problems += cluster.foreign_data({name: state.cluster}, cluster_name)
+            problems += cluster.find_foreign_cluster_problems({name: state.cluster}, cluster_name)
         if "galera" in layers:
-            problems += galera.not_ours(name, state.galera, {database} if is_managed_site else set())
+            problems += galera.describe_unmanaged_data(name, state.galera, {database} if is_managed_site else set())
     return problems

@@ -9,13 +9,13 @@ from webha.cluster import manifest as cluster
 from webha.firewall import manifest as firewall
 from webha.galera import manifest as galera
 from webha.gluster import manifest as gluster
-from webha.ground.manifest import Part
+from webha.ground.manifest import Component
 from webha.metrics import manifest as metrics
 from webha.site import manifest as site
 from webha.vip import manifest as vip
 
 
-def by_layer(debian: int) -> dict[str, tuple[Part, ...]]:
+def get_parts_by_layer(debian: int) -> dict[str, tuple[Component, ...]]:
     """Return each layer's parts on the given Debian release, top layer first."""
     return {
         "vip": (*vip.PARTS, *alerts.PARTS),
@@ -24,27 +24,27 @@ def by_layer(debian: int) -> dict[str, tuple[Part, ...]]:
         "drupal": site.PARTS,
         "gluster": gluster.PARTS,
         "cluster": cluster.PARTS,
-        "apache": (apache.server(debian),),
+        "apache": (apache.build_apache_manifest(debian),),
         "galera": galera.PARTS,
         "firewall": firewall.PARTS,
     }
 
 
-def parts(debian: int) -> tuple[Part, ...]:
+def list_all_parts(debian: int) -> tuple[Component, ...]:
     """Return the parts of all layers."""
-    return tuple(part for layer in by_layer(debian).values() for part in layer)
+    return tuple(part for layer in get_parts_by_layer(debian).values() for part in layer)
 
 
-def packaged(debian: int, layers: Iterable[str]) -> Part:
+def build_package_cleanup_part(debian: int, layers: Iterable[str]) -> Component:
     """Return a part with the directories to remove, if empty, after purging these layers' packages."""
-    parts_by_layer = by_layer(debian)
+    parts_by_layer = get_parts_by_layer(debian)
     folders = (folder for layer in layers for part in parts_by_layer[layer] for folder in part.folders)
-    return Part("packages", stop=galera.PURGING, folders=tuple(folders))
+    return Component("packages", stop=galera.RECORD_PURGE_SCRIPT, folders=tuple(folders))
 
 
-def paths(debian: int) -> tuple[str, ...]:
+def list_managed_paths(debian: int) -> tuple[str, ...]:
     """Return the managed paths of all layers.
 
     The archive of the node programs and its values file are not included, because all layers share them.
     """
-    return tuple(path for part in parts(debian) for path in part.paths)
+    return tuple(path for part in list_all_parts(debian) for path in part.paths)

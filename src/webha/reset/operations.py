@@ -9,31 +9,31 @@ from pyinfra.context import host
 
 from webha.cluster import cib, conflicts
 from webha.cluster.facts import Cluster, LiveCib
-from webha.cluster.operations import replace_configuration
+from webha.cluster.operations import build_cib_patch_command
 from webha.galera import decisions as galera
-from webha.galera.datadir import PLACE
-from webha.galera.facts import PURGED, SQL, Account, Galera
-from webha.gluster.decisions import volume_ids
+from webha.galera.datadir import DATADIR
+from webha.galera.facts import PURGED_MARKER_PATH, SQL_COMMAND, AccountGrants, Galera
+from webha.gluster.decisions import collect_volume_ids
 from webha.gluster.facts import Gluster
 from webha.ground import shell
-from webha.ground.forms import all_of
-from webha.ground.manifest import HEADER, LIBRARY, NOTES, Part
-from webha.machine.apt import ALONE, DPKG_AT_REST, HELD
-from webha.machine.facts import INSTALLED
+from webha.ground.conversions import to_tuple
+from webha.ground.manifest import MANAGED_HEADER, PROGRAM_DIR, RUNTIME_DIR, Component
+from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE, INSTALL_WORK_DIR
+from webha.machine.facts import INSTALLED_PACKAGES_FILE
 from webha.machine.operations import Commands
 from webha.reset import decisions
-from webha.reset.facts import Remains
-from webha.run.across import facts_of_all
-from webha.run.looks import operation, read_or_refuse
-from webha.site.decisions import not_ours
-from webha.site.facts import Drupal
-from webha.site.state import MARKER
+from webha.reset.facts import LayerLeftovers
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.remote import get_fact_from_hosts
+from webha.site.decisions import describe_unmanaged_site
+from webha.site.facts import SiteInstallation
+from webha.site.state import RELEASE_MARKER
 
 # Apt decides which packages are unneeded: the managed packages are marked as automatic, and only what becomes
 # autoremovable through that is purged. Packages installed by others keep their dependencies, and packages that were
 # autoremovable before stay. A directory is removed only if it is empty and belongs to no package, so a foreign file
 # keeps its directory.
-_ERASE = (
+_REMOVE_PART_SCRIPT = (
     """
 prepare=$1 packages=$2 empty=$3; shift 3
 lists=$(mktemp -d); trap 'rm -rf "$lists"' EXIT
@@ -72,18 +72,18 @@ for folder in $empty {library} /var/lib/webha {notes}; do
   [ ! -d "$folder" ] || [ -L "$folder" ] || dpkg -S "$folder" >/dev/null 2>&1 || find "$folder" -xdev -depth -type d -empty -delete
 done
 systemctl daemon-reload; systemctl reset-failed
-""".replace("{record}", INSTALLED)
-    .replace("{superfluous}", decisions.SUPERFLUOUS)
-    .replace("{of apt}", f"{HELD} {ALONE}")
-    .replace("{library}", LIBRARY)
-    .replace("{notes}", NOTES)
-    .replace("{ours}", decisions.OURS)
-    .replace("{at rest}", DPKG_AT_REST)
+""".replace("{record}", INSTALLED_PACKAGES_FILE)
+    .replace("{superfluous}", decisions.LIST_AUTOREMOVABLE_SCRIPT)
+    .replace("{of apt}", f"{INSTALL_WORK_DIR} {INSTALL_LOCK_FILE}")
+    .replace("{library}", PROGRAM_DIR)
+    .replace("{notes}", RUNTIME_DIR)
+    .replace("{ours}", decisions.IS_MANAGED_PATH_SCRIPT)
+    .replace("{at rest}", FINISH_DPKG_SCRIPT)
 )
 
 
 @operation()
-def erased(part: Part, packages: Iterable[str] = ()) -> Commands:
+def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
     """Remove the files and units of one part of a layer, and purge the given managed packages.
 
     A package stays if it was installed before this project or if other software needs it. A directory stays unless it
@@ -97,16 +97,16 @@ def erased(part: Part, packages: Iterable[str] = ()) -> Commands:
         remove_part(part=Part("firewall", units=("webha-firewall.service",)), packages=["nftables"])
     """
     leftovers = read_or_refuse(
-        Remains, "cannot read what is left of this layer", packages=all_of(packages), paths=part.paths
+        LayerLeftovers, "cannot read what is left of this layer", packages=to_tuple(packages), paths=part.paths
     )
     if not leftovers.packages and not leftovers.paths:
         host.noop("nothing is left of it")
     else:
         packages_and_folders = " ".join(leftovers.packages), " ".join(part.folders)
-        yield shell.script(_ERASE, part.stopping, *packages_and_folders, *part.paths)
+        yield shell.build_script(_REMOVE_PART_SCRIPT, part.stop_script, *packages_and_folders, *part.paths)
 
 
-_UNMOUNT = """
+_UNMOUNT_SCRIPT = """
 unit=$1 root=$2 what=$3
 if grep -qs '^# {header}' "/etc/systemd/system/$unit"; then
   systemctl -q disable --now "$unit" || :; rm -f "/etc/systemd/system/$unit"; systemctl daemon-reload
@@ -117,11 +117,11 @@ systemctl kill --kill-whom=all -s KILL glusterd.service 2>/dev/null || :; system
 if [ -d "$root" ] && ! mountpoint -q "$root"; then
   case $(lsattr -d "$root" 2>/dev/null) in *i*" $root") chattr -i "$root"; rmdir "$root";; esac
 fi
-""".replace("{header}", HEADER)
+""".replace("{header}", MANAGED_HEADER)
 
 
 @operation()
-def unmounted(unit: str, volume: str, brick: str, root: str) -> Commands:
+def unmount_volume(unit: str, volume: str, brick: str, root: str) -> Commands:
     """Unmount the Gluster volume, remove its mount unit, and stop glusterd and its bricks.
 
     The mount point is removed if it is the empty, immutable directory that this project created. Foreign mounts, units
@@ -137,18 +137,18 @@ def unmounted(unit: str, volume: str, brick: str, root: str) -> Commands:
         unmount_volume(unit="var-www-html-drupal.mount", volume="fs_ha", brick="/gluster", root="/var/www/html/drupal")
     """
     state = host.get_fact(Gluster, brick=brick, root=root)
-    unit_leftovers = host.get_fact(Remains, packages=(), paths=(f"/etc/systemd/system/{unit}",))
+    unit_leftovers = host.get_fact(LayerLeftovers, packages=(), paths=(f"/etc/systemd/system/{unit}",))
     if state is None or unit_leftovers is None:
-        yield shell.refusal(f"cannot tell what is mounted at {root}")
+        yield shell.build_refusal(f"cannot tell what is mounted at {root}")
     elif state.glusterd == "inactive" and not state.mounted and not state.sealed and not unit_leftovers.paths:
         host.noop(f"nothing is mounted at {root}")
     else:
-        yield shell.script(_UNMOUNT, unit, root, f"localhost:/{volume}")
+        yield shell.build_script(_UNMOUNT_SCRIPT, unit, root, f"localhost:/{volume}")
 
 
 # The markers that prove the brick is managed are removed last, and the volume ID last of all, so that the next run
 # still recognizes the directory after an interruption. If the brick is a mount point, it stays as an empty directory.
-_ERASE_BRICK = """
+_ERASE_BRICK_SCRIPT = """
 if [ "$3" = used ]; then
   cd "$1"
   if [ "$(getfattr -h -n trusted.glusterfs.volume-id --only-values . | od -An -tx1 | tr -d ' \\n')" != "$2" ]; then
@@ -170,7 +170,7 @@ rm -rf "/var/lib/glusterd/vols/$4" /var/lib/glusterd/peers/*
 
 
 @operation()
-def brick_erased(volume: str, nodes: Iterable[str], brick: str, root: str) -> Commands:
+def erase_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Commands:
     """Erase this node's brick with all its files, and glusterd's records of the volume and its peers.
 
     Glusterd must already be stopped. Refuses to erase a directory that does not carry the volume's ID. Does nothing if
@@ -189,31 +189,31 @@ def brick_erased(volume: str, nodes: Iterable[str], brick: str, root: str) -> Co
     is_erased = state.brick in ("absent", "empty")
     if is_erased and volume not in state.known:
         host.noop(f"{brick} is {state.brick}")
-    elif not is_erased and state.brick_id not in volume_ids(
-        facts_of_all(Gluster, nodes, brick=brick, root=root).values(), volume
+    elif not is_erased and state.brick_id not in collect_volume_ids(
+        get_fact_from_hosts(Gluster, nodes, brick=brick, root=root).values(), volume
     ):
-        yield shell.refusal(f"{brick} does not belong to the volume {volume}, so it was not erased")
+        yield shell.build_refusal(f"{brick} does not belong to the volume {volume}, so it was not erased")
     else:
-        yield shell.script(_ERASE_BRICK, brick, str(state.brick_id), state.brick, volume)
+        yield shell.build_script(_ERASE_BRICK_SCRIPT, brick, str(state.brick_id), state.brick, volume)
 
 
 # If MariaDB stays installed, removing Galera's state files turns it into a standalone server instead of a member of a
 # cluster that no longer exists. The marker for a purged MariaDB is removed with the data: it must not be there when the
 # administrator later installs MariaDB for another purpose.
-_ERASE_DATA = f"""
+_ERASE_DATA_SCRIPT = f"""
 if [ "$1" = all ]; then
-  cd {PLACE}; find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {{}} +
-  cd /; mountpoint -q {PLACE} || [ -L {PLACE} ] || rmdir {PLACE}
+  cd {DATADIR}; find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {{}} +
+  cd /; mountpoint -q {DATADIR} || [ -L {DATADIR} ] || rmdir {DATADIR}
   rm -f /etc/mysql/debian.cnf; rmdir /etc/mysql 2>/dev/null || : # what the package leaves
 elif [ "$1" = state ]; then
-  rm -f {PLACE}/grastate.dat {PLACE}/gvwstate.dat {PLACE}/galera.cache
+  rm -f {DATADIR}/grastate.dat {DATADIR}/gvwstate.dat {DATADIR}/galera.cache
 fi
-rm -f {PURGED}; rmdir $(dirname {PURGED}) 2>/dev/null || :
+rm -f {PURGED_MARKER_PATH}; rmdir $(dirname {PURGED_MARKER_PATH}) 2>/dev/null || :
 """
 
 
 @operation()
-def databases_erased(database: str) -> Commands:
+def erase_databases(database: str) -> Commands:
     """Erase MariaDB's data directory if it contains only managed databases.
 
     MariaDB must already be stopped. The directory counts as managed if it belonged to a cluster member, or was left by
@@ -228,20 +228,20 @@ def databases_erased(database: str) -> Commands:
         erase_databases(database="drupal")
     """
     member = host.get_fact(Galera)
-    problems = galera.not_ours(host.name, member, {database})
+    problems = galera.describe_unmanaged_data(host.name, member, {database})
     if member is None or problems:
         raise shell.RefusedError("; ".join(problems))
     scope = "all" if member.here and (member.was_member or member.purged) else "note"
     if member.installed:
         scope = "state" if member.grastate is not None else "note"
     if scope == "note" and not member.purged:
-        host.noop("MariaDB and its data stay" if member.installed else f"nothing of ours is in {PLACE}")
+        host.noop("MariaDB and its data stay" if member.installed else f"nothing of ours is in {DATADIR}")
     else:
-        yield shell.script(_ERASE_DATA, scope)
+        yield shell.build_script(_ERASE_DATA_SCRIPT, scope)
 
 
 @operation()
-def unconfigured(ids: Iterable[str], seconds: int = 120) -> Commands:
+def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands:
     """Stop the given Pacemaker resources and remove them from the CIB, together with their constraints.
 
     References to them in foreign tags and sets are removed too, as are tags and sets that become empty. Refuses if a
@@ -261,27 +261,27 @@ def unconfigured(ids: Iterable[str], seconds: int = 120) -> Commands:
         host.noop("pacemaker does not run here")
         return
     live_cib = read_or_refuse(LiveCib, "Pacemaker does not answer, so its configuration cannot be read")
-    names = all_of(ids)
-    configuration, removed = cib.without(live_cib, names)
+    names = to_tuple(ids)
+    configuration, removed = cib.remove_objects(live_cib, names)
     if not removed:
         host.noop("none of them is configured")
         return
-    if problems := conflicts.holding(live_cib, names):
+    if problems := conflicts.find_removal_conflicts(live_cib, names):
         raise shell.RefusedError("; ".join(problems))
-    yield replace_configuration(live_cib, configuration)
-    yield shell.run("crm_resource", "--wait", "--timeout", f"{seconds}s")
+    yield build_cib_patch_command(live_cib, configuration)
+    yield shell.build_command("crm_resource", "--wait", "--timeout", f"{seconds}s")
 
 
 # The marker is removed last, so that the next run still recognizes the volume as managed after an interruption.
-_ERASE_CODE = f"""
+_ERASE_VOLUME_FILES_SCRIPT = f"""
 cd "$1"
-find . -mindepth 1 -maxdepth 1 ! -name {MARKER} ! -name lost+found -exec rm -rf --one-file-system {{}} +
-rm -f {MARKER}; find . -mindepth 1 -maxdepth 1 -name '.webha-*' -exec rm -rf {{}} +
+find . -mindepth 1 -maxdepth 1 ! -name {RELEASE_MARKER} ! -name lost+found -exec rm -rf --one-file-system {{}} +
+rm -f {RELEASE_MARKER}; find . -mindepth 1 -maxdepth 1 -name '.webha-*' -exec rm -rf {{}} +
 """
 
 
 @operation()
-def site_erased(nodes: Iterable[str], root: str, database: str, user: str, code: bool = True) -> Commands:
+def erase_site(nodes: Iterable[str], root: str, database: str, user: str, code: bool = True) -> Commands:
     """Drop the site's database and database user, and optionally erase all files on the volume.
 
     Run this on one node only. Does nothing if the underlying layers, and their data with them, are already gone.
@@ -298,30 +298,32 @@ def site_erased(nodes: Iterable[str], root: str, database: str, user: str, code:
 
         erase_site(nodes=["web1", "web2", "web3"], root="/var/www/html/drupal", database="drupal", user="drupal")
     """
-    site = host.get_fact(Drupal, root=root, database=database, user=user)
+    site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     member = host.get_fact(Galera)
     if site is None or member is None:
         raise shell.RefusedError("cannot read what is left of the site")
-    if member.runs and not member.synced:
+    if member.is_running and not member.is_synced:
         raise shell.RefusedError("the database is not in a reachable primary component")
-    sites = facts_of_all(Drupal, nodes, root=root, database=database, user=user)
-    is_managed = any(state is not None and state.ours for state in sites.values())
-    erase_database = member.synced and site.database
+    sites = get_fact_from_hosts(SiteInstallation, nodes, root=root, database=database, user=user)
+    is_managed = any(state is not None and state.is_managed for state in sites.values())
+    erase_database = member.is_synced and site.database
     erase_code = code and site.mounted and site.code != "none"
     if not erase_database and not erase_code:
         host.noop("no site is left")
         return
-    problems = not_ours(host.name, site, database, root, is_managed)
+    problems = describe_unmanaged_site(host.name, site, database, root, is_managed)
     if problems:
         raise shell.RefusedError("; ".join(problems))
     if erase_database:
-        yield shell.script(f"{SQL} \"DROP USER IF EXISTS '$2'@localhost; DROP DATABASE IF EXISTS $1\"", database, user)
+        yield shell.build_script(
+            f"{SQL_COMMAND} \"DROP USER IF EXISTS '$2'@localhost; DROP DATABASE IF EXISTS $1\"", database, user
+        )
     if erase_code:
-        yield shell.script(_ERASE_CODE, root)
+        yield shell.build_script(_ERASE_VOLUME_FILES_SCRIPT, root)
 
 
 @operation()
-def account_removed(account_name: str, grants: str) -> Commands:
+def remove_database_account(account_name: str, grants: str) -> Commands:
     """Drop a local MariaDB account if it has exactly the given privileges.
 
     Run this on one node only. An account with other privileges is foreign or MariaDB's own, and stays. Does nothing if
@@ -336,11 +338,11 @@ def account_removed(account_name: str, grants: str) -> Commands:
         remove_database_account(account_name="www-data", grants="USAGE")
     """
     member = host.get_fact(Galera)
-    if member is None or not member.synced:
+    if member is None or not member.is_synced:
         host.noop("MariaDB is no Synced member here: its accounts are left to its data")
         return
     current_grants = read_or_refuse(
-        Account, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
+        AccountGrants, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
     )
     if current_grants != {grant.strip().upper() for grant in grants.split(",")}:
         host.noop(
@@ -348,4 +350,4 @@ def account_removed(account_name: str, grants: str) -> Commands:
             + ("has other grants than pyinfra-webha gives it, so it stays" if current_grants else "is not there")
         )
     else:
-        yield shell.script(f"{SQL} \"DROP USER IF EXISTS '$1'@localhost\"", account_name)
+        yield shell.build_script(f"{SQL_COMMAND} \"DROP USER IF EXISTS '$1'@localhost\"", account_name)

@@ -16,12 +16,12 @@ from pyinfra.api.operation import OperationMeta
 from pyinfra.api.state import State, StateStage
 
 from webha.ground.shell import Refusal
-from webha_node.lock import Run, printable
+from webha_node.system.lock import LockHolder, sanitize_for_display
 
-Begun = Iterable[tuple[Host, str]]  # pairs of host and operation hash
+StartedOperations = Iterable[tuple[Host, str]]  # pairs of host and operation hash
 
 
-def this_run(tasks: Iterable[str], nodes: tuple[str, ...]) -> Run:
+def create_run_record(tasks: Iterable[str], nodes: tuple[str, ...]) -> LockHolder:
     """Return the record that identifies this run of ``tasks``; under sudo it names the invoking user."""
     try:
         user = os.environ.get("SUDO_USER") or getuser()
@@ -31,65 +31,69 @@ def this_run(tasks: Iterable[str], nodes: tuple[str, ...]) -> Run:
         package_version = version("pyinfra-webha")
     except PackageNotFoundError:
         package_version = "no version"
-    return Run(
+    return LockHolder(
         id=uuid4().hex,
-        who=printable(f"{user}@{socket.gethostname()}"),
-        folder=printable(str(Path.cwd())),
-        task=printable(", ".join(tasks)),
-        version=printable(package_version),
+        who=sanitize_for_display(f"{user}@{socket.gethostname()}"),
+        folder=sanitize_for_display(str(Path.cwd())),
+        task=sanitize_for_display(", ".join(tasks)),
+        version=sanitize_for_display(package_version),
         pid=os.getpid(),
         since=int(time.time()),
         nodes=nodes,
     )
 
 
-def changed(state: State, started: Begun) -> dict[str, tuple[str, ...]]:
+def find_changed_operations(state: State, started: StartedOperations) -> dict[str, tuple[str, ...]]:
     """Return the operations that changed something, as a mapping from operation name to hosts."""
-    return _named(state, started, lambda meta: meta.is_complete() and meta.did_change())
+    return _group_hosts_by_operation(state, started, lambda meta: meta.is_complete() and meta.did_change())
 
 
-def unfinished(state: State, started: Begun) -> dict[str, tuple[str, ...]]:
+def find_unfinished_operations(state: State, started: StartedOperations) -> dict[str, tuple[str, ...]]:
     """Return the operations that failed or were interrupted, and so may have changed something.
 
     An operation that did nothing but refuse is left out, because it changed nothing.
     """
-    return _named(state, started, lambda meta: not meta.is_complete() or (meta.did_error() and not _only_refused(meta)))
+    return _group_hosts_by_operation(
+        state, started, lambda meta: not meta.is_complete() or (meta.did_error() and not _has_only_refused(meta))
+    )
 
 
-def result(state: State, started: Begun) -> str:
+def determine_run_result(state: State, started: StartedOperations) -> str:
     """Return how the run is ending: "done", "refused", "failed" or "interrupted" (by the user)."""
     if state.current_stage >= StateStage.Disconnect:
         return "failed" if state.failed_hosts else "done"
-    if any(_refused(_meta(state, host, op_hash)) for host, op_hash in started):
+    if any(_has_refused(_get_operation_meta(state, host, op_hash)) for host, op_hash in started):
         return "refused"
     return "interrupted" if isinstance(sys.exc_info()[1], (SystemExit, KeyboardInterrupt)) else "failed"
 
 
-def _named(state: State, started: Begun, predicate: Callable[[OperationMeta], bool]) -> dict[str, tuple[str, ...]]:
+def _group_hosts_by_operation(
+    state: State, started: StartedOperations, predicate: Callable[[OperationMeta], bool]
+) -> dict[str, tuple[str, ...]]:
     """Map the name of each operation that matches ``predicate`` to its hosts, in start order.
 
     The names do not include the deploy file's prefix.
     """
     hosts_by_operation: dict[str, list[str]] = {}
     for host, op_hash in started:
-        if predicate(_meta(state, host, op_hash)):
+        if predicate(_get_operation_meta(state, host, op_hash)):
             (name,) = list(state.get_op_meta(op_hash).names)[:1] or ["without a name"]
             hosts = hosts_by_operation.setdefault(name.split(" | ")[-1], [])
             hosts += [] if host.name in hosts else [host.name]
     return {name: tuple(sorted(hosts)) for name, hosts in hosts_by_operation.items()}
 
 
-def _meta(state: State, host: Host, op_hash: str) -> OperationMeta:
+def _get_operation_meta(state: State, host: Host, op_hash: str) -> OperationMeta:
     return state.ops[host][op_hash].operation_meta
 
 
-def _commands(meta: OperationMeta) -> list[PyinfraCommand]:
+def _get_commands(meta: OperationMeta) -> list[PyinfraCommand]:
     return list(meta._commands or [])
 
 
-def _refused(meta: OperationMeta) -> bool:
-    return meta.is_complete() and meta.did_error() and isinstance(_commands(meta)[-1], Refusal)
+def _has_refused(meta: OperationMeta) -> bool:
+    return meta.is_complete() and meta.did_error() and isinstance(_get_commands(meta)[-1], Refusal)
 
 
-def _only_refused(meta: OperationMeta) -> bool:
-    return _refused(meta) and len(_commands(meta)) == 1
+def _has_only_refused(meta: OperationMeta) -> bool:
+    return _has_refused(meta) and len(_get_commands(meta)) == 1

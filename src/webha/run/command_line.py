@@ -15,29 +15,33 @@ from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.ssh_util import raise_connect_error
 from pyinfra.context import config
 
-from webha.run import introspection, own_files
+from webha.run import introspection, user_files
 
-STATUS = "status.py"
-LOGIN = 4  # status task only: its queries take 10 s of the 15 s it has in total
-SLOW_LOGIN = 10  # for the whole login once sshd has responded, so the node is merely slow
-UNHEARD = "webha.unheard"
+STATUS_TASK_FILE = "status.py"
+SSH_BANNER_TIMEOUT_SECONDS = 4  # status task only: its queries take 10 s of the 15 s it has in total
+LOGIN_TIMEOUT_SECONDS = 10  # for the whole login once sshd has responded, so the node is merely slow
+DISABLED_LOGGER_NAME = "webha.unheard"
 
 
-def _asked(name: str) -> Any:
+def _get_cli_parameter(name: str) -> Any:
     """Return the value of the argument or option ``name`` on pyinfra's command line."""
     # With resilient_parsing, click does not prompt, validate or run anything (see click's Context).
     cli_context = pyinfra_cli.cli.cli.make_context("pyinfra", sys.argv[1:], resilient_parsing=True)
     return cli_context.params.get(name) or ()
 
 
-def deploy_files() -> list[str]:
+def get_deploy_files() -> list[str]:
     """Return the file names of this run's deploy files."""
-    return [Path(path).name for path in _asked("operations")]
+    return [Path(path).name for path in _get_cli_parameter("operations")]
 
 
-def typed() -> dict[str, str]:
+def get_raw_cli_data() -> dict[str, str]:
     """Return the ``--data`` values as typed, before pyinfra converts some of them to numbers."""
-    return {key: text for key, equals, text in (assignment.partition("=") for assignment in _asked("data")) if equals}
+    return {
+        key: text
+        for key, equals, text in (assignment.partition("=") for assignment in _get_cli_parameter("data"))
+        if equals
+    }
 
 
 def configure() -> None:
@@ -47,42 +51,42 @@ def configure() -> None:
     must answer quickly precisely when a node is down. Inventory and group data files that Python cannot read are
     rejected here, before pyinfra loads them.
     """
-    files = own_files.data_files(_asked("inventory") or "", _asked("group_data"))
-    problems = [own_files.unreadable(path) for path in files]
+    files = user_files.find_data_files(_get_cli_parameter("inventory") or "", _get_cli_parameter("group_data"))
+    problems = [user_files.describe_file_problem(path) for path in files]
     if any(problems):
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
-    introspection.shorten()
-    is_status_run = deploy_files() == [STATUS]
+    introspection.install_fast_introspection()
+    is_status_run = get_deploy_files() == [STATUS_TASK_FILE]
     config.FAIL_PERCENT = 100 if is_status_run else 0
-    config.CONNECT_TIMEOUT = SLOW_LOGIN
+    config.CONNECT_TIMEOUT = LOGIN_TIMEOUT_SECONDS
     if is_status_run:
         # Without -y, pyinfra asks whether to continue without the unreachable nodes. Nothing is executed, so answer
         # yes.
         pyinfra_cli.cli._do_confirm = lambda _question: True
-        SSHConnector.connect = _within(LOGIN, SSHConnector.connect)  # type: ignore[assignment, method-assign]
+        SSHConnector.connect = _limit_login_time(SSH_BANNER_TIMEOUT_SECONDS, SSHConnector.connect)  # type: ignore[assignment, method-assign]
 
 
-def transport_of(connector: object) -> Transport | None:
+def get_ssh_transport(connector: object) -> Transport | None:
     """Return the SSH transport of a host's connector, or None if it has none."""
     client = getattr(connector, "client", None)
     return client.get_transport() if client is not None else None
 
 
-def _spoke(connector: SSHConnector) -> bool:
+def _has_sent_banner(connector: SSHConnector) -> bool:
     """Return True if the node's sshd has sent its version string, which is the first thing it sends."""
-    transport = transport_of(connector)
+    transport = get_ssh_transport(connector)
     return bool(transport is not None and transport.remote_version)
 
 
-def _give_up(connector: SSHConnector) -> None:
+def _abort_login(connector: SSHConnector) -> None:
     """Abort a login silently; otherwise paramiko's thread keeps waiting and later logs a traceback."""
-    if (transport := transport_of(connector)) is not None:
-        logging.getLogger(UNHEARD).disabled = True
-        transport.set_log_channel(UNHEARD)
+    if (transport := get_ssh_transport(connector)) is not None:
+        logging.getLogger(DISABLED_LOGGER_NAME).disabled = True
+        transport.set_log_channel(DISABLED_LOGGER_NAME)
         transport.close()
 
 
-def _within(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable[[SSHConnector], None]:
+def _limit_login_time(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable[[SSHConnector], None]:
     """Wrap ``connect`` with a timeout for the whole login, and one of ``seconds`` for sshd's banner.
 
     CONNECT_TIMEOUT only limits each attempt. pyinfra makes one attempt for every key in an ssh-agent
@@ -91,8 +95,10 @@ def _within(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable
     """
 
     def connect_with_timeout(connector: SSHConnector) -> None:
-        timeout, greenlet = gevent.Timeout(SLOW_LOGIN), gevent.getcurrent()
-        banner_watchdog = gevent.spawn_later(seconds, lambda: _spoke(connector) or gevent.kill(greenlet, timeout))
+        timeout, greenlet = gevent.Timeout(LOGIN_TIMEOUT_SECONDS), gevent.getcurrent()
+        banner_watchdog = gevent.spawn_later(
+            seconds, lambda: _has_sent_banner(connector) or gevent.kill(greenlet, timeout)
+        )
         start_time = time.monotonic()
         try:
             with timeout:
@@ -100,7 +106,7 @@ def _within(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable
         except gevent.Timeout as expired:
             if expired is not timeout:
                 raise
-            _give_up(connector)
+            _abort_login(connector)
             message = f"no login within {time.monotonic() - start_time:.0f} s"
             raise_connect_error(connector.host, "Could not connect", TimeoutError(message))
         finally:

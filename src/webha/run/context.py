@@ -10,43 +10,43 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
-from webha.ground.inventory import Node, problems
-from webha.run import ahead, command_line, failure, holding, looks, progress
+from webha.ground.inventory import Node, find_inventory_problems
+from webha.run import command_line, deploy_lock, fact_cache, failure, prefetch, progress
 from webha.run.distribution import Distribution
-from webha.run.extending import extend
+from webha.run.extending import wrap_function
 from webha.settings import failover, schema
 
 T = TypeVar("T")
-SUPPORTED_DEBIAN = (12, 13)
-_settings: dict[str, tuple[dict[str, Any], schema.Settings]] = {}  # host name to its data and parsed settings
-_known: dict[str, tuple[Any, ...]] = {}  # host name to the command line and data that passed validation
+SUPPORTED_DEBIAN_RELEASES = (12, 13)
+_settings_by_host: dict[str, tuple[dict[str, Any], schema.Settings]] = {}  # host name to its data and parsed settings
+_validated_inputs: dict[str, tuple[Any, ...]] = {}  # host name to the command line and data that passed validation
 
 
-def settings() -> schema.Settings:
+def get_settings() -> schema.Settings:
     """Return the current host's settings; invalid ones are rejected by :func:`nodes`."""
     data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
-    if host.name not in _settings or _settings[host.name][0] != data:
-        _settings[host.name] = data, schema.Settings(data, command_line.typed())
-    return _settings[host.name][1]
+    if host.name not in _settings_by_host or _settings_by_host[host.name][0] != data:
+        _settings_by_host[host.name] = data, schema.Settings(data, command_line.get_raw_cli_data())
+    return _settings_by_host[host.name][1]
 
 
-def timers() -> failover.Timers:
+def get_failover_timers() -> failover.Timers:
     """Return the timers of the ``failover`` profile with any overrides; reject an unknown profile."""
-    data = settings()
+    data = get_settings()
     override_keys = ("corosync_token", "corosync_token_coefficient", "vip_monitor_interval", "apache_monitor_interval")
-    selected_timers = or_stop(
-        failover.timers,
+    selected_timers = call_or_abort(
+        failover.resolve_profile,
         data.failover,
         data.failovers,
         {key: getattr(data, key) for key in override_keys},
         {"gluster_options": data.gluster_options, "wsrep_provider_options": data.wsrep_provider_options},
     )
-    return failover.Timers(**failover.matched(selected_timers, len(members())))
+    return failover.Timers(**failover.adjust_timers_to_token(selected_timers, len(get_cluster_hosts())))
 
 
-def members() -> list[Host]:
+def get_cluster_hosts() -> list[Host]:
     """Return the cluster's hosts in inventory order, from the group named by ``nodes_group``."""
-    name = settings().nodes_group
+    name = get_settings().nodes_group
     hosts = list(inventory.get_group(name, []))
     if not hosts:
         raise PyinfraError(
@@ -55,67 +55,67 @@ def members() -> list[Host]:
     return hosts
 
 
-def controllers() -> list[Host]:
+def get_control_hosts() -> list[Host]:
     """Return the hosts of the group named by ``control_group``: the control machine, @local."""
-    return list(inventory.get_group(settings().control_group, []))
+    return list(inventory.get_group(get_settings().control_group, []))
 
 
-def on_a_node() -> bool:
+def is_cluster_node() -> bool:
     """Return True if the current host is a cluster node rather than the control machine."""
-    return host in members()
+    return host in get_cluster_hosts()
 
 
-def on_control() -> bool:
-    return host in controllers()
+def is_control_host() -> bool:
+    return host in get_control_hosts()
 
 
-def on_first() -> bool:
+def is_first_node() -> bool:
     """Return True if the current host is the first node, which runs the once-per-cluster steps.
 
     This is the first node in the inventory whose machine is not new.
     """
-    return bool(host.name == _in_turn()[0])
+    return bool(host.name == _list_nodes_new_last()[0])
 
 
-def on_second() -> bool:
+def is_second_node() -> bool:
     """Return True if the current host is the second node, which tells the Gluster pool the first's name."""
-    return bool(host.name == _in_turn()[1])
+    return bool(host.name == _list_nodes_new_last()[1])
 
 
-def _in_turn() -> list[str]:
+def _list_nodes_new_last() -> list[str]:
     """Return the node names in inventory order, with new machines last.
 
     New machines know nothing about the cluster yet.
     """
-    return sorted((node.name for node in members()), key=lambda name: name in new_machines())
+    return sorted((node.name for node in get_cluster_hosts()), key=lambda name: name in get_new_node_names())
 
 
-def change_nodes(new: Iterable[str]) -> None:
+def allow_membership_change(new: Iterable[str]) -> None:
     """Let this run add the nodes ``new`` to the cluster and remove those no longer in the inventory.
 
     Further calls add to the set of new nodes.
     """
-    names = {*new_machines(), *new}
-    for node in members():
+    names = {*get_new_node_names(), *new}
+    for node in get_cluster_hosts():
         untyped_node: Any = node
         untyped_node.is_new = node.name in names
 
 
-def changes_nodes() -> bool:
+def can_change_membership() -> bool:
     """Return True if this run may add or remove cluster nodes (tasks/nodes.py, tasks/replace.py)."""
-    return any(hasattr(node, "is_new") for node in members())
+    return any(hasattr(node, "is_new") for node in get_cluster_hosts())
 
 
-def new_machines() -> tuple[str, ...]:
+def get_new_node_names() -> tuple[str, ...]:
     """Return the names of the nodes whose machines this run adds to the cluster."""
-    return tuple(node.name for node in members() if getattr(node, "is_new", False))
+    return tuple(node.name for node in get_cluster_hosts() if getattr(node, "is_new", False))
 
 
-def on_new_machine() -> bool:
-    return host.name in new_machines()
+def is_new_node() -> bool:
+    return host.name in get_new_node_names()
 
 
-def one_by_one(names: Iterable[str]) -> Iterator[tuple[str, Callable[[], bool]]]:
+def iterate_node_turns(names: Iterable[str]) -> Iterator[tuple[str, Callable[[], bool]]]:
     """Yield each node name with an ``_if`` condition that is true only on that node.
 
     Use it for an operation that must run on one node at a time.
@@ -124,40 +124,40 @@ def one_by_one(names: Iterable[str]) -> Iterator[tuple[str, Callable[[], bool]]]
         yield name, partial(lambda name: bool(host.name == name), name)
 
 
-def restores() -> bool:
+def is_restore_run() -> bool:
     """Return True if tasks/restore.py precedes this deploy file, restoring the site and its code."""
     names = (name for op_meta in state.op_meta.values() for name in op_meta.names)
     return any(name.rpartition("| ")[2].startswith("Restore:") for name in names)
 
 
-def require_control() -> None:
+def require_control_host() -> None:
     """Raise PyinfraError if the run has no control machine, whose steps would be skipped silently."""
     active = set(inventory.get_active_hosts())
-    if not any(control_host in active and state.is_host_in_limit(control_host) for control_host in controllers()):
+    if not any(control_host in active and state.is_host_in_limit(control_host) for control_host in get_control_hosts()):
         raise PyinfraError(
             "this step runs on the control machine, but the inventory has none: put @local into the group "
-            f"{settings().control_group!r} (inventory.py shows how), and run without --limit"
+            f"{get_settings().control_group!r} (inventory.py shows how), and run without --limit"
         )
 
 
-def described() -> tuple[Node, ...]:
+def load_inventory_nodes() -> tuple[Node, ...]:
     """Return the nodes in inventory order; raise PyinfraError if they cannot form a cluster."""
-    data = settings()
+    data = get_settings()
     cluster_nodes = tuple(
         Node(
             node.name,
             str(node.data.get("address") or node.data.get("ssh_hostname") or node.name),
             f"{node.name}.{data.domain}",
         )
-        for node in members()
+        for node in get_cluster_hosts()
     )
-    errors = problems(cluster_nodes, str(data.vip), int(data.vip_netmask))
+    errors = find_inventory_problems(cluster_nodes, str(data.vip), int(data.vip_netmask))
     if errors:
         raise PyinfraError("; ".join(errors))
     return cluster_nodes
 
 
-_ORDERS = {  # pyinfra command-line option to the reason why it is rejected
+_UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is rejected
     "--no-wait": "since each step must end on all nodes before the next begins, so that only one database restarts at a time",
     "--serial": "since a step may wait for nodes that --serial would reach only later",
 }
@@ -174,13 +174,19 @@ def validate_settings() -> None:
         **inventory.get_host_data(host.name),
     }
     inputs = (sys.argv, host_data, override_data, inventory_data)
-    if _known.get(host.name) == inputs:  # every task calls this, so skip inputs that already passed
+    if _validated_inputs.get(host.name) == inputs:  # every task calls this, so skip inputs that already passed
         return
-    errors = schema.unknown(override_data, inventory_data) + schema.unfit(host_data, command_line.typed())
-    errors += [f"{option} is not supported: run without it, {reason}" for option, reason in _ORDERS.items() if option in sys.argv]
+    errors = schema.find_unknown_key_problems(override_data, inventory_data) + schema.find_invalid_value_problems(
+        host_data, command_line.get_raw_cli_data()
+    )
+    errors += [
+        f"{option} is not supported: run without it, {reason}"
+        for option, reason in _UNSUPPORTED_OPTIONS.items()
+        if option in sys.argv
+    ]
     if errors:
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
-    _known[host.name] = (list(sys.argv), *inputs[1:])
+    _validated_inputs[host.name] = (list(sys.argv), *inputs[1:])
 
 
 def nodes() -> tuple[Node, ...]:
@@ -190,29 +196,29 @@ def nodes() -> tuple[Node, ...]:
 
     Raises PyinfraError if the run does not reach every node (``--limit``, or a host that did not answer), because no
     decision may be based on a partial view of the cluster. Also raises it while another run holds the lock
-    (:mod:`webha.run.holding`).
+    (:mod:`webha.run.deploy_lock`).
     """
     validate_settings()
-    cluster_nodes = described()
+    cluster_nodes = load_inventory_nodes()
     active = set(inventory.get_active_hosts())
-    hosts = members()
+    hosts = get_cluster_hosts()
     unreachable = [node.name for node in hosts if node not in active or not state.is_host_in_limit(node)]
     if unreachable:
         raise PyinfraError(
             f"Cannot reach {', '.join(unreachable)}. A run needs every node. "
             "Check the machine, its address and key in inventory.py, and run without --limit"
         )
-    _tune_connection()
-    _stop_for_a_failed_node(hosts)
-    progress.show(state)
-    failure.install(state)
-    looks.remember(hosts)
-    holding.hold(hosts)
-    ahead.begin(state, hosts)
+    _tune_ssh_socket()
+    _abort_run_on_node_failure(hosts)
+    progress.start_progress_reports(state)
+    failure.install_error_recorder(state)
+    fact_cache.install_cache(hosts)
+    deploy_lock.require_cluster_lock(hosts)
+    prefetch.enable_prefetch(state, hosts)
     return cluster_nodes
 
 
-def _stop_for_a_failed_node(hosts: list[Host]) -> None:
+def _abort_run_on_node_failure(hosts: list[Host]) -> None:
     """Make a failing node stop the whole run, even if config.py does not set FAIL_PERCENT = 0.
 
     pyinfra reverts configuration changes made by a deploy file, and would continue without the node. Without -y it asks
@@ -225,17 +231,17 @@ def _stop_for_a_failed_node(hosts: list[Host]) -> None:
             state.should_raise_failed_hosts = None
         fail(failed, activated_count)
 
-    extend(state, "fail_hosts", fail_whole_run)
+    wrap_function(state, "fail_hosts", fail_whole_run)
 
 
-def _tune_connection() -> None:
+def _tune_ssh_socket() -> None:
     """Make the SSH connection time out 30 s after the node dies, and send small packets immediately.
 
     pyinfra reads without a timeout, so a node that loses power during a command would block the run forever. paramiko
     leaves Nagle's algorithm on, which makes each command wait for the node's delayed acknowledgement (tcp(7),
     TCP_NODELAY).
     """
-    connection = getattr(command_line.transport_of(host.connector), "sock", None)
+    connection = getattr(command_line.get_ssh_transport(host.connector), "sock", None)
     if isinstance(connection, socket.socket):
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -245,21 +251,23 @@ def _tune_connection() -> None:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 30_000)
 
 
-def this(cluster_nodes: Iterable[Node]) -> Node:
+def get_current_node(cluster_nodes: Iterable[Node]) -> Node:
     return next(node for node in cluster_nodes if node.name == host.name)
 
 
-def debian() -> int:
+def get_debian_release() -> int:
     """Return the current host's Debian release (12 or 13); raise PyinfraError for any other system."""
     system = host.get_fact(Distribution)
     release = system.release if system is not None and system.name == "debian" else None
-    if release not in SUPPORTED_DEBIAN:
+    if release not in SUPPORTED_DEBIAN_RELEASES:
         description = "an unknown system" if system is None else f"{system.name} {system.release or ''}".strip()
-        raise PyinfraError(f"{host.name} runs {description}, not Debian {' or '.join(map(str, SUPPORTED_DEBIAN))}")
+        raise PyinfraError(
+            f"{host.name} runs {description}, not Debian {' or '.join(map(str, SUPPORTED_DEBIAN_RELEASES))}"
+        )
     return int(release)
 
 
-def codename() -> str:
+def get_debian_codename() -> str:
     """Return the current host's Debian codename, such as ``trixie``; raise PyinfraError if it has none."""
     system = host.get_fact(Distribution)
     if system is None or not system.codename:
@@ -267,7 +275,7 @@ def codename() -> str:
     return str(system.codename)
 
 
-def or_stop(function: Callable[..., T], *arguments: Any) -> T:
+def call_or_abort(function: Callable[..., T], *arguments: Any) -> T:
     """Return ``function(*arguments)``; if it raises ValueError, stop the run before any change."""
     try:
         return function(*arguments)

@@ -3,12 +3,12 @@
 from dataclasses import dataclass
 
 from webha.ground import probe
+from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
-from webha.ground.forms import AsJson
 
 
 @dataclass(frozen=True)
-class System(AsJson):
+class OsRelease(JsonSerializable):
     """The ID, version and codename from /etc/os-release, such as ``debian``, 13 and ``trixie``.
 
     ``release`` is None if the file has no whole version number, and ``codename`` is empty if it has no codename.
@@ -19,7 +19,7 @@ class System(AsJson):
     codename: str
 
 
-class Distribution(Probe[System]):
+class Distribution(Probe[OsRelease]):
     """The node's distribution, as an :class:`OsRelease`.
 
     pyinfra's own LinuxDistribution fact mistakes a line printed at login for the name of the first file.
@@ -31,11 +31,11 @@ class Distribution(Probe[System]):
     """
 
     def command(self) -> str:
-        return probe.script(
+        return probe.build_script(
             {"distribution": '. /etc/os-release; echo "${ID:-unknown} ${VERSION_ID:--} ${VERSION_CODENAME:-}"'}
         )
 
-    def answer(self, answers: probe.Answers) -> System:
+    def answer(self, answers: probe.Answers) -> OsRelease:
         """Parse the ID, the version and the optional codename."""
         name, release, *codename = answers["distribution"].text.split()
-        return System(name, int(release) if release.isdigit() else None, *codename[:1] or [""])
+        return OsRelease(name, int(release) if release.isdigit() else None, *codename[:1] or [""])

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any
 
 
-def extend(owner: Any, name: str, wrapper: Callable[..., None]) -> None:
+def wrap_function(owner: Any, name: str, wrapper: Callable[..., None]) -> None:
     """Replace the function ``owner.<name>`` with ``wrapper``, unless it is already wrapped.
 
     ``wrapper`` receives the original function, followed by the arguments of the call.

@@ -14,12 +14,12 @@ from pyinfra.api.state import BaseStateCallback, State
 from pyinfra_cli import exceptions
 
 from webha.ground.fact import UnreadableFactError
-from webha.run import ending
-from webha.run.extending import extend
+from webha.run import summary
+from webha.run.extending import wrap_function
 
-_EDGE_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
-_WITHOUT_CAUSE = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
-_ERRORS = (
+_HEAD_TAIL_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
+_IGNORED_MESSAGES = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
+_CLI_ERROR_CLASSES = (
     exceptions.WrappedError,
     exceptions.CliError,
     exceptions.UnexpectedExternalError,
@@ -40,23 +40,23 @@ class ErrorRecorder(logging.Handler, BaseStateCallback):
 
     def emit(self, record: logging.LogRecord) -> None:
         line = click.unstyle(record.getMessage()).strip()
-        if not any(text in line for text in _WITHOUT_CAUSE):
+        if not any(text in line for text in _IGNORED_MESSAGES):
             self.lines.append(line.replace(f"{UnreadableFactError.__name__}: ", ""))
 
-    def describe(self) -> str:
+    def describe_failure(self) -> str:
         """Return the failed operation and its error lines, or an empty string if none failed."""
         if not (self.operation and self.lines):
             return ""
         lines = self.lines
-        if len(lines) > 2 * _EDGE_LINES + 1:
-            lines = [*lines[:_EDGE_LINES], "… (all lines are above)", *lines[-_EDGE_LINES:]]
+        if len(lines) > 2 * _HEAD_TAIL_LINES + 1:
+            lines = [*lines[:_HEAD_TAIL_LINES], "… (all lines are above)", *lines[-_HEAD_TAIL_LINES:]]
         return "\n    ".join([f"--> Failed in {self.operation}:", *lines])
 
 
 _recorder = ErrorRecorder()
 
 
-def install(state: State) -> None:
+def install_error_recorder(state: State) -> None:
     """Record this run's errors, and print them last if it fails. Further calls do nothing."""
     if _recorder not in state.callback_handlers:
         state.callback_handlers.append(_recorder)
@@ -64,12 +64,12 @@ def install(state: State) -> None:
     # A failed fact raises in its host's greenlet. pyinfra reports that error, but gevent would first print a traceback.
     hub = gevent.get_hub()
     hub.NOT_ERROR = tuple({*hub.NOT_ERROR, PyinfraError})
-    for error in _ERRORS:
-        extend(error, "show", _show_error)
+    for error in _CLI_ERROR_CLASSES:
+        wrap_function(error, "show", _show_error)
 
 
 def _show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
-    ending.end_failed_run()
+    summary.end_failed_run()
     show(error, *arguments)
-    if cause := _recorder.describe():
+    if cause := _recorder.describe_failure():
         click.echo(cause, err=True)

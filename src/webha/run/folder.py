@@ -3,7 +3,7 @@
 from pyinfra.context import host
 from pyinfra_cli.util import exec_file
 
-from webha.ground.shipped import TASKS
+from webha.ground.package_data import TASKS_DIR
 from webha.settings.schema import VALIDATORS, Settings
 
 _MISSING = object()
@@ -18,4 +18,4 @@ def task(name: str) -> None:
     for key in VALIDATORS:
         if host.data.get(key, _MISSING) is _MISSING:
             setattr(host.data, key, getattr(Settings, key))
-    exec_file(str(TASKS / f"{name}.py"))
+    exec_file(str(TASKS_DIR / f"{name}.py"))

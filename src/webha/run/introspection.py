@@ -15,14 +15,14 @@ import pyinfra.api.facts
 import pyinfra.api.util
 
 
-class Place(NamedTuple):
+class FrameLocation(NamedTuple):
     """The file and line of a stack frame, which is all that pyinfra uses of ``inspect.getframeinfo``."""
 
     filename: str
     lineno: int
 
 
-def stack() -> list[tuple[FrameType]]:
+def get_stack() -> list[tuple[FrameType]]:
     """Return the caller's stack frames, innermost first, like ``inspect.stack()``."""
     frame: FrameType | None = sys._getframe(1)
     frames = []
@@ -32,14 +32,14 @@ def stack() -> list[tuple[FrameType]]:
     return frames
 
 
-def place(frame: FrameType) -> Place:
-    return Place(frame.f_code.co_filename, frame.f_lineno)
+def get_frame_location(frame: FrameType) -> FrameLocation:
+    return FrameLocation(frame.f_code.co_filename, frame.f_lineno)
 
 
-def shorten() -> None:
+def install_fast_introspection() -> None:
     """Patch pyinfra to use the fast replacements. They only fit the pyinfra release they were written for."""
     util: Any = pyinfra.api.util
-    util.stack, util.getframeinfo = stack, place
+    util.stack, util.getframeinfo = get_stack, get_frame_location
     arguments = cache(pyinfra.api.arguments.all_global_arguments)
     for module in (pyinfra.api.arguments, pyinfra.api.facts):
         module.all_global_arguments = arguments  # type: ignore[attr-defined]

@@ -15,40 +15,42 @@ from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
 from webha.ground.fact import Probe
-from webha.run import looks
-from webha.run.across import ask, parse_or_warn, run_or_none
-from webha.run.command_line import transport_of
-from webha.run.context import members
+from webha.run import fact_cache
+from webha.run.command_line import get_ssh_transport
+from webha.run.context import get_cluster_hosts
+from webha.run.remote import parse_or_warn, query_fact, run_or_none
 
 T = TypeVar("T")
-SECONDS = 60  # for a fact that the run depends on
-REACHED = 3  # added to the node's own time limit, for the output to arrive
-_SLOW_FACTOR = 6
-_SESSION_TIMEOUT = 30  # pam_systemd waits 25 s for logind
-_seen: dict[tuple[type, str], dict[str, Any]] = {}
-_outputs: dict[type, dict[str, list[str]]] = {}  # output of collect_from_nodes(), by fact and node
-_remembered: set[type] = set()  # facts for which at least one value came from the cache
+FACT_TIMEOUT_SECONDS = 60  # for a fact that the run depends on
+TRANSFER_MARGIN_SECONDS = 3  # added to the node's own time limit, for the output to arrive
+_SLOW_NODE_FACTOR = 6
+_SESSION_TIMEOUT_SECONDS = 30  # pam_systemd waits 25 s for logind
+_collected_answers: dict[tuple[type, str], dict[str, Any]] = {}
+_raw_outputs: dict[type, dict[str, list[str]]] = {}  # output of collect_from_nodes(), by fact and node
+_facts_from_cache: set[type] = set()  # facts for which at least one value came from the cache
 
 
-def look(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None] | None:
+def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None] | None:
     """Read ``fact`` on the current host; return all nodes' values to the last host that calls.
 
     Earlier callers get None, and a host that is not a node reads nothing. A node's value is None if it was unreachable,
     did not answer within ``seconds``, or sent unexpected output. pyinfra's own ``get_fact`` would wait forever for a
     node that hangs, and would stop the run if a node fails.
     """
-    answers = _gathered(fact, "look", seconds, arguments, set())
+    answers = _collect_answer(fact, "look", seconds, arguments, set())
     if answers is None:
         return None
-    outputs = _outputs.pop(type(fact), {})
+    outputs = _raw_outputs.pop(type(fact), {})
     for name, retry in fact.plan_final_retries(outputs).items():
         node, script = inventory.get_host(name), str(fact.command(**arguments | dict(retry)))
-        lines = _lines(node, StringCommand(script), retry["seconds"] + REACHED) or []
+        lines = (
+            _run_with_adaptive_timeout(node, StringCommand(script), retry["seconds"] + TRANSFER_MARGIN_SECONDS) or []
+        )
         answers[name] = parse_or_warn(node, fact, script, outputs[name] + lines)
     return answers
 
 
-def preflight(
+def run_preflight_check(
     find_problems: Callable[[dict[str, T | None]], list[str]],
     fact: Probe[T],
     heading: str = "nothing was changed on any node:",
@@ -60,63 +62,65 @@ def preflight(
     node while the run is prepared; the last call checks them all. Operations still read their facts again, because the
     state may change before they run.
     """
-    control_hosts = {other_host.name for other_host in inventory.get_active_hosts()} - {other_host.name for other_host in members()}
-    with looks.judging(looks.Judgement()) as evaluation:
-        answers = _gathered(fact, "preflight", SECONDS, arguments, control_hosts)
+    control_hosts = {other_host.name for other_host in inventory.get_active_hosts()} - {
+        other_host.name for other_host in get_cluster_hosts()
+    }
+    with fact_cache.use_evaluation(fact_cache.Evaluation()) as evaluation:
+        answers = _collect_answer(fact, "preflight", FACT_TIMEOUT_SECONDS, arguments, control_hosts)
     if evaluation.remembered:
-        _remembered.add(type(fact))
+        _facts_from_cache.add(type(fact))
     if answers is None or not (problems := find_problems(answers)):
         return
-    if type(fact) in _remembered:  # never refuse on the basis of cached facts
-        with looks.judging(looks.Judgement(fresh=True)):
-            problems = find_problems(of_all(fact, **arguments))
+    if type(fact) in _facts_from_cache:  # never refuse on the basis of cached facts
+        with fact_cache.use_evaluation(fact_cache.Evaluation(fresh=True)):
+            problems = find_problems(query_all_nodes(fact, **arguments))
     if problems:
         raise PyinfraError("\n    ".join([heading, *problems]))
 
 
-def of_all(fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
+def query_all_nodes(fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
     """Return each node's value of ``fact``, or None where it is unknown, for use in a deploy file."""
-    return {node.name: ask(node, fact, SECONDS, **arguments) for node in members()}
+    return {node.name: query_fact(node, fact, FACT_TIMEOUT_SECONDS, **arguments) for node in get_cluster_hosts()}
 
 
-def _gathered(
+def _collect_answer(
     fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any], excluded: set[str]
 ) -> dict[str, T | None] | None:
     """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
-    names = [node.name for node in members()]
-    answers = _seen.setdefault((type(fact), purpose), {})
-    query = _patiently if purpose == "look" else ask
+    names = [node.name for node in get_cluster_hosts()]
+    answers = _collected_answers.setdefault((type(fact), purpose), {})
+    query = _query_with_retries if purpose == "look" else query_fact
     # Use the real Host object: pyinfra's "host" is a proxy that refers to a different host in each greenlet.
-    current_node = next((node for node in members() if node.name == host.name), None)
+    current_node = next((node for node in get_cluster_hosts() if node.name == host.name), None)
     answers[host.name] = query(current_node, fact, seconds, **arguments) if current_node is not None else None
     expected = {active_host.name for active_host in inventory.get_active_hosts() if state.is_host_in_limit(active_host)}
     return {name: answers.get(name) for name in names} if set(answers) >= expected - excluded else None
 
 
-def _patiently(node: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
+def _query_with_retries(node: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
     """Read ``fact`` on ``node``; if the node is merely slow, wait longer and retry the missing parts."""
     script = str(fact.command(**arguments))
-    lines = _lines(node, StringCommand(script), seconds)
+    lines = _run_with_adaptive_timeout(node, StringCommand(script), seconds)
     if lines is None:
         return None
     last_retry: Mapping[str, Any] = {}
-    while retry := fact.again(lines, last_retry):
+    while retry := fact.plan_retry(lines, last_retry):
         last_retry = retry
         command = StringCommand(str(fact.command(**arguments | dict(retry))))
-        lines += _lines(node, command, retry["seconds"] + REACHED) or []
-    _outputs.setdefault(type(fact), {})[node.name] = lines
+        lines += _run_with_adaptive_timeout(node, command, retry["seconds"] + TRANSFER_MARGIN_SECONDS) or []
+    _raw_outputs.setdefault(type(fact), {})[node.name] = lines
     return parse_or_warn(node, fact, script, lines)
 
 
-def _lines(node: Host, command: StringCommand, seconds: float) -> list[str] | None:
+def _run_with_adaptive_timeout(node: Host, command: StringCommand, seconds: float) -> list[str] | None:
     """Run ``command`` on ``node`` and return its output lines, or None on a timeout.
 
     The timeout is ``seconds``, or several times that if the node shows signs of life.
     """
-    job = gevent.spawn(run_or_none, node, command, _SLOW_FACTOR * seconds)
+    job = gevent.spawn(run_or_none, node, command, _SLOW_NODE_FACTOR * seconds)
     job.join(0.6 * seconds)
     if not job.ready():
-        job.join((_SLOW_FACTOR - 0.6) * seconds if _is_alive(node, 0.4 * seconds) else 0)
+        job.join((_SLOW_NODE_FACTOR - 0.6) * seconds if _is_alive(node, 0.4 * seconds) else 0)
     if not job.ready():
         job.kill(block=False)
         return None
@@ -129,10 +133,10 @@ def _is_alive(node: Host, seconds: float) -> bool:
     A keepalive needs no new process, which can take seconds through sudo on a busy node. Right after login, sshd
     answers nothing until PAM has opened the session, so the keepalive may take longer than ``seconds``.
     """
-    transport = transport_of(getattr(node, "connector", None))
+    transport = get_ssh_transport(getattr(node, "connector", None))
     if transport is None:
         return run_or_none(node, StringCommand("true"), seconds) is not None
-    with gevent.Timeout(max(seconds, _SESSION_TIMEOUT), False), suppress(SSHException, OSError, EOFError):
+    with gevent.Timeout(max(seconds, _SESSION_TIMEOUT_SECONDS), False), suppress(SSHException, OSError, EOFError):
         transport.global_request("keepalive@openssh.com", wait=True)  # a rejection also counts as an answer
         return transport.is_active()
     return False

@@ -23,18 +23,18 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID, NameOID
 
-from webha.ground.forms import AsJson
+from webha.ground.conversions import JsonSerializable
 
-YEARS = 10  # lifetime of the CA's own certificate
-DAYS = 825  # the longest lifetime that Apple's systems accept from a user-trusted CA
-RENEWED = 90  # a run renews a certificate that expires within this many days
-_BEFORE = timedelta(days=1)  # allows for clock skew
+CA_LIFETIME_YEARS = 10  # lifetime of the CA's own certificate
+CERTIFICATE_LIFETIME_DAYS = 825  # the longest lifetime that Apple's systems accept from a user-trusted CA
+RENEW_BEFORE_DAYS = 90  # a run renews a certificate that expires within this many days
+_BACKDATE = timedelta(days=1)  # allows for clock skew
 _CURVE = ec.SECP256R1
-_LOGS = ExtensionOID.PRECERT_SIGNED_CERTIFICATE_TIMESTAMPS
+_TRANSPARENCY_EXTENSION = ExtensionOID.PRECERT_SIGNED_CERTIFICATE_TIMESTAMPS
 
 
 @dataclass(frozen=True)
-class Certificate(AsJson):
+class Certificate(JsonSerializable):
     """The fields of an X.509 certificate that this project uses."""
 
     names: frozenset[str]  # host names (in lower case) and IP addresses that it is valid for
@@ -49,23 +49,27 @@ class Certificate(AsJson):
     public: bool = False
 
     @property
-    def patterns(self) -> tuple[str, ...]:
+    def host_name_patterns(self) -> tuple[str, ...]:
         """Regular expressions that match the certificate's host names; IP addresses are left out."""
         host_names = (
-            name for name in sorted(self.names) if re.fullmatch(r"(\*\.)?[a-z0-9._-]+", name) and not _is_address(name)
+            name
+            for name in sorted(self.names)
+            if re.fullmatch(r"(\*\.)?[a-z0-9._-]+", name) and not _is_ip_address(name)
         )
         return tuple(re.escape(name).replace(r"\*", "[a-z0-9_-]+") for name in host_names)
 
-    def covers(self, name: str) -> bool:
+    def is_valid_for_host(self, name: str) -> bool:
         """Return True if the certificate is valid for the host ``name``.
 
         A ``*`` in the certificate matches exactly one label (RFC 6125, 6.4.3).
         """
         host_name = name.lower()
-        return host_name in self.names or (not _is_address(host_name) and f"*.{host_name.partition('.')[2]}" in self.names)
+        return host_name in self.names or (
+            not _is_ip_address(host_name) and f"*.{host_name.partition('.')[2]}" in self.names
+        )
 
 
-def _is_address(text: str) -> bool:
+def _is_ip_address(text: str) -> bool:
     try:
         ip_address(text)
     except ValueError:
@@ -73,18 +77,18 @@ def _is_address(text: str) -> bool:
     return True
 
 
-def read(pem: str) -> list[Certificate]:
+def parse_pem_certificates(pem: str) -> list[Certificate]:
     """Return the certificates in a PEM text, in the order in which they appear.
 
     Raise ValueError if there is none, or if one cannot be parsed.
     """
     try:
-        return [_from_x509(certificate) for certificate in x509.load_pem_x509_certificates(pem.encode())]
+        return [_convert_x509_certificate(certificate) for certificate in x509.load_pem_x509_certificates(pem.encode())]
     except (UnsupportedAlgorithm, x509.DuplicateExtension) as error:
         raise ValueError(str(error)) from error
 
 
-def _from_x509(certificate: x509.Certificate) -> Certificate:
+def _convert_x509_certificate(certificate: x509.Certificate) -> Certificate:
     """Convert a ``cryptography`` certificate to a :class:`Certificate`.
 
     As in a browser, the common name does not count as a host name, even if there are no alternative names.
@@ -102,32 +106,32 @@ def _from_x509(certificate: x509.Certificate) -> Certificate:
         begins=certificate.not_valid_before_utc.timestamp(),
         ends=certificate.not_valid_after_utc.timestamp(),
         serial=certificate.serial_number,
-        subject=_called(certificate.subject),
-        issuer=_called(certificate.issuer),
-        public=any(extension.oid == _LOGS for extension in certificate.extensions),
-        key=identity(certificate.public_key()),
+        subject=_format_x509_name(certificate.subject),
+        issuer=_format_x509_name(certificate.issuer),
+        public=any(extension.oid == _TRANSPARENCY_EXTENSION for extension in certificate.extensions),
+        key=encode_public_key(certificate.public_key()),
     )
 
 
-def _called(name: x509.Name) -> str:
+def _format_x509_name(name: x509.Name) -> str:
     common = name.get_attributes_for_oid(NameOID.COMMON_NAME)
     return str(common[0].value) if common else name.rfc4514_string()
 
 
-def authority(cluster: str, now: datetime) -> str:
+def generate_ca(cluster: str, now: datetime) -> str:
     """Generate a CA named after the cluster, and return its key and certificate as one PEM text."""
     key = ec.generate_private_key(_CURVE())
-    name = _name(f"{cluster}: pyinfra-webha's authority")
+    name = _make_x509_name(f"{cluster}: pyinfra-webha's authority")
     signed = (
-        _builder(name, name, key, now, timedelta(days=365 * YEARS))
+        _make_certificate_builder(name, name, key, now, timedelta(days=365 * CA_LIFETIME_YEARS))
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(_usage(signs=True), critical=True)
+        .add_extension(_make_key_usage(is_ca=True), critical=True)
         .sign(key, hashes.SHA256())
     )
-    return _pair(key, signed)
+    return _encode_key_and_certificate(key, signed)
 
 
-def issue(ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
+def issue_certificate(ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
     """Generate a key and a certificate signed by the CA, and return both as one PEM text.
 
     ``names`` are the host names and IP addresses; the first one becomes the common name. ``client`` also allows client
@@ -138,68 +142,80 @@ def issue(ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = F
     the CA is about to expire.
     """
     name_list = list(names)
-    ca_key, ca_certificate = _apart(ca_pair)
+    ca_key, ca_certificate = _load_key_and_certificate(ca_pair)
     ca_time_left = ca_certificate.not_valid_after_utc - now
-    if ca_time_left < timedelta(days=RENEWED):
+    if ca_time_left < timedelta(days=RENEW_BEFORE_DAYS):
         raise ValueError(f"it ends on {ca_certificate.not_valid_after_utc:%Y-%m-%d}, too soon to sign anything")
     key = ec.generate_private_key(_CURVE())
     signed = (
-        _builder(_name(name_list[0]), ca_certificate.subject, key, now, min(ca_time_left, timedelta(days=DAYS)))
+        _make_certificate_builder(
+            _make_x509_name(name_list[0]),
+            ca_certificate.subject,
+            key,
+            now,
+            min(ca_time_left, timedelta(days=CERTIFICATE_LIFETIME_DAYS)),
+        )
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-        .add_extension(_usage(signs=False), critical=True)
-        .add_extension(x509.ExtendedKeyUsage(_purposes(client=client)), critical=False)
-        .add_extension(x509.SubjectAlternativeName([_alternative(name) for name in name_list]), critical=False)
+        .add_extension(_make_key_usage(is_ca=False), critical=True)
+        .add_extension(x509.ExtendedKeyUsage(_list_extended_key_usages(client=client)), critical=False)
+        .add_extension(
+            x509.SubjectAlternativeName([_make_alternative_name(name) for name in name_list]), critical=False
+        )
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(ca_key.public_key()), critical=False)
         .sign(ca_key, hashes.SHA256())
     )
-    return _pair(key, signed)
+    return _encode_key_and_certificate(key, signed)
 
 
-def due(pair: str, ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
+def describe_renewal_reason(
+    pair: str, ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False
+) -> str:
     """Return the reason why a certificate must be reissued, or an empty string if there is none.
 
     The reasons are: another CA issued it, it is for other names or purposes, or it is about to expire.
     """
     try:
-        _, certificate = _apart(pair)
-        _, ca_certificate = _apart(ca_pair)
+        _, certificate = _load_key_and_certificate(pair)
+        _, ca_certificate = _load_key_and_certificate(ca_pair)
         certificate.verify_directly_issued_by(ca_certificate)
     except (ValueError, TypeError, InvalidSignature):
         return "it is not of this authority"
-    parsed = read(pair)[0]
+    parsed = parse_pem_certificates(pair)[0]
     if parsed.names != {name.lower() for name in names}:
         return "it is for other names"
     if set(certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value) != set(
-        _purposes(client=client)
+        _list_extended_key_usages(client=client)
     ):
         return "it is for another purpose"
-    return "it ends soon" if parsed.ends - now.timestamp() < RENEWED * 86400 else ""
+    return "it ends soon" if parsed.ends - now.timestamp() < RENEW_BEFORE_DAYS * 86400 else ""
 
 
-def public(ca_pair: str) -> str:
+def extract_ca_certificate(ca_pair: str) -> str:
     """Return the CA's certificate as PEM, without its private key.
 
     Raise ValueError if the key is not an elliptic curve key or does not match the certificate.
     """
-    return _apart(ca_pair)[1].public_bytes(Encoding.PEM).decode()
+    return _load_key_and_certificate(ca_pair)[1].public_bytes(Encoding.PEM).decode()
 
 
-def common_name(host: str) -> str:
+def make_common_name(host: str) -> str:
     """Return the common name for a host's certificate, cut to the 64 characters that X.520 allows."""
     return host[:64]
 
 
-def key_and_certificate(pair: str) -> tuple[str, str]:
+def split_key_and_certificate(pair: str) -> tuple[str, str]:
     """Split ``pair`` into two PEM texts: the private key and the certificate."""
-    key, certificate = _apart(pair)
-    return _pair(key, certificate).removesuffix(text := certificate.public_bytes(Encoding.PEM).decode()), text
+    key, certificate = _load_key_and_certificate(pair)
+    return _encode_key_and_certificate(key, certificate).removesuffix(
+        text := certificate.public_bytes(Encoding.PEM).decode()
+    ), text
 
 
-def _purposes(*, client: bool) -> list[x509.ObjectIdentifier]:
+def _list_extended_key_usages(*, client: bool) -> list[x509.ObjectIdentifier]:
     return [ExtendedKeyUsageOID.SERVER_AUTH, *([ExtendedKeyUsageOID.CLIENT_AUTH] if client else [])]
 
 
-def _apart(pair: str) -> tuple[ec.EllipticCurvePrivateKey, x509.Certificate]:
+def _load_key_and_certificate(pair: str) -> tuple[ec.EllipticCurvePrivateKey, x509.Certificate]:
     key = load_pem_private_key(pair.encode(), None)
     certificate = x509.load_pem_x509_certificate(pair.encode())
     if not isinstance(key, ec.EllipticCurvePrivateKey):
@@ -209,7 +225,7 @@ def _apart(pair: str) -> tuple[ec.EllipticCurvePrivateKey, x509.Certificate]:
     return key, certificate
 
 
-def _builder(
+def _make_certificate_builder(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, now: datetime, lifetime: timedelta
 ) -> x509.CertificateBuilder:
     return (
@@ -218,40 +234,40 @@ def _builder(
         .issuer_name(issuer)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now.astimezone(UTC) - _BEFORE)
+        .not_valid_before(now.astimezone(UTC) - _BACKDATE)
         .not_valid_after(now.astimezone(UTC) + lifetime)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
     )
 
 
-def _name(text: str) -> x509.Name:
-    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name(text))])
+def _make_x509_name(text: str) -> x509.Name:
+    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, make_common_name(text))])
 
 
-def _alternative(text: str) -> x509.GeneralName:
+def _make_alternative_name(text: str) -> x509.GeneralName:
     try:
         return x509.IPAddress(ip_address(text))
     except ValueError:
         return x509.DNSName(text.lower())
 
 
-def _usage(*, signs: bool) -> x509.KeyUsage:
+def _make_key_usage(*, is_ca: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
-        digital_signature=not signs, key_cert_sign=signs, crl_sign=signs, content_commitment=False, key_encipherment=False,
+        digital_signature=not is_ca, key_cert_sign=is_ca, crl_sign=is_ca, content_commitment=False, key_encipherment=False,
         data_encipherment=False, key_agreement=False, encipher_only=False, decipher_only=False,
     )  # fmt: skip
 
 
-def _pair(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> str:
-    return in_pem(key) + certificate.public_bytes(Encoding.PEM).decode()
+def _encode_key_and_certificate(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> str:
+    return encode_private_key(key) + certificate.public_bytes(Encoding.PEM).decode()
 
 
-def in_pem(key: PrivateKeyTypes) -> str:
+def encode_private_key(key: PrivateKeyTypes) -> str:
     """Return a private key as unencrypted PKCS#8 PEM, which all programs in the stack can read."""
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
 
 
-def is_signed(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
+def is_signed_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
     """Return True if ``certificate`` was signed directly by ``issuer``."""
     try:
         certificate.verify_directly_issued_by(issuer)
@@ -260,6 +276,6 @@ def is_signed(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
     return True
 
 
-def identity(key: PublicKeyTypes) -> str:
+def encode_public_key(key: PublicKeyTypes) -> str:
     """Return a public key as hex-encoded DER, the form in which keys are compared."""
     return key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo).hex()

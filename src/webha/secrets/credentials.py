@@ -10,45 +10,47 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from pathlib import Path
 
-LENGTH = 32  # random bytes in a generated secret
-SECRETS = Path("secrets")
+SECRET_BYTES = 32  # random bytes in a generated secret
+SECRETS_DIR = Path("secrets")
 # The directory that is read instead of secrets/ during a rotation (webha.secrets.rotation).
-STAGE: ContextVar[Path | None] = ContextVar("stage", default=None)
+STAGE_DIR: ContextVar[Path | None] = ContextVar("stage", default=None)
 
 
-def where(name: str) -> str:
+def describe_password_location(name: str) -> str:
     """Return a phrase that tells the user which variable or file holds the password ``name``."""
-    if of_environment(name):
-        return f"with the password of {_variable(name)}"
-    return f"with the password in {SECRETS / name}"
+    if get_secret_from_env(name):
+        return f"with the password of {_make_env_variable_name(name)}"
+    return f"with the password in {SECRETS_DIR / name}"
 
 
-def _variable(name: str) -> str:
+def _make_env_variable_name(name: str) -> str:
     return f"WEBHA_{name.upper()}"
 
 
-def of_environment(name: str) -> str | None:
+def get_secret_from_env(name: str) -> str | None:
     """Return the secret ``name`` from its environment variable, or None if that is unset or empty."""
-    return os.environ.get(_variable(name)) or None
+    return os.environ.get(_make_env_variable_name(name)) or None
 
 
-def secret(name: str, directory: Path | None = None) -> str:
+def get_or_create_secret(name: str, directory: Path | None = None) -> str:
     """Return the secret ``name``, generating and storing it if it does not exist yet.
 
     The environment variable ``WEBHA_<NAME>`` takes precedence over the stored file.
     """
-    folder = directory or STAGE.get() or SECRETS
-    return of_environment(name) or kept(name, lambda: secrets.token_urlsafe(LENGTH) + "\n", folder)
+    folder = directory or STAGE_DIR.get() or SECRETS_DIR
+    return get_secret_from_env(name) or read_or_create_secret_file(
+        name, lambda: secrets.token_urlsafe(SECRET_BYTES) + "\n", folder
+    )
 
 
-def kept(name: str, generate: Callable[[], str], directory: Path = SECRETS) -> str:
+def read_or_create_secret_file(name: str, generate: Callable[[], str], directory: Path = SECRETS_DIR) -> str:
     """Return the text of the secret file ``name``, first creating it with ``generate`` if it is missing.
 
     Raise ValueError if the file is empty or is not UTF-8 text.
     """
     path = directory / name
     if not path.exists():
-        temp_path = _written(path, generate())
+        temp_path = _write_private_temp_file(path, generate())
         try:
             os.link(temp_path, path)  # fails if another process was first; its secret is then used
         except FileExistsError:
@@ -69,12 +71,12 @@ def kept(name: str, generate: Callable[[], str], directory: Path = SECRETS) -> s
     return text
 
 
-def replace(name: str, text: str, directory: Path = SECRETS) -> None:
+def write_secret_file(name: str, text: str, directory: Path = SECRETS_DIR) -> None:
     """Write ``text`` to the secret file ``name``, atomically replacing any previous content."""
-    _written(directory / name, text).replace(directory / name)
+    _write_private_temp_file(directory / name, text).replace(directory / name)
 
 
-def _written(path: Path, text: str) -> Path:
+def _write_private_temp_file(path: Path, text: str) -> Path:
     """Write ``text`` to a temporary file next to ``path`` and return that file's path.
 
     The file is readable only by its owner from the moment it is created.

@@ -11,37 +11,43 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from webha.secrets.certificates import Certificate, identity, in_pem, is_signed, read
+from webha.secrets.certificates import (
+    Certificate,
+    encode_private_key,
+    encode_public_key,
+    is_signed_by,
+    parse_pem_certificates,
+)
 
-SHORTEST_RSA = 2048  # Debian's OpenSSL rejects shorter keys
-WARNED = 30  # a short-lived certificate is reported only in the last quarter of its lifetime
-_DAY = 86400
-_KEYS = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----")
+MIN_RSA_BITS = 2048  # Debian's OpenSSL rejects shorter keys
+EXPIRY_WARNING_DAYS = 30  # a short-lived certificate is reported only in the last quarter of its lifetime
+_SECONDS_PER_DAY = 86400
+_PRIVATE_KEY_HEADER = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----")
 
 
-def unfit(chain: str, key: str, name: str, now: float) -> list[str]:
+def find_certificate_problems(chain: str, key: str, name: str, now: float) -> list[str]:
     """Return the reasons why a certificate chain and key cannot be used for the host ``name``.
 
     ``chain`` and ``key`` are PEM texts. The site's certificate must come first in ``chain``.
     """
     try:
-        parsed = read(chain)
+        parsed = parse_pem_certificates(chain)
         certificates = x509.load_pem_x509_certificates(chain.encode())
     except ValueError as error:
         return [f"it has no readable PEM certificate ({error})"]
-    problems = _of_the_key(key, parsed)
+    problems = _find_key_problems(key, parsed)
     for certificate in dict.fromkeys(parsed):
         if certificate.begins > now:
-            problems.append(f"{certificate.subject!r} is not valid before {_date(certificate.begins)}")
+            problems.append(f"{certificate.subject!r} is not valid before {_format_date(certificate.begins)}")
         if certificate.ends <= now:
-            problems.append(f"{certificate.subject!r} expired on {_date(certificate.ends)}")
-    if not parsed[0].covers(name):
+            problems.append(f"{certificate.subject!r} expired on {_format_date(certificate.ends)}")
+    if not parsed[0].is_valid_for_host(name):
         listed = ", ".join(sorted(parsed[0].names)) or "no host name at all"
         problems.append(f"it is for {listed}, and server_name is {name}")
-    return problems + _broken(certificates)
+    return problems + _find_chain_order_problems(certificates)
 
 
-def _of_the_key(key: str, chain: Sequence[Certificate]) -> list[str]:
+def _find_key_problems(key: str, chain: Sequence[Certificate]) -> list[str]:
     try:
         private_key = load_pem_private_key(key.encode(), None)
     except TypeError:
@@ -51,54 +57,70 @@ def _of_the_key(key: str, chain: Sequence[Certificate]) -> list[str]:
     except (ValueError, UnsupportedAlgorithm) as error:
         return [f"there is no readable PEM private key ({error})"]
     problems = []
-    public_key = identity(private_key.public_key())
+    public_key = encode_public_key(private_key.public_key())
     if public_key != chain[0].key:
-        order_hint = next((f", but of {certificate.subject!r}: the site's comes first" for certificate in chain if certificate.key == public_key), "")
+        order_hint = next(
+            (
+                f", but of {certificate.subject!r}: the site's comes first"
+                for certificate in chain
+                if certificate.key == public_key
+            ),
+            "",
+        )
         problems.append(f"the key is not that of its first certificate{order_hint}")
-    if isinstance(private_key, rsa.RSAPrivateKey) and private_key.key_size < SHORTEST_RSA:
-        problems.append(f"the key has {private_key.key_size} bits: OpenSSL needs {SHORTEST_RSA} or more")
+    if isinstance(private_key, rsa.RSAPrivateKey) and private_key.key_size < MIN_RSA_BITS:
+        problems.append(f"the key has {private_key.key_size} bits: OpenSSL needs {MIN_RSA_BITS} or more")
     elif not isinstance(private_key, (rsa.RSAPrivateKey, ec.EllipticCurvePrivateKey)):
         problems.append("the key is neither RSA nor ECDSA")
-    if len(_KEYS.findall(key)) > 1:
+    if len(_PRIVATE_KEY_HEADER.findall(key)) > 1:
         problems.append("the key's file has more than one private key")
     return problems
 
 
-def whole(chain: str, key: str) -> str:
+def build_pem_bundle(chain: str, key: str) -> str:
     """Return the key and the certificates as one PEM text, without duplicates or surrounding text.
 
     The input must be acceptable to :func:`find_certificate_problems`.
     """
     private_key = load_pem_private_key(key.encode(), None)
     certificates = dict.fromkeys(x509.load_pem_x509_certificates(chain.encode()))
-    return in_pem(private_key) + "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates)
+    return encode_private_key(private_key) + "".join(
+        certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates
+    )
 
 
-def _broken(chain: list[x509.Certificate]) -> list[str]:
+def _find_chain_order_problems(chain: list[x509.Certificate]) -> list[str]:
     """Return a message for the first certificate in the chain that is not signed by the next one."""
     for certificate, next_certificate in pairwise(dict.fromkeys(chain)):
-        if not is_signed(certificate, next_certificate):
-            subject, issuer, next_subject = (name.rfc4514_string() for name in (certificate.subject, certificate.issuer, next_certificate.subject))
+        if not is_signed_by(certificate, next_certificate):
+            subject, issuer, next_subject = (
+                name.rfc4514_string() for name in (certificate.subject, certificate.issuer, next_certificate.subject)
+            )
             return [f"the chain is out of order: {subject} is signed by {issuer}, and {next_subject} comes next"]
     return []
 
 
-def ending(certificates: Iterable[Certificate], now: float) -> str:
+def describe_expiry(certificates: Iterable[Certificate], now: float) -> str:
     """Return a warning about the certificate that expires first, if it has expired or soon will.
 
     "Soon" means within :data:`EXPIRY_WARNING_DAYS` days or the last quarter of its lifetime, whichever is shorter. The
     result is empty if no certificate is affected.
     """
-    expiring = (certificate for certificate in certificates if certificate.ends - now < min(WARNED * _DAY, (certificate.ends - certificate.begins) / 4))
+    expiring = (
+        certificate
+        for certificate in certificates
+        if certificate.ends - now
+        < min(EXPIRY_WARNING_DAYS * _SECONDS_PER_DAY, (certificate.ends - certificate.begins) / 4)
+    )
     first = min(expiring, key=lambda certificate: certificate.ends, default=None)
     if first is None:
         return ""
     if first.ends <= now:
-        return f"the certificate {first.subject!r} expired on {_date(first.ends)}"
-    return f"the certificate {first.subject!r} expires in {(first.ends - now) // _DAY:.0f} days, on {_date(first.ends)}"
+        return f"the certificate {first.subject!r} expired on {_format_date(first.ends)}"
+    return f"the certificate {first.subject!r} expires in {(first.ends - now) // _SECONDS_PER_DAY:.0f} days, on {_format_date(first.ends)}"
 
 
-def without_signer(chain: Sequence[Certificate]) -> str:
+def describe_missing_issuer(chain: Sequence[Certificate]) -> str:
     """Return a warning if the chain consists of a single certificate without that of its issuer.
 
     The result is empty if the chain is longer or the certificate is self-signed.
@@ -112,7 +134,7 @@ def without_signer(chain: Sequence[Certificate]) -> str:
     )
 
 
-def on_the_nodes(chains_by_node: Mapping[str, Sequence[Certificate] | None], now: float) -> list[str]:
+def find_site_certificate_problems(chains_by_node: Mapping[str, Sequence[Certificate] | None], now: float) -> list[str]:
     """Return a message for each problem with the copies of the site's certificate on the nodes.
 
     The problems are: a copy is unreadable, is missing, differs from the most common one, or is about to expire.
@@ -128,11 +150,13 @@ def on_the_nodes(chains_by_node: Mapping[str, Sequence[Certificate] | None], now
             problems.append(f"{name}: the site's key and certificate are not there: run tasks/apache.py")
         elif chain != most_common:
             problems.append(f"{name}: the site's certificates are not the other nodes': run tasks/apache.py")
-    expiry_warnings = {ending(chain, now) for chain in chains_by_node.values() if chain} - {""}
-    return problems + [f"{warning}: run tasks/apache.py, with a new one where https is 'files'" for warning in sorted(expiry_warnings)]
+    expiry_warnings = {describe_expiry(chain, now) for chain in chains_by_node.values() if chain} - {""}
+    return problems + [
+        f"{warning}: run tasks/apache.py, with a new one where https is 'files'" for warning in sorted(expiry_warnings)
+    ]
 
 
-def authorities(nodes: Mapping[str, Any]) -> dict[str, Sequence[Certificate] | None]:
+def get_trusted_cas(nodes: Mapping[str, Any]) -> dict[str, Sequence[Certificate] | None]:
     """Return the CA certificates that each node trusts, or None for a node whose state is unknown.
 
     ``nodes`` maps each node name to its Galera or Gluster state.
@@ -140,15 +164,19 @@ def authorities(nodes: Mapping[str, Any]) -> dict[str, Sequence[Certificate] | N
     return {name: state.authorities if state is not None else None for name, state in nodes.items()}
 
 
-def of_another_authority(chains_by_node: Mapping[str, Sequence[Certificate] | None], local_cas: str) -> list[str]:
+def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] | None], local_cas: str) -> list[str]:
     """Return messages about nodes that trust none of the local CAs, or whose CAs cannot be read.
 
     ``local_cas`` is a PEM text. If such nodes were given new certificates, they would reject each other during the
     change.
     """
-    local_keys = {ca.key for ca in read(local_cas)}
-    foreign_nodes = [name for name, chain in chains_by_node.items() if chain and not local_keys & {ca.key for ca in chain}]
-    problems = [f"{name}: cannot read which authorities it trusts" for name, chain in chains_by_node.items() if chain is None]
+    local_keys = {ca.key for ca in parse_pem_certificates(local_cas)}
+    foreign_nodes = [
+        name for name, chain in chains_by_node.items() if chain and not local_keys & {ca.key for ca in chain}
+    ]
+    problems = [
+        f"{name}: cannot read which authorities it trusts" for name, chain in chains_by_node.items() if chain is None
+    ]
     if foreign_nodes:
         problems.append(
             f"{', '.join(foreign_nodes)}: the nodes trust another authority than the one in secrets/ca.pem here: restore the secrets/ folder "
@@ -157,7 +185,9 @@ def of_another_authority(chains_by_node: Mapping[str, Sequence[Certificate] | No
     return problems
 
 
-def of_the_nodes(chains_by_node: Mapping[str, Sequence[Certificate] | None], task: str, now: float) -> list[str]:
+def find_node_certificate_problems(
+    chains_by_node: Mapping[str, Sequence[Certificate] | None], task: str, now: float
+) -> list[str]:
     """Return a message for each node whose own certificate is unreadable, missing or about to expire.
 
     ``task`` is the task file that the messages suggest running.
@@ -168,10 +198,10 @@ def of_the_nodes(chains_by_node: Mapping[str, Sequence[Certificate] | None], tas
             problems.append(f"{name}: unknown, by which certificate the other nodes know it")
         elif not chain:
             problems.append(f"{name}: the certificate by which the other nodes know it is not there: run {task}")
-        elif warning := ending(chain, now):
+        elif warning := describe_expiry(chain, now):
             problems.append(f"{name}: {warning}: run {task}; that of the authority: tasks/rotate.py --data part=ca")
     return problems
 
 
-def _date(timestamp: float) -> str:
+def _format_date(timestamp: float) -> str:
     return datetime.fromtimestamp(timestamp, UTC).strftime("%Y-%m-%d")

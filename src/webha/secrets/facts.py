@@ -3,10 +3,10 @@
 from shlex import quote
 
 from webha.ground import probe
-from webha.secrets.certificates import Certificate, read
+from webha.secrets.certificates import Certificate, parse_pem_certificates
 
 
-def certificates_of(path: str) -> str:
+def build_read_certificates_command(path: str) -> str:
     """Return a shell command that prints the certificates in a file, but never a private key.
 
     The command prints nothing if the file does not exist.
@@ -22,6 +22,6 @@ def parse_certificates(answer: probe.Answer) -> tuple[Certificate, ...] | None:
     if not answer.ok:
         return None
     try:
-        return tuple(read(answer.text)) if answer.text.strip() else ()
+        return tuple(parse_pem_certificates(answer.text)) if answer.text.strip() else ()
     except ValueError:
         return None

@@ -18,29 +18,29 @@ from cryptography.hazmat.primitives.serialization import (
     pkcs12,
 )
 
-from webha.secrets.certificates import in_pem, is_signed
+from webha.secrets.certificates import encode_private_key, is_signed_by
 
-_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----", re.DOTALL)
-_CERTIFICATES = ("CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE")
-_UNREADABLE = (ValueError, TypeError, UnsupportedAlgorithm)
+_PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----", re.DOTALL)
+_CERTIFICATE_LABELS = ("CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE")
+_PARSE_ERRORS = (ValueError, TypeError, UnsupportedAlgorithm)
 
 
-def certificates(path: str) -> str:
+def read_certificate_file(path: str) -> str:
     """Return the certificates in a PEM, DER or PKCS#7 file as PEM.
 
     Raise ValueError, with a remedy, if the file holds a certificate request, only a key, or PKCS#12 data. Unrecognised
     content is returned as text.
     """
-    raw = _raw(path)
-    blocks = _blocks(raw)
+    raw = _read_file_bytes(path)
+    blocks = _split_pem_blocks(raw)
     labels = {label for label, _ in blocks}
-    if certificate_blocks := [text for label, text in blocks if label in _CERTIFICATES]:
+    if certificate_blocks := [text for label, text in blocks if label in _CERTIFICATE_LABELS]:
         return "".join(certificate_blocks)
     if "PKCS7" in labels:
-        return _pem(
+        return _encode_certificates(
             pkcs7.load_pem_pkcs7_certificates("".join(text for label, text in blocks if label == "PKCS7").encode())
         )
-    if any(label.endswith("CERTIFICATE REQUEST") for label in labels) or _reads(x509.load_der_x509_csr, raw):
+    if any(label.endswith("CERTIFICATE REQUEST") for label in labels) or _parse_or_none(x509.load_der_x509_csr, raw):
         raise ValueError(
             f"{path} is a certificate request, not a certificate: name the file that the authority sent back for it"
         )
@@ -49,20 +49,20 @@ def certificates(path: str) -> str:
             f"{path} is a private key, not a certificate: https_certificate and https_key may be exchanged"
         )
     for load in (lambda data: [x509.load_der_x509_certificate(data)], pkcs7.load_der_pkcs7_certificates):
-        if not blocks and (loaded := _reads(load, raw)):
-            return _pem(loaded)
-    _refuse_pkcs12(path, raw)
-    return _text(raw)
+        if not blocks and (loaded := _parse_or_none(load, raw)):
+            return _encode_certificates(loaded)
+    _reject_pkcs12_file(path, raw)
+    return _decode_text(raw)
 
 
-def key(path: str) -> str:
+def read_key_file(path: str) -> str:
     """Return the private keys in a PEM or DER file as PEM.
 
     Raise ValueError, with a remedy, if the file holds an encrypted PEM key, only other PEM blocks, or PKCS#12 data.
     Unrecognised content is returned as text.
     """
-    raw = _raw(path)
-    blocks = _blocks(raw)
+    raw = _read_file_bytes(path)
+    blocks = _split_pem_blocks(raw)
     if key_blocks := [text for label, text in blocks if label.endswith("PRIVATE KEY")]:
         encrypted = next((text for text in key_blocks if "ENCRYPTED" in text), None)
         if encrypted is not None:
@@ -72,13 +72,13 @@ def key(path: str) -> str:
         return "".join(key_blocks)
     if blocks:
         raise ValueError(f"{path} has no private key, but a {blocks[0][0].lower()}: name the key's own file")
-    if private_key := _reads(lambda data: load_der_private_key(data, None), raw):
-        return in_pem(private_key)
-    _refuse_pkcs12(path, raw)
-    return _text(raw)
+    if private_key := _parse_or_none(lambda data: load_der_private_key(data, None), raw):
+        return encode_private_key(private_key)
+    _reject_pkcs12_file(path, raw)
+    return _decode_text(raw)
 
 
-def in_order(chain: str, key_pem: str) -> str:
+def sort_certificate_chain(chain: str, key_pem: str) -> str:
     """Sort a chain so that it starts with the key's certificate and each is signed by the next.
 
     Return the chain unchanged if the order cannot be determined.
@@ -86,55 +86,64 @@ def in_order(chain: str, key_pem: str) -> str:
     try:
         public_key = load_pem_private_key(key_pem.encode(), None).public_key()
         unsorted = list(dict.fromkeys(x509.load_pem_x509_certificates(chain.encode())))
-    except _UNREADABLE:
+    except _PARSE_ERRORS:
         return chain
     ordered = [certificate for certificate in unsorted if certificate.public_key() == public_key][:1]
-    while ordered and (signer := next((certificate for certificate in unsorted if certificate not in ordered and is_signed(ordered[-1], certificate)), None)):
+    while ordered and (
+        signer := next(
+            (
+                certificate
+                for certificate in unsorted
+                if certificate not in ordered and is_signed_by(ordered[-1], certificate)
+            ),
+            None,
+        )
+    ):
         ordered.append(signer)
     is_issuer_missing = len(ordered) == 1 and len(unsorted) > 1  # none of the others signed it; validation reports that
-    return chain if not ordered or is_issuer_missing else _pem(ordered)
+    return chain if not ordered or is_issuer_missing else _encode_certificates(ordered)
 
 
-def _raw(path: str) -> bytes:
+def _read_file_bytes(path: str) -> bytes:
     try:
         return Path(path).expanduser().read_bytes()
     except OSError as error:
         raise ValueError(f"{path}: cannot be read on this machine ({error})") from error
 
 
-def _text(raw: bytes) -> str:
+def _decode_text(raw: bytes) -> str:
     """Decode a file's content as UTF-8, or as UTF-16 if it has that byte-order mark, as on Windows."""
     encoding = "utf-16" if raw.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8-sig"
     return raw.decode(encoding, "replace")
 
 
-def _blocks(raw: bytes) -> list[tuple[str, str]]:
+def _split_pem_blocks(raw: bytes) -> list[tuple[str, str]]:
     """Return the label and text of each PEM block.
 
     Whitespace that a mail program or an editor added around the lines is removed.
     """
-    text = "\n".join(line.strip() for line in _text(raw).splitlines())
-    return [(match[1], f"{match[0]}\n") for match in _BLOCK.finditer(text)]
+    text = "\n".join(line.strip() for line in _decode_text(raw).splitlines())
+    return [(match[1], f"{match[0]}\n") for match in _PEM_BLOCK.finditer(text)]
 
 
-def _reads(load: Callable[[bytes], Any], raw: bytes) -> Any:
+def _parse_or_none(load: Callable[[bytes], Any], raw: bytes) -> Any:
     try:
         return load(raw)
-    except _UNREADABLE:
+    except _PARSE_ERRORS:
         return None
 
 
-def _pem(chain: Iterable[x509.Certificate]) -> str:
+def _encode_certificates(chain: Iterable[x509.Certificate]) -> str:
     return "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in chain)
 
 
-def _refuse_pkcs12(path: str, raw: bytes) -> None:
+def _reject_pkcs12_file(path: str, raw: bytes) -> None:
     try:
         pkcs12.load_pkcs12(raw, None)
     except ValueError as error:
         if "password" not in str(error).lower():
             return
-    except _UNREADABLE:
+    except _PARSE_ERRORS:
         return
     raise ValueError(
         f"{path} is a PKCS#12 file (.pfx, .p12) with certificate and key together: openssl pkcs12 -in {path} -nokeys -out fullchain.pem and "

@@ -16,15 +16,15 @@ from pathlib import Path
 
 from pyinfra.api.command import PyinfraCommand
 
-from webha.ground.inventory import Node, certified_for
-from webha.run.across import run_or_refuse
-from webha.run.looks import operation
+from webha.ground.inventory import Node, list_certificate_names
+from webha.run.fact_cache import operation
+from webha.run.remote import run_or_refuse
 from webha.secrets import certificates, credentials, keys
 from webha.settings.schema import Settings
 
-PARTS = ("certificates", "ca", "corosync", "database")
-_STAGES = "rotation"
-_made: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
+ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database")
+_STAGES_SUBDIRECTORY = "rotation"
+_stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
 
 
 @dataclass(frozen=True)
@@ -35,14 +35,14 @@ class Stage:
     steps: tuple[str, ...]
 
 
-def asked(part: str | None) -> str:
+def validate_rotation_part(part: str | None) -> str:
     """Validate and return ``part``, the kind of secret to rotate.
 
     Raise ValueError if it is missing or unknown, or if that secret comes from an environment variable.
     """
-    if part not in PARTS:
-        raise ValueError(f"say what to rotate with --data part=, one of {', '.join(PARTS)}")
-    if part == "database" and credentials.of_environment("drupal_db_password"):
+    if part not in ROTATABLE_PARTS:
+        raise ValueError(f"say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}")
+    if part == "database" and credentials.get_secret_from_env("drupal_db_password"):
         raise ValueError(
             "the site's database password comes from WEBHA_DRUPAL_DB_PASSWORD: set a new one there and run tasks/drupal.py, which "
             "keeps the old one valid until every node has the new one"
@@ -50,19 +50,23 @@ def asked(part: str | None) -> str:
     return part
 
 
-def signed(nodes: Iterable[Node], settings: Settings) -> None:
+def generate_missing_secrets(nodes: Iterable[Node], settings: Settings) -> None:
     """Generate the keys, certificates and database password that are needed but do not exist yet."""
     if settings.galera_tls or settings.gluster_tls:
         for node in nodes:
-            keys.node(node, settings.cluster_name)
+            keys.get_or_issue_node_certificate(node, settings.cluster_name)
     if settings.https == "self-signed":
-        keys.site(
-            settings.https, settings.cluster_name, certified_for(settings.server_name, settings.vip, settings.floating_ip), None, None
+        keys.build_site_pem(
+            settings.https,
+            settings.cluster_name,
+            list_certificate_names(settings.server_name, settings.vip, settings.floating_ip),
+            None,
+            None,
         )
-    credentials.secret("drupal_db_password")
+    credentials.get_or_create_secret("drupal_db_password")
 
 
-def _steps(part: str, settings: Settings, *, pairs: bool) -> tuple[str, ...]:
+def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: bool) -> tuple[str, ...]:
     """Return the names of the tasks that deploy the rotated secrets.
 
     ``certificates_change`` is False if only the list of trusted CAs changes, which does not affect Apache.
@@ -72,65 +76,67 @@ def _steps(part: str, settings: Settings, *, pairs: bool) -> tuple[str, ...]:
     used = {"galera": settings.galera_tls, "apache": settings.https == "self-signed", "gluster": settings.gluster_tls}
     if not any(used.values()):
         raise ValueError("galera_tls and gluster_tls are False and https is not self-signed: no certificate is in use")
-    return tuple(name for name, is_used in used.items() if is_used and (pairs or name != "apache"))
+    return tuple(name for name, is_used in used.items() if is_used and (certificates_change or name != "apache"))
 
 
 @contextmanager
-def staged(stage: Path) -> Iterator[None]:
+def use_stage_directory(stage: Path) -> Iterator[None]:
     """Read keys and secrets from the ``stage`` directory for the duration of the ``with`` block."""
-    token = credentials.STAGE.set(stage)
+    token = credentials.STAGE_DIR.set(stage)
     try:
         yield
     finally:
-        credentials.STAGE.reset(token)
+        credentials.STAGE_DIR.reset(token)
 
 
-def stages(part: str, nodes: Iterable[Node], settings: Settings) -> list[Stage]:
+def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list[Stage]:
     """Create and return the stages of a rotation. All nodes of a run get the same stages.
 
     With ``part="certificates"``, the current CA issues new certificates. With ``"ca"``, the next CA is first trusted,
     then signs, and finally the former CA is no longer trusted; an unfinished CA rotation is resumed. With
     ``"database"``, the site's database password is replaced.
     """
-    if part in _made:
-        return _made[part]
-    node_list, base = list(nodes), keys.SECRETS
-    root = base / _STAGES
+    if part in _stages_by_part:
+        return _stages_by_part[part]
+    node_list, base = list(nodes), keys.SECRETS_DIR
+    root = base / _STAGES_SUBDIRECTORY
     if root.exists():
         shutil.rmtree(root)
-    signed(node_list, settings)
+    generate_missing_secrets(node_list, settings)
     prepared: list[Stage] = []
     previous_directory = base
-    for number, change in enumerate(_plan(part, base, settings.cluster_name), 1):
-        steps = _steps(part, settings, pairs=change in (_without_pairs, _next_signs))
+    for number, change in enumerate(_plan_stage_changes(part, base, settings.cluster_name), 1):
+        steps = _list_affected_tasks(
+            part, settings, certificates_change=change in (_delete_issued_certificates, _switch_to_next_ca)
+        )
         stage = root / str(number)
         stage.mkdir(parents=True, mode=0o700)
         for path in previous_directory.iterdir():
             if path.is_file() and not path.name.startswith("."):
                 shutil.copy2(path, stage / path.name)
         change(stage)
-        with staged(stage):
-            signed(node_list, settings)
+        with use_stage_directory(stage):
+            generate_missing_secrets(node_list, settings)
         prepared.append(Stage(stage, steps))
         previous_directory = stage
-    _made[part] = prepared
+    _stages_by_part[part] = prepared
     return prepared
 
 
-def _plan(part: str, base: Path, cluster: str) -> tuple[Callable[[Path], None], ...]:
+def _plan_stage_changes(part: str, base: Path, cluster: str) -> tuple[Callable[[Path], None], ...]:
     if part == "certificates":
-        return (_without_pairs,)
+        return (_delete_issued_certificates,)
     if part == "database":
-        return (_new_password,)
-    if (base / keys.FORMER).exists() and not _adopted_in_part(base):
-        return (_former_gone,)
-    if (base / keys.FORMER).exists():
-        return (_next_signs, _former_gone)
-    return (lambda stage: _next_trusted(stage, cluster), _next_signs, _former_gone)
+        return (_delete_database_password,)
+    if (base / keys.FORMER_CA_FILE).exists() and not _is_ca_switch_incomplete(base):
+        return (_delete_former_ca,)
+    if (base / keys.FORMER_CA_FILE).exists():
+        return (_switch_to_next_ca, _delete_former_ca)
+    return (lambda stage: _create_next_ca(stage, cluster), _switch_to_next_ca, _delete_former_ca)
 
 
 @operation()
-def adopted(stage: Path) -> Generator[PyinfraCommand, None, None]:
+def commit_stage(stage: Path) -> Generator[PyinfraCommand, None, None]:
     """Replace the files in secrets/ with those of a rotation stage that all nodes have received.
 
     This operation is not idempotent: it always acts. Run it for one node only.
@@ -142,52 +148,57 @@ def adopted(stage: Path) -> Generator[PyinfraCommand, None, None]:
         commit_stage(stage=Path("secrets/rotation/1"))
     """
     yield from run_or_refuse(
-        lambda: adopt(stage, keys.SECRETS), f"cannot move {stage} into {keys.SECRETS}: {{}}; run this again".format
+        lambda: move_stage_files(stage, keys.SECRETS_DIR),
+        f"cannot move {stage} into {keys.SECRETS_DIR}: {{}}; run this again".format,
     )
 
 
-def adopt(stage: Path, base: Path) -> None:
+def move_stage_files(stage: Path, base: Path) -> None:
     """Move the files of ``stage`` into ``base`` and delete the stage's directory.
 
     The next and former CA files are removed from ``base`` last, if the stage no longer has them.
     """
     stage_files = {path.name for path in stage.iterdir()}
     for name in sorted(stage_files):
-        credentials.replace(name, (stage / name).read_text(), base)
+        credentials.write_secret_file(name, (stage / name).read_text(), base)
     for path in base.iterdir():
-        if path.is_file() and path.name not in stage_files and path.name in (keys.NEXT, keys.FORMER):
+        if path.is_file() and path.name not in stage_files and path.name in (keys.NEXT_CA_FILE, keys.FORMER_CA_FILE):
             path.unlink()
     shutil.rmtree(stage)
     if not any(stage.parent.iterdir()):
         stage.parent.rmdir()
 
 
-def _adopted_in_part(base: Path) -> bool:
+def _is_ca_switch_incomplete(base: Path) -> bool:
     """Return True if a run stopped after saving the former CA but before installing the next one."""
-    return (base / keys.FORMER).read_text() == certificates.public((base / keys.AUTHORITY).read_text())
+    return (base / keys.FORMER_CA_FILE).read_text() == certificates.extract_ca_certificate(
+        (base / keys.CA_FILE).read_text()
+    )
 
 
-def _without_pairs(stage: Path) -> None:
-    for path in [*stage.glob("node-*.pem"), stage / keys.SITE]:
+def _delete_issued_certificates(stage: Path) -> None:
+    for path in [*stage.glob("node-*.pem"), stage / keys.SITE_FILE]:
         path.unlink(missing_ok=True)
 
 
-def _new_password(stage: Path) -> None:
+def _delete_database_password(stage: Path) -> None:
     (stage / "drupal_db_password").unlink(missing_ok=True)
 
 
-def _next_trusted(stage: Path, cluster: str) -> None:
-    if not (stage / keys.NEXT).exists():
-        credentials.kept(keys.NEXT, lambda: certificates.authority(cluster, datetime.now(UTC)), stage)
+def _create_next_ca(stage: Path, cluster: str) -> None:
+    if not (stage / keys.NEXT_CA_FILE).exists():
+        credentials.read_or_create_secret_file(
+            keys.NEXT_CA_FILE, lambda: certificates.generate_ca(cluster, datetime.now(UTC)), stage
+        )
 
 
-def _next_signs(stage: Path) -> None:
-    former = certificates.public((stage / keys.AUTHORITY).read_text())
-    credentials.replace(keys.FORMER, former, stage)
-    (stage / keys.NEXT).replace(stage / keys.AUTHORITY)
-    _without_pairs(stage)
+def _switch_to_next_ca(stage: Path) -> None:
+    former = certificates.extract_ca_certificate((stage / keys.CA_FILE).read_text())
+    credentials.write_secret_file(keys.FORMER_CA_FILE, former, stage)
+    (stage / keys.NEXT_CA_FILE).replace(stage / keys.CA_FILE)
+    _delete_issued_certificates(stage)
 
 
-def _former_gone(stage: Path) -> None:
-    (stage / keys.FORMER).unlink()
-    (stage / keys.NEXT).unlink(missing_ok=True)  # left over from a partly committed stage
+def _delete_former_ca(stage: Path) -> None:
+    (stage / keys.FORMER_CA_FILE).unlink()
+    (stage / keys.NEXT_CA_FILE).unlink(missing_ok=True)  # left over from a partly committed stage

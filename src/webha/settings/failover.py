@@ -4,53 +4,61 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Annotated, Any
 
-from webha.settings.types import Options, ProviderOptions, Time
-from webha.settings.validators import Validator, number, validators
+from webha.settings.types import Duration, Options, ProviderOptions
+from webha.settings.validators import Validator, accept_number, collect_field_validators
 
-TOKEN_COEFFICIENT = 650  # Corosync adds this for each node beyond the second (corosync.conf(5))
-CONSENSUS = 1.2  # Corosync's default consensus timeout, as a multiple of the token timeout
+DEFAULT_TOKEN_COEFFICIENT_MS = 650  # Corosync adds this for each node beyond the second (corosync.conf(5))
+CONSENSUS_FACTOR = 1.2  # Corosync's default consensus timeout, as a multiple of the token timeout
 
 
 @dataclass(frozen=True)
-class Column:
+class FailoverProfile:
     """One timer profile of the ``failovers`` setting. Each timer is explained in group_data/all.py."""
 
-    corosync_token: Annotated[int, number(100, 600_000)]  # milliseconds
-    corosync_token_coefficient: Annotated[int, number(0, 60_000)] | None  # milliseconds
-    knet_ping_timeout: Annotated[int, number(100, 600_000)]  # milliseconds
-    vip_monitor_interval: Time
-    apache_monitor_interval: Time
+    corosync_token: Annotated[int, accept_number(100, 600_000)]  # milliseconds
+    corosync_token_coefficient: Annotated[int, accept_number(0, 60_000)] | None  # milliseconds
+    knet_ping_timeout: Annotated[int, accept_number(100, 600_000)]  # milliseconds
+    vip_monitor_interval: Duration
+    apache_monitor_interval: Duration
     wsrep_provider_options: ProviderOptions
     gluster_options: Options
-    ready_interval: Annotated[float, number(0.1, 3600, whole=False)]  # seconds
-    ready_patience: Annotated[float, number(0.1, 3600, whole=False)]  # readiness check timeout, in seconds
-    guard_patience: Annotated[float, number(0.1, 3600, whole=False)]  # seconds without a response from a quorate Corosync until the node releases the virtual IP
+    ready_interval: Annotated[float, accept_number(0.1, 3600, integer_only=False)]  # seconds
+    ready_patience: Annotated[
+        float, accept_number(0.1, 3600, integer_only=False)
+    ]  # readiness check timeout, in seconds
+    guard_patience: Annotated[
+        float, accept_number(0.1, 3600, integer_only=False)
+    ]  # seconds without a response from a quorate Corosync until the node releases the virtual IP
 
 
 @dataclass(frozen=True)
-class Timers(Column):
+class Timers(FailoverProfile):
     """A failover profile adjusted to the cluster's token timeout and number of nodes."""
 
     detection: float  # seconds until the other nodes form a new membership without an unresponsive node
 
 
-_COLUMN = validators(Column)
+_PROFILE_VALIDATORS = collect_field_validators(FailoverProfile)
 
 
-def _are_columns(value: Any) -> bool:
+def _is_valid_profile_table(value: Any) -> bool:
     return isinstance(value, Mapping) and all(
-        isinstance(profile, Mapping) and set(profile) == set(_COLUMN) and all(_COLUMN[key].fits(profile[key]) for key in profile)
+        isinstance(profile, Mapping)
+        and set(profile) == set(_PROFILE_VALIDATORS)
+        and all(_PROFILE_VALIDATORS[key].fits(profile[key]) for key in profile)
         for profile in value.values()
     )
 
 
-Columns = Annotated[
+FailoverProfiles = Annotated[
     Mapping[str, Mapping[str, Any]],
-    Validator("columns, each with " + ", ".join(_COLUMN) + " as in group_data/all.py", _are_columns),
+    Validator(
+        "columns, each with " + ", ".join(_PROFILE_VALIDATORS) + " as in group_data/all.py", _is_valid_profile_table
+    ),
 ]
 
 
-def timers(
+def resolve_profile(
     name: str,
     table: Mapping[str, Mapping[str, Any]],
     overrides: Mapping[str, Any],
@@ -70,7 +78,7 @@ def timers(
     }
 
 
-def matched(profile: Mapping[str, Any], nodes: int) -> dict[str, Any]:
+def adjust_timers_to_token(profile: Mapping[str, Any], nodes: int) -> dict[str, Any]:
     """Return the timers adjusted to Corosync's token timeout, which the user may have overridden.
 
     The guard must release the virtual IP before the other nodes take it. The readiness timeout must outlast the stall
@@ -80,8 +88,10 @@ def matched(profile: Mapping[str, Any], nodes: int) -> dict[str, Any]:
     """
     coefficient = profile["corosync_token_coefficient"]
     # The effective token timeout in milliseconds: the configured value plus the coefficient for each extra node.
-    token = profile["corosync_token"] + max(0, nodes - 2) * (TOKEN_COEFFICIENT if coefficient is None else coefficient)
-    detection_seconds = token * (1 + CONSENSUS) / 1000
+    token = profile["corosync_token"] + max(0, nodes - 2) * (
+        DEFAULT_TOKEN_COEFFICIENT_MS if coefficient is None else coefficient
+    )
+    detection_seconds = token * (1 + CONSENSUS_FACTOR) / 1000
     return {
         **profile,
         "detection": detection_seconds,

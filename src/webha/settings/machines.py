@@ -7,21 +7,21 @@ from collections.abc import Sequence
 from typing import Annotated
 
 from webha.settings import types
-from webha.settings.failover import Columns
-from webha.settings.validators import number
+from webha.settings.failover import FailoverProfiles
+from webha.settings.validators import accept_number
 
 
-class Machines:
+class MachineSettings:
     """Defaults and types of the settings that apply to the machines and the cluster as a whole."""
 
     # fmt: off
     # --- Inventory ----------------------------------------------------------------------------------------------------
 
     # The inventory group that contains the cluster's machines.
-    nodes_group: types.Word = "nodes"
+    nodes_group: types.Identifier = "nodes"
 
     # The inventory group that contains the control machine, @local. The OpenStack step needs it.
-    control_group: types.Word = "control"
+    control_group: types.Identifier = "control"
 
     # --- Failover -----------------------------------------------------------------------------------------------------
 
@@ -29,12 +29,12 @@ class Machines:
     # the how-to's timers; for clouds whose machines can pause for seconds (live migration, busy hosts). "fast": after
     # 2.2 s; for your own hardware. See docs/failover.md for a comparison, and docs/failures.md for the effect on
     # visitors.
-    failover: types.Word = "document"
+    failover: types.Identifier = "document"
 
     # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
     # gluster_options or wsrep_provider_options. The timers knet_ping_timeout, ready_interval, ready_patience and
     # guard_patience can only be set here.
-    failovers: Columns = {
+    failovers: FailoverProfiles = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
             "corosync_token_coefficient": None,  # Corosync's default, 650 ms: a lost node is detected after 8.0 s
@@ -89,7 +89,7 @@ class Machines:
     # --- Cluster ------------------------------------------------------------------------------------------------------
 
     # The cluster's name in Corosync (§2.3.2). You also type it to confirm a reset.
-    cluster_name: types.Word = "hacloud"
+    cluster_name: types.Identifier = "hacloud"
 
     # The DNS domain. A node's fully qualified name is NODE.domain (§2.1.2).
     domain: types.HostName = "gonzalonazareno.com"
@@ -105,13 +105,13 @@ class Machines:
     # suficiente").
 
     # The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
-    minimum_ram_mb: Annotated[int, number(0, 10**9)] | None = None
+    minimum_ram_mb: Annotated[int, accept_number(0, 10**9)] | None = None
 
     # The minimum free disk space, in MB.
-    minimum_disk_mb: Annotated[int, number(0, 10**9)] = 3000
+    minimum_disk_mb: Annotated[int, accept_number(0, 10**9)] = 3000
 
     # The maximum difference between the clocks of two nodes, in seconds.
-    maximum_clock_skew: Annotated[float, number(0, 3600, whole=False)] = 1.0
+    maximum_clock_skew: Annotated[float, accept_number(0, 3600, integer_only=False)] = 1.0
 
     # --- Alerts -------------------------------------------------------------------------------------------------------
     # Without alert_mail or alert_url, nobody is alerted when a node fails. Run tasks/alert.py to send a test message.
@@ -153,7 +153,7 @@ class Machines:
 
     # Additional ports to open, such as "tcp 9100" or "udp 60000-61000 from 10.0.0.0/8". Protocols without ports work
     # too: "vrrp from 10.0.0.0/24" for keepalived, or "esp" for IPsec.
-    firewall_open: Sequence[types.Opening] = []
+    firewall_open: Sequence[types.FirewallRule] = []
 
     # --- Metrics for Prometheus (tasks/metrics.py) --------------------------------------------------------------------
 

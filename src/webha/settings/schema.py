@@ -4,13 +4,19 @@ from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
 from typing import Annotated, Any, Literal, NoReturn
 
-from webha.settings.machines import Machines
-from webha.settings.services import Services
-from webha.settings.site import Site
-from webha.settings.validators import ANYTHING, huge, one_of, text, validators
+from webha.settings.machines import MachineSettings
+from webha.settings.services import ServiceSettings
+from webha.settings.site import SiteSettings
+from webha.settings.validators import (
+    ANY_VALUE_VALIDATOR,
+    accept_choices,
+    accept_text,
+    collect_field_validators,
+    describe_oversized_value,
+)
 
 
-class Verbs:
+class TaskOptions:
     """Options that tasks take on the command line (``--data``). They are not in group_data/all.py."""
 
     layer: Any = None
@@ -19,29 +25,33 @@ class Verbs:
     html: Any = None
     takeover: bool = False
     # The first values are for tasks/rotate.py, the last for tasks/restore.py. Both accept "database".
-    part: Annotated[str | None, one_of("certificates", "ca", "corosync", "database", "all", "files", "settings")] = None
+    part: Annotated[
+        str | None, accept_choices("certificates", "ca", "corosync", "database", "all", "files", "settings")
+    ] = None
     release: Any = None
     database: Any = None
     files: Any = None
     to: Any = None
     run: Any = None
-    point: Annotated[str | None, text(r"[0-9a-f]{8,64}|latest", "the id of a restore point, or latest")] = None
-    table: Annotated[str | None, text(r"[^`/\\\x00-\x1f]{1,64}", "the name of a table")] = None
-    path: Annotated[str | None, text()] = None
+    point: Annotated[str | None, accept_text(r"[0-9a-f]{8,64}|latest", "the id of a restore point, or latest")] = None
+    table: Annotated[str | None, accept_text(r"[^`/\\\x00-\x1f]{1,64}", "the name of a table")] = None
+    path: Annotated[str | None, accept_text()] = None
     until: Annotated[
         str | None,
-        text(r"\d{4}-\d\d-\d\d [0-2]\d:[0-5]\d(:[0-5]\d)?", "a time by the nodes' clocks such as 2026-11-25 12:00:00"),
+        accept_text(
+            r"\d{4}-\d\d-\d\d [0-2]\d:[0-5]\d(:[0-5]\d)?", "a time by the nodes' clocks such as 2026-11-25 12:00:00"
+        ),
     ] = None
     before: bool = True
     # Options for maintenance and node replacement: the node, the reason, whether to reboot machines, and whether to
     # only report the pending work.
-    node: Annotated[str | None, text()] = None
-    reason: Annotated[str, text(r"[^\x00-\x1f\x7f]{0,200}", "a text of one line, 200 characters at most")] = ""
+    node: Annotated[str | None, accept_text()] = None
+    reason: Annotated[str, accept_text(r"[^\x00-\x1f\x7f]{0,200}", "a text of one line, 200 characters at most")] = ""
     reboot: bool | Literal["needed"] = "needed"
     dry: bool = False
 
 
-class Settings(Verbs, Site, Services, Machines):
+class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
     """The immutable settings of one host."""
 
     def __init__(self, data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> None:
@@ -51,10 +61,14 @@ class Settings(Verbs, Site, Services, Machines):
         of each value. The user's ``php_settings`` are merged over the defaults; an entry that is None is left to PHP.
         """
         vars(self).update(
-            {key: key_validator.read(as_typed(key, data[key], raw_values or {})) for key, key_validator in _ALL.items() if key in data}
+            {
+                key: key_validator.read(restore_raw_text(key, data[key], raw_values or {}))
+                for key, key_validator in _ALL_VALIDATORS.items()
+                if key in data
+            }
         )
         if isinstance(user_php_settings := data.get("php_settings"), Mapping):
-            merged = {**Services.php_settings, **user_php_settings}
+            merged = {**ServiceSettings.php_settings, **user_php_settings}
             vars(self)["php_settings"] = {key: value for key, value in merged.items() if value is not None}
 
     def __setattr__(self, name: str, value: object) -> NoReturn:
@@ -62,26 +76,30 @@ class Settings(Verbs, Site, Services, Machines):
         raise AttributeError(f"{name} is set in group_data or with --data")
 
 
-HIDDEN = ("alert_url", "alert_alive_url")  # may contain a secret, so messages do not show their values
-VALIDATORS = validators(Machines, Services, Site)
-_VERBS = validators(Verbs)
-VERBS = tuple(_VERBS)
-_ALL = {**VALIDATORS, **_VERBS}
+SECRET_SETTINGS = ("alert_url", "alert_alive_url")  # may contain a secret, so messages do not show their values
+VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
+_TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
+TASK_OPTION_NAMES = tuple(_TASK_OPTION_VALIDATORS)
+_ALL_VALIDATORS = {**VALIDATORS, **_TASK_OPTION_VALIDATORS}
 
 
-def as_typed(key: str, value: Any, raw_values: Mapping[str, str]) -> Any:
+def restore_raw_text(key: str, value: Any, raw_values: Mapping[str, str]) -> Any:
     """Return the raw command-line text instead of the parsed value if the setting expects a string.
 
     pyinfra parses 01234567 as 1234567, 1234e567 as infinity, and true as True (pyinfra_cli/util.py, parse_cli_arg).
     """
     if key not in raw_values or isinstance(value, str):
         return value
-    if _ALL[key] is ANYTHING:  # a task option that holds a name or a path
+    if _ALL_VALIDATORS[key] is ANY_VALUE_VALIDATOR:  # a task option that holds a name or a path
         return raw_values[key] if isinstance(value, (int, float)) else value
-    return raw_values[key] if not _ALL[key].fits(value) and _ALL[key].fits(raw_values[key]) else value
+    return (
+        raw_values[key]
+        if not _ALL_VALIDATORS[key].fits(value) and _ALL_VALIDATORS[key].fits(raw_values[key])
+        else value
+    )
 
 
-def unknown(command_line_keys: Iterable[str], inventory_keys: Iterable[str] = ()) -> list[str]:
+def find_unknown_key_problems(command_line_keys: Iterable[str], inventory_keys: Iterable[str] = ()) -> list[str]:
     """Return a message for each key that is not a known setting.
 
     A command-line key must be a setting, a task option, an SSH option or one of ``inventory_keys``, the keys in the
@@ -91,36 +109,39 @@ def unknown(command_line_keys: Iterable[str], inventory_keys: Iterable[str] = ()
     from pyinfra.connectors.ssh import ConnectorData  # noqa: PLC0415  # imported late: the decision modules import the settings and must not depend on pyinfra
 
     user_keys = set(inventory_keys)
-    known = {*VALIDATORS, *VERBS, "address", *ConnectorData.__annotations__, *user_keys}
+    known = {*VALIDATORS, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
     problems = []
     for key in command_line_keys:
         if key not in known and not key.startswith("_"):
-            suggestions = get_close_matches(key, (*VALIDATORS, *VERBS), 1)
+            suggestions = get_close_matches(key, (*VALIDATORS, *TASK_OPTION_NAMES), 1)
             problems.append(
-                f"{key}: no such setting" + (f", did you mean {suggestions[0]}?" if suggestions else "; docs/data.md names them all")
+                f"{key}: no such setting"
+                + (f", did you mean {suggestions[0]}?" if suggestions else "; docs/data.md names them all")
             )
-    for key in sorted(user_keys - set(VALIDATORS) - set(VERBS)):
+    for key in sorted(user_keys - set(VALIDATORS) - set(TASK_OPTION_NAMES)):
         suggestions = get_close_matches(key, VALIDATORS, 1, 0.85)
         if suggestions and suggestions[0] not in user_keys:
             problems.append(f"{key}: no such setting, did you mean {suggestions[0]}?")
     return problems
 
 
-def unfit(data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> list[str]:
+def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> list[str]:
     """Return a message for each value in ``data`` that has the wrong type or is out of range.
 
     ``raw_values`` holds the command-line text of each value.
     """
     problems = []
-    for key, validator in _ALL.items():
-        if key not in data or validator is ANYTHING:  # such as a long run= for drush, or the user's own data
+    for key, validator in _ALL_VALIDATORS.items():
+        if key not in data or validator is ANY_VALUE_VALIDATOR:  # such as a long run= for drush, or the user's own data
             continue
-        value = as_typed(key, data[key], raw_values or {})
-        if size_problem := huge(value):
+        value = restore_raw_text(key, data[key], raw_values or {})
+        if size_problem := describe_oversized_value(value):
             problems.append(f"{key} holds {size_problem}")
         elif not validator.fits(value):
             is_number = isinstance(value, (int, float)) and not isinstance(value, bool)
-            quoting_hint = f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
-            shown = "not shown here" if key in HIDDEN and isinstance(value, str) else repr(value)
+            quoting_hint = (
+                f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
+            )
+            shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
             problems.append(f"{key} is {shown}: allowed is {validator.allowed}{quoting_hint}")
     return problems

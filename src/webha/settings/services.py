@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from typing import Annotated, Literal
 
 from webha.settings import types
-from webha.settings.validators import number
+from webha.settings.validators import accept_number
 
 
-class Services:
+class ServiceSettings:
     """Defaults and types of the settings for Galera, Apache, Corosync, Pacemaker and GlusterFS."""
 
     # fmt: off
@@ -29,7 +29,7 @@ class Services:
     mariadb_repository_fingerprint: types.Fingerprint | None = None
 
     # The cluster's name in Galera.
-    galera_cluster_name: types.Word = "warner"
+    galera_cluster_name: types.Identifier = "warner"
 
     # The addresses on which MariaDB listens for clients. None: localhost and the node's cluster address. The how-to
     # uses "0.0.0.0", which means all addresses.
@@ -48,10 +48,10 @@ class Services:
     galera_binlog: bool = False
 
     # The number of days for which binary logs are kept.
-    galera_binlog_days: Annotated[int, number(1, 90)] = 3
+    galera_binlog_days: Annotated[int, accept_number(1, 90)] = 3
 
     # The number of threads that apply the writes of other nodes.
-    wsrep_slave_threads: Annotated[int, number(1, 512)] = 4
+    wsrep_slave_threads: Annotated[int, accept_number(1, 512)] = 4
 
     # The memory for caching MariaDB's tables, such as "512M". "auto": derived from the node's memory. None: "auto" for
     # a new database, while an existing one keeps its size.
@@ -59,7 +59,7 @@ class Services:
 
     # MariaDB's max_connections. "auto": enough for the node's PHP workers. None: "auto" for a new database, while an
     # existing one keeps its limit.
-    galera_max_connections: Annotated[int, number(40, 100_000)] | Literal["auto"] | None = None
+    galera_max_connections: Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None = None
 
     # Galera options, merged over those in failovers. For example, a node that missed less than gcache.size receives
     # only the missed writes instead of a full copy.
@@ -82,14 +82,14 @@ class Services:
     php_handler: Literal["fpm", "mod_php"] | None = None
 
     # The number of PHP requests that a node runs at the same time. None: derived from its memory and CPU cores.
-    php_workers: Annotated[int, number(1, 200)] | None = None
+    php_workers: Annotated[int, accept_number(1, 200)] | None = None
 
     # The number of Apache threads with "fpm", rounded up to a multiple of 256. None: derived from the CPU cores.
-    apache_threads: Annotated[int, number(256, 4096)] | None = None
+    apache_threads: Annotated[int, accept_number(256, 4096)] | None = None
 
     # The number of seconds for which pages are cached for anonymous visitors; 0 disables the cache. Requires "fpm".
     # None: 5 for a new cluster, while an existing one keeps its value.
-    page_cache_seconds: Annotated[int, number(0, 50)] | None = None
+    page_cache_seconds: Annotated[int, accept_number(0, 50)] | None = None
 
     # The site's host name.
     server_name: types.HostName = "www.gonzalonazareno.com"
@@ -107,7 +107,7 @@ class Services:
 
     # With "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). None: the
     # header is not sent.
-    https_hsts: Annotated[int, number(0, 10**9)] | None = None
+    https_hsts: Annotated[int, accept_number(0, 10**9)] | None = None
 
     # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
     # visitor's address from their X-Forwarded-For header.
@@ -152,11 +152,11 @@ class Services:
 
     # The milliseconds without a response after which a node is suspected to have failed. None: 3000 or 1000, depending
     # on the failover profile.
-    corosync_token: Annotated[int, number(100, 600_000)] | None = None
+    corosync_token: Annotated[int, accept_number(100, 600_000)] | None = None
 
     # The milliseconds added to the token timeout for each node beyond the second. None: 650 or 0, depending on the
     # failover profile.
-    corosync_token_coefficient: Annotated[int, number(0, 60_000)] | None = None
+    corosync_token_coefficient: Annotated[int, accept_number(0, 60_000)] | None = None
 
     # The cipher that encrypts Corosync's traffic. The how-to uses none.
     corosync_crypto_cipher: Literal["none", "aes128", "aes192", "aes256"] = "aes256"
@@ -174,10 +174,10 @@ class Services:
     # --- §2.3.3-2.3.4 Pacemaker resources -----------------------------------------------------------------------------
 
     # The interval at which Pacemaker checks the virtual IP. None: "20s" or "5s", depending on the failover profile.
-    vip_monitor_interval: types.Time | None = None
+    vip_monitor_interval: types.Duration | None = None
 
     # The interval at which Pacemaker checks Apache. None: "10s" or "5s", depending on the failover profile.
-    apache_monitor_interval: types.Time | None = None
+    apache_monitor_interval: types.Duration | None = None
 
     # The timeouts for starting, stopping and monitoring Apache. Pacemaker's default of 20 s is shorter than the
     # resource agent's own timeout, so one slow download would make a planned stop fail. Without fencing, a failed stop
@@ -209,7 +209,7 @@ class Services:
     gluster_packages: types.Packages = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]
 
     # The volume's name.
-    gluster_volume: types.Word = "fs_ha"
+    gluster_volume: types.Identifier = "fs_ha"
 
     # The directory on each node that holds its copy of the files (the brick).
     gluster_brick: types.FolderPath = "/gluster"

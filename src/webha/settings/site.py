@@ -8,10 +8,10 @@ from os import environ
 from typing import Annotated, Literal
 
 from webha.settings import types
-from webha.settings.validators import number
+from webha.settings.validators import accept_number
 
 
-class Site:
+class SiteSettings:
     """Defaults and types of the settings for the site, its backups and OpenStack."""
 
     # fmt: off
@@ -34,12 +34,12 @@ class Site:
     drupal_insecure: bool = False
 
     # The URL of drupal.org's list of releases. None: do not query it.
-    drupal_feed: types.Url | None = "https://updates.drupal.org/release-history/drupal/current"
+    drupal_feed: types.HttpsUrl | None = "https://updates.drupal.org/release-history/drupal/current"
 
     # The releases to use if that list is unavailable. For each of Debian "13" and "12", give an archive, its checksum,
     # and the date on which it was the newest release, such as "2026-12-01". None: without the list, a new site is
     # refused until drupal_archive names a release.
-    drupal_releases: types.Releases | None = None
+    drupal_releases: types.FallbackReleases | None = None
 
     # The application: "drupal", "wordpress", or "php" for your own code. The drupal_… settings for the title,
     # administrator, database and cron apply to all three.
@@ -54,7 +54,7 @@ class Site:
     site_code: Literal["volume", "local"] | None = None
 
     # The number of older releases to keep for a rollback, each with its database.
-    site_keep: Annotated[int, number(0, 100)] = 2
+    site_keep: Annotated[int, accept_number(0, 100)] = 2
 
     # False: skip the installation, so that you can install the site in the browser or import one. The web installer is
     # then open to everyone until this is True again.
@@ -83,7 +83,7 @@ class Site:
     drupal_trusted_hosts: Sequence[types.HostPattern] = []
 
     # The minutes between two cron runs. Cron runs on the active node.
-    drupal_cron_minutes: Annotated[int, number(1, 1440)] = 15
+    drupal_cron_minutes: Annotated[int, accept_number(1, 1440)] = 15
 
     # --- Restore points (tasks/backup.py, tasks/restore.py, tasks/drill.py) -------------------------------------------
 
@@ -105,16 +105,16 @@ class Site:
     backup_drill_at: types.TimeOfWeek = "Sun 05:15"
 
     # The number of restore points to keep, in addition to all from the last two days.
-    backup_keep: types.Kept = {"daily": 7, "weekly": 5, "monthly": 12}
+    backup_keep: types.Retention = {"daily": 7, "weekly": 5, "monthly": 12}
 
     # The age in hours at which the status reports the newest restore point as too old.
-    backup_max_age: Annotated[int, number(1, 100_000)] = 48
+    backup_max_age: Annotated[int, accept_number(1, 100_000)] = 48
 
     # With galera_binlog: the minutes between two backups of the binary logs.
-    backup_log_minutes: Annotated[int, number(1, 30)] = 5
+    backup_log_minutes: Annotated[int, accept_number(1, 30)] = 5
 
     # The upload limit for backups, in KiB per second; 0 means no limit.
-    backup_limit: Annotated[int, number(0, 10**9)] = 0
+    backup_limit: Annotated[int, accept_number(0, 10**9)] = 0
 
     # The Debian packages for backups.
     backup_packages: types.Packages = ["restic", "rsync"]

@@ -10,36 +10,38 @@ from pathlib import PurePath
 from typing import Annotated, Any
 from unicodedata import normalize
 
-from webha.ground.ports import asked
+from webha.ground.ports import parse_allow_rule
 from webha.settings.validators import (
-    NO_TEXT,
+    FORBIDDEN_CHARACTERS,
     Validator,
-    all_of,
-    any_of,
-    none_or,
-    number,
-    one_of,
-    pairs,
-    read_by,
-    text,
-    validator,
+    accept_choices,
+    accept_either,
+    accept_list,
+    accept_mapping,
+    accept_number,
+    accept_text,
+    add_normalizer,
+    allow_none,
+    get_type_validator,
 )
 from webha_node.site.apps import APPS
 
-SFTP = r"sftp://[A-Za-z0-9._-]+@(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?//[^\x00-\x20\x7f'\"\\]*[^\x00-\x20\x7f'\"\\/]"
-S3 = r"s3:https?://(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?/[a-z0-9][a-z0-9.-]+(/[A-Za-z0-9._-]+)*"
-_CLOCK = r"([01]\d|2[0-3]):[0-5]\d"
-_HOST = r"(?!-)[A-Za-z0-9-]{1,63}(\.(?!-)[A-Za-z0-9-]{1,63})*"
-_KEY_KIND = r"(ssh|ecdsa|sk)-[a-z0-9@.-]+"
-_BYTE = r"(25[0-5]|2[0-4]\d|1?\d?\d)"
+SFTP_URL_PATTERN = (
+    r"sftp://[A-Za-z0-9._-]+@(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?//[^\x00-\x20\x7f'\"\\]*[^\x00-\x20\x7f'\"\\/]"
+)
+S3_URL_PATTERN = r"s3:https?://(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?/[a-z0-9][a-z0-9.-]+(/[A-Za-z0-9._-]+)*"
+_TIME_OF_DAY_PATTERN = r"([01]\d|2[0-3]):[0-5]\d"
+_HOST_NAME_PATTERN = r"(?!-)[A-Za-z0-9-]{1,63}(\.(?!-)[A-Za-z0-9-]{1,63})*"
+_SSH_KEY_TYPE_PATTERN = r"(ssh|ecdsa|sk)-[a-z0-9@.-]+"
+_OCTET_PATTERN = r"(25[0-5]|2[0-4]\d|1?\d?\d)"
 
 
-def _folder(path: str) -> str:
+def _strip_trailing_slash(path: str) -> str:
     """Return a path without the trailing slash that shell completion adds to a directory."""
     return path.rstrip("/") or path
 
 
-def _host(name: str) -> str:
+def _encode_idna_host_name(name: str) -> str:
     """Return a host name in the ASCII form that DNS uses.
 
     A name that Python's older rules (IDNA 2003) would alter is returned unchanged, and then fails validation.
@@ -51,7 +53,7 @@ def _host(name: str) -> str:
         return name
 
 
-def _host_key(text: str) -> str:
+def _normalize_ssh_host_key(text: str) -> str:
     """Return only the type and the key of an SSH public key.
 
     Accepts the output of ssh-keyscan, which starts with the host, and a .pub file, which ends with a comment.
@@ -59,11 +61,11 @@ def _host_key(text: str) -> str:
     lines = [line.split() for line in text.splitlines() if line.strip() and not line.startswith("#")]
     if len(lines) != 1:
         return text
-    index = next((index for index, word in enumerate(lines[0][:2]) if re.fullmatch(_KEY_KIND, word)), 0)
+    index = next((index for index, word in enumerate(lines[0][:2]) if re.fullmatch(_SSH_KEY_TYPE_PATTERN, word)), 0)
     return " ".join(lines[0][index : index + 2])
 
 
-def _reads(parse: Callable[[str], object]) -> Callable[[Any], bool]:
+def _make_parse_predicate(parse: Callable[[str], object]) -> Callable[[Any], bool]:
     """Return a predicate that is true for ASCII strings that ``parse`` accepts without a ValueError."""
 
     def can_parse(value: Any) -> bool:
@@ -76,15 +78,15 @@ def _reads(parse: Callable[[str], object]) -> Callable[[Any], bool]:
     return lambda value: isinstance(value, str) and value.isascii() and can_parse(value)
 
 
-def _network(address: str) -> None:
+def _validate_network(address: str) -> None:
     if "%" in address:  # an interface suffix, which Python accepts but nft does not
         raise ValueError(address)
     ip_network(address, strict=False)
 
 
-def _is_pattern(value: Any) -> bool:
+def _is_valid_host_pattern(value: Any) -> bool:
     """Return True if ``value`` is a regular expression that Drupal can use with braces as delimiters."""
-    if not text().fits(value):
+    if not accept_text().fits(value):
         return False
     try:
         re.compile(value)
@@ -94,106 +96,138 @@ def _is_pattern(value: Any) -> bool:
     return not depths or (min(depths) >= 0 and depths[-1] == 0)
 
 
-def _are_releases(value: Any) -> bool:
+def _is_valid_release_table(value: Any) -> bool:
     return (
         isinstance(value, Mapping)
         and {"12", "13"} <= set(value)
         and all(
             isinstance(entry, (list, tuple))
             and len(entry) in (2, 3)
-            and all(map(text().fits, entry))
-            and all(map(_reads(date.fromisoformat), entry[2:]))
+            and all(map(accept_text().fits, entry))
+            and all(map(_make_parse_predicate(date.fromisoformat), entry[2:]))
             for entry in value.values()
         )
     )
 
 
-_ADDRESS = text(rf"{_BYTE}(\.{_BYTE}){{3}}", "an IPv4 address")
-_TIME = text(r"\d+(ms|s|m|min|h)?", "a time such as 20s")
-_NUMBER = Validator("a number, True or False", lambda value: isinstance(value, (int, float)) and isfinite(value))
+_IPV4_VALIDATOR = accept_text(rf"{_OCTET_PATTERN}(\.{_OCTET_PATTERN}){{3}}", "an IPv4 address")
+_DURATION_VALIDATOR = accept_text(r"\d+(ms|s|m|min|h)?", "a time such as 20s")
+_NUMBER_OR_BOOL_VALIDATOR = Validator(
+    "a number, True or False", lambda value: isinstance(value, (int, float)) and isfinite(value)
+)
 # Option values must be strings, because they are compared with a daemon's text output.
-_QUOTED = text(f"[^{NO_TEXT}]*", "a text (a number in quotes)")
+_OPTION_VALUE_VALIDATOR = accept_text(f"[^{FORBIDDEN_CHARACTERS}]*", "a text (a number in quotes)")
 # Galera's provider options are written on one quoted line, separated by semicolons.
-_PROVIDER = any_of(text(r"[A-Za-z0-9_.:/?=@,+*%!-]*", "a text of letters, digits and _.:/?=@,+*%!-"), _NUMBER)
+_PROVIDER_VALUE_VALIDATOR = accept_either(
+    accept_text(r"[A-Za-z0-9_.:/?=@,+*%!-]*", "a text of letters, digits and _.:/?=@,+*%!-"), _NUMBER_OR_BOOL_VALIDATOR
+)
 # php.ini has no way to escape a single quote.
-_PHP = any_of(text(f"[^'{NO_TEXT}]*", "a text of one line without '"), _NUMBER)
+_PHP_VALUE_VALIDATOR = accept_either(
+    accept_text(f"[^'{FORBIDDEN_CHARACTERS}]*", "a text of one line without '"), _NUMBER_OR_BOOL_VALIDATOR
+)
 # A trailing "-" is rejected because it would make apt remove the package.
-_PACKAGE = text(r"[a-z0-9][a-z0-9.+-]*[a-z0-9.+]", "a Debian package's name")
+_PACKAGE_NAME_VALIDATOR = accept_text(r"[a-z0-9][a-z0-9.+-]*[a-z0-9.+]", "a Debian package's name")
 
-Address = Annotated[str, _ADDRESS]
-Application = Annotated[str, one_of(*APPS)]
+Address = Annotated[str, _IPV4_VALIDATOR]
+Application = Annotated[str, accept_choices(*APPS)]
 BackupTarget = Annotated[
     str,
-    read_by(
-        _folder,
-        text(
+    add_normalizer(
+        _strip_trailing_slash,
+        accept_text(
             r"(?!/(home|root|usr|boot|efi|etc|tmp|var/tmp|run|proc|sys|dev)(/|$))/[^\x00-\x1f\x7f'\"\\]*[^\x00-\x1f\x7f'\"\\/]"
-            f"|{SFTP}|{S3}",
+            f"|{SFTP_URL_PATTERN}|{S3_URL_PATTERN}",
             "the path of a folder, not in /home, /root, /usr, /etc, /tmp or /run; sftp://user@host//path; or s3:https://host/bucket",
         ),
     ),
 ]
-BindAddress = Annotated[str, text(r"[0-9A-Fa-f.:,*]+", "an address, several with commas, or *")]
-Checksum = Annotated[str, text(r"sha(256:[0-9A-Fa-f]{64}|512:[0-9A-Fa-f]{128})", "sha256:… or sha512:…")]
+BindAddress = Annotated[str, accept_text(r"[0-9A-Fa-f.:,*]+", "an address, several with commas, or *")]
+Checksum = Annotated[str, accept_text(r"sha(256:[0-9A-Fa-f]{64}|512:[0-9A-Fa-f]{128})", "sha256:… or sha512:…")]
 FilePath = Annotated[PurePath, Validator("a path", lambda value: isinstance(value, PurePath))]
 Fingerprint = Annotated[
-    str, text(r"([0-9A-Fa-f] *){40}|([0-9A-Fa-f] *){64}", "a fingerprint of 40 or 64 hexadecimal digits")
+    str, accept_text(r"([0-9A-Fa-f] *){40}|([0-9A-Fa-f] *){64}", "a fingerprint of 40 or 64 hexadecimal digits")
 ]
-FloatingAddress = Annotated[str | None, none_or(_ADDRESS, empty=True)]
+FloatingAddress = Annotated[str | None, allow_none(_IPV4_VALIDATOR, empty=True)]
 FolderPath = Annotated[
     str,
-    read_by(
-        _folder,
-        text(
+    add_normalizer(
+        _strip_trailing_slash,
+        accept_text(
             r"(/(?!\.{1,2}(/|$))[A-Za-z0-9._-]+)+",
             "an absolute path of letters, digits, ., - and _, without . and .. in it",
         ),
     ),
 ]
 HostKey = Annotated[
-    str, read_by(_host_key, text(rf"{_KEY_KIND} [A-Za-z0-9+/]+=*", "one public key: ssh-ed25519 AAAA…"))
-]
-HostName = Annotated[str, read_by(_host, text(_HOST, "a host name (one with letters such as ß: as xn--…)"))]
-HostPattern = Annotated[str, Validator("a regular expression for a host's name", _is_pattern)]
-Kept = Annotated[Mapping[str, int], pairs(number(0, 10000), ("daily", "weekly", "monthly"))]
-MailAddress = Annotated[str, text(f"[^@\\s{NO_TEXT}]+@[^@\\s{NO_TEXT}]+", "a mail address")]
-MailRelay = Annotated[str, text(rf"{_HOST}(:[1-9]\d{{0,4}})?", "a host, or a host and its port")]
-ModuleName = Annotated[str, text(r"[a-z0-9_.]+", "a module's name")]
-MountOptions = Annotated[str, text(r"[A-Za-z0-9_=.,:/-]+", "options of mount(8), with commas between")]
-Network = Annotated[str, Validator("an address or a network such as 10.0.0.0/24", _reads(_network))]
-Networks = Annotated[Sequence[str], all_of(validator(Network), least=1)]
-Opening = Annotated[
     str,
-    Validator(
-        'a text such as "tcp 9100" or "udp 60000-61000 from 10.0.0.0/8" or "vrrp from 10.0.0.0/24"', _reads(asked)
+    add_normalizer(
+        _normalize_ssh_host_key,
+        accept_text(rf"{_SSH_KEY_TYPE_PATTERN} [A-Za-z0-9+/]+=*", "one public key: ssh-ed25519 AAAA…"),
     ),
 ]
-Options = Annotated[Mapping[str, str], pairs(_QUOTED)]
-PackageSource = Annotated[str | None, none_or(text(r"[a-z]+:/[!-~]+", "an address as apt takes it"), empty=True)]
-Packages = Annotated[Sequence[str], all_of(_PACKAGE, least=1)]
-PhpSettings = Annotated[
-    Mapping[str, str | float | None], pairs(any_of(_PHP, Validator("None", lambda value: value is None)))
+HostName = Annotated[
+    str,
+    add_normalizer(
+        _encode_idna_host_name, accept_text(_HOST_NAME_PATTERN, "a host name (one with letters such as ß: as xn--…)")
+    ),
 ]
-Port = Annotated[int, number(1, 65535)]
-PrefixLength = Annotated[int | str, any_of(number(1, 30), text(r"[1-9]|[12]\d|30", "the same as a text"))]
-ProfileName = Annotated[str, text(r"[a-z][a-z0-9_]*", "a profile's name")]
-ProviderOptions = Annotated[Mapping[str, str | float], pairs(_PROVIDER)]
-Releases = Annotated[
+HostPattern = Annotated[str, Validator("a regular expression for a host's name", _is_valid_host_pattern)]
+Retention = Annotated[Mapping[str, int], accept_mapping(accept_number(0, 10000), ("daily", "weekly", "monthly"))]
+MailAddress = Annotated[
+    str, accept_text(f"[^@\\s{FORBIDDEN_CHARACTERS}]+@[^@\\s{FORBIDDEN_CHARACTERS}]+", "a mail address")
+]
+MailRelay = Annotated[str, accept_text(rf"{_HOST_NAME_PATTERN}(:[1-9]\d{{0,4}})?", "a host, or a host and its port")]
+ModuleName = Annotated[str, accept_text(r"[a-z0-9_.]+", "a module's name")]
+MountOptions = Annotated[str, accept_text(r"[A-Za-z0-9_=.,:/-]+", "options of mount(8), with commas between")]
+Network = Annotated[
+    str, Validator("an address or a network such as 10.0.0.0/24", _make_parse_predicate(_validate_network))
+]
+Networks = Annotated[Sequence[str], accept_list(get_type_validator(Network), min_length=1)]
+FirewallRule = Annotated[
+    str,
+    Validator(
+        'a text such as "tcp 9100" or "udp 60000-61000 from 10.0.0.0/8" or "vrrp from 10.0.0.0/24"',
+        _make_parse_predicate(parse_allow_rule),
+    ),
+]
+Options = Annotated[Mapping[str, str], accept_mapping(_OPTION_VALUE_VALIDATOR)]
+PackageSource = Annotated[
+    str | None, allow_none(accept_text(r"[a-z]+:/[!-~]+", "an address as apt takes it"), empty=True)
+]
+Packages = Annotated[Sequence[str], accept_list(_PACKAGE_NAME_VALIDATOR, min_length=1)]
+PhpSettings = Annotated[
+    Mapping[str, str | float | None],
+    accept_mapping(accept_either(_PHP_VALUE_VALIDATOR, Validator("None", lambda value: value is None))),
+]
+Port = Annotated[int, accept_number(1, 65535)]
+PrefixLength = Annotated[
+    int | str, accept_either(accept_number(1, 30), accept_text(r"[1-9]|[12]\d|30", "the same as a text"))
+]
+ProfileName = Annotated[str, accept_text(r"[a-z][a-z0-9_]*", "a profile's name")]
+ProviderOptions = Annotated[Mapping[str, str | float], accept_mapping(_PROVIDER_VALUE_VALIDATOR)]
+FallbackReleases = Annotated[
     Mapping[str, Sequence[str]],
     Validator(
         'for "12" and "13" an archive and its checksum, and the day on which it was the newest ("2026-07-15") where that is known',
-        _are_releases,
+        _is_valid_release_table,
     ),
 ]
-Size = Annotated[str | int, any_of(text(r"\d+[KMGTkmgt]?", "a size such as 128M"), number(1, 10**15))]
-SqlName = Annotated[str, text(r"[A-Za-z][A-Za-z0-9_]{0,31}", "a letter, then letters, digits and _, 32 at most")]
-Time = Annotated[str, _TIME]
-TimeOfDay = Annotated[str, text(_CLOCK, "a time such as 03:15")]
-TimeOfWeek = Annotated[
-    str, text(f"(Mon|Tue|Wed|Thu|Fri|Sat|Sun) {_CLOCK}", "a day of the week and a time such as Sun 05:15")
+Size = Annotated[
+    str | int, accept_either(accept_text(r"\d+[KMGTkmgt]?", "a size such as 128M"), accept_number(1, 10**15))
 ]
-Timeouts = Annotated[Mapping[str, str], pairs(_TIME, ("start", "stop", "monitor"))]
-Url = Annotated[str, text(r"https://[!-~]+", "a URL of https")]
-Version = Annotated[str, text(r"\d{1,3}\.\d{1,3}\.\d{1,3}", "a version such as 11.4.7")]
-WebUrl = Annotated[str, text(r"https?://(?![^/?#]*@)[!-~]+", "a URL of http or https, without a user's name in it")]
-Word = Annotated[str, text(r"[A-Za-z][A-Za-z0-9_-]{0,62}", "a letter, then letters, digits, - and _")]
+SqlName = Annotated[str, accept_text(r"[A-Za-z][A-Za-z0-9_]{0,31}", "a letter, then letters, digits and _, 32 at most")]
+Duration = Annotated[str, _DURATION_VALIDATOR]
+TimeOfDay = Annotated[str, accept_text(_TIME_OF_DAY_PATTERN, "a time such as 03:15")]
+TimeOfWeek = Annotated[
+    str,
+    accept_text(
+        f"(Mon|Tue|Wed|Thu|Fri|Sat|Sun) {_TIME_OF_DAY_PATTERN}", "a day of the week and a time such as Sun 05:15"
+    ),
+]
+Timeouts = Annotated[Mapping[str, str], accept_mapping(_DURATION_VALIDATOR, ("start", "stop", "monitor"))]
+HttpsUrl = Annotated[str, accept_text(r"https://[!-~]+", "a URL of https")]
+Version = Annotated[str, accept_text(r"\d{1,3}\.\d{1,3}\.\d{1,3}", "a version such as 11.4.7")]
+WebUrl = Annotated[
+    str, accept_text(r"https?://(?![^/?#]*@)[!-~]+", "a URL of http or https, without a user's name in it")
+]
+Identifier = Annotated[str, accept_text(r"[A-Za-z][A-Za-z0-9_-]{0,62}", "a letter, then letters, digits, - and _")]

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from types import NoneType
 from typing import Annotated, Any, Literal, get_args, get_origin
 
-_LONGEST, _MOST, _LARGEST = 4096, 1000, 10**18
+_MAX_TEXT_LENGTH, _MAX_ITEMS, _NUMBER_LIMIT = 4096, 1000, 10**18
 
 
-def _unchanged(value: Any) -> Any:
+def _return_unchanged(value: Any) -> Any:
     return value
 
 
@@ -23,33 +23,33 @@ class Validator:
 
     allowed: str
     fits: Callable[[Any], bool]
-    read: Callable[[Any], Any] = _unchanged
+    read: Callable[[Any], Any] = _return_unchanged
 
 
 # Characters that cannot appear in a single line or in XML, and surrogates for undecodable command-line bytes.
-NO_TEXT = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029\\ud800-\\udfff\\ufffe\\uffff"
+FORBIDDEN_CHARACTERS = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029\\ud800-\\udfff\\ufffe\\uffff"
 
-FLAG = Validator("True or False", lambda value: isinstance(value, bool))
-ANYTHING = Validator("anything", lambda _: True)
+BOOLEAN_VALIDATOR = Validator("True or False", lambda value: isinstance(value, bool))
+ANY_VALUE_VALIDATOR = Validator("anything", lambda _: True)
 
 
-def text(pattern: str = f"[^{NO_TEXT}]+", allowed: str = "a text of one line") -> Validator:
+def accept_text(pattern: str = f"[^{FORBIDDEN_CHARACTERS}]+", allowed: str = "a text of one line") -> Validator:
     """Return a validator for strings that fully match ``pattern``."""
     return Validator(
         allowed, lambda value: isinstance(value, str) and re.fullmatch(pattern, value, re.ASCII) is not None
     )
 
 
-def number(minimum: float, maximum: float, whole: bool = True) -> Validator:
+def accept_number(minimum: float, maximum: float, integer_only: bool = True) -> Validator:
     """Return a validator for numbers from ``minimum`` to ``maximum``. Booleans are rejected."""
-    number_types = (int,) if whole else (int, float)
+    number_types = (int,) if integer_only else (int, float)
     return Validator(
-        f"{'a whole number' if whole else 'a number'} from {minimum:g} to {maximum:g}",
+        f"{'a whole number' if integer_only else 'a number'} from {minimum:g} to {maximum:g}",
         lambda value: isinstance(value, number_types) and not isinstance(value, bool) and minimum <= value <= maximum,
     )
 
 
-def read_by(normalize: Callable[[str], str], inner: Validator) -> Validator:
+def add_normalizer(normalize: Callable[[str], str], inner: Validator) -> Validator:
     """Return a validator that applies ``normalize`` to a string before ``inner`` checks it."""
 
     def normalize_if_string(value: Any) -> Any:
@@ -58,7 +58,7 @@ def read_by(normalize: Callable[[str], str], inner: Validator) -> Validator:
     return Validator(inner.allowed, lambda value: inner.fits(normalize_if_string(value)), normalize_if_string)
 
 
-def none_or(inner: Validator, empty: bool = False) -> Validator:
+def allow_none(inner: Validator, empty: bool = False) -> Validator:
     """Return a validator that accepts None as well as the values that ``inner`` accepts.
 
     With ``empty``, an empty string is accepted too.
@@ -70,15 +70,17 @@ def none_or(inner: Validator, empty: bool = False) -> Validator:
     )
 
 
-def all_of(item_validator: Validator, least: int = 0) -> Validator:
+def accept_list(item_validator: Validator, min_length: int = 0) -> Validator:
     """Return a validator for lists of at least ``min_length`` items that all pass ``item_validator``."""
     return Validator(
         f"a list, each {item_validator.allowed}",
-        lambda value: isinstance(value, (list, tuple)) and len(value) >= least and all(map(item_validator.fits, value)),
+        lambda value: (
+            isinstance(value, (list, tuple)) and len(value) >= min_length and all(map(item_validator.fits, value))
+        ),
     )
 
 
-def pairs(value_validator: Validator, keys: Iterable[str] = ()) -> Validator:
+def accept_mapping(value_validator: Validator, keys: Iterable[str] = ()) -> Validator:
     """Return a validator for mappings from option names to values that pass ``value_validator``.
 
     If ``keys`` are given, the mapping must have exactly those. Names are limited to characters that are safe at the
@@ -98,34 +100,39 @@ def pairs(value_validator: Validator, keys: Iterable[str] = ()) -> Validator:
     )
 
 
-def any_of(*alternatives: Validator) -> Validator:
+def accept_either(*alternatives: Validator) -> Validator:
     """Return a validator for values that pass at least one of ``alternatives``."""
-    return Validator(" or ".join(alternative.allowed for alternative in alternatives), lambda value: any(alternative.fits(value) for alternative in alternatives))
+    return Validator(
+        " or ".join(alternative.allowed for alternative in alternatives),
+        lambda value: any(alternative.fits(value) for alternative in alternatives),
+    )
 
 
-def huge(value: Any) -> str:
+def describe_oversized_value(value: Any) -> str:
     """Return a message if ``value`` is too large to be intended or to fit on a command line.
 
     Lists and mappings are checked recursively. Returns an empty string if the size is acceptable.
     """
-    if isinstance(value, str) and len(value) > _LONGEST:
-        return f"a text of {len(value)} characters, and {_LONGEST} are taken"
-    if isinstance(value, int) and abs(value) >= _LARGEST:
+    if isinstance(value, str) and len(value) > _MAX_TEXT_LENGTH:
+        return f"a text of {len(value)} characters, and {_MAX_TEXT_LENGTH} are taken"
+    if isinstance(value, int) and abs(value) >= _NUMBER_LIMIT:
         return "a number of more than 18 digits"
     if not isinstance(value, (list, tuple, Mapping)):
         return ""
-    if len(value) > _MOST:
-        return f"{len(value)} values, and {_MOST} are taken"
+    if len(value) > _MAX_ITEMS:
+        return f"{len(value)} values, and {_MAX_ITEMS} are taken"
     inner = [*value, *value.values()] if isinstance(value, Mapping) else value
-    return next(filter(None, map(huge, inner)), "")
+    return next(filter(None, map(describe_oversized_value, inner)), "")
 
 
-def one_of(*choices: str) -> Validator:
+def accept_choices(*choices: str) -> Validator:
     """Return a validator that accepts only the given strings."""
-    return text("|".join(map(re.escape, choices)), " or ".join(filter(None, (", ".join(choices[:-1]), choices[-1]))))
+    return accept_text(
+        "|".join(map(re.escape, choices)), " or ".join(filter(None, (", ".join(choices[:-1]), choices[-1])))
+    )
 
 
-def validator(hint: Any) -> Validator:
+def get_type_validator(hint: Any) -> Validator:
     """Return the validator for the type annotation ``hint``.
 
     An ``Annotated`` type carries its validator. For other types it is derived from the type itself.
@@ -135,16 +142,20 @@ def validator(hint: Any) -> Validator:
         attached: Validator = hint.__metadata__[0]
         return attached
     if get_origin(hint) is Literal:
-        return one_of(*inner)
+        return accept_choices(*inner)
     if get_origin(hint) is Sequence:
-        return all_of(validator(inner[0]))
+        return accept_list(get_type_validator(inner[0]))
     if inner:  # a union type, A | B
-        alternatives = [validator(member) for member in inner if member is not NoneType]
-        combined = any_of(*alternatives) if len(alternatives) > 1 else alternatives[0]
-        return none_or(combined) if NoneType in inner else combined
-    return {bool: FLAG, str: text(), Any: ANYTHING}[hint]
+        alternatives = [get_type_validator(member) for member in inner if member is not NoneType]
+        combined = accept_either(*alternatives) if len(alternatives) > 1 else alternatives[0]
+        return allow_none(combined) if NoneType in inner else combined
+    return {bool: BOOLEAN_VALIDATOR, str: accept_text(), Any: ANY_VALUE_VALIDATOR}[hint]
 
 
-def validators(*classes: type) -> dict[str, Validator]:
+def collect_field_validators(*classes: type) -> dict[str, Validator]:
     """Return the validator of each field of the given classes, by field name."""
-    return {name: validator(hint) for settings_class in classes for name, hint in settings_class.__annotations__.items()}
+    return {
+        name: get_type_validator(hint)
+        for settings_class in classes
+        for name, hint in settings_class.__annotations__.items()
+    }

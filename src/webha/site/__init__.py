@@ -3,6 +3,6 @@
 The decision logic in this package does not depend on pyinfra.
 """
 
-from webha.deploys import of_task
+from webha.deploys import create_task_deploy
 
-deploy = of_task("drupal")
+deploy = create_task_deploy("drupal")

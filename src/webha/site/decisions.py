@@ -3,20 +3,22 @@
 from collections.abc import Mapping, Sequence
 
 from webha.ground.verdict import Verdict, refuse
-from webha.site.state import MARKER, Site
+from webha.site.state import RELEASE_MARKER, SiteState
 from webha_node.site.apps import APPS
 
-IMPORT_CUT = "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
-TAKEN = "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, if they are your site's, put its settings.php in place first"
+IMPORT_INTERRUPTED_MESSAGE = (
+    "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
+)
+FOREIGN_TABLES_MESSAGE = "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, if they are your site's, put its settings.php in place first"
 
-EMPTIED = (
+LOST_TABLES_MESSAGE = (
     "the volume has a site (release, settings), but its database (drupal_db) is empty or missing: import its dump; or, also if it was "
     "never installed, repeat with "
     "--data confirm={} to install a new site beside the old uploads"
 )
 
 
-def to_unpack(site: Site | None, checksum: str | None, version: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
+def decide_unpack(site: SiteState | None, checksum: str | None, version: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
     """Decide whether to unpack the release, which happens only once and onto an empty volume.
 
     ``checksum`` and ``version`` describe the configured release. They are None if the settings name none.
@@ -30,7 +32,7 @@ def to_unpack(site: Site | None, checksum: str | None, version: str | None = Non
             "the volume has files that pyinfra-webha did not put there: move them away, or unpack your own Drupal with an index.php"
         )
     if site.code == "complete" and site.unmarked and site.settings == "ours" and site.made:
-        return Verdict("mark", f"the release on the volume has lost its mark, {MARKER}")
+        return Verdict("mark", f"the release on the volume has lost its mark, {RELEASE_MARKER}")
     if site.code == "complete" and checksum is not None and site.release not in (checksum, None):
         return Verdict(
             "other",
@@ -46,21 +48,21 @@ def to_unpack(site: Site | None, checksum: str | None, version: str | None = Non
     return Verdict("unpack", "no release on the volume" if site.code == "none" else "unpacking was interrupted")
 
 
-def problems(site: Site, root: str) -> list[str]:
+def find_site_problems(site: SiteState, root: str) -> list[str]:
     """Return the problems of a site whose state could be read, each with its remedy."""
     if site.code != "complete":
         return [f"the code on the volume is {site.code}: run tasks/drupal.py"]
     if site.importing:
-        return [IMPORT_CUT]
-    if site.emptied:
+        return [IMPORT_INTERRUPTED_MESSAGE]
+    if site.has_lost_tables:
         return ["the site is not installed, or its database was emptied: import its dump, or run tasks/drupal.py"]
-    if not site.installed:
+    if not site.is_installed:
         return ["the site is not installed: run tasks/drupal.py"]
     messages = []
     if site.mounted and site.settings == "absent" and (site.release is not None or site.unmarked):
         messages.append("the site's settings.php is gone: run tasks/drupal.py")
     if site.unmarked and site.settings == "ours":
-        messages.append(f"{root}/{MARKER} is gone, so readiness no longer tries a write: run tasks/drupal.py")
+        messages.append(f"{root}/{RELEASE_MARKER} is gone, so readiness no longer tries a write: run tasks/drupal.py")
     shared = APPS[site.app or "drupal"].shared
     if site.writable and (site.release is not None or site.unmarked):
         messages.append(
@@ -70,7 +72,7 @@ def problems(site: Site, root: str) -> list[str]:
     return messages
 
 
-def to_install(site: Site | None, confirm: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
+def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
     """Decide whether to run the installer.
 
     It runs only if a reachable primary component reports the database as empty, or as partly filled by an interrupted
@@ -82,9 +84,9 @@ def to_install(site: Site | None, confirm: str | None = None) -> Verdict:  # noq
     if site is None or not site.primary or site.tables is None:
         return refuse("cannot tell whether a site exists: the database is not in a reachable primary component")
     if site.importing:
-        return refuse(IMPORT_CUT)
-    if site.taken:
-        return refuse(TAKEN.format(site.tables))
+        return refuse(IMPORT_INTERRUPTED_MESSAGE)
+    if site.has_foreign_tables:
+        return refuse(FOREIGN_TABLES_MESSAGE.format(site.tables))
     if site.settings == "foreign":
         return Verdict("nothing", "settings.php is not from pyinfra-webha: the site is left to its owner")
     if site.code != "complete":
@@ -95,12 +97,12 @@ def to_install(site: Site | None, confirm: str | None = None) -> Verdict:  # noq
         return Verdict("install", "an installation was interrupted")
     if site.tables:
         return Verdict("nothing", f"a site is installed ({site.tables} tables)")
-    if site.emptied and confirm is not None:
-        return refuse(EMPTIED.format(confirm))
+    if site.has_lost_tables and confirm is not None:
+        return refuse(LOST_TABLES_MESSAGE.format(confirm))
     return Verdict("install", "the database is empty")
 
 
-def trusted_hosts(literals: Sequence[str], patterns: Sequence[str]) -> list[str]:
+def build_trusted_host_patterns(literals: Sequence[str], patterns: Sequence[str]) -> list[str]:
     """Return Drupal's ``trusted_host_patterns``: the escaped ``literals``, then the ``patterns``."""
     escaped = [
         "^" + "".join(f"\\{char}" if char in ".-+" else char for char in literal) + "$"
@@ -110,8 +112,8 @@ def trusted_hosts(literals: Sequence[str], patterns: Sequence[str]) -> list[str]
     return [*escaped, *patterns]
 
 
-def foreign_data(
-    sites: Mapping[str, Site | None], root: str, confirm: str | None = None, app: str = "drupal"
+def find_data_conflicts(
+    sites: Mapping[str, SiteState | None], root: str, confirm: str | None = None, app: str = "drupal"
 ) -> list[str]:
     """Return a message for each conflict between the existing data and the site to deploy.
 
@@ -120,14 +122,16 @@ def foreign_data(
     :func:`decide_install`); the volume holds an application other than ``app``.
     """
     messages = [f"{name}: cannot read {root} and the database" for name, site in sites.items() if site is None]
-    is_managed = any(site is not None and site.ours for site in sites.values())
-    foreign_site = next((site for site in sites.values() if site is not None and site.taken), None)
+    is_managed = any(site is not None and site.is_managed for site in sites.values())
+    foreign_site = next((site for site in sites.values() if site is not None and site.has_foreign_tables), None)
     if foreign_site is not None and not is_managed:
-        messages.append(TAKEN.format(foreign_site.tables))
-    messages += another(sites, app) + by_hand(sites, root, app)
-    if confirm is not None and any(site is not None and site.emptied for site in sites.values()):
-        messages.append(EMPTIED.format(confirm))
-    foreign_nodes = [name for name, site in sites.items() if site is not None and site.mounted and site.code == "foreign"]
+        messages.append(FOREIGN_TABLES_MESSAGE.format(foreign_site.tables))
+    messages += find_app_mismatches(sites, app) + find_manual_changes(sites, root, app)
+    if confirm is not None and any(site is not None and site.has_lost_tables for site in sites.values()):
+        messages.append(LOST_TABLES_MESSAGE.format(confirm))
+    foreign_nodes = [
+        name for name, site in sites.items() if site is not None and site.mounted and site.code == "foreign"
+    ]
     if foreign_nodes:
         messages.append(
             f"the volume at {root} has files that pyinfra-webha did not put there (seen from {', '.join(foreign_nodes)}): move them away, or "
@@ -136,12 +140,14 @@ def foreign_data(
     return messages
 
 
-def another(sites: Mapping[str, Site | None], app: str) -> list[str]:
+def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str) -> list[str]:
     """Return a message if the volume holds an application other than the configured ``app``.
 
     Nodes that do not report an application are ignored.
     """
-    other_apps = {site.app for site in sites.values() if site is not None and site.mounted and site.app is not None} - {app}
+    other_apps = {site.app for site in sites.values() if site is not None and site.mounted and site.app is not None} - {
+        app
+    }
     return [
         f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be converted: restore app, or erase "
         "the site and its database (tasks/reset.py --data layer=vip,drupal)"
@@ -149,7 +155,7 @@ def another(sites: Mapping[str, Site | None], app: str) -> list[str]:
     ]
 
 
-def open_installer(site: Site | None, is_denied: bool) -> str | None:
+def describe_exposed_installer(site: SiteState | None, is_denied: bool) -> str | None:
     """Return a warning if visitors can reach the installer of an installed Drupal site.
 
     ``is_denied`` means that Apache denies access to it. Returns None if visitors cannot reach the installer or still
@@ -160,7 +166,7 @@ def open_installer(site: Site | None, is_denied: bool) -> str | None:
     return "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, then run deploy.py again"
 
 
-def by_hand(sites: Mapping[str, Site | None], root: str, app: str) -> list[str]:
+def find_manual_changes(sites: Mapping[str, SiteState | None], root: str, app: str) -> list[str]:
     """Return messages if the application was unpacked by hand or its settings file was replaced.
 
     Both are allowed for Drupal, so this applies only to the other applications.
@@ -181,7 +187,7 @@ def by_hand(sites: Mapping[str, Site | None], root: str, app: str) -> list[str]:
     return messages
 
 
-def not_ours(name: str, site: Site | None, database: str, root: str, is_managed: bool) -> list[str]:
+def describe_unmanaged_site(name: str, site: SiteState | None, database: str, root: str, is_managed: bool) -> list[str]:
     """Return a message for each unmanaged part of the site, on the volume or in the database.
 
     ``is_managed`` means that there is other proof that the database is managed.

@@ -5,37 +5,37 @@ from pathlib import PurePosixPath
 from shlex import quote
 from typing import ClassVar
 
-from webha.galera.datadir import MARK
-from webha.galera.facts import SQL
-from webha.galera.state import Member, parse_status
+from webha.galera.datadir import MANAGED_DATABASE_COMMENT
+from webha.galera.facts import SQL_COMMAND
+from webha.galera.state import GaleraNodeState, parse_status
 from webha.ground import probe
-from webha.ground.fact import ANY, Probe
-from webha.site.archive import Packaged
+from webha.ground.fact import ANY_EXIT_STATUS, Probe
+from webha.site.source.archive import PackageCandidate
 from webha.site.state import (
-    CLOSED,
-    HEADER,
-    IMPORTING,
-    INSTALLING,
-    MARKER,
-    MARKS,
-    OTHERWISE,
-    OURS,
-    STAGING,
-    VALUES,
-    Site,
-    Volume,
+    CLUSTER_SETTINGS_FILE,
+    EMPTY_VOLUME_PATTERN,
+    IMPORTING_TABLE,
+    INSTALLING_TABLE,
+    MAINTENANCE_STATEMENT,
+    MARKER_TABLES,
+    NO_NATIVE_PASSWORD,
+    RELEASE_MARKER,
+    SETTINGS_HEADER,
+    STAGING_DIR,
+    ReleaseState,
+    SiteState,
 )
 from webha_node.site import layout
 from webha_node.site.apps import APPS, DRUPAL
-from webha_node.site.change import ASKED
-from webha_node.site.htaccess import KEY as UNREAD
-from webha_node.site.incoming import NOTE as IMPORTED
-from webha_node.site.journal import NAME, OPEN
-from webha_node.site.layout import CURRENT, RELEASES
-from webha_node.site.serving import NOTE
+from webha_node.site.change import REASON_REQUESTED
+from webha_node.site.htaccess import METADATA_KEY as UNREAD
+from webha_node.site.importer import IMPORT_RECORD_FILE as IMPORTED
+from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
+from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
+from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 
-def _app(settings: list[str], marker: dict[str, str]) -> str | None:
+def _detect_app_name(settings: list[str], marker: dict[str, str]) -> str | None:
     """Return the application's name from its settings file, or else from the release marker.
 
     A marker without that name predates support for other applications, so it means Drupal.
@@ -47,7 +47,7 @@ def _app(settings: list[str], marker: dict[str, str]) -> str | None:
 # Reports which application's settings file exists and whether it is managed. A symlink, a directory or an unreadable
 # file counts as foreign. If the volume does not respond, the state is unknown. The readiness check writes its file only
 # while the release marker exists. Symlinks to the active release's code are followed.
-_SETTINGS = """
+_SETTINGS_SCRIPT = """
 timeout 10 ls {root}/sites/default >/dev/null 2>&1; [ $? != 124 ] || exit 1
 app= s={root}/sites/default/settings.php
 for one in {known}; do
@@ -65,7 +65,7 @@ find -H index.php core wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user w
 """
 
 
-class Candidate(Probe[Packaged]):
+class AptCandidate(Probe[PackageCandidate]):
     """The version of a package that apt would install.
 
     Updates apt's package lists first, as Debian's daily timer does.
@@ -79,22 +79,22 @@ class Candidate(Probe[Packaged]):
     """
 
     lasting: ClassVar = False  # it updates apt's package lists, which is slow
-    statuses: ClassVar = {"update": ANY}
+    statuses: ClassVar = {"update": ANY_EXIT_STATUS}
 
     def command(self, package: str) -> str:
-        return probe.script(
+        return probe.build_script(
             {
                 "update": "timeout -k 10 120 apt-get -q -o DPkg::Lock::Timeout=60 update >/dev/null 2>&1",
                 "candidate": f"LC_ALL=C apt-cache policy {quote(package)} | sed -n 's/^ *Candidate: *//p'",
             }
         )
 
-    def answer(self, answers: probe.Answers) -> Packaged:
+    def answer(self, answers: probe.Answers) -> PackageCandidate:
         version = answers["candidate"].text.strip()
-        return Packaged(version if version and version != "(none)" else None, fresh=answers["update"].ok)
+        return PackageCandidate(version if version and version != "(none)" else None, fresh=answers["update"].ok)
 
 
-class Drupal(Probe[Site]):
+class SiteInstallation(Probe[SiteState]):
     """The state of the site's code, settings and database, for any supported application.
 
     Returns a :class:`SiteState`. Requires root.
@@ -111,9 +111,9 @@ class Drupal(Probe[Site]):
 
     statuses: ClassVar = {
         "mounted": (1,),
-        "code": ANY,
-        "release": ANY,
-        **dict.fromkeys(("status", "database", "made", "tables", "user"), ANY),
+        "code": ANY_EXIT_STATUS,
+        "release": ANY_EXIT_STATUS,
+        **dict.fromkeys(("status", "database", "made", "tables", "user"), ANY_EXIT_STATUS),
         "privileges": (1,),
     }
 
@@ -123,58 +123,58 @@ class Drupal(Probe[Site]):
         ``database`` and ``user`` must be plain identifiers; the calling operation checks that.
         """
         quoted_root = quote(root)
-        return probe.script(
+        return probe.build_script(
             {
                 "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
-                "code": f"cd {quoted_root} && timeout 20 sh -c 'if [ -e {MARKER} ]; then echo complete; elif [ -e {STAGING} ]; then echo partial; "
-                f'elif [ -e index.php ]; then echo complete; elif [ -n "$(ls -A | grep -vxE {OURS})" ]; then echo foreign; else echo none; fi\'',
-                "release": f"timeout 10 ls -d {quoted_root}/{MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; [ ! -e {quoted_root}/{MARKER} ] || timeout 10 cat {quoted_root}/{MARKER}",
-                "settings": _SETTINGS.format(
+                "code": f"cd {quoted_root} && timeout 20 sh -c 'if [ -e {RELEASE_MARKER} ]; then echo complete; elif [ -e {STAGING_DIR} ]; then echo partial; "
+                f'elif [ -e index.php ]; then echo complete; elif [ -n "$(ls -A | grep -vxE {EMPTY_VOLUME_PATTERN})" ]; then echo foreign; else echo none; fi\'',
+                "release": f"timeout 10 ls -d {quoted_root}/{RELEASE_MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; [ ! -e {quoted_root}/{RELEASE_MARKER} ] || timeout 10 cat {quoted_root}/{RELEASE_MARKER}",
+                "settings": _SETTINGS_SCRIPT.format(
                     root=quoted_root,
                     known=" ".join(f"{name}:{app.settings}" for name, app in APPS.items()),
-                    header=quote(HEADER),
-                    values=VALUES,
-                    closed=quote(CLOSED),
-                    marker=MARKER,
+                    header=quote(SETTINGS_HEADER),
+                    values=CLUSTER_SETTINGS_FILE,
+                    closed=quote(MAINTENANCE_STATEMENT),
+                    marker=RELEASE_MARKER,
                 ),
-                "status": f"{SQL} \"SHOW GLOBAL STATUS LIKE 'wsrep%'\"",
-                "database": f"{SQL} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}'\"",
-                "made": f"{SQL} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}' AND schema_comment='{MARK}'\"",
-                "tables": f"{SQL} \"SELECT table_name FROM information_schema.tables WHERE table_schema='{database}'\"",
-                "user": f"said=$({SQL} \"SELECT Priv FROM mysql.global_priv WHERE User='{user}' AND Host='localhost'\") || exit 1; "
-                f"printf '%s\\n' \"$said\" | grep -oE '[*][0-9A-F]{{40}}' || [ -z \"$said\" ] || echo {OTHERWISE}",
-                "privileges": f"{SQL} \"SHOW GRANTS FOR '{user}'@localhost\" | grep -F 'GRANT ALL PRIVILEGES ON `{database}`.* TO'",
+                "status": f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep%'\"",
+                "database": f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}'\"",
+                "made": f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}' AND schema_comment='{MANAGED_DATABASE_COMMENT}'\"",
+                "tables": f"{SQL_COMMAND} \"SELECT table_name FROM information_schema.tables WHERE table_schema='{database}'\"",
+                "user": f"said=$({SQL_COMMAND} \"SELECT Priv FROM mysql.global_priv WHERE User='{user}' AND Host='localhost'\") || exit 1; "
+                f"printf '%s\\n' \"$said\" | grep -oE '[*][0-9A-F]{{40}}' || [ -z \"$said\" ] || echo {NO_NATIVE_PASSWORD}",
+                "privileges": f"{SQL_COMMAND} \"SHOW GRANTS FOR '{user}'@localhost\" | grep -F 'GRANT ALL PRIVILEGES ON `{database}`.* TO'",
             }
         )
 
-    def answer(self, answers: probe.Answers) -> Site:
+    def answer(self, answers: probe.Answers) -> SiteState:
         """Parse the probe's output. If the database does not respond, ``tables`` is None rather than 0."""
         if answers["status"].ok:  # MariaDB responds, so a failed query means unknown, not absent
             for query in ("database", "made", "user"):
                 if not answers[query].ok:
                     raise probe.ProbeError(f"{query}: {answers[query].text}")
         status = parse_status(answers["status"].text) if answers["status"].ok else {}
-        member = Member(installed=True, unit="active", status=status)
+        member = GaleraNodeState(installed=True, unit="active", status=status)
         table_names = [line.partition("\t")[0] for line in answers["tables"].lines]
-        tables = table_names if answers["tables"].ok and member.synced else None
+        tables = table_names if answers["tables"].ok and member.is_synced else None
         settings = answers["settings"].lines
         marker = json.loads(answers["release"].text) if answers["release"].ok and answers["release"].text else {}
-        return Site(
+        return SiteState(
             mounted=answers["mounted"].ok,
             code=answers["code"].text.strip() if answers["code"].ok and answers["release"].ok else None,
             release=marker.get("checksum"),
             version=marker.get("version"),
-            primary=member.synced,
+            primary=member.is_synced,
             database=answers["database"].text.strip() == "1",
-            tables=None if tables is None else len([table for table in tables if table not in MARKS]),
-            installing=INSTALLING in (tables or ()),
-            importing=IMPORTING in (tables or ()),
-            app=_app(settings, marker),
-            password_hash=probe.first_word(answers["user"]) if answers["user"].ok else None,
+            tables=None if tables is None else len([table for table in tables if table not in MARKER_TABLES]),
+            installing=INSTALLING_TABLE in (tables or ()),
+            importing=IMPORTING_TABLE in (tables or ()),
+            app=_detect_app_name(settings, marker),
+            password_hash=probe.get_first_word(answers["user"]) if answers["user"].ok else None,
             unread=tuple(marker.get(UNREAD, ())),
             other_hashes=tuple(answers["user"].lines[1:]) if answers["user"].ok else (),
             privileges=answers["privileges"].ok,
-            settings=probe.first_word(answers["settings"]) or "foreign",
+            settings=probe.get_first_word(answers["settings"]) or "foreign",
             included="included" in settings,
             made=answers["made"].text.strip() == "1",
             closed="closed" in settings,
@@ -183,7 +183,7 @@ class Drupal(Probe[Site]):
         )
 
 
-class Releases(Probe[Volume]):
+class SiteReleases(Probe[ReleaseState]):
     """The releases on the volume and on this node's disk, and which of them is active.
 
     Returns a :class:`ReleaseState`. Requires root.
@@ -203,43 +203,55 @@ class Releases(Probe[Volume]):
         quoted_root = quote(root)
         # An unmounted docroot has nothing to report. If the volume does not respond, the state is unknown.
         enter_volume = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . >/dev/null || exit 1"
-        return probe.script(
+        return probe.build_script(
             {
                 "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
-                "running": f"{enter_volume}; [ ! -e {CURRENT} ] && [ ! -L {CURRENT} ] || readlink {CURRENT}",
+                "running": f"{enter_volume}; [ ! -e {CURRENT_LINK} ] && [ ! -L {CURRENT_LINK} ] || readlink {CURRENT_LINK}",
                 "top": f"{enter_volume}; [ ! -f index.php ] || [ -L index.php ] || echo flat",
-                "placed": f"{enter_volume}; [ ! -d {RELEASES} ] || timeout 10 ls -1t {RELEASES}",
-                "journal": f"{enter_volume}; [ ! -e {RELEASES}/{NAME} ] || cat {RELEASES}/{NAME}",
+                "placed": f"{enter_volume}; [ ! -d {RELEASES_DIR} ] || timeout 10 ls -1t {RELEASES_DIR}",
+                "journal": f"{enter_volume}; [ ! -e {RELEASES_DIR}/{FILE_NAME} ] || cat {RELEASES_DIR}/{FILE_NAME}",
                 "holds": f"ip -4 -o address show | grep -qF ' {vip}/'",
-                "told": f"cat {NOTE} 2>/dev/null || :",
+                "told": f"cat {SERVED_RELEASE_FILE} 2>/dev/null || :",
                 "imported": f"{enter_volume}; [ ! -e {IMPORTED} ] || cat {IMPORTED}",
-                "here": f"[ ! -d {layout.LOCAL} ] || ls -1 {layout.LOCAL}",
+                "here": f"[ ! -d {layout.LOCAL_RELEASES_DIR} ] || ls -1 {layout.LOCAL_RELEASES_DIR}",
             }
         )
 
-    def answer(self, answers: probe.Answers) -> Volume:
+    def answer(self, answers: probe.Answers) -> ReleaseState:
         """Parse the probe's output. Raises an exception if the release journal is malformed."""
         journal = json.loads(answers["journal"].text or "{}")
         filenames = answers["placed"].lines
         # Without this prefix, the name is the second path component for both volume and local releases.
-        link = answers["running"].text.strip().removeprefix(str(layout.LOCAL))
-        return Volume(
+        link = answers["running"].text.strip().removeprefix(str(layout.LOCAL_RELEASES_DIR))
+        return ReleaseState(
             mounted=answers["mounted"].ok,
             flat=answers["top"].text.strip() == "flat",
             running=link.split("/")[1] if link else None,
             placed=tuple(
                 name
-                for name in (filename.removesuffix(".json") for filename in filenames if filename.endswith(".json") and filename[0] != ".")
-                if f"{name}.json" not in (NAME, PurePosixPath(IMPORTED).name)
-                and (not name.endswith(layout.ON_DISK) or f"{name}.tar.gz" in filenames)
+                for name in (
+                    filename.removesuffix(".json")
+                    for filename in filenames
+                    if filename.endswith(".json") and filename[0] != "."
+                )
+                if f"{name}.json" not in (FILE_NAME, PurePosixPath(IMPORTED).name)
+                and (not name.endswith(layout.LOCAL_SUFFIX) or f"{name}.tar.gz" in filenames)
             ),
-            dumped=tuple(filename.removesuffix(".sql.gz") for filename in filenames if filename.endswith(".sql.gz") and filename[0] != "."),
-            before=journal.get("old") if journal.get("phase") == "done" and journal.get("why") != ASKED else None,
-            returned=journal.get("phase") in ("done", "returned") and journal.get("why") == ASKED,
+            dumped=tuple(
+                filename.removesuffix(".sql.gz")
+                for filename in filenames
+                if filename.endswith(".sql.gz") and filename[0] != "."
+            ),
+            before=journal.get("old")
+            if journal.get("phase") == "done" and journal.get("why") != REASON_REQUESTED
+            else None,
+            returned=journal.get("phase") in ("done", "returned") and journal.get("why") == REASON_REQUESTED,
             schema=bool(journal.get("schema")),
-            unfinished=journal.get("phase") in OPEN,
+            unfinished=journal.get("phase") in UNFINISHED_PHASES,
             holds=answers["holds"].ok,
             told=answers["told"].text.strip() or None,
             imported=tuple(json.loads(answers["imported"].text or "{}").values()),
-            here=tuple(filename.removesuffix(".json") for filename in answers["here"].lines if filename.endswith(".json")),
+            here=tuple(
+                filename.removesuffix(".json") for filename in answers["here"].lines if filename.endswith(".json")
+            ),
         )

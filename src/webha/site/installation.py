@@ -6,46 +6,46 @@ from collections.abc import Iterable, Sequence
 from pyinfra.api.exceptions import OperationError
 from pyinfra.context import host
 
-from webha.galera.datadir import MARK
-from webha.galera.facts import SQL, STATEMENTS
+from webha.galera.datadir import MANAGED_DATABASE_COMMENT
+from webha.galera.facts import SQL_COMMAND, SQL_STDIN_COMMAND
 from webha.ground import shell
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.facts import Directories, Files
-from webha.machine.operations import Commands, File, place, place_new
-from webha.run.ending import say_at_end
-from webha.run.looks import operation, read_or_refuse
-from webha.site.decisions import IMPORT_CUT, TAKEN, to_install
-from webha.site.facts import Drupal
-from webha.site.state import IMPORTING, INSTALLING, OTHERWISE, VALUES, Site
-from webha_node.sql import native_password
+from webha.machine.operations import Commands, File, build_write_command, build_write_if_absent_command
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.summary import add_final_note
+from webha.site.decisions import FOREIGN_TABLES_MESSAGE, IMPORT_INTERRUPTED_MESSAGE, decide_install
+from webha.site.facts import SiteInstallation
+from webha.site.state import CLUSTER_SETTINGS_FILE, IMPORTING_TABLE, INSTALLING_TABLE, NO_NATIVE_PASSWORD, SiteState
+from webha_node.system.sql import hash_native_password
 
-_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,31}")
+_IDENTIFIER_PATTERN = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,31}")
 
 
-def _check_names(*names: str) -> None:
+def _validate_identifiers(*names: str) -> None:
     for name in names:
-        if not _NAME.fullmatch(name):
+        if not _IDENTIFIER_PATTERN.fullmatch(name):
             raise OperationError(
                 f"{name!r} cannot be the name of a database or its user: use letters, digits and _, a letter first"
             )
 
 
-_NO_PRIMARY = "the database is not in a reachable primary component; run tasks/galera.py first"
+_NO_PRIMARY_MESSAGE = "the database is not in a reachable primary component; run tasks/galera.py first"
 
 
-def _not_given(site: Site, database: str, user: str, password_hash: str) -> str:
+def _describe_database_obstacle(site: SiteState, database: str, user: str, password_hash: str) -> str:
     """Return the reason why the database and its account cannot be set up, or an empty string."""
     if not site.primary:
-        return _NO_PRIMARY
-    if site.taken:
-        return TAKEN.format(site.tables)
-    if site.password_hash == OTHERWISE:
+        return _NO_PRIMARY_MESSAGE
+    if site.has_foreign_tables:
+        return FOREIGN_TABLES_MESSAGE.format(site.tables)
+    if site.password_hash == NO_NATIVE_PASSWORD:
         return (
             f"MariaDB's account {user}@localhost does not log in with a native password (SHOW CREATE USER): name another "
             "drupal_db_user, or give it mysql_native_password"
         )
     known_hashes = (None, site.password_hash, *site.other_hashes)
-    if site.password_hash is not None and password_hash not in known_hashes and not site.ours:
+    if site.password_hash is not None and password_hash not in known_hashes and not site.is_managed:
         return (
             f"MariaDB's account {user}@localhost has another password, and the database {database} was not made by pyinfra-webha: "
             "write the password in use into secrets/drupal_db_password, or set another drupal_db and drupal_db_user"
@@ -74,18 +74,18 @@ def database(database: str, user: str, password: str, root: str) -> Commands:
 
         database(database="drupal", user="drupal", password="s3cret", root="/var/www/html/drupal")
     """
-    _check_names(database, user)
-    site = host.get_fact(Drupal, root=root, database=database, user=user)
-    password_hash = native_password(password)
-    if site is None or (obstacle := _not_given(site, database, user, password_hash)):
-        raise shell.RefusedError(_NO_PRIMARY if site is None else obstacle)
+    _validate_identifiers(database, user)
+    site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
+    password_hash = hash_native_password(password)
+    if site is None or (obstacle := _describe_database_obstacle(site, database, user, password_hash)):
+        raise shell.RefusedError(_NO_PRIMARY_MESSAGE if site is None else obstacle)
     statements = []
     if not site.database:
         statements.append(
-            f"CREATE DATABASE `{database}` CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MARK}'"
+            f"CREATE DATABASE `{database}` CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MANAGED_DATABASE_COMMENT}'"
         )
-    elif site.ours and not site.made:
-        statements.append(f"ALTER DATABASE `{database}` COMMENT '{MARK}'")
+    elif site.is_managed and not site.made:
+        statements.append(f"ALTER DATABASE `{database}` COMMENT '{MANAGED_DATABASE_COMMENT}'")
     if site.password_hash is None:
         statements.append(f"CREATE USER '{user}'@localhost IDENTIFIED BY PASSWORD '{password_hash}'")
     elif password_hash not in (site.password_hash, *site.other_hashes):
@@ -97,14 +97,14 @@ def database(database: str, user: str, password: str, root: str) -> Commands:
     if not statements:
         host.noop(f"database {database} and its user exist")
         return
-    yield shell.script(STATEMENTS, stdin=";\n".join(statements) + ";")
+    yield shell.build_script(SQL_STDIN_COMMAND, stdin=";\n".join(statements) + ";")
 
 
-SEEN = 6  # until every node's PHP uses a changed settings.php; opcache checks every 2 s
+SETTINGS_PROPAGATION_SECONDS = 6  # until every node's PHP uses a changed settings.php; opcache checks every 2 s
 
 
 @operation()
-def password_alone(database: str, user: str, password: str, root: str) -> Commands:
+def revoke_old_passwords(database: str, user: str, password: str, root: str) -> Commands:
     """Remove all passwords but the current one from the site's database account.
 
     Run this once the site's settings contain the current password. Does nothing if the account has only one.
@@ -118,14 +118,14 @@ def password_alone(database: str, user: str, password: str, root: str) -> Comman
 
         revoke_old_passwords(database="drupal", user="drupal", password="s3cret", root="/var/www/html/drupal")
     """
-    site = host.get_fact(Drupal, root=root, database=database, user=user)
+    site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     if site is None or not site.primary:
-        yield shell.refusal(_NO_PRIMARY)
-    elif not site.other_hashes or not site.ours:
+        yield shell.build_refusal(_NO_PRIMARY_MESSAGE)
+    elif not site.other_hashes or not site.is_managed:
         host.noop("the account has one password")
     else:
-        statement = f"ALTER USER '{user}'@localhost IDENTIFIED BY PASSWORD '{native_password(password)}';"
-        yield shell.script(f"sleep {SEEN}; {STATEMENTS}", stdin=statement)
+        statement = f"ALTER USER '{user}'@localhost IDENTIFIED BY PASSWORD '{hash_native_password(password)}';"
+        yield shell.build_script(f"sleep {SETTINGS_PROPAGATION_SECONDS}; {SQL_STDIN_COMMAND}", stdin=statement)
 
 
 @operation()
@@ -141,18 +141,18 @@ def writable_directories(paths: Iterable[str], owner: str = "www-data") -> Comma
 
         writable_directories(paths=["/var/www/html/drupal/sites/default/files"])
     """
-    directories = all_of(paths)
+    directories = to_tuple(paths)
     state = read_or_refuse(Directories, "cannot read the state of " + ", ".join(directories), paths=directories)
     to_fix = [path for path in directories if state[path] != f"2775 {owner}:{owner}"]
     if not to_fix:
         host.noop("the folders exist and are writable")
         return
     for path in to_fix:
-        yield shell.script('mkdir -p "$1"; chown "$2:$2" "$1"; chmod 2775 "$1"', path, owner)
+        yield shell.build_script('mkdir -p "$1"; chown "$2:$2" "$1"; chmod 2775 "$1"', path, owner)
 
 
 @operation()
-def local_cache(path: str) -> Commands:
+def template_cache(path: str) -> Commands:
     """Ensure that this node has the directory for Drupal's compiled templates.
 
     The directory is created from its tmpfiles.d entry. Does nothing if it exists with the right owner and mode.
@@ -165,26 +165,26 @@ def local_cache(path: str) -> Commands:
     """
     state = read_or_refuse(Directories, f"cannot read the state of {path}", paths=(path,))
     if state[path] != "750 www-data:www-data":
-        yield shell.run("systemd-tmpfiles", "--create", "/etc/tmpfiles.d/webha-drupal.conf")
+        yield shell.build_command("systemd-tmpfiles", "--create", "/etc/tmpfiles.d/webha-drupal.conf")
     else:
         host.noop(f"{path} is as it should be")
 
 
 # The script runs under a lock and uses a marker table. It therefore waits for the installer of a killed run and does
 # not repeat a finished installation. It empties a database only if this installer left it partly filled.
-_INSTALL = f"""
+_INSTALL_SCRIPT = f"""
 database=$1 installer=$2
 configuration=$(cat)
 exec 9>/run/webha-install.lock; flock -w 3600 9
-tables=$({SQL} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database'")
-mark=$({SQL} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{INSTALLING}'")
-importing=$({SQL} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{IMPORTING}'")
-if [ "$importing" = 1 ]; then echo "refused: {IMPORT_CUT}" >&2; exit 1; fi
+tables=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database'")
+mark=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{INSTALLING_TABLE}'")
+importing=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{IMPORTING_TABLE}'")
+if [ "$importing" = 1 ]; then echo "refused: {IMPORT_INTERRUPTED_MESSAGE}" >&2; exit 1; fi
 if [ "$tables" -gt 0 ] && [ "$mark" = 0 ]; then exit 0; fi
-if [ "$mark" = 1 ]; then {SQL} "DROP DATABASE $database; CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MARK}'"; fi
-{SQL} "CREATE TABLE $database.{INSTALLING} (id INT PRIMARY KEY)"
+if [ "$mark" = 1 ]; then {SQL_COMMAND} "DROP DATABASE $database; CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MANAGED_DATABASE_COMMENT}'"; fi
+{SQL_COMMAND} "CREATE TABLE $database.{INSTALLING_TABLE} (id INT PRIMARY KEY)"
 printf '%s' "$configuration" | timeout 3600 runuser -u www-data -- php -d memory_limit=512M "$installer" >&2
-{SQL} "DROP TABLE $database.{INSTALLING}"
+{SQL_COMMAND} "DROP TABLE $database.{INSTALLING_TABLE}"
 """
 
 
@@ -240,14 +240,14 @@ def site(
             install=True,
         )
     """
-    _check_names(database, user)
-    state = host.get_fact(Drupal, root=root, database=database, user=user)
-    verdict = to_install(state, confirm if install else None)
+    _validate_identifiers(database, user)
+    state = host.get_fact(SiteInstallation, root=root, database=database, user=user)
+    verdict = decide_install(state, confirm if install else None)
     is_foreign = state is not None and state.settings == "foreign"
     if is_foreign and values is not None and state is not None and not state.included:
-        say_at_end(
+        add_final_note(
             f"{settings.path} is your own and stays. For this cluster's database and addresses put at its end:\n"
-            f"    include $app_root . '/' . $site_path . '/{VALUES}';"
+            f"    include $app_root . '/' . $site_path . '/{CLUSTER_SETTINGS_FILE}';"
         )
     desired_file = (values or settings) if is_foreign else settings
     extra_files = () if is_foreign else looked_for
@@ -255,15 +255,15 @@ def site(
     if files is None or verdict.action == "refuse":
         raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else f"cannot read {desired_file.path}")
     missing = [file for file in extra_files if not files[file.path].exists]
-    yield from map(place_new, missing)
+    yield from map(build_write_if_absent_command, missing)
     if verdict.action == "install" and install:
-        yield place(closed_settings)
-        yield shell.script(_INSTALL, database, installer, stdin=configuration)
-        yield place(settings)
+        yield build_write_command(closed_settings)
+        yield shell.build_script(_INSTALL_SCRIPT, database, installer, stdin=configuration)
+        yield build_write_command(settings)
     elif is_foreign and values is None:
         host.noop(verdict.reason)
-    elif desired_file.differs(files[desired_file.path]):
-        yield place(desired_file)
+    elif desired_file.needs_update(files[desired_file.path]):
+        yield build_write_command(desired_file)
     elif not missing:
         host.noop(
             verdict.reason if verdict.action == "nothing" else "settings are in place; the web installer is left to you"

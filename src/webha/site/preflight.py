@@ -2,15 +2,15 @@
 
 from webha.run import survey
 from webha.settings.schema import Settings
-from webha.site.decisions import another
-from webha.site.facts import Drupal
+from webha.site.decisions import find_app_mismatches
+from webha.site.facts import SiteInstallation
 
 
-def same_application(data: Settings) -> None:
+def require_same_application(data: Settings) -> None:
     """Stop the run if the volume holds an application other than the configured one."""
-    survey.preflight(
-        lambda sites: another(sites, data.app),
-        Drupal(),
+    survey.run_preflight_check(
+        lambda sites: find_app_mismatches(sites, data.app),
+        SiteInstallation(),
         root=data.drupal_root,
         database=data.drupal_db,
         user=data.drupal_db_user,

@@ -3,18 +3,18 @@
 from dataclasses import dataclass, field
 
 from webha.ground import manifest
-from webha.ground.forms import AsJson
-from webha_node.site import incoming, layout
+from webha.ground.conversions import JsonSerializable
+from webha_node.site import importer, layout
 from webha_node.site.apps import APPS
 
-INSTALLING = incoming.INSTALLING  # marker table that exists while the installer runs
-IMPORTING = incoming.IMPORTING  # marker table that exists while a dump is imported
-MARKS = (INSTALLING, IMPORTING)
-OTHERWISE = "otherwise"  # replaces the hash if the account exists but has none
+INSTALLING_TABLE = importer.INSTALL_MARKER_TABLE  # marker table that exists while the installer runs
+IMPORTING_TABLE = importer.IMPORT_MARKER_TABLE  # marker table that exists while a dump is imported
+MARKER_TABLES = (INSTALLING_TABLE, IMPORTING_TABLE)
+NO_NATIVE_PASSWORD = "otherwise"  # replaces the hash if the account exists but has none
 
 
 @dataclass(frozen=True)
-class Site(AsJson):
+class SiteState(JsonSerializable):
     """State of the site's code, settings and database, as seen from one node.
 
     A value of None means unknown. ``primary`` is true if the node is a Synced Galera member, ``database`` if the site's
@@ -43,17 +43,17 @@ class Site(AsJson):
     app: str | None = None  # application that the settings file belongs to
 
     @property
-    def installed(self) -> bool:
+    def is_installed(self) -> bool:
         """True if no installation is in progress and the tables exist, or the application needs none."""
-        return (bool(self.tables) or not self.asks_for_tables) and not self.installing
+        return (bool(self.tables) or not self.needs_tables) and not self.installing
 
     @property
-    def asks_for_tables(self) -> bool:
+    def needs_tables(self) -> bool:
         """True if the application cannot run without database tables."""
         return self.app is None or APPS[self.app].tables
 
     @property
-    def ours(self) -> bool:
+    def is_managed(self) -> bool:
         """True if the database is known to be managed by this project.
 
         The proof is the database's marker comment. For clusters that predate the marker, it is a managed settings.php
@@ -62,36 +62,36 @@ class Site(AsJson):
         return self.made or (self.settings == "ours" and self.release is not None)
 
     @property
-    def taken(self) -> bool:
+    def has_foreign_tables(self) -> bool:
         """True if the database has foreign tables, which a new managed settings.php would take over."""
         return (
             self.mounted
             and bool(self.tables)
             and not self.installing
             and not self.importing
-            and not self.ours
+            and not self.is_managed
             and self.settings == "absent"
         )
 
     @property
-    def emptied(self) -> bool:
+    def has_lost_tables(self) -> bool:
         """True if the volume holds a managed site that was once live, but its database has no tables."""
         was_live = self.settings == "ours" and not self.closed and (self.release is not None or self.unmarked)
-        is_empty = self.tables == 0 and self.asks_for_tables and not self.installing
+        is_empty = self.tables == 0 and self.needs_tables and not self.installing
         return self.mounted and self.code == "complete" and was_live and is_empty
 
 
-MARKER = layout.MARKER  # identifies the release on the volume; written once it is complete
-VALUES = "settings.webha.php"
-OURS = r'"lost\+found|\.webha-.*"'  # Entries allowed on an empty volume. The readiness check writes there until the release marker is gone.
-HEADER = f"// {manifest.HEADER}"  # first comment of every managed settings.php
+RELEASE_MARKER = layout.RELEASE_MARKER_FILE  # identifies the release on the volume; written once it is complete
+CLUSTER_SETTINGS_FILE = "settings.webha.php"
+EMPTY_VOLUME_PATTERN = r'"lost\+found|\.webha-.*"'  # Entries allowed on an empty volume. The readiness check writes there until the release marker is gone.
+SETTINGS_HEADER = f"// {manifest.MANAGED_HEADER}"  # first comment of every managed settings.php
 # settings.php contains this while the installer runs (templates/drupal/settings.php.j2).
-CLOSED = "http_response_code(503)"
-STAGING = ".webha-unpack"  # directory in which a release is unpacked before it is moved into place
+MAINTENANCE_STATEMENT = "http_response_code(503)"
+STAGING_DIR = ".webha-unpack"  # directory in which a release is unpacked before it is moved into place
 
 
 @dataclass(frozen=True)
-class Where:
+class SiteLocation:
     """Location of the site: its docroot, virtual IP, database name and database user."""
 
     root: str
@@ -101,7 +101,7 @@ class Where:
 
 
 @dataclass(frozen=True)
-class Volume(AsJson):
+class ReleaseState(JsonSerializable):
     """State of the releases on the volume, as seen from one node."""
 
     mounted: bool
@@ -119,6 +119,6 @@ class Volume(AsJson):
     returned: bool = False  # the last change was a rollback that the user requested
 
     @property
-    def lacks(self) -> bool:
+    def is_local_copy_missing(self) -> bool:
         """True if the active release belongs on this node's local disk but is missing there."""
-        return self.running is not None and self.running.endswith(layout.ON_DISK) and self.running not in self.here
+        return self.running is not None and self.running.endswith(layout.LOCAL_SUFFIX) and self.running not in self.here

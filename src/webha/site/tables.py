@@ -9,13 +9,13 @@ all.
 
 from dataclasses import dataclass
 
-from webha.ground.forms import AsJson
-from webha_node.sql import quoted
+from webha.ground.conversions import JsonSerializable
+from webha_node.system.sql import quote_identifier
 
-FEW = 5  # tables that are reported together with their fix
-_ROW = "webha_row"  # The column is invisible, so SELECT * and INSERT without a column list work as before (MariaDB, "Invisible Columns").
+MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix
+_KEY_COLUMN = "webha_row"  # The column is invisible, so SELECT * and INSERT without a column list work as before (MariaDB, "Invisible Columns").
 # A UNIQUE key on entire NOT NULL columns serves as the primary key and is listed as such.
-_QUESTION = (
+_TABLE_CHECK_QUERY = (
     "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), MAX(c.column_key='PRI') "
     "FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, table_name) "
     # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
@@ -25,7 +25,7 @@ _QUESTION = (
 
 
 @dataclass(frozen=True)
-class Unfit(AsJson):
+class TableProblem(JsonSerializable):
     """A table that is unsuitable for Galera, with the reason (``why``) and the SQL fix (``mend``).
 
     If only one node has the correct rows, the fix must run on that node. It starts with USE, because a point-in-time
@@ -37,15 +37,15 @@ class Unfit(AsJson):
     mend: str
 
 
-def question(database: str) -> str:
+def build_table_check_query(database: str) -> str:
     """Return the SQL that lists unsuitable tables, on one line and without double quotes.
 
     ``database`` must be a plain identifier.
     """
-    return _QUESTION.format(database)
+    return _TABLE_CHECK_QUERY.format(database)
 
 
-def unfit(database: str, output: str) -> tuple[Unfit, ...]:
+def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]:
     """Parse the output of the query from :func:`build_table_check_query`.
 
     The output is that of ``mariadb -N -B``: one tab-separated line per table.
@@ -54,36 +54,42 @@ def unfit(database: str, output: str) -> tuple[Unfit, ...]:
     for line in filter(None, output.splitlines()):
         name, engine, auto_increment_column, has_primary_key = line.split("\t")
         if engine != "InnoDB":
-            problems.append(Unfit(name, f"is {engine}, which Galera does not replicate", _replicated(database, name)))
+            problems.append(
+                TableProblem(
+                    name, f"is {engine}, which Galera does not replicate", _build_innodb_conversion_sql(database, name)
+                )
+            )
         if has_primary_key != "1":
-            problems.append(Unfit(name, "has no primary key", _keyed(database, name, auto_increment_column)))
+            problems.append(
+                TableProblem(name, "has no primary key", _build_primary_key_sql(database, name, auto_increment_column))
+            )
     return tuple(problems)
 
 
-def sentences(problems: tuple[Unfit, ...]) -> list[str]:
+def describe_table_problems(problems: tuple[TableProblem, ...]) -> list[str]:
     """Return a line with the fix for each of the first few problems, and one that lists the rest."""
-    lines = [f"the table {problem.name} {problem.why}: {problem.mend}" for problem in problems[:FEW]]
-    if len(problems) > FEW:
+    lines = [f"the table {problem.name} {problem.why}: {problem.mend}" for problem in problems[:MAX_DETAILED_TABLES]]
+    if len(problems) > MAX_DETAILED_TABLES:
         lines.append(
-            f"the same is true of {len(problems) - FEW} more tables: {', '.join(problem.name for problem in problems[FEW:])}"
+            f"the same is true of {len(problems) - MAX_DETAILED_TABLES} more tables: {', '.join(problem.name for problem in problems[MAX_DETAILED_TABLES:])}"
         )
     return lines
 
 
-def _keyed(database: str, name: str, auto_increment_column: str) -> str:
+def _build_primary_key_sql(database: str, name: str, auto_increment_column: str) -> str:
     """Return the SQL that adds a primary key, on the AUTO_INCREMENT column or a new invisible one."""
-    key = f"PRIMARY KEY ({quoted(auto_increment_column)})" if auto_increment_column else ""
-    new_column = f"COLUMN {_ROW} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY INVISIBLE"
-    return f"USE {quoted(database)}; ALTER TABLE {quoted(name)} ADD {key or new_column};"
+    key = f"PRIMARY KEY ({quote_identifier(auto_increment_column)})" if auto_increment_column else ""
+    new_column = f"COLUMN {_KEY_COLUMN} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY INVISIBLE"
+    return f"USE {quote_identifier(database)}; ALTER TABLE {quote_identifier(name)} ADD {key or new_column};"
 
 
-def _replicated(database: str, name: str) -> str:
+def _build_innodb_conversion_sql(database: str, name: str) -> str:
     """Return the SQL that converts a table to InnoDB and replicates this node's rows to all nodes.
 
     With ALTER TABLE … ENGINE alone, each node would keep its own rows.
     """
-    old, new, backup = (quoted(table) for table in (name, f"{name}_new", f"{name}_old"))
+    old, new, backup = (quote_identifier(table) for table in (name, f"{name}_new", f"{name}_old"))
     return (
-        f"USE {quoted(database)}; CREATE TABLE {new} LIKE {old}; ALTER TABLE {new} ENGINE=InnoDB; INSERT INTO {new} SELECT * FROM {old}; "
+        f"USE {quote_identifier(database)}; CREATE TABLE {new} LIKE {old}; ALTER TABLE {new} ENGINE=InnoDB; INSERT INTO {new} SELECT * FROM {old}; "
         f"RENAME TABLE {old} TO {backup}, {new} TO {old};"
     )

@@ -1,7 +1,16 @@
 """The status report of the whole stack: typed state and health checks, independent of pyinfra."""
 
-from webha.status.decisions import LAYERS, Nodes, report
-from webha.status.hosts import FULL
-from webha.status.state import Expected, Layer, Report, Seen
+from webha.status.decisions import LAYERS, StatusByNode, build_report
+from webha.status.hosts import DISK_FULL_PERCENT
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatus, Report
 
-__all__ = ["FULL", "LAYERS", "Expected", "Layer", "Nodes", "Report", "Seen", "report"]
+__all__ = [
+    "DISK_FULL_PERCENT",
+    "LAYERS",
+    "ExpectedStack",
+    "LayerStatus",
+    "NodeStatus",
+    "Report",
+    "StatusByNode",
+    "build_report",
+]

@@ -5,97 +5,111 @@ An unknown state is reported as a problem: a layer is healthy only if every node
 
 from collections.abc import Mapping
 
-from webha.apache.state import UNIT
-from webha.cluster.administration import administration
-from webha.cluster.decisions import in_force, misplaced, offline
-from webha.cluster.safety import properties, unsafe
-from webha.firewall.decisions import not_as_wished
-from webha.galera.decisions import bootstrap, cluster_problems, shut_out
-from webha.galera.durability import endangered
-from webha.galera.flow import held_up
+from webha.apache.state import APACHE_UNIT
+from webha.cluster.admin_overrides import describe_overrides
+from webha.cluster.decisions import decide_config_activation, find_membership_problems, find_placement_problems
+from webha.cluster.safety import build_cluster_properties, find_unsafe_properties
+from webha.firewall.decisions import find_firewall_problems
+from webha.galera.decisions import decide_bootstrap, describe_root_lockout, find_cluster_problems
+from webha.galera.durability import find_durability_problems
+from webha.galera.flow_control import describe_slow_nodes
 from webha.gluster import decisions as gluster
-from webha.lock.decisions import holding, newest
-from webha.machine.decisions import dropped_by_networkd, kept_down, masked
-from webha.status import hosts, keys, pages, points, site
-from webha.status.state import LINES, Expected, Layer, Report, Seen
+from webha.lock.decisions import merge_recent_entries, summarize_lock_status
+from webha.machine.decisions import describe_boot_problem, find_networkd_vip_problems, is_masked
+from webha.status import front_page, hosts, keys, restore_points, site
+from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha.vip import manifest as vip
 
 LAYERS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "vip", "backup")
 
-Nodes = Mapping[str, Seen | None]
+StatusByNode = Mapping[str, NodeStatus | None]
 
 
-def report(nodes: Nodes, expected: Expected) -> Report:
+def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
     """Check every layer and return the status report.
 
     ``nodes`` maps each node name to its status, or to None if the node was unreachable.
     """
     statuses = {name: status for name, status in nodes.items() if status is not None}
     checks = {
-        "hosts": hosts.judged,
-        "firewall": _firewall,
-        "galera": _galera,
-        "apache": _apache,
-        "cluster": _cluster,
-        "gluster": _gluster,
-        "drupal": site.judged,
-        "vip": _vip,
-        "backup": points.judged,
+        "hosts": hosts.check_hosts,
+        "firewall": _check_firewall,
+        "galera": _check_galera,
+        "apache": _check_apache,
+        "cluster": _check_cluster,
+        "gluster": _check_gluster,
+        "drupal": site.check_site,
+        "vip": _check_vip,
+        "backup": restore_points.check_restore_points,
     }
     layers = {}
     for name in LAYERS:
         layer = checks[name](statuses, expected)
         unknown = [f"{node}: unknown, the node was not reached" for node in expected.names if node not in statuses]
-        layers[name] = Layer(layer.state, (*unknown, *layer.problems))
-    lock_records = {name: status.recorded.runs if (status := nodes.get(name)) is not None else None for name in expected.names}
-    return Report(layers, holding(lock_records), newest(lock_records, LINES))
+        layers[name] = LayerStatus(layer.state, (*unknown, *layer.problems))
+    lock_records = {
+        name: status.recorded.runs if (status := nodes.get(name)) is not None else None for name in expected.names
+    }
+    return Report(layers, summarize_lock_status(lock_records), merge_recent_entries(lock_records, JOURNAL_LINES))
 
 
-def _firewall(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems = [
         f"{name}: {line}"
         for name, status in statuses.items()
-        for line in not_as_wished(status.firewall, wanted=expected.data.firewall)
+        for line in find_firewall_problems(status.firewall, enabled=expected.data.firewall)
     ]
     states = [status.firewall for status in statuses.values() if status.firewall is not None]
     others = sorted({other for firewall in states for other in firewall.others})
     beside = f", beside {', '.join(others)}" if others else ""
     if not expected.data.firewall:
-        return Layer(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
-    return Layer(
+        return LayerStatus(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
+    return LayerStatus(
         f"closed on {sum(bool(firewall.loaded and firewall.in_force) for firewall in states)} of {len(expected.names)} nodes{beside}",
         tuple(problems),
     )
 
 
-def _galera(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def _check_galera(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     members = {name: status.galera for name, status in statuses.items()}
     all_answered = len(members) == len(expected.names) and None not in members.values()
-    primary = [member for member in members.values() if member is not None and member.primary]
+    primary = [member for member in members.values() if member is not None and member.is_primary]
     # A Galera member may still be connected to a node that the control machine cannot reach.
     has_unreachable_members = bool(primary) and len(members) != len(expected.names)
-    has_unreachable_members = has_unreachable_members and all(len(members) <= member.size <= len(expected.names) for member in primary)
-    problems = [*cluster_problems(members, sizes=not has_unreachable_members), *endangered(members), *held_up(members)]
+    has_unreachable_members = has_unreachable_members and all(
+        len(members) <= member.cluster_size <= len(expected.names) for member in primary
+    )
+    problems = [
+        *find_cluster_problems(members, sizes=not has_unreachable_members),
+        *find_durability_problems(members),
+        *describe_slow_nodes(members),
+    ]
     problems += [
         f"{name}: MariaDB was started with another configuration than the one on disk: run tasks/galera.py"
         for name, member in members.items()
-        if member is not None and member.stale
+        if member is not None and member.needs_restart
     ]
-    problems += keys.of_galera(statuses, expected)
-    if not primary and any(members.values()) and not any(shut_out(*item) for item in members.items()):
-        verdict = bootstrap({name: members.get(name) for name in expected.names})
+    problems += keys.find_galera_tls_problems(statuses, expected)
+    if not primary and any(members.values()) and not any(describe_root_lockout(*item) for item in members.items()):
+        verdict = decide_bootstrap({name: members.get(name) for name in expected.names})
         summary = (
             "no primary component, so the database accepts no writes"
             if all_answered
             else "no node that answered is in a primary component"
         )
         problems.append(f"{summary}: {verdict.reason}")
-    return Layer(f"primary component of {max((member.size for member in primary), default=0)}", tuple(problems))
+    return LayerStatus(
+        f"primary component of {max((member.cluster_size for member in primary), default=0)}", tuple(problems)
+    )
 
 
-def _apache(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     ready = [name for name, status in statuses.items() if status.apache.health == "ready"]
-    problems = [f"{name}: {_health(status.apache.health)}" for name, status in statuses.items() if name not in ready]
+    problems = [
+        f"{name}: {_describe_health_response(status.apache.health)}"
+        for name, status in statuses.items()
+        if name not in ready
+    ]
     problems += [
         f"{name}: unknown, whether Apache accepts the configuration on disk"
         if status.apache.refused is None
@@ -104,9 +118,9 @@ def _apache(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
         if status.apache.refused != ""
     ]
     problems += [
-        f"{name}: unknown, whether {UNIT} is managed by Pacemaker"
+        f"{name}: unknown, whether {APACHE_UNIT} is managed by Pacemaker"
         if status.apache.handed is None
-        else f"{name}: {UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do not rotate: "
+        else f"{name}: {APACHE_UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do not rotate: "
         "run tasks/apache.py"
         for name, status in statuses.items()
         if not status.apache.handed
@@ -116,12 +130,12 @@ def _apache(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
         for name, status in statuses.items()
         if status.apache.is_overloaded
     ]
-    problems += keys.of_site(statuses, expected)
-    note = keys.noted_of_site(statuses, expected)
-    return Layer(f"ready on {', '.join(ready)}{note and '; '}{note}" if ready else "", tuple(problems))
+    problems += keys.find_site_tls_problems(statuses, expected)
+    note = keys.describe_private_ca_chains(statuses, expected)
+    return LayerStatus(f"ready on {', '.join(ready)}{note and '; '}{note}" if ready else "", tuple(problems))
 
 
-def _health(response: str | None) -> str:
+def _describe_health_response(response: str | None) -> str:
     """Explain the response of a health page that does not report ``ready``."""
     if response is not None and "<?php" in response:
         return "Apache hands out PHP's source, its PHP module is off: run tasks/apache.py"
@@ -130,7 +144,7 @@ def _health(response: str | None) -> str:
     return response or "the health page does not answer"
 
 
-def _cluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems = []
     views = set()
     for name, status in statuses.items():
@@ -140,13 +154,13 @@ def _cluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
         if status.system.daemons is None:
             problems.append(f"{name}: unknown, systemd did not report the state of its services in time")
         for unit, unit_state in (status.system.daemons or {}).items():
-            if unit_state.active is False and not masked(unit_state.boot):
+            if unit_state.active is False and not is_masked(unit_state.boot):
                 problem = f"does not run: systemctl start {unit}" if unit_state.boot else "is not there: run deploy.py"
                 problems.append(f"{name}: {unit} {problem}")
-            if boot_problem := kept_down(unit, unit_state.boot):
+            if boot_problem := describe_boot_problem(unit, unit_state.boot):
                 problems.append(f"{name}: {boot_problem}")
-        problems += [f"{name}: {line}" for line in offline(status.cluster.status, expected.names)]
-        verdict = in_force(status.cluster)
+        problems += [f"{name}: {line}" for line in find_membership_problems(status.cluster.status, expected.names)]
+        verdict = decide_config_activation(status.cluster)
         if verdict.action not in ("nothing", "start"):
             problems.append(f"{name}: {verdict.reason}")
         if status.cluster.status is not None:
@@ -157,23 +171,31 @@ def _cluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
                 if resource.failed or resource.blocked
             ]
     peers = [status.cluster for status in statuses.values() if status.cluster is not None]
-    problems += list(dict.fromkeys(line for peer in peers for line in administration(peer, vip.OBJECTS)))
-    desired_properties = properties(expected.data.stonith_enabled, expected.data.cluster_properties)
-    problems += list(dict.fromkeys(line for peer in peers for line in unsafe(peer.status, desired_properties)))
-    problems += _keys(statuses)
+    problems += list(dict.fromkeys(line for peer in peers for line in describe_overrides(peer, vip.CIB_OBJECT_IDS)))
+    desired_properties = build_cluster_properties(expected.data.stonith_enabled, expected.data.cluster_properties)
+    problems += list(
+        dict.fromkeys(line for peer in peers for line in find_unsafe_properties(peer.status, desired_properties))
+    )
+    problems += _find_corosync_key_problems(statuses)
     if len(views) > 1:
-        descriptions = sorted(f"coordinator {dc or 'none'}, {'quorum' if quorate else 'no quorum'}" for dc, quorate in views)
+        descriptions = sorted(
+            f"coordinator {dc or 'none'}, {'quorum' if quorate else 'no quorum'}" for dc, quorate in views
+        )
         problems.append(f"the nodes see different clusters: {'; '.join(descriptions)}")
     coordinators = sorted({dc for dc, _ in views if dc})
-    return Layer(f"coordinator {', '.join(coordinators)}" if coordinators else "", tuple(problems))
+    return LayerStatus(f"coordinator {', '.join(coordinators)}" if coordinators else "", tuple(problems))
 
 
-def _keys(statuses: Mapping[str, Seen]) -> list[str]:
+def _find_corosync_key_problems(statuses: Mapping[str, NodeStatus]) -> list[str]:
     """Return a message for each node whose Corosync key differs from the most common one.
 
     Such a node cannot exchange messages with the others.
     """
-    key_by_node = {name: status.cluster.key for name, status in statuses.items() if status.cluster is not None and status.cluster.key}
+    key_by_node = {
+        name: status.cluster.key
+        for name, status in statuses.items()
+        if status.cluster is not None and status.cluster.key
+    }
     most_common = max(key_by_node.values(), key=list(key_by_node.values()).count, default=None)
     return [
         f"{name}: its Corosync key differs from the others': copy /etc/corosync/authkey from another node, then 'systemctl restart corosync pacemaker'"
@@ -182,7 +204,7 @@ def _keys(statuses: Mapping[str, Seen]) -> list[str]:
     ]
 
 
-def _gluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems, volume_name = [], expected.data.gluster_volume
     bricks: dict[str, bool] = {}
     for name, status in statuses.items():
@@ -190,8 +212,12 @@ def _gluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
         if gluster_state is None or gluster_state.pool is None or gluster_state.volumes is None:
             problems.append(f"{name}: unknown, glusterd did not answer in time")
         else:
-            problems += [f"{name}: {peer.hostnames[0]} is not connected" for peer in gluster_state.pool if not peer.settled]
-            volume = gluster_state.volume(volume_name)
+            problems += [
+                f"{name}: {peer.hostnames[0]} is not connected"
+                for peer in gluster_state.pool
+                if not peer.is_connected_member
+            ]
+            volume = gluster_state.get_volume(volume_name)
             if volume is None or volume.status != "Started":
                 problems.append(f"{name}: volume {volume_name} is {volume.status if volume else 'not there'}")
         if gluster_state is not None and gluster_state.mounted != "fuse.glusterfs":
@@ -199,11 +225,17 @@ def _gluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
             problems.append(f"{name}: the volume is not mounted at the docroot{instead}")
         elif gluster_state is not None and not gluster_state.reachable:
             problems.append(f"{name}: the docroot is mounted and does not answer")
-        bricks |= {brick: bricks.get(brick, True) and is_online for brick, is_online in (status.copies.bricks or {}).items()}
-    problems += [*_bricks_lost(statuses, expected), *keys.of_gluster(statuses, expected)]
-    volumes = [volume for status in statuses.values() if status.gluster and (volume := status.gluster.volume(volume_name))]
+        bricks |= {
+            brick: bricks.get(brick, True) and is_online for brick, is_online in (status.copies.bricks or {}).items()
+        }
+    problems += [*_find_lost_brick_problems(statuses, expected), *keys.find_gluster_tls_problems(statuses, expected)]
+    volumes = [
+        volume for status in statuses.values() if status.gluster and (volume := status.gluster.get_volume(volume_name))
+    ]
     options = expected.data.gluster_options
-    problems += list(dict.fromkeys(line for volume in volumes for line in gluster.unsafe(volume, options)))
+    problems += list(
+        dict.fromkeys(line for volume in volumes for line in gluster.describe_unsafe_options(volume, options))
+    )
     brick_count = len(volumes[0].bricks) if volumes else len(expected.names)
     heal_counts = [status.copies.heal for status in statuses.values() if status.copies.heal is not None]
     problems += [
@@ -220,15 +252,20 @@ def _gluster(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
     elif any(heal_counts):
         problems.append(f"{max(heal_counts)} files need healing: gluster volume heal {volume_name} info")
     state = f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else ""
-    return Layer(state, tuple(problems))
+    return LayerStatus(state, tuple(problems))
 
 
-def _bricks_lost(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+def _find_lost_brick_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
     problems, volume_name, brick = [], expected.data.gluster_volume, expected.data.gluster_brick
     for name, status in statuses.items():
         gluster_state = status.gluster
-        volume = gluster_state.volume(volume_name) if gluster_state is not None else None
-        if gluster_state is not None and gluster_state.brick != "used" and volume is not None and name in volume.holders:
+        volume = gluster_state.get_volume(volume_name) if gluster_state is not None else None
+        if (
+            gluster_state is not None
+            and gluster_state.brick != "used"
+            and volume is not None
+            and name in volume.brick_nodes
+        ):
             problems.append(
                 f"{name}: {brick} is not the brick it was. Is its disk mounted (findmnt, /etc/fstab)? If it was emptied, or is another disk: "
                 f"'pyinfra inventory.py tasks/replace.py --data node={name}' has the others fill it"
@@ -236,10 +273,12 @@ def _bricks_lost(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
     return problems
 
 
-def _vip(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def _check_vip(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems, address = [], expected.data.vip
     active_nodes = [name for name, status in statuses.items() if status.vip.held]
-    problems += [f"{name}: unknown, whether it has {address}" for name, status in statuses.items() if status.vip.held is None]
+    problems += [
+        f"{name}: unknown, whether it has {address}" for name, status in statuses.items() if status.vip.held is None
+    ]
     all_answered = len(statuses) == len(expected.names) and not problems
     if len(active_nodes) > 1:
         problems.append(
@@ -254,10 +293,14 @@ def _vip(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
         node_macs = {mac for machine in machines for mac in machine.hardware}
         responding_macs = {machine.vip_holder for machine in machines if machine.vip_holder}
         responding_macs |= {mac for status in statuses.values() for mac in status.vip.claimants or ()}
-        problems += [f"{mac}, not in the inventory, answers for {address}" for mac in sorted(responding_macs - node_macs)]
-    problems += dropped_by_networkd({name: status.machine for name, status in statuses.items()}, address)
-    problems += pages.find_page_problems(statuses, expected)
-    cluster_status = next((status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status), None)
+        problems += [
+            f"{mac}, not in the inventory, answers for {address}" for mac in sorted(responding_macs - node_macs)
+        ]
+    problems += find_networkd_vip_problems({name: status.machine for name, status in statuses.items()}, address)
+    problems += front_page.find_page_problems(statuses, expected)
+    cluster_status = next(
+        (status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status), None
+    )
     if cluster_status is not None:
-        problems += misplaced(cluster_status, vip.WEB, vip.ADDRESS, expected.names)
-    return Layer(f"{address} on {', '.join(active_nodes) or 'no node'}", tuple(problems))
+        problems += find_placement_problems(cluster_status, vip.WEB_RESOURCE, vip.VIP_RESOURCE, expected.names)
+    return LayerStatus(f"{address} on {', '.join(active_nodes) or 'no node'}", tuple(problems))

@@ -3,24 +3,26 @@
 from collections.abc import Mapping
 from itertools import combinations
 
-from webha.machine.decisions import find_reboot_collisions, under_way
-from webha.status.state import Expected, Layer, Seen
+from webha.machine.decisions import describe_unfinished_upgrade, find_reboot_collisions
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 
-FULL = 95  # usage at which a file system is reported; Galera and Gluster need free space
+DISK_FULL_PERCENT = 95  # usage at which a file system is reported; Galera and Gluster need free space
 
 
-def judged(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
+def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems = []
     for name, status in statuses.items():
         if None in (status.machine, status.system.disks, status.system.read_only, status.system.failed):
             problems.append(f"{name}: unknown, the machine did not report its state in time")
         for path, used in (status.system.disks or {}).items():
-            if used >= FULL:
+            if used >= DISK_FULL_PERCENT:
                 problems.append(f"{name}: {path} is {used} % full: free some, before the database and the volume stop")
         problems += [f"{name}: {path} is read-only: look at dmesg" for path in status.system.read_only or ()]
         problems += [f"{name}: {unit} has failed: journalctl -u {unit}" for unit in status.system.failed or ()]
     releases = {name: status.machine.release for name, status in statuses.items() if status.machine is not None}
-    problems += under_way(releases, recorded=any(status.recorded.upgrade for status in statuses.values()))
+    problems += describe_unfinished_upgrade(
+        releases, recorded=any(status.recorded.upgrade for status in statuses.values())
+    )
     clocks = {name: status.machine.clock_offset for name, status in statuses.items() if status.machine is not None}
     for (node, offset), (other_node, other_offset) in combinations(sorted(clocks.items()), 2):
         if abs(offset - other_offset) > expected.data.maximum_clock_skew:
@@ -28,14 +30,20 @@ def judged(statuses: Mapping[str, Seen], expected: Expected) -> Layer:
                 f"{node} and {other_node}: their clocks are {abs(offset - other_offset):.1f} s apart: check timedatectl on both"
             )
     problems += find_reboot_collisions({name: status.machine for name, status in statuses.items()})
-    problems += _twice(statuses, expected)
+    problems += _find_address_conflicts(statuses, expected)
     unreachable = [name for name in expected.names if name not in statuses] if statuses else []
-    problems += [f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in unreachable]
-    slow = [f"{name} slowly ({status.system.pace:.1f} s for 'date')" for name, status in statuses.items() if status.system.slow]
-    return Layer(", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow)), tuple(problems))
+    problems += [
+        f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in unreachable
+    ]
+    slow = [
+        f"{name} slowly ({status.system.pace:.1f} s for 'date')"
+        for name, status in statuses.items()
+        if status.system.is_slow
+    ]
+    return LayerStatus(", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow)), tuple(problems))
 
 
-def _twice(statuses: Mapping[str, Seen], expected: Expected) -> list[str]:
+def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
     """Return a message for each foreign machine that also answers for a node's IP address.
 
     Such a machine may be one that was replaced and is still running.

@@ -8,11 +8,11 @@ from pathlib import Path
 
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.run.command_line import STATUS, deploy_files
+from webha.run.command_line import STATUS_TASK_FILE, get_deploy_files
 from webha.status.state import Report
 
 
-def refuse_unwritable(*files: str | None) -> None:
+def require_writable_files(*files: str | None) -> None:
     """Raise PyinfraError if one of the output files cannot be written.
 
     This is called before any node is queried, so that the run does not fail at its very end.
@@ -21,22 +21,26 @@ def refuse_unwritable(*files: str | None) -> None:
         path = Path(file)
         checked_path = path if path.exists() else path.parent
         if path.is_dir() or not os.access(checked_path, os.W_OK):
-            reason = "is a folder" if path.is_dir() else f"cannot be written: {checked_path} is not there, or not yours to write"
+            reason = (
+                "is a folder"
+                if path.is_dir()
+                else f"cannot be written: {checked_path} is not there, or not yours to write"
+            )
             raise PyinfraError(f"{file} {reason}. Name another file")
 
 
-def show(report: Report, file: str | None) -> None:
+def print_report_and_exit(report: Report, file: str | None) -> None:
     """Print the report, write it to ``file`` as JSON, and exit with 0 only if all layers are healthy.
 
     The run ends here because pyinfra would otherwise ask for confirmation (without ``-y``), although there is nothing
     to execute. pyinfra loads all deploy files before it executes any (pyinfra_cli/cli.py, _prepare_deploy_operations),
     so running the status together with other deploy files is an error.
     """
-    if others := [deploy_file for deploy_file in deploy_files() if deploy_file != STATUS]:
+    if others := [deploy_file for deploy_file in get_deploy_files() if deploy_file != STATUS_TASK_FILE]:
         raise PyinfraError(
-            f"nothing was changed: the status ended the run before {', '.join(others)}. Run tasks/{STATUS} by itself, afterwards"
+            f"nothing was changed: the status ended the run before {', '.join(others)}. Run tasks/{STATUS_TASK_FILE} by itself, afterwards"
         )
-    print(report.screen(time.time()))
+    print(report.format_text(time.time()))
     if file is not None:
         Path(file).write_text(json.dumps(report.to_json(), indent=2) + "\n")
     if not report.healthy:

@@ -4,27 +4,27 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from webha.backup.state import Points
-from webha.cluster.state import Page, Peer
+from webha.backup.state import BackupState
+from webha.cluster.state import ClusterNodeState, PageResponse
 from webha.firewall.state import Firewall
-from webha.galera.state import Member
-from webha.gluster.state import Store
-from webha.ground.forms import AsJson
-from webha.lock.decisions import Holding, line
-from webha.lock.state import Entry, Notes
+from webha.galera.state import GaleraNodeState
+from webha.gluster.state import GlusterNodeState
+from webha.ground.conversions import JsonSerializable
+from webha.lock.decisions import ClusterLockStatus, format_journal_entry
+from webha.lock.state import JournalEntry, NodeLockState
 from webha.machine.state import Machine
 from webha.secrets.certificates import Certificate
 from webha.settings.schema import Settings
-from webha.site.places import Astray
-from webha.site.state import Site, Volume
-from webha.site.tables import Unfit
-from webha_node.watch.state import Failover
+from webha.site.local_files import NodeLocalPath
+from webha.site.state import ReleaseState, SiteState
+from webha.site.tables import TableProblem
+from webha_node.monitor.state import Failover
 
-LINES = 3  # journal entries shown in the report
-SLOW = 1.0  # latency at which a node counts as slow; 0.1 s is normal while all other queries run
+JOURNAL_LINES = 3  # journal entries shown in the report
+SLOW_NODE_SECONDS = 1.0  # latency at which a node counts as slow; 0.1 s is normal while all other queries run
 
 
-class Watched(NamedTuple):
+class UnitStatus(NamedTuple):
     """The state of one systemd unit.
 
     ``active`` is None if the unit's own layer checks whether it runs. ``boot`` is systemd's UnitFileState.
@@ -35,23 +35,23 @@ class Watched(NamedTuple):
 
 
 @dataclass(frozen=True)
-class System:
+class SystemStatus:
     """The state of a node's file systems and systemd units."""
 
     disks: Mapping[str, int] | None = None  # percent used, by mount point holding system, data or logs
     read_only: tuple[str, ...] | None = None  # directories that cannot be written to
     failed: tuple[str, ...] | None = None  # failed systemd units
-    daemons: Mapping[str, Watched] | None = None  # the project's own units and the stack's services, by name
+    daemons: Mapping[str, UnitStatus] | None = None  # the project's own units and the stack's services, by name
     pace: float | None = None  # latency: seconds taken to read the uptime while all other queries ran
 
     @property
-    def slow(self) -> bool:
+    def is_slow(self) -> bool:
         """True if the node has too little CPU to respond as quickly as a normal one."""
-        return self.pace is not None and self.pace >= SLOW
+        return self.pace is not None and self.pace >= SLOW_NODE_SECONDS
 
 
 @dataclass(frozen=True)
-class Copies:
+class BrickStatus:
     """The state of the volume's bricks, as seen from one node."""
 
     bricks: Mapping[str, bool] | None = None  # whether each brick (``node:/path``) is online
@@ -59,7 +59,7 @@ class Copies:
 
 
 @dataclass(frozen=True)
-class Apache:
+class ApacheStatus:
     """The state of Apache on one node."""
 
     health: str | None = None  # text of the health page; ``ready`` if healthy
@@ -71,55 +71,55 @@ class Apache:
 
 
 @dataclass(frozen=True)
-class Contents:
+class SiteStatus:
     """The state of the site's code, database and files."""
 
-    drupal: Site | None = None
-    releases: Volume | None = None
-    unfit: tuple[Unfit, ...] | None = None  # tables that slow the cluster down or are not replicated
-    astray: tuple[Astray, ...] | None = None  # site directories that are not on the volume
+    drupal: SiteState | None = None
+    releases: ReleaseState | None = None
+    unfit: tuple[TableProblem, ...] | None = None  # tables that slow the cluster down or are not replicated
+    astray: tuple[NodeLocalPath, ...] | None = None  # site directories that are not on the volume
 
 
 @dataclass(frozen=True)
-class Address:
+class VipStatus:
     """One node's view of the virtual IP and of the IP address of the next node in the inventory."""
 
     held: bool | None = None  # whether this node has the virtual IP
-    page: Page | None = None  # the HTTP response from the virtual IP
-    secure: Page | None = None  # the HTTPS response from the virtual IP
+    page: PageResponse | None = None  # the HTTP response from the virtual IP
+    secure: PageResponse | None = None  # the HTTPS response from the virtual IP
     claimants: tuple[str, ...] | None = None  # MAC addresses that answer for the virtual IP, if it is elsewhere
     neighbour: tuple[str, ...] = ()  # MAC addresses that answer for the next node's IP address
 
 
 @dataclass(frozen=True)
-class Recorded:
+class NodeRecords:
     """The records stored on a node: deploy lock, journal, failovers and upgrade marker."""
 
-    runs: Notes | None = None  # the node's copy of the cluster lock, and the latest journal entries
+    runs: NodeLockState | None = None  # the node's copy of the cluster lock, and the latest journal entries
     failovers: tuple[Failover, ...] | None = None  # the most recent failovers that the node knows of
     upgrade: bool | None = None  # whether an upgrade to another Debian release is in progress
 
 
 @dataclass(frozen=True)
-class Seen(AsJson):
+class NodeStatus(JsonSerializable):
     """The status of all layers on one node. A part that was not reported in time is None."""
 
     machine: Machine | None = None
-    system: System = System()
+    system: SystemStatus = SystemStatus()
     firewall: Firewall | None = None
-    galera: Member | None = None
-    cluster: Peer | None = None
-    gluster: Store | None = None
-    copies: Copies = Copies()
-    apache: Apache = Apache()
-    site: Contents = Contents()
-    vip: Address = Address()
-    points: Points | None = None
-    recorded: Recorded = Recorded()
+    galera: GaleraNodeState | None = None
+    cluster: ClusterNodeState | None = None
+    gluster: GlusterNodeState | None = None
+    copies: BrickStatus = BrickStatus()
+    apache: ApacheStatus = ApacheStatus()
+    site: SiteStatus = SiteStatus()
+    vip: VipStatus = VipStatus()
+    points: BackupState | None = None
+    recorded: NodeRecords = NodeRecords()
 
 
 @dataclass(frozen=True)
-class Expected:
+class ExpectedStack:
     """The expected configuration of the stack: its node names and settings."""
 
     names: tuple[str, ...]
@@ -127,7 +127,7 @@ class Expected:
 
 
 @dataclass(frozen=True)
-class Layer(AsJson):
+class LayerStatus(JsonSerializable):
     """The result of checking one layer.
 
     ``state`` is a short summary. Each message in ``problems`` begins with the name of the node it concerns, if any.
@@ -143,7 +143,7 @@ class Layer(AsJson):
 
 
 @dataclass(frozen=True)
-class Report(AsJson):
+class Report(JsonSerializable):
     """The status report: the result for each layer, the cluster lock and the latest journal entries.
 
     The lock and the journal are informational and do not affect health.
@@ -152,21 +152,21 @@ class Report(AsJson):
     […], "unknown": […]}, "journal": […]}``.
     """
 
-    layers: Mapping[str, Layer]
-    lock: Holding = field(default_factory=Holding)
-    journal: tuple[Entry, ...] = ()
+    layers: Mapping[str, LayerStatus]
+    lock: ClusterLockStatus = field(default_factory=ClusterLockStatus)
+    journal: tuple[JournalEntry, ...] = ()
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
         """Mark the report as healthy if every layer is healthy."""
         object.__setattr__(self, "healthy", all(layer.healthy for layer in self.layers.values()))
 
-    def screen(self, now: float) -> str:
+    def format_text(self, now: float) -> str:
         """Format the report as text for the terminal."""
         lines = []
         for name, layer in self.layers.items():
             lines.append(f"{name:8} {'healthy' if layer.healthy else 'PROBLEM'}  {layer.state}".rstrip())
             lines += [f"{'':17}  - {problem}" for problem in layer.problems]
-        lines += [f"{'lock':8} {sentence}" for sentence in self.lock.sentences(now)]
-        lines += [f"{'journal':8} {line(entry)}" for entry in self.journal]
+        lines += [f"{'lock':8} {sentence}" for sentence in self.lock.describe_holders(now)]
+        lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in self.journal]
         return "\n".join(lines)

@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from webha.cluster.state import Peer
+from webha.cluster.state import ClusterNodeState
 from webha.ground.verdict import Verdict, refuse
-from webha.vip.manifest import ADDRESS
+from webha.vip.manifest import VIP_RESOURCE
 
 
-def chosen(node: str | None, names: Sequence[str]) -> str:
+def validate_node_name(node: str | None, names: Sequence[str]) -> str:
     """Return the node name that the user gave. Raise ValueError if it is missing or not in ``names``."""
     if node is None or node not in names:
         problem = "say which node" if node is None else f"{node} is not in the inventory"
@@ -15,7 +15,7 @@ def chosen(node: str | None, names: Sequence[str]) -> str:
     return node
 
 
-def may_leave(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
+def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]) -> Verdict:
     """Decide whether ``node`` may be taken out of service.
 
     Refuses if another node is already out of service, or if Pacemaker does not respond on any node.
@@ -33,7 +33,7 @@ def may_leave(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
     return Verdict("leave", f"{node} is in service")
 
 
-def may_come_back(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
+def decide_return_to_service(node: str, peers: Mapping[str, ClusterNodeState | None]) -> Verdict:
     """Decide whether ``node`` needs to be returned to service or is in service already."""
     readable_peers = [peer for peer in peers.values() if peer is not None]
     has_maintenance_note = any(node in peer.notes for peer in readable_peers)
@@ -46,7 +46,9 @@ def may_come_back(node: str, peers: Mapping[str, Peer | None]) -> Verdict:
     return Verdict("back", f"{node} is out of service")
 
 
-def order(names: Sequence[str], standby_nodes: Iterable[str], active_nodes: Iterable[str], absent: Iterable[str] = ()) -> list[str]:
+def sort_nodes_for_update(
+    names: Sequence[str], standby_nodes: Iterable[str], active_nodes: Iterable[str], absent: Iterable[str] = ()
+) -> list[str]:
     """Return the node names in the order in which a rolling change visits them.
 
     Nodes that are out of service come first, then those ``absent`` from Pacemaker. The active node comes last. Each
@@ -56,19 +58,23 @@ def order(names: Sequence[str], standby_nodes: Iterable[str], active_nodes: Iter
     return sorted(names, key=lambda name: (name not in first, name not in second, name in last))
 
 
-def holders(peers: Mapping[str, Peer | None]) -> set[str]:
+def find_active_nodes(peers: Mapping[str, ClusterNodeState | None]) -> set[str]:
     """Return the nodes that any peer reports as holding the virtual IP."""
-    return {node for peer in peers.values() if peer and peer.status for node in peer.status.places(ADDRESS)}
+    return {
+        node for peer in peers.values() if peer and peer.status for node in peer.status.get_active_nodes(VIP_RESOURCE)
+    }
 
 
-def out_of_service(peers: Mapping[str, Peer | None]) -> list[str]:
+def find_out_of_service_nodes(peers: Mapping[str, ClusterNodeState | None]) -> list[str]:
     """Return the nodes that any peer reports as in standby or under maintenance."""
     readable_peers = [peer for peer in peers.values() if peer is not None]
-    standby = {node.name for peer in readable_peers if peer.status is not None for node in peer.status.nodes if node.standby}
+    standby = {
+        node.name for peer in readable_peers if peer.status is not None for node in peer.status.nodes if node.standby
+    }
     return [name for name in peers if name in standby | {noted for peer in readable_peers for noted in peer.notes}]
 
 
-def stopped(name: str, order: Sequence[str], reason: str) -> str:
+def describe_stopped_rollout(name: str, order: Sequence[str], reason: str) -> str:
     """Return a message on where a rolling change stopped, which nodes are done, and how to resume."""
     position = order.index(name)
     done, rest = ", ".join(order[:position]), ", ".join(order[position + 1 :])
@@ -76,12 +82,12 @@ def stopped(name: str, order: Sequence[str], reason: str) -> str:
     return "; ".join(filter(None, parts)) + ". The others serve the site; correct this, then run the same again"
 
 
-def reboot(option: str | bool) -> str:
+def normalize_reboot_option(option: str | bool) -> str:
     """Convert the ``reboot`` option to the value that the node program takes: always, never or needed."""
     return option if isinstance(option, str) else "always" if option else "never"
 
 
-def apart(peers: Mapping[str, Peer | None]) -> list[str]:
+def find_nodes_offline_in_pacemaker(peers: Mapping[str, ClusterNodeState | None]) -> list[str]:
     """Return the nodes that are not online in Pacemaker, according to a node that has quorum.
 
     On such a node, Pacemaker is either not running or older than the version on the Designated Controller.

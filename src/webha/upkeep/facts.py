@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from webha.ground import probe
-from webha.ground.fact import ANY, Probe
-from webha.ground.manifest import program
-from webha.upkeep.release import Standing
+from webha.ground.fact import ANY_EXIT_STATUS, Probe
+from webha.ground.manifest import build_program_command
+from webha.upkeep.release_checks import NodeUpgradeState
 from webha_node.upkeep.boot_loader import describe_missing_disks
 
 
 @dataclass(frozen=True)
-class Pending:
+class PendingWork:
     """The upgrades and restarts that are pending on one node.
 
     ``packages`` have a newer version available. ``units`` still run code that has been replaced on disk. ``machine`` is
@@ -23,7 +23,7 @@ class Pending:
     units: tuple[str, ...]
     machine: str
 
-    def sentence(self) -> str:
+    def describe_work(self) -> str:
         parts = [
             f"{len(self.packages)} newer packages ({' '.join(self.packages)})" if self.packages else "",
             f"{', '.join(self.units)} run replaced code" if self.units else "",
@@ -32,20 +32,22 @@ class Pending:
         return "; ".join(filter(None, parts)) or "nothing to do"
 
 
-def _question(action: str, **arguments: object) -> str:
+def _build_upkeep_query(action: str, **arguments: object) -> str:
     """Return a script that sends ``action`` to the node's ``upkeep`` program.
 
     The response is stored under the action's name.
     """
-    return probe.script({action: f"printf %s '{json.dumps({'do': action, **arguments})}' | {program('upkeep')}"})
+    return probe.build_script(
+        {action: f"printf %s '{json.dumps({'do': action, **arguments})}' | {build_program_command('upkeep')}"}
+    )
 
 
-def _read(answer: probe.Answer) -> dict[str, Any]:
+def _parse_upkeep_response(answer: probe.Answer) -> dict[str, Any]:
     response: dict[str, Any] = json.loads(answer.lines[-1].removeprefix("done "))
     return response
 
 
-class Work(Probe[Pending]):
+class PendingUpdates(Probe[PendingWork]):
     """The package upgrades, service restarts and reboot that are pending on the node.
 
     With ``upgrade``, apt's package lists are refreshed first if they are more than an hour old.
@@ -61,17 +63,17 @@ class Work(Probe[Pending]):
     lasting: ClassVar = False
 
     def command(self, *, upgrade: bool) -> str:
-        return _question("plan", upgrade=upgrade)
+        return _build_upkeep_query("plan", upgrade=upgrade)
 
-    def answer(self, answers: probe.Answers) -> Pending:
-        response = _read(answers["plan"])
-        return Pending(tuple(response["packages"]), tuple(response["units"]), str(response["machine"]))
-
-
-PYTHON = "python3 -c 'import json, subprocess' 2>/dev/null"
+    def answer(self, answers: probe.Answers) -> PendingWork:
+        response = _parse_upkeep_response(answers["plan"])
+        return PendingWork(tuple(response["packages"]), tuple(response["units"]), str(response["machine"]))
 
 
-class Python(Probe[bool]):
+PYTHON_CHECK_COMMAND = "python3 -c 'import json, subprocess' 2>/dev/null"
+
+
+class PythonWorks(Probe[bool]):
     """True if Python runs on the node. An interrupted package upgrade can leave it broken.
 
     Example::
@@ -80,16 +82,16 @@ class Python(Probe[bool]):
         # True
     """
 
-    statuses: ClassVar = {"python": ANY}
+    statuses: ClassVar = {"python": ANY_EXIT_STATUS}
 
     def command(self) -> str:
-        return probe.script({"python": PYTHON})
+        return probe.build_script({"python": PYTHON_CHECK_COMMAND})
 
     def answer(self, answers: probe.Answers) -> bool:
         return answers["python"].ok
 
 
-class Ready(Probe[Standing]):
+class ReleaseUpgradeReadiness(Probe[NodeUpgradeState]):
     """The node's release, free space and package state, as checked before a Debian release upgrade.
 
     Apt's package lists are refreshed first if they are more than an hour old.
@@ -105,11 +107,11 @@ class Ready(Probe[Standing]):
     lasting: ClassVar = False
 
     def command(self, *, to: str) -> str:
-        return _question("examine", to=to)
+        return _build_upkeep_query("examine", to=to)
 
-    def answer(self, answers: probe.Answers) -> Standing:
-        fields = _read(answers["examine"]).items()
+    def answer(self, answers: probe.Answers) -> NodeUpgradeState:
+        fields = _parse_upkeep_response(answers["examine"]).items()
         values: dict[str, Any] = {key: tuple(value) if isinstance(value, list) else value for key, value in fields}
         if disks := values.pop("no_disks", ()):  # sent by the node program of 0.3.0, which a dry run does not replace
             values["boot_loader"] = describe_missing_disks(disks)
-        return Standing(**values)
+        return NodeUpgradeState(**values)

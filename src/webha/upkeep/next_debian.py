@@ -6,33 +6,33 @@ from collections.abc import Iterable
 from pyinfra.context import host
 
 from webha.cluster.facts import Cluster
-from webha.gluster import next_release
-from webha.gluster.rolling import Rolling
-from webha.gluster.state import mount_unit
+from webha.gluster import upgrade_preparation
+from webha.gluster.rolling_restart import RollingRestart
+from webha.gluster.state import get_mount_unit_name
 from webha.ground import shell
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
-from webha.run import ending
-from webha.run.across import Nodes, facts_of_all, is_due, run_or_refuse
-from webha.run.looks import operation
-from webha.site.facts import Drupal
-from webha.site.state import Where
-from webha.upkeep import decisions, release, work
-from webha.upkeep.facts import PYTHON, Python, Ready
-from webha.upkeep.operations import wait_until_whole
-from webha.upkeep.rolling import HEAL, in_turn
+from webha.run import summary
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.site.facts import SiteInstallation
+from webha.site.state import SiteLocation
+from webha.upkeep import decisions, jobs, release_checks
+from webha.upkeep.facts import PYTHON_CHECK_COMMAND, PythonWorks, ReleaseUpgradeReadiness
+from webha.upkeep.operations import wait_until_healthy
+from webha.upkeep.rolling import HEAL_TIMEOUT_SECONDS, run_on_nodes_in_order
 
 # No services start during this repair, because the interrupted upgrade also left its policy-rc.d in place.
-_MEND = f"""
+_REPAIR_PACKAGES_SCRIPT = f"""
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 dpkg --configure -a --force-confdef --force-confold || :
 apt-get -q -y -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --fix-broken install
-{PYTHON}
+{PYTHON_CHECK_COMMAND}
 """
 
 
 @operation()
-def python_runs() -> Commands:
+def repair_python() -> Commands:
     """Finish an interrupted package upgrade if it left Python broken on this node.
 
     The node programs need Python. Does nothing if Python runs.
@@ -41,14 +41,16 @@ def python_runs() -> Commands:
 
         repair_python()
     """
-    if host.get_fact(Python):
+    if host.get_fact(PythonWorks):
         host.noop("Python runs")
     else:
-        yield shell.script(_MEND)
+        yield shell.build_script(_REPAIR_PACKAGES_SCRIPT)
 
 
 @operation()
-def may_begin(nodes: Iterable[str], to: str, where: Where, *, safe: bool, cluster: str, dry: bool = False) -> Commands:
+def assert_ready_for_upgrade(
+    nodes: Iterable[str], to: str, where: SiteLocation, *, safe: bool, cluster: str, dry: bool = False
+) -> Commands:
     """Fail unless all nodes can be upgraded to the given Debian release.
 
     Run this on one node only. It never changes anything.
@@ -70,26 +72,32 @@ def may_begin(nodes: Iterable[str], to: str, where: Where, *, safe: bool, cluste
             cluster="hacloud",
         )
     """
-    names = all_of(nodes)
-    sites = facts_of_all(Drupal, names, root=where.root, database=where.database, user=where.user)
-    verdict = release.to_move(
-        facts_of_all(Ready, names, to=to),
+    names = to_tuple(nodes)
+    sites = get_fact_from_hosts(SiteInstallation, names, root=where.root, database=where.database, user=where.user)
+    verdict = release_checks.decide_release_upgrade(
+        get_fact_from_hosts(ReleaseUpgradeReadiness, names, to=to),
         to,
         drupal=[site.version for site in sites.values() if site is not None],
         safe=safe,
         cluster=cluster,
     )
     if verdict.action == "refuse":
-        yield shell.refusal(verdict.reason)
+        yield shell.build_refusal(verdict.reason)
         return
     if dry or "--dry" in sys.argv:
-        prefix = "nothing to do: " if verdict.action == "nothing" else f"go to Debian {release.NUMBERS[to]}: "
-        ending.say_at_end(f"{prefix}{verdict.reason}")
+        prefix = (
+            "nothing to do: "
+            if verdict.action == "nothing"
+            else f"go to Debian {release_checks.VERSION_BY_CODENAME[to]}: "
+        )
+        summary.add_final_note(f"{prefix}{verdict.reason}")
     host.noop(verdict.reason)
 
 
 @operation()
-def moved(nodes: Iterable[str], to: str, *, volume: str, brick: str, root: str, vip: str, quorum: str) -> Commands:
+def upgrade_debian_release(
+    nodes: Iterable[str], to: str, *, volume: str, brick: str, root: str, vip: str, quorum: str
+) -> Commands:
     """Upgrade all nodes to the given Debian release, one node at a time.
 
     Run this on one node only. Each node leaves service, installs the new release's packages, reboots, and must be
@@ -117,22 +125,36 @@ def moved(nodes: Iterable[str], to: str, *, volume: str, brick: str, root: str, 
             quorum="server",
         )
     """
-    names = all_of(nodes)
-    if not is_due(release.to_move(facts_of_all(Ready, names, to=to), to)):
+    names = to_tuple(nodes)
+    if not needs_action(
+        release_checks.decide_release_upgrade(get_fact_from_hosts(ReleaseUpgradeReadiness, names, to=to), to)
+    ):
         return
-    peers = facts_of_all(Cluster, names)
-    standby_nodes, offline_nodes = decisions.out_of_service(peers), decisions.apart(peers)
-    order = decisions.order(names, standby_nodes, decisions.holders(peers), offline_nodes)
-    all_nodes = Nodes()
+    peers = get_fact_from_hosts(Cluster, names)
+    standby_nodes, offline_nodes = (
+        decisions.find_out_of_service_nodes(peers),
+        decisions.find_nodes_offline_in_pacemaker(peers),
+    )
+    order = decisions.sort_nodes_for_update(names, standby_nodes, decisions.find_active_nodes(peers), offline_nodes)
+    all_nodes = NodeRunner()
 
     def upgrade_all_nodes() -> None:
-        all_nodes.call_all(names, "upkeep", {"do": "begin", "to": to})
-        next_release.forget(Rolling(names, volume, brick, root, mount_unit(root), vip, all_nodes), quorum)
-        in_turn(all_nodes, order, (*standby_nodes, *offline_nodes), {"do": "move", "to": to}, offline_nodes)
+        all_nodes.call_program_on_all(names, "upkeep", {"do": "begin", "to": to})
+        upgrade_preparation.remove_nfs_options(
+            RollingRestart(names, volume, brick, root, get_mount_unit_name(root), vip, all_nodes), quorum
+        )
+        run_on_nodes_in_order(
+            all_nodes, order, (*standby_nodes, *offline_nodes), {"do": "move", "to": to}, offline_nodes
+        )
         for name in order:
-            print(f"    {name}: what had to wait until all nodes have Debian {release.NUMBERS[to]}", file=sys.stderr)
-            work.do(all_nodes, name, {"do": "settle"})
-        wait_until_whole(all_nodes, names, seconds=HEAL)
-        ending.say_at_end(f"all nodes run Debian {release.NUMBERS[to]}. Next: pyinfra inventory.py deploy.py")
+            print(
+                f"    {name}: what had to wait until all nodes have Debian {release_checks.VERSION_BY_CODENAME[to]}",
+                file=sys.stderr,
+            )
+            jobs.run_job(all_nodes, name, {"do": "settle"})
+        wait_until_healthy(all_nodes, names, seconds=HEAL_TIMEOUT_SECONDS)
+        summary.add_final_note(
+            f"all nodes run Debian {release_checks.VERSION_BY_CODENAME[to]}. Next: pyinfra inventory.py deploy.py"
+        )
 
     yield from run_or_refuse(upgrade_all_nodes)

@@ -9,17 +9,17 @@ from collections.abc import Collection, Iterable
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.cluster.facts import Cluster
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
-from webha.run.across import Nodes, facts_of_all, is_due, run_or_refuse
-from webha.run.looks import operation
-from webha.upkeep import decisions, work
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.upkeep import decisions, jobs
 
-PATIENCE = 60.0  # allows for files being written, which briefly look like pending heals
+HEALTH_TIMEOUT_SECONDS = 60.0  # allows for files being written, which briefly look like pending heals
 
 
 @operation()
-def out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Commands:
+def take_out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Commands:
     """Take a node out of service: move the virtual IP away, stop Apache and put the node in standby.
 
     Run this on one node only. Does nothing if the node is already out of service. Refuses if another node is out of
@@ -33,24 +33,24 @@ def out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Command
 
         take_out_of_service(node="web2", nodes=["web1", "web2", "web3"], reason="new disk")
     """
-    names = all_of(nodes)
-    verdict = decisions.may_leave(node, facts_of_all(Cluster, names))
-    if not is_due(verdict):
+    names = to_tuple(nodes)
+    verdict = decisions.decide_leave_service(node, get_fact_from_hosts(Cluster, names))
+    if not needs_action(verdict):
         return
-    all_nodes = Nodes()
+    all_nodes = NodeRunner()
 
     def leave_service() -> None:
         try:
-            wait_until_whole(all_nodes, names, [node])
+            wait_until_healthy(all_nodes, names, [node])
         except PyinfraError as error:
             raise PyinfraError(f"{node} stays in service, the others could not stand in for it: {error}") from error
-        work.do(all_nodes, node, {"do": "leave", "reason": reason})
+        jobs.run_job(all_nodes, node, {"do": "leave", "reason": reason})
 
     yield from run_or_refuse(leave_service)
 
 
 @operation()
-def in_service(node: str, nodes: Iterable[str]) -> Commands:
+def return_to_service(node: str, nodes: Iterable[str]) -> Commands:
     """Return a node to service.
 
     Run this on one node only. Starts the node's stopped services, and waits until the node has caught up before
@@ -63,16 +63,16 @@ def in_service(node: str, nodes: Iterable[str]) -> Commands:
 
         return_to_service(node="web2", nodes=["web1", "web2", "web3"])
     """
-    if is_due(decisions.may_come_back(node, facts_of_all(Cluster, all_of(nodes)))):
-        all_nodes = Nodes()
-        yield from run_or_refuse(lambda: work.do(all_nodes, node, {"do": "back"}), "{}; run this again".format)
+    if needs_action(decisions.decide_return_to_service(node, get_fact_from_hosts(Cluster, to_tuple(nodes)))):
+        all_nodes = NodeRunner()
+        yield from run_or_refuse(lambda: jobs.run_job(all_nodes, node, {"do": "back"}), "{}; run this again".format)
 
 
-def wait_until_whole(
-    all_nodes: Nodes,
+def wait_until_healthy(
+    all_nodes: NodeRunner,
     names: Iterable[str],
     without: Collection[str] = (),
-    seconds: float = PATIENCE,
+    seconds: float = HEALTH_TIMEOUT_SECONDS,
     offline_nodes: Collection[str] = (),
 ) -> None:
     """Wait until every node reports a healthy cluster, ignoring the nodes in ``without``.
@@ -84,8 +84,14 @@ def wait_until_whole(
     deadline, last_shown = time.monotonic() + seconds, ""
     while True:
         started = time.monotonic()
-        outputs = all_nodes.call_all(queried_nodes, "upkeep", {"do": "look", "without": list(without), "apart": list(offline_nodes)})
-        problems = [line for name, text in outputs.items() for line in json.loads(work.result(name, text.splitlines()))]
+        outputs = all_nodes.call_program_on_all(
+            queried_nodes, "upkeep", {"do": "look", "without": list(without), "apart": list(offline_nodes)}
+        )
+        problems = [
+            line
+            for name, text in outputs.items()
+            for line in json.loads(jobs.parse_job_result(name, text.splitlines()))
+        ]
         if not problems:
             return
         reasons = "; ".join(dict.fromkeys(problems))
@@ -94,4 +100,4 @@ def wait_until_whole(
         if (summary := re.sub(r"\d+ files", "files", reasons)) != last_shown:
             print(f"    waiting: {reasons}", file=sys.stderr, flush=True)
             last_shown = summary
-        work.pause_after_poll(started, 2)
+        jobs.pause_after_poll(started, 2)

@@ -9,21 +9,23 @@ from pyinfra.context import host
 
 from webha.cluster.facts import Cluster
 from webha.ground import shell
-from webha.ground.forms import all_of
+from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
-from webha.run import ending
-from webha.run.across import Nodes, facts_of_all, run_or_refuse
-from webha.run.looks import operation
-from webha.upkeep import decisions, work
-from webha.upkeep.facts import Pending, Work
-from webha.upkeep.operations import wait_until_whole
+from webha.run import summary
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.upkeep import decisions, jobs
+from webha.upkeep.facts import PendingUpdates, PendingWork
+from webha.upkeep.operations import wait_until_healthy
 
-ALWAYS = "always"
-HEAL = 3600.0  # for Gluster to heal the files that a node missed
+REBOOT_ALWAYS = "always"
+HEAL_TIMEOUT_SECONDS = 3600.0  # for Gluster to heal the files that a node missed
 
 
 @operation()
-def renewed(nodes: Iterable[str], *, upgrade: bool, restart: bool, reboot: str, dry: bool = False) -> Commands:
+def upgrade_or_restart_nodes(
+    nodes: Iterable[str], *, upgrade: bool, restart: bool, reboot: str, dry: bool = False
+) -> Commands:
     """Upgrade packages and restart outdated services on all nodes, one node at a time.
 
     Run this on one node only. Each node leaves service, is updated, and must be healthy again before the next one
@@ -40,30 +42,41 @@ def renewed(nodes: Iterable[str], *, upgrade: bool, restart: bool, reboot: str, 
 
         upgrade_or_restart_nodes(nodes=["web1", "web2", "web3"], upgrade=True, restart=False, reboot="needed")
     """
-    names = all_of(nodes)
-    pending_by_node: Mapping[str, Pending | None] = facts_of_all(Work, names, upgrade=upgrade)
+    names = to_tuple(nodes)
+    pending_by_node: Mapping[str, PendingWork | None] = get_fact_from_hosts(PendingUpdates, names, upgrade=upgrade)
     if dry or "--dry" in sys.argv:
         for name, pending in pending_by_node.items():
-            ending.say_at_end(f"{name}: {_unknown(name) if pending is None else pending.sentence()}")
+            summary.add_final_note(
+                f"{name}: {_describe_unreadable_node(name) if pending is None else pending.describe_work()}"
+            )
         host.noop("only said what there is to do")
         return
     if unknown := [name for name, pending in pending_by_node.items() if pending is None]:
-        raise shell.RefusedError("; ".join(map(_unknown, unknown)))
-    peers = facts_of_all(Cluster, names)
-    standby_nodes = decisions.out_of_service(peers)
-    nothing_pending = Pending((), (), "")
-    if not (restart or reboot == ALWAYS or standby_nodes or any(pending != nothing_pending for pending in pending_by_node.values())):
+        raise shell.RefusedError("; ".join(map(_describe_unreadable_node, unknown)))
+    peers = get_fact_from_hosts(Cluster, names)
+    standby_nodes = decisions.find_out_of_service_nodes(peers)
+    nothing_pending = PendingWork((), (), "")
+    if not (
+        restart
+        or reboot == REBOOT_ALWAYS
+        or standby_nodes
+        or any(pending != nothing_pending for pending in pending_by_node.values())
+    ):
         host.noop("nothing to do on any node")
         return
-    order = decisions.order(names, standby_nodes, decisions.holders(peers))
-    all_nodes = Nodes()
+    order = decisions.sort_nodes_for_update(names, standby_nodes, decisions.find_active_nodes(peers))
+    all_nodes = NodeRunner()
     request = {"do": "renew", "upgrade": upgrade, "restart": restart, "reboot": reboot}
 
-    yield from run_or_refuse(lambda: in_turn(all_nodes, order, standby_nodes, request))
+    yield from run_or_refuse(lambda: run_on_nodes_in_order(all_nodes, order, standby_nodes, request))
 
 
-def in_turn(
-    nodes: Nodes, order: Sequence[str], standby_nodes: Collection[str], request: Mapping[str, Any], offline_nodes: Collection[str] = ()
+def run_on_nodes_in_order(
+    nodes: NodeRunner,
+    order: Sequence[str],
+    standby_nodes: Collection[str],
+    request: Mapping[str, Any],
+    offline_nodes: Collection[str] = (),
 ) -> None:
     """Run ``request`` on one node at a time, each time after waiting until all other nodes are healthy.
 
@@ -72,14 +85,20 @@ def in_turn(
     """
     for position, name in enumerate(order):
         try:
-            wait_until_whole(nodes, order, [name] if name in standby_nodes else [], HEAL, {*offline_nodes} & {*order[position:]} - {name})
-            if work.do(nodes, name, request) == "reboot":
-                work.restart_machine(nodes, name)
-                work.do(nodes, name, {"do": "rebooted"})
+            wait_until_healthy(
+                nodes,
+                order,
+                [name] if name in standby_nodes else [],
+                HEAL_TIMEOUT_SECONDS,
+                {*offline_nodes} & {*order[position:]} - {name},
+            )
+            if jobs.run_job(nodes, name, request) == "reboot":
+                jobs.reboot_node(nodes, name)
+                jobs.run_job(nodes, name, {"do": "rebooted"})
         except PyinfraError as error:
-            raise PyinfraError(decisions.stopped(name, order, str(error))) from error
-    wait_until_whole(nodes, order, seconds=HEAL)
+            raise PyinfraError(decisions.describe_stopped_rollout(name, order, str(error))) from error
+    wait_until_healthy(nodes, order, seconds=HEAL_TIMEOUT_SECONDS)
 
 
-def _unknown(name: str) -> str:
+def _describe_unreadable_node(name: str) -> str:
     return f"{name}: cannot tell what there is to upgrade or to restart: apt-get update there, or deploy first"

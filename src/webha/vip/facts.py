@@ -7,7 +7,7 @@ from webha.ground.fact import Probe
 from webha.machine import networkd
 
 
-class Devices(Probe[tuple[str, ...]]):
+class VipDevices(Probe[tuple[str, ...]]):
     """The network devices that have the virtual IP, each with the address and its prefix length.
 
     + vip: the virtual IP address
@@ -19,7 +19,7 @@ class Devices(Probe[tuple[str, ...]]):
     """
 
     def command(self, vip: str) -> str:
-        return probe.script({"devices": f"ip -4 -o address show to {quote(vip)}/32"})
+        return probe.build_script({"devices": f"ip -4 -o address show to {quote(vip)}/32"})
 
     def answer(self, answers: probe.Answers) -> tuple[str, ...]:
         """Parse lines of the form ``2: eth0    inet 10.0.0.250/24 brd …``."""
@@ -32,7 +32,7 @@ class Devices(Probe[tuple[str, ...]]):
         return tuple(devices)
 
 
-class Networkd(Probe[networkd.Link | None]):
+class VipLink(Probe[networkd.Link | None]):
     """The network link for the virtual IP, and its systemd-networkd configuration.
 
     The value shows whether networkd manages the link, and whether the drop-in that makes it keep the address is
@@ -47,7 +47,7 @@ class Networkd(Probe[networkd.Link | None]):
     """
 
     def command(self, vip: str) -> str:
-        return probe.script(networkd.questions(vip))
+        return probe.build_script(networkd.build_link_queries(vip))
 
     def answer(self, answers: probe.Answers) -> networkd.Link | None:
-        return networkd.link(answers)
+        return networkd.parse_link(answers)

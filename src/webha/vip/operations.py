@@ -5,18 +5,18 @@ from collections.abc import Iterable
 from pyinfra.context import host
 
 from webha.ground import shell
-from webha.machine.networkd import drop_in
-from webha.machine.operations import Commands, File, placed
-from webha.run.looks import operation, read_or_refuse
-from webha.vip.facts import Devices, Networkd
+from webha.machine.networkd import get_network_drop_in_path
+from webha.machine.operations import Commands, File, managed_files
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.vip.facts import VipDevices, VipLink
 
 
 @operation()
-def watched(vip: str, files: Iterable[File], networkd: str) -> Commands:
+def support_files(vip: str, files: Iterable[File], networkd: str) -> Commands:
     """Install the virtual IP's support files, and a drop-in that makes networkd keep the address.
 
     The drop-in is installed only if systemd-networkd manages the link. The operation fails if that cannot be
-    determined, and in the same cases as :func:`webha.machine.operations.placed`.
+    determined, and in the same cases as :func:`webha.machine.operations.managed_files`.
 
     + vip: the virtual IP address
     + files: the units and configuration files of the readiness, guard and handover services
@@ -26,15 +26,15 @@ def watched(vip: str, files: Iterable[File], networkd: str) -> Commands:
 
         support_files(vip="10.0.0.250", files=unit_files, networkd=render("vip/networkd.conf.j2"))
     """
-    link = host.get_fact(Networkd, vip=vip)
+    link = host.get_fact(VipLink, vip=vip)
     if link is None:
         raise shell.RefusedError(f"cannot tell whether systemd-networkd manages the link of {vip}: networkctl status")
-    drop_ins = [File(drop_in(link.file), networkd)] if link.file else []
-    yield from placed._inner(files=[*files, *drop_ins])
+    drop_ins = [File(get_network_drop_in_path(link.file), networkd)] if link.file else []
+    yield from managed_files._inner(files=[*files, *drop_ins])
 
 
 @operation()
-def address_removed(vip: str) -> Commands:
+def remove_address(vip: str) -> Commands:
     """Remove the virtual IP from this node's devices after its Pacemaker resource has been deleted.
 
     Pacemaker stops a deleted resource with the parameters it remembers, which is not always enough. After Corosync has
@@ -47,9 +47,9 @@ def address_removed(vip: str) -> Commands:
 
         remove_address(vip="10.0.0.250")
     """
-    devices = read_or_refuse(Devices, f"cannot tell whether this node has {vip}: ip address", vip=vip)
+    devices = read_or_refuse(VipDevices, f"cannot tell whether this node has {vip}: ip address", vip=vip)
     if not devices:
         host.noop(f"no device has {vip}")
     for entry in devices:
         device, address = entry.split()
-        yield shell.run("ip", "address", "del", address, "dev", device)
+        yield shell.build_command("ip", "address", "del", address, "dev", device)

@@ -12,73 +12,77 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.backup import record, repository, watch
-from webha_node.backup.gather import PLACE, logs_folder, query
-from webha_node.backup.repository import BackupError, Point
-from webha_node.backup.watch import Values
+from webha_node.backup import coordinator, record, repository
+from webha_node.backup.coordinator import Values
+from webha_node.backup.repository import BackupError, RestorePoint
+from webha_node.backup.staging import BACKUP_WORK_DIR, get_binlog_dir, run_query
 
-BASE = "webha-bin"  # base name of the logs in MariaDB's data directory
-LOGS = PLACE / "logs"
-ROTATED = 16 << 20  # a larger active log is rotated first, because the active log is copied every time
-WAITED = 150.0  # the other nodes save their logs at the same time
+BINLOG_BASENAME = "webha-bin"  # base name of the logs in MariaDB's data directory
+BINLOG_STAGING_DIR = BACKUP_WORK_DIR / "logs"
+MAX_ACTIVE_LOG_BYTES = 16 << 20  # a larger active log is rotated first, because the active log is copied every time
+LOCK_TIMEOUT_SECONDS = 150.0  # the other nodes save their logs at the same time
 
 
-def attend(values: Values) -> None:
+def run_scheduled_binlog_backup(values: Values) -> None:
     """Save this node's binary logs, unless a backup, drill or restore is holding the lock."""
-    with suppress(watch.OccupiedError), watch.alone(values, WAITED):
-        save(values)
+    with suppress(coordinator.RepositoryBusyError), coordinator.hold_backup_lock(values, LOCK_TIMEOUT_SECONDS):
+        save_binlogs(values)
 
 
-def save(values: Values) -> None:
+def save_binlogs(values: Values) -> None:
     """Save this node's binary logs and record the outcome on the volume.
 
     The caller must hold the backup lock. Raises BackupError if the logs cannot be saved.
     """
-    log_states = record.state(values.folder).get("logs", {})
+    log_states = record.read_backup_state(values.control_dir).get("logs", {})
     started_at = time.time()
     try:
-        _save(values, started_at)
+        _upload_binlogs(values, started_at)
     except (BackupError, OSError) as error:
         last_success = log_states.get(values.name, {}).get("at", 0.0)
-        record.remember(values.folder, logs={**log_states, values.name: {"at": last_success, "why": str(error)}})
+        record.update_backup_state(
+            values.control_dir, logs={**log_states, values.name: {"at": last_success, "why": str(error)}}
+        )
         raise
-    record.remember(values.folder, logs={**log_states, values.name: {"at": started_at, "why": ""}})
+    record.update_backup_state(values.control_dir, logs={**log_states, values.name: {"at": started_at, "why": ""}})
 
 
-def _save(values: Values, started_at: float) -> None:
-    repository.unlocked()
+def _upload_binlogs(values: Values, started_at: float) -> None:
+    repository.remove_stale_locks()
     # With wsrep_sync_wait, even a SELECT without a table waits (sql/sql_parse.cc, SQLCOM_SELECT). After it, everything
     # that was committed earlier is in the logs.
-    if query("SET SESSION wsrep_sync_wait=1; SELECT @@log_bin").strip() != "1":
+    if run_query("SET SESSION wsrep_sync_wait=1; SELECT @@log_bin").strip() != "1":
         raise BackupError("MariaDB on this node keeps no binary logs: set galera_binlog and run tasks/galera.py")
-    staged(LOGS)
-    repository.saved(LOGS, values.cluster, (repository.LOG_TAG, f"node={values.name}"), started_at, values.limit)
+    stage_binlogs(BINLOG_STAGING_DIR)
+    repository.save_snapshot(
+        BINLOG_STAGING_DIR, values.cluster, (repository.BINLOG_TAG, f"node={values.name}"), started_at, values.limit
+    )
 
 
-def staged(folder: Path) -> None:
+def stage_binlogs(folder: Path) -> None:
     """Make ``folder`` a copy of the binary logs as they are now."""
-    logs = _logs()
-    if logs[-1][1] > ROTATED:
-        query("FLUSH LOCAL BINARY LOGS")
-        logs = _logs()
+    logs = _list_binlogs()
+    if logs[-1][1] > MAX_ACTIVE_LOG_BYTES:
+        run_query("FLUSH LOCAL BINARY LOGS")
+        logs = _list_binlogs()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for path in folder.iterdir():
         if path.name not in {name for name, _ in logs}:
             path.unlink()
     for name, _ in logs[:-1]:
-        _linked(logs_folder() / name, folder / name)
+        _link_or_copy_log(get_binlog_dir() / name, folder / name)
     name, size = logs[-1]
     (folder / name).unlink(missing_ok=True)
-    with (logs_folder() / name).open("rb") as log, (folder / name).open("wb") as copy:
+    with (get_binlog_dir() / name).open("rb") as log, (folder / name).open("wb") as copy:
         copy.write(log.read(size))
 
 
-def _logs() -> list[tuple[str, int]]:
-    rows = [line.split("\t") for line in query("SHOW BINARY LOGS").splitlines()]
+def _list_binlogs() -> list[tuple[str, int]]:
+    rows = [line.split("\t") for line in run_query("SHOW BINARY LOGS").splitlines()]
     return [(name, int(size)) for name, size, *_ in rows]
 
 
-def _linked(log: Path, copy: Path) -> None:
+def _link_or_copy_log(log: Path, copy: Path) -> None:
     """Hard-link or copy a log, so that it stays available even if MariaDB purges it meanwhile."""
     if copy.exists() and copy.samefile(log):
         return
@@ -89,9 +93,13 @@ def _linked(log: Path, copy: Path) -> None:
         shutil.copy2(log, copy)
 
 
-def saved_logs(cluster: str, node: str) -> list[Point]:
+def list_binlog_snapshots(cluster: str, node: str) -> list[RestorePoint]:
     """Return the snapshots of a node's binary logs, oldest first.
 
     Each snapshot contains everything that was committed on that node before its ``timestamp``.
     """
-    return [snapshot for snapshot in repository.points(cluster, repository.LOG_TAG) if f"node={node}" in snapshot.tags]
+    return [
+        snapshot
+        for snapshot in repository.list_restore_points(cluster, repository.BINLOG_TAG)
+        if f"node={node}" in snapshot.tags
+    ]

@@ -11,55 +11,55 @@ import time
 from pathlib import Path
 from typing import IO
 
-from webha_node import files
+from webha_node.system import files
 
-NOTES = Path("/run/webha")  # tmpfiles.d creates both lock files at boot
-GATE, INSIDE = NOTES / "pages.gate", NOTES / "pages.inside"
-_STEP = 0.005
+RUNTIME_DIR = Path("/run/webha")  # tmpfiles.d creates both lock files at boot
+GATE_LOCK_FILE, INSIDE_LOCK_FILE = RUNTIME_DIR / "pages.gate", RUNTIME_DIR / "pages.inside"
+_POLL_SECONDS = 0.005
 
 
-class Gate:
+class ClosedGate:
     """The page gate while it is closed. ``closed_at`` is a time on the monotonic clock."""
 
     def __init__(self, gate: IO[str], inside: IO[str]) -> None:
         self._files = gate, inside
-        self.since = time.monotonic()
+        self.closed_at = time.monotonic()
 
     def open(self) -> float:
         """Reopen the gate and return how many seconds it was closed."""
         for file in reversed(self._files):
             file.close()
-        return time.monotonic() - self.since
+        return time.monotonic() - self.closed_at
 
 
-def shut(timeout: float) -> Gate | None:
+def close_gate(timeout: float) -> ClosedGate | None:
     """Close the gate and wait for all running requests to finish.
 
     If a request is still running after ``timeout`` seconds, reopen the gate and return None.
     """
-    gate, inside = _opened(GATE), _opened(INSIDE)
-    closed_gate = Gate(gate, inside)
+    gate, inside = _open_lock_file(GATE_LOCK_FILE), _open_lock_file(INSIDE_LOCK_FILE)
+    closed_gate = ClosedGate(gate, inside)
     for file in (gate, inside):
-        if not _taken(file, closed_gate.since + timeout):
+        if not _acquire_lock(file, closed_gate.closed_at + timeout):
             closed_gate.open()
             return None
     return closed_gate
 
 
-def _opened(path: Path) -> IO[str]:
-    files.readable_folder(path.parent)  # a request that cannot open the lock file bypasses the gate
+def _open_lock_file(path: Path) -> IO[str]:
+    files.ensure_readable_directory(path.parent)  # a request that cannot open the lock file bypasses the gate
     path.touch()
     path.chmod(0o644)  # PHP must be able to open it, regardless of this program's umask
     return path.open()
 
 
-def _taken(file: IO[str], deadline: float) -> bool:
+def _acquire_lock(file: IO[str], deadline: float) -> bool:
     while True:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             if time.monotonic() > deadline:
                 return False
-            time.sleep(_STEP)
+            time.sleep(_POLL_SECONDS)
         else:
             return True

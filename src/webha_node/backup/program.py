@@ -9,11 +9,11 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 
-from webha_node import files
-from webha_node.backup import binlog, drill, gate, record, repository, restoring, watch
+from webha_node.backup import binlog, coordinator, drill, gate, record, repository, restore
+from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError
-from webha_node.backup.watch import Values
 from webha_node.site.layout import ChangeError
+from webha_node.system import files
 
 __all__ = ["Values", "main"]
 
@@ -23,73 +23,81 @@ def main(values: Values) -> None:
     text = "" if sys.stdin is None or sys.stdin.isatty() else sys.stdin.read()
     request = json.loads(text) if text.strip() else {"do": "attend"}
     try:
-        DONE[request.pop("do")](values, **request)
+        ACTIONS[request.pop("do")](values, **request)
     except (BackupError, ChangeError, OSError, ValueError) as error:
         sys.exit(f"refused: {error}")
 
 
-def attend(values: Values) -> None:
+def run_scheduled_backup(values: Values) -> None:
     """Create a restore point, or stand by while another node does."""
-    files.readable_folder(gate.GATE.parent)  # create it early, so that all requests running at the snapshot have passed the gate
-    has_brick = (values.gathering.brick / ".glusterfs").is_dir()  # the volume is read from a local brick
-    watch.run_on_one_node(values, ("last", "failed"), lambda: watch.make(values, ()), able=has_brick)
+    files.ensure_readable_directory(
+        gate.GATE_LOCK_FILE.parent
+    )  # create it early, so that all requests running at the snapshot have passed the gate
+    has_brick = (values.staging_area.brick / ".glusterfs").is_dir()  # the volume is read from a local brick
+    coordinator.run_on_one_node(
+        values, ("last", "failed"), lambda: coordinator.create_restore_point(values, ()), is_eligible=has_brick
+    )
 
 
-def make(values: Values, tags: list[str]) -> None:
+def run_immediate_backup(values: Values, tags: list[str]) -> None:
     """Create a restore point on this node now and print its ID."""
-    with watch.alone(values):
-        print(watch.make(values, tuple(tags)))
+    with coordinator.hold_backup_lock(values):
+        print(coordinator.create_restore_point(values, tuple(tags)))
 
 
-def begin(values: Values, second: str = "") -> None:
+def initialize_repository(values: Values, second: str = "") -> None:
     """Create the repository if it is missing (printing "made"), and add the password ``second``.
 
     The repository's location and the fingerprint of the second password are recorded on the volume.
     """
-    if not repository.exists():
-        repository.restic("init", seconds=300)
+    if not repository.is_initialized():
+        repository.run_restic("init", timeout=300)
         print("made")
     if second:
-        repository.opened_by(second)
-    with suppress(watch.OccupiedError), watch.alone(values, 60):
-        record.remember(
-            values.folder,
-            begun=repository.settings()["RESTIC_REPOSITORY"],
-            second=record.fingerprint(second) if second else None,
+        repository.add_password(second)
+    with suppress(coordinator.RepositoryBusyError), coordinator.hold_backup_lock(values, 60):
+        record.update_backup_state(
+            values.control_dir,
+            begun=repository.read_environment()["RESTIC_REPOSITORY"],
+            second=record.fingerprint_password(second) if second else None,
         )
 
 
-def look(_: Values) -> None:
+def print_repository_exists(_: Values) -> None:
     """Print "yes" if this node can see the repository, otherwise "no"."""
-    print("yes" if repository.exists() else "no")
+    print("yes" if repository.is_initialized() else "no")
 
 
-def points(values: Values) -> None:
+def print_restore_points(values: Values) -> None:
     """Print this cluster's restore points as JSON, oldest first."""
-    print(json.dumps([{**vars(point), "when": point.when} for point in repository.points(values.cluster)]))
+    print(
+        json.dumps(
+            [{**vars(point), "when": point.timestamp} for point in repository.list_restore_points(values.cluster)]
+        )
+    )
 
 
-def restore(values: Values, **options: str) -> None:
-    """Restore data from a restore point; see :mod:`webha_node.backup.restoring`."""
-    restoring.restore(values, restoring.Wish(**options))
-    record.remember(values.folder, begun=repository.settings()["RESTIC_REPOSITORY"])
+def run_restore(values: Values, **options: str) -> None:
+    """Restore data from a restore point; see :mod:`webha_node.backup.restore`."""
+    restore.restore_from_repository(values, restore.RestoreRequest(**options))
+    record.update_backup_state(values.control_dir, begun=repository.read_environment()["RESTIC_REPOSITORY"])
 
 
-def drilled(values: Values) -> None:
+def run_immediate_drill(values: Values) -> None:
     """Test the newest restore point on this node now; see :mod:`webha_node.backup.drill`."""
-    with watch.alone(values):
-        drill.drill(values)
+    with coordinator.hold_backup_lock(values):
+        drill.run_restore_drill(values)
 
 
 # The actions that timers and pyinfra runs can request with the key "do".
-DONE: dict[str, Callable[..., None]] = {
-    "attend": attend,
-    "make": make,
-    "begin": begin,
-    "look": look,
-    "points": points,
-    "restore": restore,
-    "logs": binlog.attend,
-    "drill": drilled,
-    "try": drill.attend,
+ACTIONS: dict[str, Callable[..., None]] = {
+    "attend": run_scheduled_backup,
+    "make": run_immediate_backup,
+    "begin": initialize_repository,
+    "look": print_repository_exists,
+    "points": print_restore_points,
+    "restore": run_restore,
+    "logs": binlog.run_scheduled_binlog_backup,
+    "drill": run_immediate_drill,
+    "try": drill.run_scheduled_drill,
 }

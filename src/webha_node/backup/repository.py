@@ -20,32 +20,34 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from webha_node.backup.messages import NO_REPOSITORY, WRONG_PASSWORD, explained
-from webha_node.commands import run
+from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT, explain_restic_error
+from webha_node.system.commands import run
 
 # Holds RESTIC_REPOSITORY, RESTIC_PASSWORD and the target's credentials. Only root can read it.
-ENVIRONMENT = Path("/etc/webha/backup.env")
-SFTP = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh command for an SFTP target
-CACHE = Path("/var/lib/webha/backup/cache")
-TAG, LOG_TAG = "webha", "webha-log"
-TORN = "torn"  # marks a restore point whose database and files are from different moments
-RECENT = "2d"  # all restore points this recent are kept, including manual ones and those saved before a restore
-_CALLED = 8  # hexadecimal digits
-_GENTLY = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
-_WAITED_FOR = ("restore", "snapshots", "cat")
-_PATIENCE = 24 * 3600.0
+ENVIRONMENT_FILE = Path("/etc/webha/backup.env")
+SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh command for an SFTP target
+CACHE_DIR = Path("/var/lib/webha/backup/cache")
+RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"
+INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
+KEEP_ALL_WITHIN = (
+    "2d"  # all restore points this recent are kept, including manual ones and those saved before a restore
+)
+_MIN_ID_LENGTH = 8  # hexadecimal digits
+_LOW_PRIORITY_PREFIX = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
+_INTERACTIVE_COMMANDS = ("restore", "snapshots", "cat")
+_DEFAULT_TIMEOUT_SECONDS = 24 * 3600.0
 
 
 class BackupError(Exception):
     """A failed backup or restore, with a message for the administrator."""
 
 
-class OwnError(BackupError):
+class LocalBackupError(BackupError):
     """A failure that keeps only this node from creating a restore point; another node may succeed."""
 
 
 @dataclass(frozen=True)
-class Point:
+class RestorePoint:
     """A snapshot in the restic repository.
 
     + id: the shortened snapshot ID
@@ -60,7 +62,7 @@ class Point:
     tags: tuple[str, ...] = ()
 
     @property
-    def when(self) -> float:
+    def timestamp(self) -> float:
         """The snapshot's time in seconds since the epoch, with fractions if it has our ``at=`` tag."""
         for tag in self.tags:
             with suppress(ValueError):
@@ -69,9 +71,9 @@ class Point:
         return datetime.fromisoformat(self.time).timestamp()
 
 
-def settings() -> dict[str, str]:
+def read_environment() -> dict[str, str]:
     """Return the variables in restic's environment file. Raises BackupError if it is unreadable."""
-    path = ENVIRONMENT
+    path = ENVIRONMENT_FILE
     try:
         lines = path.read_text(encoding="utf-8").splitlines()
     except OSError as error:
@@ -80,78 +82,95 @@ def settings() -> dict[str, str]:
     return {name: "".join(shlex.split(value)) for name, _, value in pairs}
 
 
-def restic(*args: str, seconds: float = _PATIENCE, limit: int = 0, password: str = "") -> str:
+def run_restic(*args: str, timeout: float = _DEFAULT_TIMEOUT_SECONDS, upload_limit: int = 0, password: str = "") -> str:
     """Run restic and return its standard output.
 
     ``upload_limit`` is in KiB per second (0 for none), and ``password`` overrides the configured one. Raises
     BackupError with restic's error message, or with an explanation if the error is a known one.
     """
-    environment = settings() | ({"RESTIC_PASSWORD": password} if password else {})
-    CACHE.mkdir(parents=True, exist_ok=True)
-    sftp_options = ("-o", f"sftp.command={environment[SFTP]}") if SFTP in environment else ()
-    limit_options = ("--limit-upload", str(limit)) if limit else ()
-    priority_prefix, cpu_limit = ((), {}) if args[0] in _WAITED_FOR else (_GENTLY, {"GOMAXPROCS": "1"})
+    environment = read_environment() | ({"RESTIC_PASSWORD": password} if password else {})
+    CACHE_DIR.mkdir(parents=True, exist_ok=True)
+    sftp_options = (
+        ("-o", f"sftp.command={environment[SFTP_COMMAND_VARIABLE]}") if SFTP_COMMAND_VARIABLE in environment else ()
+    )
+    limit_options = ("--limit-upload", str(upload_limit)) if upload_limit else ()
+    priority_prefix, cpu_limit = (
+        ((), {}) if args[0] in _INTERACTIVE_COMMANDS else (_LOW_PRIORITY_PREFIX, {"GOMAXPROCS": "1"})
+    )
     try:
         result = subprocess.run(
-            (*priority_prefix, "restic", "--cache-dir", str(CACHE), "--json", *sftp_options, *limit_options, *args),
+            (*priority_prefix, "restic", "--cache-dir", str(CACHE_DIR), "--json", *sftp_options, *limit_options, *args),
             capture_output=True,
             text=True,
-            timeout=seconds,
+            timeout=timeout,
             check=False,
             stdin=subprocess.DEVNULL,
             errors="replace",
             # With --json, restic reports progress up to 60 times a second even without a terminal, and all of it would
             # be buffered here.
-            env={**os.environ, "RESTIC_PROGRESS_FPS": "0.01", **environment, **cpu_limit, "LC_ALL": "C.UTF-8", "TZ": "UTC"},
+            env={
+                **os.environ,
+                "RESTIC_PROGRESS_FPS": "0.01",
+                **environment,
+                **cpu_limit,
+                "LC_ALL": "C.UTF-8",
+                "TZ": "UTC",
+            },
         )
     except subprocess.TimeoutExpired as error:
         raise BackupError(
-            f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {seconds:.0f} s: can it be reached?"
+            f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {timeout:.0f} s: can it be reached?"
         ) from error
     except OSError as error:
         raise BackupError(f"cannot run restic: {error}") from error
     if result.returncode != 0:
         output = result.stderr + result.stdout
-        if SFTP in environment and "sftp session" in output:  # restic exits before it has read ssh's error message
-            output = run(*shlex.split(environment[SFTP]), seconds=30).stderr + output
-        raise BackupError(explained(output, environment.get("RESTIC_REPOSITORY", "")))
+        if (
+            SFTP_COMMAND_VARIABLE in environment and "sftp session" in output
+        ):  # restic exits before it has read ssh's error message
+            output = run(*shlex.split(environment[SFTP_COMMAND_VARIABLE]), seconds=30).stderr + output
+        raise BackupError(explain_restic_error(output, environment.get("RESTIC_REPOSITORY", "")))
     return result.stdout
 
 
-def exists() -> bool:
+def is_initialized() -> bool:
     """Return True if the repository exists. Raises BackupError if that cannot be determined."""
     try:
-        restic("cat", "config", "--no-lock", seconds=120)
+        run_restic("cat", "config", "--no-lock", timeout=120)
     except BackupError as error:
-        if NO_REPOSITORY in str(error):
+        if NO_REPOSITORY_TEXT in str(error):
             return False
         raise
     return True
 
 
-def opened_by(password: str) -> None:
+def add_password(password: str) -> None:
     """Add a further password to the repository, unless it is accepted already.
 
     The password stays valid until someone removes it with ``restic key remove``.
     """
     try:
-        restic("cat", "config", "--no-lock", seconds=120, password=password)
+        run_restic("cat", "config", "--no-lock", timeout=120, password=password)
     except BackupError as error:
-        if WRONG_PASSWORD not in str(error):
+        if WRONG_PASSWORD_TEXT not in str(error):
             raise
     else:
         return
     with tempfile.NamedTemporaryFile("w", dir="/run") as file:  # mode 0600 from the start, and never on disk
         file.write(password)
         file.flush()
-        restic("key", "add", "--new-password-file", file.name, seconds=300)
+        run_restic("key", "add", "--new-password-file", file.name, timeout=300)
 
 
-def saved(folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upload_limit: int) -> dict[str, Any]:
+def save_snapshot(
+    folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upload_limit: int
+) -> dict[str, Any]:
     """Back up ``folder`` as a new snapshot and return restic's summary of it."""
     utc_time = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(timestamp))  # restic's format; it runs with TZ=UTC
     tag_options = [word for tag in (*tags, f"at={timestamp:.3f}") for word in ("--tag", tag)]
-    output = restic("backup", "--host", cluster, "--time", utc_time, *tag_options, str(folder), limit=upload_limit)
+    output = run_restic(
+        "backup", "--host", cluster, "--time", utc_time, *tag_options, str(folder), upload_limit=upload_limit
+    )
     for line in reversed(output.splitlines()):
         message = json.loads(line)
         if message.get("message_type") == "summary":
@@ -159,90 +178,104 @@ def saved(folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upl
     raise BackupError("restic did not say what it saved")
 
 
-def called(full_id: str) -> str:
+def shorten_snapshot_id(full_id: str) -> str:
     """Return the prefix of a snapshot ID that is shown to users as the restore point's ID.
 
     The prefix is at least as long as restic's own short ID, and long enough that ``--data point=`` does not parse it as
     a number.
     """
-    prefixes = (full_id[:length] for length in range(_CALLED, len(full_id)))
+    prefixes = (full_id[:length] for length in range(_MIN_ID_LENGTH, len(full_id)))
     return next((prefix for prefix in prefixes if not re.fullmatch(r"\d+(e\d*)?", prefix)), full_id)
 
 
-def local(timestamp: float) -> str:
+def format_local_time(timestamp: float) -> str:
     """Format seconds since the epoch as a date and time in this machine's time zone."""
     return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(timestamp))
 
 
-def name(summary: Mapping[str, Any], cluster: str) -> str:
+def find_restore_point_id(summary: Mapping[str, Any], cluster: str) -> str:
     """Return the ID of the restore point that :func:`save_snapshot` returned ``summary`` for.
 
     The ID is looked up in the repository because restic 0.14 reports only its first 8 digits.
     """
     reported_id = str(summary["snapshot_id"])
     with suppress(BackupError):
-        return next((point.id for point in points(cluster) if point.id.startswith(reported_id[:_CALLED])), reported_id)
-    return called(reported_id)
+        return next(
+            (point.id for point in list_restore_points(cluster) if point.id.startswith(reported_id[:_MIN_ID_LENGTH])),
+            reported_id,
+        )
+    return shorten_snapshot_id(reported_id)
 
 
-def points(cluster: str | None = None, tag: str = TAG) -> list[Point]:
+def list_restore_points(cluster: str | None = None, tag: str = RESTORE_POINT_TAG) -> list[RestorePoint]:
     """Return the snapshots that have ``tag``, oldest first, optionally only those of one cluster."""
     host_options = ("--host", cluster) if cluster else ()
-    snapshots = json.loads(restic("snapshots", "--tag", tag, "--no-lock", *host_options, seconds=600) or "[]") or []
+    snapshots = json.loads(run_restic("snapshots", "--tag", tag, "--no-lock", *host_options, timeout=600) or "[]") or []
     return [
-        Point(called(snapshot["id"]), snapshot["time"], snapshot["hostname"], tuple(snapshot.get("tags") or ()))
+        RestorePoint(
+            shorten_snapshot_id(snapshot["id"]),
+            snapshot["time"],
+            snapshot["hostname"],
+            tuple(snapshot.get("tags") or ()),
+        )
         for snapshot in sorted(snapshots, key=lambda snapshot: str(snapshot["time"]))
     ]
 
 
-def forgotten(cluster: str, keep: Mapping[str, str], log_days: int = 0) -> None:
+def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0) -> None:
     """Remove expired restore points and binary log snapshots, and free their space.
 
     A restore point stays if a rule in ``keep`` retains it or if it is from the last two days. Binary log snapshots are
     removed once they are ``log_days`` older than the newest one; 0 leaves them alone.
     """
     rules = [word for period, number in keep.items() for word in (f"--keep-{period}", number)]
-    removed = [_forget(cluster, LOG_TAG, f"{log_days}d") if log_days else False]
-    removed += [_forget(cluster, TAG, RECENT, *rules)] if rules else []
+    removed = [_forget_snapshots(cluster, BINLOG_TAG, f"{log_days}d") if log_days else False]
+    removed += [_forget_snapshots(cluster, RESTORE_POINT_TAG, KEEP_ALL_WITHIN, *rules)] if rules else []
     if any(removed):  # "forget --prune" frees space only if that same call removed something (cmd/restic/cmd_forget.go)
-        restic("prune")
+        run_restic("prune")
 
 
-def _forget(cluster: str, tag: str, within: str, *rules: str) -> bool:
-    output = restic("forget", "--host", cluster, "--tag", tag, "--group-by", "host", "--keep-within", within, *rules)
+def _forget_snapshots(cluster: str, tag: str, within: str, *rules: str) -> bool:
+    output = run_restic(
+        "forget", "--host", cluster, "--tag", tag, "--group-by", "host", "--keep-within", within, *rules
+    )
     return any(group["remove"] for group in json.loads(output or "[]"))
 
 
-def unlocked() -> None:
+def remove_stale_locks() -> None:
     """Remove old repository locks and those left by dead processes on this machine.
 
     All other locks stay, because pruning could otherwise remove data that their owners use.
     """
-    restic("unlock", seconds=600)
+    run_restic("unlock", timeout=600)
 
 
-def stored() -> int:
+def get_stored_bytes() -> int:
     return int(
-        json.loads(restic("stats", "--mode", "raw-data", "--no-lock", seconds=3600).splitlines()[-1])["total_size"]
+        json.loads(run_restic("stats", "--mode", "raw-data", "--no-lock", timeout=3600).splitlines()[-1])["total_size"]
     )
 
 
-def checked(subset: str) -> None:
+def check_integrity(subset: str) -> None:
     """Verify the repository's structure and a ``subset`` of its data, such as ``10%`` or ``2/7``.
 
     Raises BackupError if the repository is damaged.
     """
-    restic("check", "--no-lock", f"--read-data-subset={subset}")
+    run_restic("check", "--no-lock", f"--read-data-subset={subset}")
 
 
-def room_for(folder: Path, needed_bytes: float, purpose: str = "the database") -> None:
+def require_free_space(folder: Path, needed_bytes: float, purpose: str = "the database") -> None:
     """Raise BackupError if ``folder`` has fewer than ``needed_bytes`` free."""
     free = shutil.disk_usage(folder).free
     if free < needed_bytes:
-        raise BackupError(f"{folder} has {free >> 20} MB free, {purpose} needs {int(needed_bytes) >> 20} MB there: free some")
+        raise BackupError(
+            f"{folder} has {free >> 20} MB free, {purpose} needs {int(needed_bytes) >> 20} MB there: free some"
+        )
 
 
-def brought(snapshot_id: str, original_path: Path, target: Path, space_factor: float, include: Collection[str] = ()) -> Path:
+def extract_snapshot(
+    snapshot_id: str, original_path: Path, target: Path, space_factor: float, include: Collection[str] = ()
+) -> Path:
     """Empty ``target``, extract a snapshot into it, and return where ``original_path`` is in there.
 
     ``include`` limits the extraction to those paths. Without it, BackupError is raised unless ``space_factor`` times
@@ -251,9 +284,9 @@ def brought(snapshot_id: str, original_path: Path, target: Path, space_factor: f
     shutil.rmtree(target, ignore_errors=True)
     target.mkdir(mode=0o700, parents=True)
     if not include:
-        size = json.loads(restic("stats", snapshot_id, "--no-lock", seconds=600).splitlines()[-1])["total_size"]
-        room_for(target, int(size * space_factor), f"the restore point {snapshot_id}")
+        size = json.loads(run_restic("stats", snapshot_id, "--no-lock", timeout=600).splitlines()[-1])["total_size"]
+        require_free_space(target, int(size * space_factor), f"the restore point {snapshot_id}")
     # Escape the paths: restic treats them as filepath.Match patterns (internal/filter/filter.go).
     include_options = [word for path in include for word in ("--include", re.sub(r"[\\\[\]*?]", r"\\\g<0>", path))]
-    restic("restore", snapshot_id, "--target", str(target), *include_options)
+    run_restic("restore", snapshot_id, "--target", str(target), *include_options)
     return target / str(original_path).lstrip("/")

@@ -4,18 +4,18 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from webha_node.grastate import NO_HISTORY, Grastate
+from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 
-GRACE = 30.0  # Galera recovers in 2 to 4 s; a mariadbd without peers gives up after 34 s.
-SETTLE = 6.0  # Two rounds. Galera cannot recover by itself if no mariadbd is running.
-REJOIN = 60.0
-FRESH = 15.0
-LONGEST_PAUSE = 300.0
-RUNNING = ("waiting", "outside")
+SELF_RECOVERY_GRACE_SECONDS = 30.0  # Galera recovers in 2 to 4 s; a mariadbd without peers gives up after 34 s.
+ALL_DOWN_GRACE_SECONDS = 6.0  # Two rounds. Galera cannot recover by itself if no mariadbd is running.
+REJOIN_TIMEOUT_SECONDS = 60.0
+MAX_STATE_AGE_SECONDS = 15.0
+MAX_START_BACKOFF_SECONDS = 300.0
+RUNNING_NON_PRIMARY_KINDS = ("waiting", "outside")
 
 
 @dataclass(frozen=True)
-class State:
+class DatabaseState:
     """The state of one node's mariadbd, as that node publishes it.
 
     ``kind`` is one of:
@@ -40,7 +40,7 @@ class State:
     # an administrator stopped it.
     will: str = "left"
 
-    def text(self, heartbeat: str = "0") -> str:
+    def to_attribute_value(self, heartbeat: str = "0") -> str:
         """Serialize the state as the value of a Pacemaker attribute.
 
         A changing ``heartbeat`` makes each value different, so that other nodes notice when updates stop.
@@ -49,17 +49,17 @@ class State:
         return f"{self.kind}/{self.uuid or '-'}/{seqno}/{int(self.safe)}/{self.will}/{heartbeat}"
 
 
-def parse(text: str) -> State:
+def parse_database_state(text: str) -> DatabaseState:
     """Parse the output of :meth:`DatabaseState.to_attribute_value`; other text gives "unknown"."""
     match = re.fullmatch(r"([a-z]+)/([0-9a-f-]+)/(\?|\d+)/([01])/([a-z]+)/\w+", text)
     if not match:
-        return State("unknown")
+        return DatabaseState("unknown")
     kind, uuid, seqno, safe, will = match.groups()
-    return State(kind, "" if uuid == "-" else uuid, None if seqno == "?" else int(seqno), safe == "1", will)
+    return DatabaseState(kind, "" if uuid == "-" else uuid, None if seqno == "?" else int(seqno), safe == "1", will)
 
 
 @dataclass(frozen=True)
-class Seen:
+class LocalObservation:
     """The observed state of the local mariadbd, its systemd unit and its data directory."""
 
     unit: str = "inactive"
@@ -77,7 +77,7 @@ class Seen:
 
 
 @dataclass(frozen=True)
-class Position:
+class RecoveredPosition:
     """The result of galera_recovery for the downtime ``stopped_at``; no ``seqno`` means it failed."""
 
     stopped_at: str
@@ -85,7 +85,9 @@ class Position:
     seqno: int | None = None
 
 
-def state_of(observation: Seen, requested_stop: str, position: Position | None, in_backoff: bool) -> State:  # noqa: C901, PLR0911
+def derive_database_state(
+    observation: LocalObservation, requested_stop: str, position: RecoveredPosition | None, in_backoff: bool
+) -> DatabaseState:  # noqa: C901, PLR0911
     """Derive the state to publish from an observation of the local mariadbd.
 
     ``requested_stop`` identifies the downtime that the keeper itself caused. A seqno in grastate.dat is Galera's own
@@ -94,48 +96,48 @@ def state_of(observation: Seen, requested_stop: str, position: Position | None, 
     uuid, saved_seqno, safe = observation.grastate or ("", -1, False)
     if observation.unit in ("active", "reloading"):
         if observation.status is None:
-            return State("unknown")
+            return DatabaseState("unknown")
         if observation.status == "Primary":
-            return State("primary", observation.uuid)
-        return State("outside", uuid, will="held" if in_backoff else "wants")
+            return DatabaseState("primary", observation.uuid)
+        return DatabaseState("outside", uuid, will="held" if in_backoff else "wants")
     if observation.unit == "activating":
         if observation.new_cluster:
-            return State("bootstrapping", uuid)
-        return State("waiting" if observation.listens else "starting", uuid)
+            return DatabaseState("bootstrapping", uuid)
+        return DatabaseState("waiting" if observation.listens else "starting", uuid)
     if observation.unit == "deactivating":
-        return State("stopping", uuid)
+        return DatabaseState("stopping", uuid)
     if observation.job:
-        return State(observation.job, uuid)
+        return DatabaseState(observation.job, uuid)
     if observation.queued:
-        return State("starting", uuid)
+        return DatabaseState("starting", uuid)
     if observation.grastate is None:
-        return State("unknown")
+        return DatabaseState("unknown")
     should_run = observation.enabled and (observation.unit == "failed" or requested_stop == observation.stopped_at)
     will = "left" if not should_run else "wants" if observation.room and not in_backoff else "held"
     if saved_seqno >= 0:
-        return State("down", uuid, saved_seqno, safe, will)
+        return DatabaseState("down", uuid, saved_seqno, safe, will)
     if position is not None and position.stopped_at == observation.stopped_at:
         if position.seqno is None or position.uuid != uuid:
-            return State("unknown")
-        return State("down", uuid, position.seqno, safe, will)
-    return State("down", uuid, None, safe, will)
+            return DatabaseState("unknown")
+        return DatabaseState("down", uuid, position.seqno, safe, will)
+    return DatabaseState("down", uuid, None, safe, will)
 
 
 @dataclass(frozen=True)
-class View:
+class ClusterView:
     """One node's view of the cluster, which is the only input to a decision."""
 
     name: str
     order: tuple[str, ...]  # All nodes, in inventory order.
     members: frozenset[str]
-    states: Mapping[str, State]  # Fresh states of the members; this node's was just observed.
+    states: Mapping[str, DatabaseState]  # Fresh states of the members; this node's was just observed.
     settled: float = 0.0  # Seconds for which :func:`describe_unsettled_nodes` has reported nothing.
     outside: float = 0.0  # Seconds for which the local mariadbd has been "outside" while another is primary.
     isolated: float = 0.0  # Seconds it has been starting with no peer connection while another is primary.
     confirmed: bool = False  # This node has read its own claim back from the cluster.
 
     @property
-    def own(self) -> State:
+    def own_state(self) -> DatabaseState:
         return self.states[self.name]
 
     @property
@@ -143,7 +145,7 @@ class View:
         """The nodes in a primary component, mapped to their cluster UUID."""
         return {name: state.uuid for name, state in self.states.items() if state.kind == "primary"}
 
-    def of(self, *kinds: str) -> list[str]:
+    def list_nodes_in_state(self, *kinds: str) -> list[str]:
         """Return the nodes whose state is one of ``kinds``, in inventory order."""
         return [name for name in self.order if name in self.states and self.states[name].kind in kinds]
 
@@ -159,11 +161,11 @@ class Decision:
     reason: str
 
 
-def _nothing(reason: str) -> Decision:
+def _decide_no_action(reason: str) -> Decision:
     return Decision("nothing", reason)
 
 
-def unsettled(view: View) -> str:
+def describe_unsettled_nodes(view: ClusterView) -> str:
     """Return why it is too early to act on a cluster that has no primary component.
 
     The result is empty if every node is a member, reports a known state and is not starting.
@@ -174,102 +176,122 @@ def unsettled(view: View) -> str:
     silent = [name for name in view.order if name not in view.states]
     if silent:
         return f"no recent news of the database on {', '.join(silent)}"
-    if view.of("unknown"):
-        return f"cannot read the state or position of the database on {', '.join(view.of('unknown'))}, so nothing is bootstrapped"
-    if view.of("primary", "starting", "bootstrapping"):
-        return f"the database starts on {', '.join(view.of('primary', 'starting', 'bootstrapping'))}"
+    if view.list_nodes_in_state("unknown"):
+        return f"cannot read the state or position of the database on {', '.join(view.list_nodes_in_state('unknown'))}, so nothing is bootstrapped"
+    if view.list_nodes_in_state("primary", "starting", "bootstrapping"):
+        return f"the database starts on {', '.join(view.list_nodes_in_state('primary', 'starting', 'bootstrapping'))}"
     return ""
 
 
-def decide(view: View) -> Decision:
+def decide_next_action(view: ClusterView) -> Decision:
     """Return the action that this node's keeper should take now."""
-    if view.own.kind == "primary":
-        return _nothing("the database is in the primary component")
-    return _join(view) if view.primaries else _bring_back(view)
+    if view.own_state.kind == "primary":
+        return _decide_no_action("the database is in the primary component")
+    return _decide_join(view) if view.primaries else _decide_cluster_recovery(view)
 
 
-def _startable(state: State, uuid: str) -> bool:
-    return state.kind in ("down", "claim") and state.will == "wants" and state.uuid in (NO_HISTORY, uuid)
+def _can_start(state: DatabaseState, uuid: str) -> bool:
+    return state.kind in ("down", "claim") and state.will == "wants" and state.uuid in (NO_HISTORY_UUID, uuid)
 
 
-def _join(view: View) -> Decision:  # noqa: PLR0911 (one return per case)
-    own_state, name = view.own, view.name
+def _decide_join(view: ClusterView) -> Decision:  # noqa: PLR0911 (one return per case)
+    own_state, name = view.own_state, view.name
     if len(set(view.primaries.values())) > 1:
-        return _nothing(
+        return _decide_no_action(
             f"{' and '.join(view.primaries)} are primary in different clusters: an administrator must decide"
         )
     uuid = next(iter(view.primaries.values()))
-    if view.isolated >= REJOIN and own_state.uuid in (NO_HISTORY, uuid):
+    if view.isolated >= REJOIN_TIMEOUT_SECONDS and own_state.uuid in (NO_HISTORY_UUID, uuid):
         # After a crash Galera waits without a timeout, and may never retry a first connection that failed.
         return Decision(
             "stop", f"stopped to start it again: a minute without a connection to {', '.join(view.primaries)}"
         )
     if own_state.kind not in ("down", "claim", "outside"):
-        return _nothing(f"the database is {own_state.kind} and {', '.join(view.primaries)} primary: waiting for Galera")
-    if own_state.uuid not in (NO_HISTORY, uuid):
-        return _nothing(
+        return _decide_no_action(
+            f"the database is {own_state.kind} and {', '.join(view.primaries)} primary: waiting for Galera"
+        )
+    if own_state.uuid not in (NO_HISTORY_UUID, uuid):
+        return _decide_no_action(
             f"the data here belong to the cluster {own_state.uuid or 'none'}, but the primary component is {uuid}: not joined"
         )
     if own_state.will == "held":
-        return _nothing("waiting before the next attempt to start the database")
-    busy_nodes = [node for node in view.of("starting", "waiting", "bootstrapping") if node != name]
+        return _decide_no_action("waiting before the next attempt to start the database")
+    busy_nodes = [node for node in view.list_nodes_in_state("starting", "waiting", "bootstrapping") if node != name]
     if own_state.kind == "outside":
-        if view.outside < REJOIN or busy_nodes:
-            return _nothing("the database is outside the primary component; waiting a minute for Galera")
+        if view.outside < REJOIN_TIMEOUT_SECONDS or busy_nodes:
+            return _decide_no_action("the database is outside the primary component; waiting a minute for Galera")
         return Decision("rejoin", f"restarted: a minute outside the primary component of {', '.join(view.primaries)}")
     if own_state.will == "left":
-        return _nothing("an administrator stopped the database here, so it is left alone")
+        return _decide_no_action("an administrator stopped the database here, so it is left alone")
     earlier_nodes = [node for node in view.order[: view.order.index(name)] if node in view.states]
-    busy_nodes += [node for node in earlier_nodes if _startable(view.states[node], uuid)]
+    busy_nodes += [node for node in earlier_nodes if _can_start(view.states[node], uuid)]
     if busy_nodes:
-        return _nothing(f"one at a time: {', '.join(busy_nodes)} first")
+        return _decide_no_action(f"one at a time: {', '.join(busy_nodes)} first")
     return Decision("start", f"started: {', '.join(view.primaries)} is primary")
 
 
-def _bring_back(view: View) -> Decision:
-    own_state = view.own
-    obstacle = unsettled(view) or _impossible(view)
+def _decide_cluster_recovery(view: ClusterView) -> Decision:
+    own_state = view.own_state
+    obstacle = describe_unsettled_nodes(view) or _describe_bootstrap_blocker(view)
     if obstacle:
-        return _nothing(obstacle)
-    if view.settled < (GRACE if view.of(*RUNNING) else SETTLE):
-        return _nothing("no primary component; waiting for Galera to recover by itself")
-    if own_state.kind in RUNNING:
+        return _decide_no_action(obstacle)
+    if view.settled < (
+        SELF_RECOVERY_GRACE_SECONDS if view.list_nodes_in_state(*RUNNING_NON_PRIMARY_KINDS) else ALL_DOWN_GRACE_SECONDS
+    ):
+        return _decide_no_action("no primary component; waiting for Galera to recover by itself")
+    if own_state.kind in RUNNING_NON_PRIMARY_KINDS:
         return Decision("stop", "stopped to read its position: every node is up, but Galera does not recover by itself")
     if own_state.kind == "down" and own_state.seqno is None:
         return Decision("recover", "its position is read from disk")
-    positions = {name: view.states[name] for name in view.of("down", "claim") if view.states[name].seqno is not None}
+    positions = {
+        name: view.states[name]
+        for name in view.list_nodes_in_state("down", "claim")
+        if view.states[name].seqno is not None
+    }
     if len(positions) < len(view.order):
-        return _nothing(f"waiting for the position of {', '.join(node for node in view.order if node not in positions)}")
-    return _choose(view, positions)
+        return _decide_no_action(
+            f"waiting for the position of {', '.join(node for node in view.order if node not in positions)}"
+        )
+    return _decide_bootstrap(view, positions)
 
 
-def _impossible(view: View) -> str:
+def _describe_bootstrap_blocker(view: ClusterView) -> str:
     cluster_uuids = {view.states[name].uuid for name in view.order if view.states[name].kind != "unknown"}
-    if len(cluster_uuids) > 1 or cluster_uuids & {"", NO_HISTORY}:
+    if len(cluster_uuids) > 1 or cluster_uuids & {"", NO_HISTORY_UUID}:
         uuid_listing = ", ".join(f"{name}: {view.states[name].uuid or 'none'}" for name in view.order)
         return f"the nodes have data of different clusters ({uuid_listing}): an administrator must decide"
-    without_position = [node for node in view.of("down") if view.states[node].seqno is None and view.states[node].will == "left"]
+    without_position = [
+        node
+        for node in view.list_nodes_in_state("down")
+        if view.states[node].seqno is None and view.states[node].will == "left"
+    ]
     if without_position:
         return f"an administrator stopped the database on {', '.join(without_position)}, and its position is not on disk: it is left alone"
     return ""
 
 
-def _choose(view: View, positions: Mapping[str, State]) -> Decision:
+def _decide_bootstrap(view: ClusterView, positions: Mapping[str, DatabaseState]) -> Decision:
     highest_seqno = max(state.seqno or 0 for state in positions.values())
     most_advanced = [name for name in view.order if positions[name].seqno == highest_seqno]
-    candidates = sorted((node for node in most_advanced if positions[node].will == "wants"), key=lambda node: not positions[node].safe)
+    candidates = sorted(
+        (node for node in most_advanced if positions[node].will == "wants"), key=lambda node: not positions[node].safe
+    )
     if not candidates:
         explanation = (
             "was stopped by an administrator"
             if all(positions[node].will == "left" for node in most_advanced)
             else "is waiting before its next attempt"
         )
-        return _nothing(f"{', '.join(most_advanced)} is the most advanced (seqno {highest_seqno}) and {explanation}")
+        return _decide_no_action(
+            f"{', '.join(most_advanced)} is the most advanced (seqno {highest_seqno}) and {explanation}"
+        )
     if candidates[0] != view.name:
-        return _nothing(f"{candidates[0]} bootstraps: the most advanced (seqno {highest_seqno})")
-    other_claimants = [node for node in view.of("claim") if node != view.name]
+        return _decide_no_action(f"{candidates[0]} bootstraps: the most advanced (seqno {highest_seqno})")
+    other_claimants = [node for node in view.list_nodes_in_state("claim") if node != view.name]
     if other_claimants:
-        return _nothing(f"{', '.join(other_claimants)} is about to bootstrap")
-    if view.own.kind != "claim" or not view.confirmed:
+        return _decide_no_action(f"{', '.join(other_claimants)} is about to bootstrap")
+    if view.own_state.kind != "claim" or not view.confirmed:
         return Decision("claim", f"most advanced of all (seqno {highest_seqno}): about to bootstrap")
-    return Decision("bootstrap", f"bootstraps: every node answered, none runs, none is more advanced (seqno {highest_seqno})")
+    return Decision(
+        "bootstrap", f"bootstraps: every node answered, none runs, none is more advanced (seqno {highest_seqno})"
+    )

@@ -31,12 +31,12 @@ import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 
-from webha_node.commands import said
 from webha_node.galera import decisions
 from webha_node.galera.machine import Machine
+from webha_node.system.commands import capture_stdout
 from webha_node.values import ValuesError
 
-ROUND, REFRESH, STOPPING, AGAIN = 3.0, 60.0, 60.0, 300.0
+ROUND_INTERVAL_SECONDS, REPUBLISH_SECONDS, STOP_TIMEOUT_SECONDS, RECOVERY_RETRY_SECONDS = 3.0, 60.0, 60.0, 300.0
 
 
 @dataclass(frozen=True)
@@ -47,48 +47,52 @@ class Values:
     nodes: dict[str, str]
 
 
-class Keeper:
+class GaleraKeeper:
     """The keeper's control loop on one node, which observes and acts only through ``machine``."""
 
     def __init__(self, name: str, order: Iterable[str], machine: Machine) -> None:
         """Initialize the keeper, and load any stop of mariadbd that a previous keeper process began."""
         self.name, self.order, self.machine = name, tuple(order), machine
-        self.asked = machine.recall()
-        self.position: decisions.Position | None = None
+        self.requested_stop = machine.load_requested_stop()
+        self.position: decisions.RecoveredPosition | None = None
         self.failed_at = 0.0
-        self.tries, self.not_before = 0, 0.0
+        self.start_attempts, self.next_start_at = 0, 0.0
         self.primary_since: float | None = None
         self.settled_since: float | None = None
         self.outside_since: float | None = None
         self.isolated_since: float | None = None
         self.stopping_since: float | None = None
         self.claims: set[str] | None = None
-        self.said_text, self.said_at, self.beats = "", float("-inf"), 0
-        self.heard: dict[str, tuple[str, float]] = {}
+        self.published_value, self.published_at, self.heartbeat_count = "", float("-inf"), 0
+        self.last_values: dict[str, tuple[str, float]] = {}
 
-    def round(self) -> None:
+    def run_round(self) -> None:
         """Run one round: observe mariadbd, exchange states with the other nodes, decide and act."""
-        now = self.machine.now()
-        observation = self.machine.look()
-        own_state = self._own(observation, now)
+        now = self.machine.read_clock()
+        observation = self.machine.observe_database()
+        own_state = self._update_own_state(observation, now)
         if own_state.kind == "primary":
             self.primary_since = now if self.primary_since is None else self.primary_since
-            if now - self.primary_since >= decisions.REJOIN:
-                self.tries, self.not_before = 0, 0.0
-            self._tell(own_state, now)
+            if now - self.primary_since >= decisions.REJOIN_TIMEOUT_SECONDS:
+                self.start_attempts, self.next_start_at = 0, 0.0
+            self._publish_state(own_state, now)
             self.settled_since = self.outside_since = self.isolated_since = self.claims = None
-            self.machine.say("the database is in the primary component")
+            self.machine.log_reason("the database is in the primary component")
             return
         self.primary_since = None
         if self.claims is not None and own_state.kind == "down":
             own_state = replace(own_state, kind="claim")
-        self._tell(own_state, now)
-        members, values = self.machine.hear()
-        states = self._fresh(members, values, now) | {self.name: own_state}
+        self._publish_state(own_state, now)
+        members, values = self.machine.read_members_and_states()
+        states = self._collect_fresh_states(members, values, now) | {self.name: own_state}
         confirmed = self.claims is not None and values.get(self.name) in self.claims
-        view = decisions.View(self.name, self.order, frozenset(members), states, confirmed=confirmed)
+        view = decisions.ClusterView(self.name, self.order, frozenset(members), states, confirmed=confirmed)
         self.settled_since = (
-            None if decisions.unsettled(view) else now if self.settled_since is None else self.settled_since
+            None
+            if decisions.describe_unsettled_nodes(view)
+            else now
+            if self.settled_since is None
+            else self.settled_since
         )
         is_outside = own_state.kind == "outside" and view.primaries
         self.outside_since = None if not is_outside else now if self.outside_since is None else self.outside_since
@@ -96,52 +100,60 @@ class Keeper:
         self.isolated_since = None if not is_isolated else now if self.isolated_since is None else self.isolated_since
         view = replace(
             view,
-            settled=self._since(self.settled_since, now),
-            outside=self._since(self.outside_since, now),
-            isolated=self._since(self.isolated_since, now),
+            settled=self._seconds_since(self.settled_since, now),
+            outside=self._seconds_since(self.outside_since, now),
+            isolated=self._seconds_since(self.isolated_since, now),
         )
-        decision = decisions.decide(view)
-        self.machine.say(decision.reason)
-        self._act(decision.action, now)
+        decision = decisions.decide_next_action(view)
+        self.machine.log_reason(decision.reason)
+        self._perform_action(decision.action, now)
 
     @staticmethod
-    def _since(start_time: float | None, now: float) -> float:
+    def _seconds_since(start_time: float | None, now: float) -> float:
         return 0.0 if start_time is None else now - start_time
 
-    def _own(self, observation: decisions.Seen, now: float) -> decisions.State:
-        recovered_position = self.machine.recovered()
+    def _update_own_state(self, observation: decisions.LocalObservation, now: float) -> decisions.DatabaseState:
+        recovered_position = self.machine.collect_recovered_position()
         if recovered_position is not None:
             self.position, self.failed_at = recovered_position, now
-        if self.position and self.position.seqno is None and now - self.failed_at > AGAIN:
+        if self.position and self.position.seqno is None and now - self.failed_at > RECOVERY_RETRY_SECONDS:
             self.position = None
-        if observation.unit == "deactivating" and self.asked == "stopping":
+        if observation.unit == "deactivating" and self.requested_stop == "stopping":
             self.stopping_since = now if self.stopping_since is None else self.stopping_since
-            if now - self.stopping_since > STOPPING:
-                self.machine.kill()
-        elif self.asked and not observation.queued:
+            if now - self.stopping_since > STOP_TIMEOUT_SECONDS:
+                self.machine.kill_database()
+        elif self.requested_stop and not observation.queued:
             self.stopping_since = None
             if observation.unit in ("inactive", "failed"):
-                if self.asked == "stopping":
-                    self._remember(observation.stopped_at)
+                if self.requested_stop == "stopping":
+                    self._record_requested_stop(observation.stopped_at)
             else:
-                self._remember("")
-        return decisions.state_of(observation, self.asked, self.position, now < self.not_before)
+                self._record_requested_stop("")
+        return decisions.derive_database_state(
+            observation, self.requested_stop, self.position, now < self.next_start_at
+        )
 
-    def _remember(self, requested_stop: str) -> None:
-        self.asked = requested_stop
-        self.machine.remember(requested_stop)
+    def _record_requested_stop(self, requested_stop: str) -> None:
+        self.requested_stop = requested_stop
+        self.machine.save_requested_stop(requested_stop)
 
-    def _tell(self, own_state: decisions.State, now: float) -> None:
+    def _publish_state(self, own_state: decisions.DatabaseState, now: float) -> None:
         # A primary node publishes a constant value, which keeps the logs of a healthy cluster quiet. Any other node
         # publishes a new value in every round.
-        self.beats += own_state.kind != "primary"
-        text = own_state.text(self.machine.boot() if own_state.kind == "primary" else f"{self.machine.boot()}x{self.beats}")
-        if text != self.said_text or now - self.said_at >= REFRESH:
-            self.said_text, self.said_at = (text, now) if self.machine.tell(text) else ("", now)
+        self.heartbeat_count += own_state.kind != "primary"
+        text = own_state.to_attribute_value(
+            self.machine.get_instance_id()
+            if own_state.kind == "primary"
+            else f"{self.machine.get_instance_id()}x{self.heartbeat_count}"
+        )
+        if text != self.published_value or now - self.published_at >= REPUBLISH_SECONDS:
+            self.published_value, self.published_at = (text, now) if self.machine.publish_state(text) else ("", now)
         if own_state.kind == "claim" and self.claims is not None:
             self.claims.add(text)
 
-    def _fresh(self, members: set[str], values: Mapping[str, str], now: float) -> dict[str, decisions.State]:
+    def _collect_fresh_states(
+        self, members: set[str], values: Mapping[str, str], now: float
+    ) -> dict[str, decisions.DatabaseState]:
         """Return the states of those member nodes whose published value is fresh.
 
         A value is fresh for 15 s after this keeper has seen it change. The value of a primary node stays fresh for as
@@ -151,33 +163,35 @@ class Keeper:
         for name in self.order:
             text = values.get(name)
             if text is None or name not in members:
-                self.heard.pop(name, None)
+                self.last_values.pop(name, None)
                 continue
-            previous_text, changed_at = self.heard.get(name, (text, float("-inf")))
-            self.heard[name] = (text, changed_at if text == previous_text else now)
-            state = decisions.parse(text)
-            if state.kind == "primary" or now - self.heard[name][1] <= decisions.FRESH:
+            previous_text, changed_at = self.last_values.get(name, (text, float("-inf")))
+            self.last_values[name] = (text, changed_at if text == previous_text else now)
+            state = decisions.parse_database_state(text)
+            if state.kind == "primary" or now - self.last_values[name][1] <= decisions.MAX_STATE_AGE_SECONDS:
                 states[name] = state
         return states
 
-    def _act(self, action: str, now: float) -> None:
+    def _perform_action(self, action: str, now: float) -> None:
         if action not in ("claim", "bootstrap"):
             self.claims = None
         if action == "claim" and self.claims is None:
             self.claims = set()
         elif action == "recover":
-            self.machine.recover()
+            self.machine.start_position_recovery()
         elif action == "stop":
-            self._remember("stopping")
-            self.machine.stop()
+            self._record_requested_stop("stopping")
+            self.machine.stop_database()
         elif action in ("start", "rejoin", "bootstrap"):
             self.claims = None
-            self.not_before = now + min(decisions.LONGEST_PAUSE, 10.0 * 2 ** min(self.tries, 10))
-            self.tries += 1
+            self.next_start_at = now + min(
+                decisions.MAX_START_BACKOFF_SECONDS, 10.0 * 2 ** min(self.start_attempts, 10)
+            )
+            self.start_attempts += 1
             if action == "bootstrap":
-                self.machine.bootstrap()
+                self.machine.bootstrap_cluster()
             else:
-                self.machine.start(action == "rejoin")
+                self.machine.start_database(action == "rejoin")
 
 
 def main(values: Values) -> None:
@@ -185,10 +199,10 @@ def main(values: Values) -> None:
 
     Raises ValuesError if Pacemaker knows this node by a name that is not in the inventory.
     """
-    name = (said("crm_node", "-n") or values.name).strip()
+    name = (capture_stdout("crm_node", "-n") or values.name).strip()
     if name not in values.nodes:
         raise ValuesError(f"{name} is none of {', '.join(values.nodes)}")
-    keeper = Keeper(name, values.nodes, Machine(name, values.nodes))
+    keeper = GaleraKeeper(name, values.nodes, Machine(name, values.nodes))
     while True:
-        keeper.round()
-        time.sleep(ROUND)
+        keeper.run_round()
+        time.sleep(ROUND_INTERVAL_SECONDS)

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-PROGRAMS = "/usr/local/lib/webha"
+SCRIPTS_DIR = "/usr/local/lib/webha"
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class App:
         )
 
     @property
-    def folders(self) -> tuple[str, ...]:
+    def top_level_dirs(self) -> tuple[str, ...]:
         """The top-level served directories that belong to the application rather than the site's owner."""
         paths = (self.shared, *self.links, *self.needs, *self.beside, *self.added, *self.made_of)
         return tuple(sorted({path.partition("/")[0] for path in paths if not path.endswith(".php")}))
@@ -73,7 +73,7 @@ DRUPAL = App(
     made=("php", "css", "js", "styles"),
     added=("modules", "profiles", "themes", "libraries"),
     login="user/login",
-    program=f"{PROGRAMS}/drupal-update.php",
+    program=f"{SCRIPTS_DIR}/drupal-update.php",
     made_of=("recipes",),
 )
 # The shared directory of the next two starts with a dot, so its files are served only through the symlinks.
@@ -99,7 +99,7 @@ WORDPRESS = App(
     core=r"akismet|hello\.php|index\.php|twenty[a-z]+",
     bare=r"debian:.*|wordpress-\d[\d.]*\.tar\.gz",
     login="wp-login.php",
-    program=f"{PROGRAMS}/wordpress-update.php",
+    program=f"{SCRIPTS_DIR}/wordpress-update.php",
     package="wordpress",
 )
 PHP = App(
@@ -119,7 +119,7 @@ PHP = App(
 APPS: Mapping[str, App] = {app.name: app for app in (DRUPAL, WORDPRESS, PHP)}
 
 
-def recognised(paths: Iterable[str]) -> tuple[App, str] | None:
+def detect_app_from_paths(paths: Iterable[str]) -> tuple[App, str] | None:
     """Detect the application and its served directory from the file paths of a project.
 
     Return None if there is no index.php.
@@ -127,19 +127,22 @@ def recognised(paths: Iterable[str]) -> tuple[App, str] | None:
     existing_paths = frozenset(paths)
     for app in APPS.values():
         for docroot in app.docroots:
-            if {inner(docroot, "index.php"), inner(docroot, app.sign)} <= existing_paths:
+            if {join_docroot_path(docroot, "index.php"), join_docroot_path(docroot, app.sign)} <= existing_paths:
                 return app, docroot
     return None
 
 
-def of(directory: Path) -> tuple[App, str] | None:
+def detect_app_in_directory(directory: Path) -> tuple[App, str] | None:
     """Detect the application in a directory; return it with its served subdirectory, or None."""
     marker_paths = {
-        inner(docroot, name) for app in APPS.values() for docroot in app.docroots for name in ("index.php", app.sign)
+        join_docroot_path(docroot, name)
+        for app in APPS.values()
+        for docroot in app.docroots
+        for name in ("index.php", app.sign)
     }
-    return recognised(name for name in marker_paths if (directory / name).is_file())
+    return detect_app_from_paths(name for name in marker_paths if (directory / name).is_file())
 
 
-def inner(docroot: str, name: str) -> str:
+def join_docroot_path(docroot: str, name: str) -> str:
     """Return the project-relative path of a file in the served directory ``docroot``."""
     return "/".join(filter(None, (docroot, name)))

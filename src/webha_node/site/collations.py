@@ -10,11 +10,11 @@ from functools import cache
 from webha_node.site import database
 from webha_node.site.dump import DumpError
 
-UNKNOWN = "ERROR 1273 "  # ER_UNKNOWN_COLLATION; 1253 means it exists, but for another character set
+UNKNOWN_COLLATION_ERROR = "ERROR 1273 "  # ER_UNKNOWN_COLLATION; 1253 means it exists, but for another character set
 # MySQL 8's collations follow Unicode 9, and those of MariaDB 10.10 and later follow Unicode 14, both without padding.
 # Since 11.4.5, MariaDB itself treats the former as aliases of the latter.
-_MYSQL8 = re.compile(r"utf8mb4_(?:([a-z_]+)_)?0900_(ai_ci|as_ci|as_cs|bin)")
-_MARIADB = re.compile(r"utf8mb4_uca1400_(?:nopad_)?(ai_ci|as_ci|as_cs)")
+_MYSQL8_PATTERN = re.compile(r"utf8mb4_(?:([a-z_]+)_)?0900_(ai_ci|as_ci|as_cs|bin)")
+_MARIADB_PATTERN = re.compile(r"utf8mb4_uca1400_(?:nopad_)?(ai_ci|as_ci|as_cs)")
 _LANGUAGES = {
     "cs": "czech",
     "da": "danish",
@@ -37,23 +37,27 @@ _LANGUAGES = {
     "tr": "turkish",
     "vi": "vietnamese",
 }
-_OLDER = {"ai_ci": "utf8mb4_unicode_520_ci", "as_ci": "utf8mb4_unicode_520_ci", "as_cs": "utf8mb4_bin"}  # for MariaDB before 10.10
+_FALLBACK_COLLATIONS = {
+    "ai_ci": "utf8mb4_unicode_520_ci",
+    "as_ci": "utf8mb4_unicode_520_ci",
+    "as_cs": "utf8mb4_bin",
+}  # for MariaDB before 10.10
 
 
-def known(name: str) -> bool:
+def is_collation_supported(name: str) -> bool:
     """Return True if the local server accepts the collation; raise DatabaseError if the query fails."""
     try:
-        database.ask(f"SELECT '' COLLATE {name}")
+        database.run_sql(f"SELECT '' COLLATE {name}")
     except database.DatabaseError as error:
         if "ERROR 1253 " in str(error):
             return True
-        if UNKNOWN in str(error):
+        if UNKNOWN_COLLATION_ERROR in str(error):
             return False
         raise
     return True
 
 
-def nearest(is_supported: Callable[[str], bool] = known) -> Callable[[bytes], bytes]:
+def make_collation_mapper(is_supported: Callable[[str], bool] = is_collation_supported) -> Callable[[bytes], bytes]:
     """Return a function that maps a collation to the closest one that the server supports.
 
     The function caches its result for each collation, and raises DumpError if there is no substitute.
@@ -62,7 +66,9 @@ def nearest(is_supported: Callable[[str], bool] = known) -> Callable[[bytes], by
     @cache
     def map_collation(name: bytes) -> bytes:
         collation = name.decode().lower()
-        substitute = next((candidate for candidate in _candidates(collation) if is_supported(candidate)), None)
+        substitute = next(
+            (candidate for candidate in _list_candidate_collations(collation) if is_supported(candidate)), None
+        )
         if substitute is None:
             raise DumpError(
                 f"MariaDB here has no collation {collation}, and none that sorts like it: change it on the old server (ALTER TABLE … CONVERT TO), and dump again"
@@ -72,14 +78,14 @@ def nearest(is_supported: Callable[[str], bool] = known) -> Callable[[bytes], by
     return map_collation
 
 
-def _candidates(name: str) -> Iterator[str]:
+def _list_candidate_collations(name: str) -> Iterator[str]:
     """Yield the collation itself and then its possible substitutes, best first.
 
     A language-specific collation is never replaced by a general one. It distinguishes letters that the general one
     treats as equal, so the substitution could violate a unique key.
     """
     yield name
-    if (match := _MYSQL8.fullmatch(name)) is not None:
+    if (match := _MYSQL8_PATTERN.fullmatch(name)) is not None:
         language, sensitivity = match.groups()
         if language is not None and language not in _LANGUAGES:
             return
@@ -88,6 +94,6 @@ def _candidates(name: str) -> Iterator[str]:
             return
         yield f"utf8mb4_uca1400_{_LANGUAGES[language] + '_' if language else ''}nopad_{sensitivity}"
         if language is None:
-            yield _OLDER[sensitivity]
-    elif (match := _MARIADB.fullmatch(name)) is not None:
-        yield _OLDER[match[1]]
+            yield _FALLBACK_COLLATIONS[sensitivity]
+    elif (match := _MARIADB_PATTERN.fullmatch(name)) is not None:
+        yield _FALLBACK_COLLATIONS[match[1]]

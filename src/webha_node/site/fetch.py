@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from webha_node.site import distribute, layout, serving
+from webha_node.site import layout, local_releases, web_server
 
 FETCH_UNIT = "webha-release.service"  # transient unit that unpacks the current release on this node
 FETCH_STALL_SECONDS = 1800  # without read progress; the final sync may take long on a slow disk
@@ -29,16 +29,16 @@ class Values:
     root: str
 
 
-def start_unit(part_of: str, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
+def start_fetch_unit(part_of: str, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
     """Start this program in a systemd unit without a time limit, unless it is already running.
 
     The unit stops with the unit ``part_of``. A stalled unit is stopped, so that the next call starts it again.
     """
     if run("systemctl", "is-active", "-q", FETCH_UNIT).returncode == 0:
         with suppress(FileNotFoundError):
-            if time.time() - distribute.PROGRESS.stat().st_mtime > FETCH_STALL_SECONDS:
+            if time.time() - local_releases.PROGRESS_FILE.stat().st_mtime > FETCH_STALL_SECONDS:
                 print("fetching the current release makes no progress: it is started again", flush=True)
-                distribute.PROGRESS.unlink()
+                local_releases.PROGRESS_FILE.unlink()
                 run("systemctl", "--no-block", "stop", FETCH_UNIT)
         return
     process = run(
@@ -52,6 +52,6 @@ def start_unit(part_of: str, run: Callable[..., subprocess.CompletedProcess[str]
 
 def main(values: Values) -> None:
     try:
-        serving.follow(Path(values.root))
+        web_server.follow_current_release(Path(values.root))
     except (layout.LayoutError, OSError) as error:
         raise SystemExit(f"cannot switch to the current release: {error}") from error

@@ -7,66 +7,70 @@ from pathlib import Path
 
 from webha_node.site import layout
 from webha_node.site.apps import DRUPAL
-from webha_node.site.console import SERVER
-from webha_node.site.layout import CURRENT, OWN_SITES, LayoutError
+from webha_node.site.drush_runner import WEB_SERVER_USER
+from webha_node.site.layout import BUNDLED_SHARED_DIR, CURRENT_LINK, LayoutError
 
-STAGING = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
-UPLOADS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # globs in the shared directory
+STAGING_DIR = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
+UPLOAD_GLOBS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # globs in the shared directory
 
 
-def begin(root: Path, release: str) -> None:
+def activate_first_release(root: Path, release: str) -> None:
     """Make an unpacked release the current one, and create the shared directory from it.
 
     The shared directory starts as a copy of what the release has in its place (Drupal's ``sites``). Its settings are
     made readable only to the web server, and its uploads are given to the web server. An interrupted call can be
     repeated. Raises LayoutError if the volume has foreign files.
     """
-    served_names, release_dir = layout.names(root, release), layout.home(root, release)
-    app = layout.app(release_dir)
+    served_names, release_dir = layout.list_served_names(root, release), layout.get_release_dir(root, release)
+    app = layout.detect_app(release_dir)
     shared_dir = root / app.shared
-    if not (root / STAGING).exists() and (foreign_names := [entry.name for entry in root.iterdir() if not _ours(entry)]):
+    if not (root / STAGING_DIR).exists() and (
+        foreign_names := [entry.name for entry in root.iterdir() if not _is_allowed_on_empty_volume(entry)]
+    ):
         raise LayoutError(f"new files appeared in {root} during this run: {', '.join(sorted(foreign_names)[:3])}")
-    _clear_former(root, served_names | layout.CODE)
-    (root / STAGING).mkdir(exist_ok=True)
+    _remove_legacy_partial_install(root, served_names | layout.DRUPAL_CORE_NAMES)
+    (root / STAGING_DIR).mkdir(exist_ok=True)
     for name in sorted(served_names):
         path = root / name
-        if os.path.lexists(path) and not _linked(path):
+        if os.path.lexists(path) and not _is_release_symlink(path):
             raise LayoutError(f"{path} already exists and is not from this release: move it away, then run this again")
     if not shared_dir.exists():
         partial_dir = root / ".webha-sites"
         shutil.rmtree(partial_dir, ignore_errors=True)
-        bundled_dir = release_dir / OWN_SITES
+        bundled_dir = release_dir / BUNDLED_SHARED_DIR
         partial_dir.mkdir(mode=0o700)
         if bundled_dir.is_dir():
             shutil.copytree(bundled_dir, partial_dir, symlinks=True, dirs_exist_ok=True)
             partial_dir.chmod(0o700)
-        _given(
-            [*partial_dir.glob("*/settings*.php")] if app is DRUPAL else [partial_dir / file_name for file_name in app.own],
-            [*partial_dir.glob(UPLOADS[app.name])],
+        _grant_web_server_access(
+            [*partial_dir.glob("*/settings*.php")]
+            if app is DRUPAL
+            else [partial_dir / file_name for file_name in app.own],
+            [*partial_dir.glob(UPLOAD_GLOBS[app.name])],
         )
         partial_dir.chmod(0o755)
         partial_dir.rename(shared_dir)
-    layout.switch(root, release)
-    shutil.rmtree(root / STAGING)
+    layout.switch_release(root, release)
+    shutil.rmtree(root / STAGING_DIR)
 
 
-def _linked(path: Path) -> bool:
-    return path.is_symlink() and str(path.readlink()) == f"{CURRENT}/{path.name}"
+def _is_release_symlink(path: Path) -> bool:
+    return path.is_symlink() and str(path.readlink()) == f"{CURRENT_LINK}/{path.name}"
 
 
-def _ours(path: Path) -> bool:
+def _is_allowed_on_empty_volume(path: Path) -> bool:
     """Return True if the path is lost+found or was created by this project."""
-    return path.name == "lost+found" or path.name.startswith(".webha-") or _linked(path)
+    return path.name == "lost+found" or path.name.startswith(".webha-") or _is_release_symlink(path)
 
 
-def _clear_former(root: Path, names: Iterable[str]) -> None:
+def _remove_legacy_partial_install(root: Path, names: Iterable[str]) -> None:
     """Remove the files that an interrupted install by version 0.3 or earlier left in the docroot.
 
     Those versions had verified that the volume had no foreign files. They unpacked a release into the staging
     directory, wrote ``.complete``, and then moved the entries one by one. So any entry that is no longer in the staging
     directory is at the top of the volume.
     """
-    staging = root / STAGING
+    staging = root / STAGING_DIR
     if not (staging / ".complete").exists():
         return
     for name in set(names) - {entry.name for entry in staging.iterdir()}:
@@ -78,11 +82,11 @@ def _clear_former(root: Path, names: Iterable[str]) -> None:
     (staging / ".complete").unlink()
 
 
-def _given(settings: list[Path], uploads: list[Path]) -> None:
+def _grant_web_server_access(settings: list[Path], uploads: list[Path]) -> None:
     for path in settings:
         if path.exists() and not path.is_symlink():
-            shutil.chown(path, group=SERVER)
+            shutil.chown(path, group=WEB_SERVER_USER)
             path.chmod(0o640)
     for path in [*uploads, *(child for upload_dir in uploads for child in upload_dir.rglob("*"))]:
         if path.exists() and not path.is_symlink():
-            shutil.chown(path, SERVER, SERVER)
+            shutil.chown(path, WEB_SERVER_USER, WEB_SERVER_USER)

@@ -13,7 +13,7 @@ from pathlib import Path
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
 _BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
-_TIMEOUT = 20.0
+_TIMEOUT_SECONDS = 20.0
 
 
 def list_units() -> list[str]:
@@ -22,13 +22,13 @@ def list_units() -> list[str]:
     return [f"php{version}-fpm.service" for version in versions if Path(f"/usr/sbin/php-fpm{version}").exists()]
 
 
-def forget_code(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> None:
+def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> None:
     """Empty PHP-FPM's realpath caches, the opcache and APCu.
 
     Does nothing if PHP-FPM is not running. Raises OSError if it hangs.
     """
     with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(_TIMEOUT)
+        connection.settimeout(_TIMEOUT_SECONDS)
         try:
             connection.connect(health_socket)
         except (FileNotFoundError, ConnectionRefusedError):

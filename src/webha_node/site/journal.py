@@ -4,12 +4,12 @@ import json
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from webha_node.files import replace
-from webha_node.site.layout import RELEASES, LayoutError
+from webha_node.site.layout import RELEASES_DIR, LayoutError
+from webha_node.system.files import write_atomically
 
-NAME = "journal.json"
+FILE_NAME = "journal.json"
 # The phases in which a change still has to be finished or reverted.
-OPEN = ("adopting", "begun", "switched", "updating", "opening", "reopening")
+UNFINISHED_PHASES = ("adopting", "begun", "switched", "updating", "opening", "reopening")
 
 
 @dataclass(frozen=True)
@@ -36,14 +36,14 @@ class Journal:
     why: str = ""  # reason for reverting the change
 
     @property
-    def unfinished(self) -> bool:
+    def is_unfinished(self) -> bool:
         """True if the change was neither completed nor fully reverted."""
-        return self.phase in OPEN
+        return self.phase in UNFINISHED_PHASES
 
 
-def read(root: Path) -> Journal | None:
+def read_entry(root: Path) -> Journal | None:
     """Return the journal entry, or None if there is none; raise LayoutError if it is unreadable."""
-    path = root / RELEASES / NAME
+    path = root / RELEASES_DIR / FILE_NAME
     try:
         return Journal(**json.loads(path.read_text()))
     except FileNotFoundError:
@@ -52,6 +52,6 @@ def read(root: Path) -> Journal | None:
         raise LayoutError(f"cannot read {path} ({error}): check the site, then move that file away") from error
 
 
-def write(root: Path, entry: Journal) -> None:
+def write_entry(root: Path, entry: Journal) -> None:
     """Write the journal entry, replacing the previous one."""
-    replace(root / RELEASES / NAME, json.dumps(asdict(entry)))
+    write_atomically(root / RELEASES_DIR / FILE_NAME, json.dumps(asdict(entry)))

@@ -11,7 +11,7 @@ A volume that predates releases has a flat layout, with the code directly at its
 moves that code into a release of its own, entry by entry.
 
 A release whose name ends with :data:`LOCAL_SUFFIX` is stored on each node's local disk. The volume holds it as a single
-archive that every node unpacks (:mod:`webha_node.site.distribute`). Everything else is the same: one symlink on the
+archive that every node unpacks (:mod:`webha_node.site.local_releases`). Everything else is the same: one symlink on the
 volume selects the current release.
 """
 
@@ -21,19 +21,19 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from webha_node.files import replace
 from webha_node.site import apps
 from webha_node.site.apps import App
+from webha_node.system.files import write_atomically
 
-RELEASES = ".webha-releases"
-CURRENT = ".webha-current"
-MARKER = ".webha-release"
-LOCAL = Path("/var/lib/webha/site")  # holds the releases on the node's local disk
-ON_DISK = "-local"
-OWN_SITES = ".sites"  # the release's own version of the shared directory, moved aside
+RELEASES_DIR = ".webha-releases"
+CURRENT_LINK = ".webha-current"
+RELEASE_MARKER_FILE = ".webha-release"
+LOCAL_RELEASES_DIR = Path("/var/lib/webha/site")  # holds the releases on the node's local disk
+LOCAL_SUFFIX = "-local"
+BUNDLED_SHARED_DIR = ".sites"  # the release's own version of the shared directory, moved aside
 # Entries of Drupal core that a flat layout has at its top, in addition to those of the next release. Since Drupal 11.4,
 # index.php requires autoload_runtime.php.
-CODE = frozenset(
+DRUPAL_CORE_NAMES = frozenset(
     {"core", "modules", "profiles", "themes", "libraries", "recipes", "vendor"}
     | {"index.php", "autoload.php", "autoload_runtime.php"}
 )
@@ -47,135 +47,147 @@ class ChangeError(Exception):
     """A failure while changing, importing or exporting the site."""
 
 
-def app(release_dir: Path) -> App:
+def detect_app(release_dir: Path) -> App:
     """Return the application in a release's directory; raise LayoutError if there is none."""
-    return known(release_dir)[0]
+    return detect_app_and_served_dir(release_dir)[0]
 
 
-def known(release_dir: Path) -> tuple[App, Path]:
+def detect_app_and_served_dir(release_dir: Path) -> tuple[App, Path]:
     """Return the application in a release's directory, and the directory that is served.
 
     Both are returned together because each lookup on the volume costs a round trip. Raises LayoutError if there is no
     application.
     """
-    detected = apps.of(release_dir)
+    detected = apps.detect_app_in_directory(release_dir)
     if detected is None:
         raise LayoutError(f"{release_dir} has no index.php, neither at its top nor in web, docroot or public")
     detected_app, subdirectory = detected
     return detected_app, release_dir / subdirectory
 
 
-def home(root: Path, release: str) -> Path:
+def get_release_dir(root: Path, release: str) -> Path:
     """Return the directory of a release; raise LayoutError if the release name is invalid."""
     if "/" in release or release.startswith("."):
         raise LayoutError(f"{release!r} is not a valid name of a release")
-    return LOCAL / release if release.endswith(ON_DISK) else root / RELEASES / release
+    return LOCAL_RELEASES_DIR / release if release.endswith(LOCAL_SUFFIX) else root / RELEASES_DIR / release
 
 
-def code_folder(root: Path, release: str | None) -> Path:
+def get_code_dir(root: Path, release: str | None) -> Path:
     """Return the directory of a release, or the top of the volume if ``release`` is None."""
-    return home(root, release) if release else root
+    return get_release_dir(root, release) if release else root
 
 
-def running(root: Path) -> str | None:
+def get_current_release(root: Path) -> str | None:
     """Return the name of the current release, or None if the volume has a flat layout or no code."""
     try:
-        link_target = (root / CURRENT).readlink()
-        return link_target.relative_to(LOCAL).parts[0] if link_target.is_absolute() else link_target.parts[1]
+        link_target = (root / CURRENT_LINK).readlink()
+        return (
+            link_target.relative_to(LOCAL_RELEASES_DIR).parts[0] if link_target.is_absolute() else link_target.parts[1]
+        )
     except FileNotFoundError:
         return None
     except (OSError, IndexError, ValueError) as error:
-        raise LayoutError(f"{root / CURRENT} is not a link from pyinfra-webha ({error}): move it away") from error
+        raise LayoutError(f"{root / CURRENT_LINK} is not a link from pyinfra-webha ({error}): move it away") from error
 
 
-def flat(root: Path) -> bool:
+def has_flat_layout(root: Path) -> bool:
     """Return True if the code is stored directly at the top of the volume.
 
     This includes an interrupted :func:`move_flat_code_to_release`, which leaves some of the code there.
     """
-    release = running(root)
+    release = get_current_release(root)
     if release is None:
         return (root / "index.php").is_file()
-    return not (root / RELEASES / f"{release}.json").exists()
+    return not (root / RELEASES_DIR / f"{release}.json").exists()
 
 
-def described(root: Path, release: str) -> dict[str, Any]:
+def read_release_metadata(root: Path, release: str) -> dict[str, Any]:
     """Return a release's metadata from its JSON file on the volume."""
-    metadata = json.loads((root / RELEASES / f"{release}.json").read_text())
+    metadata = json.loads((root / RELEASES_DIR / f"{release}.json").read_text())
     if not isinstance(metadata, dict):
-        raise LayoutError(f"{root / RELEASES / release}.json does not describe a release")
+        raise LayoutError(f"{root / RELEASES_DIR / release}.json does not describe a release")
     return metadata
 
 
-def describe(root: Path, release: str, metadata: dict[str, Any]) -> None:
+def write_release_metadata(root: Path, release: str, metadata: dict[str, Any]) -> None:
     """Write a release's metadata to the volume, which is the last step of adding a release."""
-    replace(root / RELEASES / f"{release}.json", json.dumps(metadata))
+    write_atomically(root / RELEASES_DIR / f"{release}.json", json.dumps(metadata))
 
 
-def share(root: Path, release: str) -> None:
+def link_shared_paths(root: Path, release: str) -> None:
     """Create the release's symlinks to the shared directory."""
-    detected_app, served_dir = known(home(root, release))
+    detected_app, served_dir = detect_app_and_served_dir(get_release_dir(root, release))
     for name, shared_name in detected_app.links.items():
         path, shared_path = served_dir / name, root / detected_app.shared / shared_name
         if not path.is_symlink():
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.symlink_to(shared_path if release.endswith(ON_DISK) else os.path.relpath(shared_path, path.parent))
+            path.symlink_to(
+                shared_path if release.endswith(LOCAL_SUFFIX) else os.path.relpath(shared_path, path.parent)
+            )
 
 
-def adopt(root: Path, release: str, names: Iterable[str]) -> None:
+def move_flat_code_to_release(root: Path, release: str, next_release_names: Iterable[str]) -> None:
     """Move the code at the top of the volume into a release of its own.
 
     The entries that the next release has are moved, along with those of Drupal core. Other files, such as a search
     engine's verification file or an icon, stay and are served as before. An interrupted call can be repeated.
     """
-    release_dir = home(root, release)
+    release_dir = get_release_dir(root, release)
     release_dir.mkdir(parents=True, exist_ok=True)
-    link(root / CURRENT, f"{RELEASES}/{release}")
-    for name in sorted({*names, *CODE} - {apps.DRUPAL.shared}):
+    replace_symlink(root / CURRENT_LINK, f"{RELEASES_DIR}/{release}")
+    for name in sorted({*next_release_names, *DRUPAL_CORE_NAMES} - {apps.DRUPAL.shared}):
         new_link = root / f".webha-new-{name.lstrip('.')}"
         if (root / name).exists() and not (root / name).is_symlink():
-            link(new_link, f"{CURRENT}/{name}")  # prepared first, so the entry is missing for only one rename
+            replace_symlink(
+                new_link, f"{CURRENT_LINK}/{name}"
+            )  # prepared first, so the entry is missing for only one rename
             (root / name).rename(release_dir / name)
         if os.path.lexists(release_dir / name) and not os.path.lexists(root / name):
             if not os.path.lexists(new_link):
-                link(new_link, f"{CURRENT}/{name}")
+                replace_symlink(new_link, f"{CURRENT_LINK}/{name}")
             new_link.rename(root / name)
-    share(root, release)
-    describe(root, release, json.loads((root / MARKER).read_text()))
+    link_shared_paths(root, release)
+    write_release_metadata(root, release, json.loads((root / RELEASE_MARKER_FILE).read_text()))
 
 
-def names(root: Path, release: str) -> set[str]:
+def list_served_names(root: Path, release: str) -> set[str]:
     """Return the names of a release's entries that are served at the top of the docroot."""
-    detected_app, served_dir = known(home(root, release))
-    return {entry.name for entry in served_dir.iterdir()} - {detected_app.shared, OWN_SITES}
+    detected_app, served_dir = detect_app_and_served_dir(get_release_dir(root, release))
+    return {entry.name for entry in served_dir.iterdir()} - {detected_app.shared, BUNDLED_SHARED_DIR}
 
 
-def switch(root: Path, release: str) -> None:
+def switch_release(root: Path, release: str) -> None:
     """Make a release the current one on all nodes with a single rename.
 
     Symlinks for entries that only the new release has are created before the rename. Those for entries that only the
     old release has are removed after it.
     """
-    served_names = names(root, release)
+    served_names = list_served_names(root, release)
     for name in sorted(served_names):
         if not os.path.lexists(root / name):
-            link(root / name, f"{CURRENT}/{name}")
-    link(root / CURRENT, target(root, release))
+            replace_symlink(root / name, f"{CURRENT_LINK}/{name}")
+    replace_symlink(root / CURRENT_LINK, get_current_link_target(root, release))
     for path in list(root.iterdir()):
-        if path.name not in served_names and path.is_symlink() and str(path.readlink()) == f"{CURRENT}/{path.name}":
+        if (
+            path.name not in served_names
+            and path.is_symlink()
+            and str(path.readlink()) == f"{CURRENT_LINK}/{path.name}"
+        ):
             path.unlink()
-    replace(root / MARKER, json.dumps(described(root, release)))
+    write_atomically(root / RELEASE_MARKER_FILE, json.dumps(read_release_metadata(root, release)))
 
 
-def target(root: Path, release: str) -> str:
+def get_current_link_target(root: Path, release: str) -> str:
     """Return the target that ``.webha-current`` needs for this release: its served directory."""
-    _, served_dir = known(home(root, release))
-    return str(served_dir if release.endswith(ON_DISK) else served_dir.relative_to(root))
+    _, served_dir = detect_app_and_served_dir(get_release_dir(root, release))
+    return str(served_dir if release.endswith(LOCAL_SUFFIX) else served_dir.relative_to(root))
 
 
-def link(path: Path, link_target: str) -> None:
+def replace_symlink(path: Path, link_target: str) -> None:
     """Create or replace a symlink atomically."""
-    new_link = path.with_name(f"{path.name}.webha-new" if path.name.startswith(".webha") else f".webha-link-{path.name}")
+    new_link = path.with_name(
+        f"{path.name}.webha-new" if path.name.startswith(".webha") else f".webha-link-{path.name}"
+    )
     if os.path.lexists(new_link):
         new_link.unlink()
     new_link.symlink_to(link_target)

@@ -10,14 +10,14 @@ from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from webha_node.commands import run
 from webha_node.site import database
-from webha_node.site.console import AS_SERVER
+from webha_node.site.drush_runner import RUN_AS_WEB_SERVER
 from webha_node.site.layout import ChangeError
-from webha_node.sql import client, native_password
+from webha_node.system.commands import run
+from webha_node.system.sql import build_client_command, hash_native_password
 
 # A password hash of an account. An account that uses another authentication method has none.
-_HASH = re.compile(r"\*[0-9A-F]{40}")
+_PASSWORD_HASH_PATTERN = re.compile(r"\*[0-9A-F]{40}")
 
 
 @dataclass(frozen=True)
@@ -27,34 +27,36 @@ class Login:
     words: tuple[str, ...]
     environment: Mapping[str, str] = field(repr=False)
 
-    def ask(self, statements: str, database_name: str) -> tuple[str, str]:
+    def run_sql_despite_errors(self, statements: str, database_name: str) -> tuple[str, str]:
         """Run all statements in the database, even if some fail; return the output and the errors."""
         command = (*self.words, "--force", "--raw", database_name)
-        process = run(*command, seconds=None, given=statements, env=self.environment)
+        process = run(*command, seconds=None, stdin_text=statements, env=self.environment)
         return process.stdout, process.stderr
 
 
 @contextmanager
-def own_account(account: str) -> Generator[Login]:
+def open_temporary_login(account: str) -> Generator[Login]:
     """Yield a login for ``account`` that uses a temporary, random second password.
 
     If this process is killed, the second password remains, unknown to anyone, until the next deploy removes it. Raises
     ChangeError if the account has no password at all.
     """
-    existing_hashes = _HASH.findall(
-        database.ask(f"SELECT Priv FROM mysql.global_priv WHERE User='{account}' AND Host='localhost'")
+    existing_hashes = _PASSWORD_HASH_PATTERN.findall(
+        database.run_sql(f"SELECT Priv FROM mysql.global_priv WHERE User='{account}' AND Host='localhost'")
     )
     if not existing_hashes:
         raise ChangeError(f"MariaDB's account {account}@localhost does not log in with a password: run tasks/drupal.py")
     password = secrets.token_hex(20)
-    _let_in(account, (*existing_hashes, native_password(password)))
+    _set_password_hashes(account, (*existing_hashes, hash_native_password(password)))
     try:
-        command = (*AS_SERVER, *client(account), "--sandbox", "--default-character-set=utf8mb4")
+        command = (*RUN_AS_WEB_SERVER, *build_client_command(account), "--sandbox", "--default-character-set=utf8mb4")
         yield Login(command, {**os.environ, "MYSQL_PWD": password})
     finally:
-        _let_in(account, existing_hashes)
+        _set_password_hashes(account, existing_hashes)
 
 
-def _let_in(account: str, hashes: tuple[str, ...] | list[str]) -> None:
-    auth_methods = " OR ".join(f"mysql_native_password USING '{password_hash}'" for password_hash in dict.fromkeys(hashes))
-    database.ask(f"ALTER USER '{account}'@localhost IDENTIFIED VIA {auth_methods}")
+def _set_password_hashes(account: str, hashes: tuple[str, ...] | list[str]) -> None:
+    auth_methods = " OR ".join(
+        f"mysql_native_password USING '{password_hash}'" for password_hash in dict.fromkeys(hashes)
+    )
+    database.run_sql(f"ALTER USER '{account}'@localhost IDENTIFIED VIA {auth_methods}")

@@ -22,23 +22,23 @@ from typing import Any
 
 from webha_node.site import (
     change,
-    console,
-    distribute,
+    drush_runner,
+    exporter,
     first_release,
     htaccess,
-    incoming,
+    importer,
     journal,
     layout,
-    outgoing,
-    placing,
-    serving,
+    local_releases,
+    release_store,
+    web_server,
 )
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
 from webha_node.site.layout import ChangeError
 
-LOCK = ".lock"
-PATIENCE = 900.0  # for work that a killed run left running, on any node
+LOCK_FILE = ".lock"
+LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any node
 
 
 @dataclass(frozen=True)
@@ -60,25 +60,25 @@ def main(values: Values) -> None:
     request = json.load(sys.stdin)
     site = Application(Path(values.root), values.vip, values.database, values.user)
     try:
-        if request["do"] in EACH:
-            EACH[request.pop("do")](site, **request)
+        if request["do"] in PER_NODE_ACTIONS:
+            PER_NODE_ACTIONS[request.pop("do")](site, **request)
             return
-        with alone(site.root):
-            DONE[request.pop("do")](site, **request)
-    except (*change.FAILURES, tarfile.TarError) as error:
+        with lock_releases(site.root):
+            LOCKED_ACTIONS[request.pop("do")](site, **request)
+    except (*change.CHANGE_ERRORS, tarfile.TarError) as error:
         sys.exit(f"refused: {error}")
 
 
 @contextmanager
-def alone(root: Path) -> Generator[None]:
+def lock_releases(root: Path) -> Generator[None]:
     """Hold the cluster-wide lock for changing releases; raise ChangeError if waiting times out.
 
     The lock is released if the node that holds it dies.
     """
-    releases_dir = root / layout.RELEASES
+    releases_dir = root / layout.RELEASES_DIR
     releases_dir.mkdir(mode=0o755, exist_ok=True)
-    with (releases_dir / LOCK).open("w") as file:
-        deadline = time.monotonic() + PATIENCE
+    with (releases_dir / LOCK_FILE).open("w") as file:
+        deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while True:
             try:
                 fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -92,142 +92,150 @@ def alone(root: Path) -> Generator[None]:
         yield
 
 
-def place(site: Application, release: str, archive: str, what: dict[str, Any]) -> None:
+def add_release(site: Application, release: str, archive: str, what: dict[str, Any]) -> None:
     """Unpack a release next to the current one, and delete ``archive`` even if that fails.
 
     ``what`` is the release's metadata.
     """
     try:
-        placing.place(site.root, Path(archive), release, what)
+        release_store.add_release(site.root, Path(archive), release, what)
     finally:
         Path(archive).unlink(missing_ok=True)
 
 
-def update(site: Application, release: str, before: str) -> None:
+def activate_release(site: Application, release: str, before: str) -> None:
     """Make an unpacked release the current one.
 
     ``before`` is the release name to give to code that is still stored directly at the top of the volume.
     """
-    unfinish(site)
-    if layout.running(site.root) != release:
-        tell(site, change.change(site, release, before, print))
-    serving.note(site.root)
+    recover_interrupted_change(site)
+    if layout.get_current_release(site.root) != release:
+        print_change_result(site, change.change_release(site, release, before, print))
+    web_server.record_served_release(site.root)
 
 
-def unfinish(site: Application, asked: bool = False) -> None:
+def recover_interrupted_change(site: Application, requested: bool = False) -> None:
     """Revert an interrupted release change, or finish it if it was past the point of no return.
 
     ``requested`` means that the user asked for just this, so it is not reported as a failure.
     """
-    entry = journal.read(site.root)
-    if entry is not None and entry.unfinished:
+    entry = journal.read_entry(site.root)
+    if entry is not None and entry.is_unfinished:
         for release in (entry.old, entry.new):  # the change may have been started on another node
-            if distribute.lacking(site.root, release):
-                distribute.spread(site.root, release)
-        tell(site, change.back(site, entry), asked)
-    serving.note(site.root)
+            if local_releases.needs_local_copy(site.root, release):
+                local_releases.ensure_local_copy(site.root, release)
+        print_change_result(site, change.revert_change(site, entry), requested)
+    web_server.record_served_release(site.root)
 
 
-def rollback(site: Application, release: str, restore: bool) -> None:
+def roll_back_release(site: Application, release: str, restore: bool) -> None:
     """Return to a release that is still stored; with ``restore``, restore its database as well."""
-    unfinish(site)
-    if layout.running(site.root) != release:
+    recover_interrupted_change(site)
+    if layout.get_current_release(site.root) != release:
         entry = (
-            change.roll_back(site, release) if restore else change.change(site, release, release, print, change.ASKED)
+            change.roll_back_with_database(site, release)
+            if restore
+            else change.change_release(site, release, release, print, change.REASON_REQUESTED)
         )
-        tell(site, entry, asked=restore)
-    serving.note(site.root)
+        print_change_result(site, entry, requested=restore)
+    web_server.record_served_release(site.root)
 
 
-def remove(site: Application, releases: list[str]) -> None:
+def remove_releases(site: Application, releases: list[str]) -> None:
     for release in releases:
-        placing.remove(site.root, release)
+        release_store.remove_release(site.root, release)
 
 
-def begin(site: Application, release: str) -> None:
+def activate_first_release(site: Application, release: str) -> None:
     """Make an unpacked release the current one on a volume that has none yet."""
-    first_release.begin(site.root, release)
-    serving.reload(site.root)  # after a reset, PHP may still hold the previous site's code
-    serving.note(site.root)
+    first_release.activate_first_release(site.root, release)
+    web_server.reload_with_current_release(site.root)  # after a reset, PHP may still hold the previous site's code
+    web_server.record_served_release(site.root)
 
 
-def spread(site: Application, release: str) -> None:
+def fetch_local_release(site: Application, release: str) -> None:
     """Unpack a local-disk release from the volume onto this node's disk."""
-    distribute.spread(site.root, release)
+    local_releases.ensure_local_copy(site.root, release)
 
 
-def follow(site: Application) -> None:
+def serve_current_release(site: Application) -> None:
     """Switch this node's web server to the current release, and empty its page cache."""
-    serving.follow(site.root)
-    serving.empty_page_cache()
+    web_server.follow_current_release(site.root)
+    web_server.empty_page_cache()
 
 
-def bring(site: Application, what: str, path: str, checksum: str, files: int | None = None) -> None:
+def import_database_or_uploads(
+    site: Application, what: str, path: str, checksum: str, files: int | None = None
+) -> None:
     """Import a database dump or an archive of uploads from ``path``, and then delete that file.
 
     ``what`` is ``database`` or ``files``. The argument ``files`` is the number of files in the archive.
     """
     try:
         if what == "database":
-            incoming.take_database(site, site.database, Path(path), checksum)
-            first_page(site)
-            if line := htaccess.sentence(htaccess.noted(site.root)):
+            importer.import_database(site, site.database, Path(path), checksum)
+            verify_imported_front_page(site)
+            if line := htaccess.describe_ignored_directives(htaccess.read_recorded_directives(site.root)):
                 print(line)
         else:
-            incoming.take_files(site.root, Path(path), checksum, files)
+            importer.import_uploads(site.root, Path(path), checksum, files)
     finally:
         Path(path).unlink(missing_ok=True)
 
 
-def first_page(site: Application) -> None:
+def verify_imported_front_page(site: Application) -> None:
     """Raise ChangeError unless the imported site serves its front page.
 
     The request also fills the caches, so that visitors do not have to wait for that. Does nothing if no web server is
     running.
     """
-    if not serving.PID.exists():
+    if not web_server.APACHE_PID_FILE.exists():
         return
     try:
-        site.answers(closed=True)
+        site.wait_for_front_page(closed=True)
     except ChangeError as error:
         raise ChangeError(f"the database is imported, but {error}") from error
 
 
-def export(site: Application) -> None:
-    print(outgoing.export(site.root, site.database))
+def export_site(site: Application) -> None:
+    print(exporter.create_export_archives(site.root, site.database))
 
 
-def rebuild(site: Application) -> None:
+def rebuild_caches(site: Application) -> None:
     """Discard all of the site's caches."""
-    site.rebuild(layout.running(site.root) or "")
+    site.rebuild_caches(layout.get_current_release(site.root) or "")
 
 
-def drush(site: Application, words: list[str]) -> None:
+def run_drush(site: Application, words: list[str]) -> None:
     """Run the site's own drush with the arguments ``words``, passing on its output and exit status."""
-    sys.exit(console.drush(site.root, site.host, words))
+    sys.exit(drush_runner.run_drush(site.root, site.host, words))
 
 
-def tell(site: Application, entry: Journal, asked: bool = False) -> None:
+def print_change_result(site: Application, entry: Journal, requested: bool = False) -> None:
     """Print the result of a release change as the last line of output, in JSON.
 
     The result names the current release, the other release, and the reason if the change was reverted.
     """
-    current_release = layout.running(site.root)
+    current_release = layout.get_current_release(site.root)
     other_release = entry.old if current_release == entry.new else entry.new
-    reason = "" if asked or entry.phase == "done" else entry.why
+    reason = "" if requested or entry.phase == "done" else entry.why
     print(json.dumps({"running": current_release, "before": other_release, "why": reason}))
 
 
 # Actions that all nodes run at the same time, each for itself, without the cluster-wide lock.
-EACH: dict[str, Callable[..., None]] = {"follow": follow, "spread": spread, "drush": drush}
-DONE: dict[str, Callable[..., None]] = {
-    "place": place,
-    "begin": begin,
-    "update": update,
-    "return": partial(unfinish, asked=True),
-    "rollback": rollback,
-    "remove": remove,
-    "bring": bring,
-    "export": export,
-    "rebuild": rebuild,
+PER_NODE_ACTIONS: dict[str, Callable[..., None]] = {
+    "follow": serve_current_release,
+    "spread": fetch_local_release,
+    "drush": run_drush,
+}
+LOCKED_ACTIONS: dict[str, Callable[..., None]] = {
+    "place": add_release,
+    "begin": activate_first_release,
+    "update": activate_release,
+    "return": partial(recover_interrupted_change, requested=True),
+    "rollback": roll_back_release,
+    "remove": remove_releases,
+    "bring": import_database_or_uploads,
+    "export": export_site,
+    "rebuild": rebuild_caches,
 }

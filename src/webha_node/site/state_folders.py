@@ -3,6 +3,6 @@
 Restore points do not include them.
 """
 
-FOLDER = ".webha-state"
-SESSIONS = f"{FOLDER}/sessions"  # Debian's phpsessionclean.timer removes expired ones
-TEMPORARY = f"{FOLDER}/temporary"  # Drupal's temporary://
+STATE_DIR = ".webha-state"
+SESSIONS_DIR = f"{STATE_DIR}/sessions"  # Debian's phpsessionclean.timer removes expired ones
+TEMPORARY_DIR = f"{STATE_DIR}/temporary"  # Drupal's temporary://

@@ -13,59 +13,59 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.site import layout
-from webha_node.site.layout import CURRENT, ON_DISK
+from webha_node.site.layout import CURRENT_LINK, LOCAL_SUFFIX
 
-NAME = "www"  # name of the symlink, in the directory of local releases
-FOLDERS = ".www"  # next to that symlink; holds one directory of symlinks per release
+LINK_NAME = "www"  # name of the symlink, in the directory of local releases
+LINK_DIRS_NAME = ".www"  # next to that symlink; holds one directory of symlinks per release
 
 
-def link() -> Path:
+def get_document_root() -> Path:
     """Return the path of the symlink that is the web server's DocumentRoot."""
-    return layout.LOCAL / NAME
+    return layout.LOCAL_RELEASES_DIR / LINK_NAME
 
 
-def follow(root: Path) -> None:
+def update_document_root(root: Path) -> None:
     """Point the DocumentRoot at the current release.
 
     Raises LayoutError if that is a local-disk release that this node does not have.
     """
-    release = layout.running(root)
+    release = layout.get_current_release(root)
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
-    link_dirs = layout.LOCAL / FOLDERS
+    link_dirs = layout.LOCAL_RELEASES_DIR / LINK_DIRS_NAME
     link_dirs.mkdir(parents=True, exist_ok=True)
-    with (layout.LOCAL / ".lock").open("w") as lock:
+    with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         target = root
-        if release is not None and release.endswith(ON_DISK):
+        if release is not None and release.endswith(LOCAL_SUFFIX):
             target = link_dirs / release
-            _fill(target, dict(names(root, release)))
-        if not link().is_symlink() or link().readlink() != target:
-            layout.link(link(), str(target))
+            _sync_symlinks(target, dict(list_link_targets(root, release)))
+        if not get_document_root().is_symlink() or get_document_root().readlink() != target:
+            layout.replace_symlink(get_document_root(), str(target))
         for link_dir in link_dirs.iterdir():
             if link_dir != target:
-                _remove_folder(link_dir, target)
+                _remove_link_directory(link_dir, target)
 
 
-def names(root: Path, release: str) -> Iterator[tuple[str, Path]]:
+def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:
     """Yield the name and location of each top-level entry that is served.
 
     The owner's files come last, so they override the release's files of the same name.
     """
-    app, served_dir = layout.known(layout.home(root, release))
-    for name in layout.names(root, release):
+    app, served_dir = layout.detect_app_and_served_dir(layout.get_release_dir(root, release))
+    for name in layout.list_served_names(root, release):
         yield name, served_dir / name
     for entry in root.iterdir():
-        is_release_link = entry.is_symlink() and str(entry.readlink()).startswith(f"{CURRENT}/")
+        is_release_link = entry.is_symlink() and str(entry.readlink()).startswith(f"{CURRENT_LINK}/")
         if entry.name == app.shared or not (is_release_link or entry.name.startswith(".webha")):
             yield entry.name, entry
 
 
-def _fill(folder: Path, targets: dict[str, Path]) -> None:
+def _sync_symlinks(folder: Path, targets: dict[str, Path]) -> None:
     folder.mkdir(exist_ok=True)
     for name, target in targets.items():
         path = folder / name
         if not _is_unmanaged(path) and (not path.is_symlink() or path.readlink() != target):
-            layout.link(path, str(target))
+            layout.replace_symlink(path, str(target))
     for path in folder.iterdir():
         if path.name not in targets and not _is_unmanaged(path):
             path.unlink()
@@ -79,7 +79,7 @@ def _is_unmanaged(path: Path) -> bool:
     return not path.is_symlink() and path.exists()
 
 
-def _remove_folder(folder: Path, successor: Path) -> None:
+def _remove_link_directory(folder: Path, successor: Path) -> None:
     """Remove a previous release's directory of symlinks.
 
     Unmanaged files are moved to its successor if possible, and otherwise stay.

@@ -5,24 +5,24 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-from webha_node.commands import said
+from webha_node.system.commands import capture_stdout
 from webha_node.upkeep import packages
 
-PACKAGE = "grub-pc"
+GRUB_PACKAGE = "grub-pc"
 CORE_IMAGES = (Path("/boot/grub/core.img"), Path("/boot/grub/i386-pc/core.img"))
-EFI, CLOUD_RELEASE = Path("/sys/firmware/efi"), Path("/etc/cloud-release")
-ENABLE_CLOUD = Path("/etc/grub.d/enable_cloud")
+EFI_DIR, CLOUD_RELEASE_FILE = Path("/sys/firmware/efi"), Path("/etc/cloud-release")
+ENABLE_CLOUD_FILE = Path("/etc/grub.d/enable_cloud")
 
 
-def find_problem() -> str:
+def find_grub_upgrade_problem() -> str:
     """Return why an upgrade of grub-pc would fail on this machine, or an empty string."""
     # Its postinst writes to the disks only where a core image exists.
-    if not packages.is_installed(PACKAGE) or not any(path.exists() for path in CORE_IMAGES):
+    if not packages.is_installed(GRUB_PACKAGE) or not any(path.exists() for path in CORE_IMAGES):
         return ""
-    return check_install_devices(said("debconf-show", PACKAGE, seconds=60) or "")
+    return find_install_device_problem(capture_stdout("debconf-show", GRUB_PACKAGE, seconds=60) or "")
 
 
-def check_install_devices(debconf: str) -> str:
+def find_install_device_problem(debconf: str) -> str:
     """Return the problem with GRUB's target disks in ``debconf-show grub-pc``, or an empty string.
 
     Without a terminal, the postinst script fails instead of asking for a disk.
@@ -47,8 +47,8 @@ def update_arm64_cloud_loader() -> None:
 
     Otherwise it may not boot Debian 13 (release notes, 5.1.30).
     """
-    is_cloud_image = CLOUD_RELEASE.exists() and platform.machine() == "aarch64" and EFI.exists()
+    is_cloud_image = CLOUD_RELEASE_FILE.exists() and platform.machine() == "aarch64" and EFI_DIR.exists()
     # grub-efi-arm64 updates the loader by itself, and conflicts with the cloud package.
     if is_cloud_image and not packages.is_installed("grub-efi-arm64"):
-        ENABLE_CLOUD.touch()
-        packages.install("grub-cloud-arm64")
+        ENABLE_CLOUD_FILE.touch()
+        packages.install_package("grub-cloud-arm64")

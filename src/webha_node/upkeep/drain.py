@@ -10,17 +10,17 @@ import re
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from webha_node import address
-from webha_node.commands import run, wait_until
-from webha_node.site.serving import reload_apache
+from webha_node.site.web_server import reload_apache
+from webha_node.system import vip
+from webha_node.system.commands import run, wait_until
 from webha_node.upkeep.values import UpkeepError, Values
 
-CALM = 20.0  # to wait for requests to finish while new ones are still accepted
-LAST = 0.5  # to wait for requests to finish while new connections are dropped
-LEAVES = 20.0  # for the address to leave this node
-TABLE = "webha_drain"
+IDLE_TIMEOUT_SECONDS = 20.0  # to wait for requests to finish while new ones are still accepted
+FINAL_DRAIN_SECONDS = 0.5  # to wait for requests to finish while new connections are dropped
+VIP_MOVE_TIMEOUT_SECONDS = 20.0  # for the address to leave this node
+NFT_TABLE = "webha_drain"
 # The set element expires by itself, so visitors are let in again even if this program dies.
-_RULES = """
+_NFT_RULES = """
 table ip {table} {{
     set leaving {{ type ipv4_addr; flags timeout; }}
     chain input {{
@@ -32,10 +32,10 @@ add element ip {table} leaving {{ {vip} timeout 5s }}
 """
 # mod_status scoreboard states: sending a reply (W), finishing (G), logging (L) and closing (C). Reading (R) counts only
 # while new connections are dropped, because a browser's spare connection stays in that state for a long time.
-_ANSWERED, _ALL = "WGLC", "RWGLC"
+_RESPONDING_STATES, _ALL_BUSY_STATES = "WGLC", "RWGLC"
 
 
-def busy(port: int, states: str = _ANSWERED) -> int:
+def count_active_requests(port: int, states: str = _RESPONDING_STATES) -> int:
     """Return how many requests Apache is handling besides this query, or 0 if it does not answer."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=2)
     try:
@@ -45,44 +45,44 @@ def busy(port: int, states: str = _ANSWERED) -> int:
         return 0
     finally:
         connection.close()
-    return at_work(text, states)
+    return count_busy_workers(text, states)
 
 
-def at_work(text: str, states: str = _ANSWERED) -> int:
+def count_busy_workers(text: str, states: str = _RESPONDING_STATES) -> int:
     """Count the workers in the given states on mod_status's scoreboard, minus the one that served it."""
     scoreboard = re.search(r"^Scoreboard: (.*)$", text, re.MULTILINE)
     return max(0, sum(scoreboard[1].count(state) for state in states) - 1) if scoreboard else 0
 
 
-def calm(port: int, seconds: float, states: str = _ANSWERED) -> bool:
+def wait_until_idle(port: int, seconds: float, states: str = _RESPONDING_STATES) -> bool:
     """Wait for a moment when Apache is handling no request; return False on timeout."""
-    return wait_until(lambda: not busy(port, states), seconds, 0.02)
+    return wait_until(lambda: not count_active_requests(port, states), seconds, 0.02)
 
 
 @contextmanager
-def closed(vip: str) -> Generator[None]:
+def block_new_connections(vip: str) -> Generator[None]:
     """Drop new HTTP and HTTPS connections to the virtual IP while the context is active.
 
     Nothing is blocked if nft is not installed.
     """
-    run("nft", _RULES.format(table=TABLE, vip=vip))
+    run("nft", _NFT_RULES.format(table=NFT_TABLE, vip=vip))
     try:
         yield
     finally:
-        run("nft", "delete", "table", "ip", TABLE)
+        run("nft", "delete", "table", "ip", NFT_TABLE)
 
 
-def leave(values: Values) -> None:
-    if not address.held(values.vip):
+def drain_virtual_ip(values: Values) -> None:
+    if not vip.is_vip_local(values.vip):
         return
     print(f"{values.vip} goes to another node", flush=True)
     can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
-    if not calm(values.health_port, CALM):
-        print(f"requests are still under way after {CALM:.0f} s; they end", flush=True)
-    with closed(values.vip):
+    if not wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS):
+        print(f"requests are still under way after {IDLE_TIMEOUT_SECONDS:.0f} s; they end", flush=True)
+    with block_new_connections(values.vip):
         if can_reload:
             reload_apache()  # closes keep-alive connections, which would keep sending requests
-        calm(values.health_port, LAST, _ALL)
-        has_moved = address.left(values.vip, LAST + 3)
-    if not has_moved and not address.left(values.vip, LEAVES):
+        wait_until_idle(values.health_port, FINAL_DRAIN_SECONDS, _ALL_BUSY_STATES)
+        has_moved = vip.hand_over_vip(values.vip, FINAL_DRAIN_SECONDS + 3)
+    if not has_moved and not vip.hand_over_vip(values.vip, VIP_MOVE_TIMEOUT_SECONDS):
         raise UpkeepError(f"{values.vip} does not leave this node: no other one takes it over (crm_mon -1rf)")

@@ -8,23 +8,24 @@ import re
 import time
 from collections.abc import Callable, Collection
 
-from webha_node import attributes, docroot, sql
-from webha_node.commands import said
-from webha_node.gluster_client import MANAGEMENT
+from webha_node.gluster import docroot
+from webha_node.gluster.client import GLUSTERD_PORT
+from webha_node.system import attributes, sql
+from webha_node.system.commands import capture_stdout
 from webha_node.upkeep import pacemaker
-from webha_node.upkeep.pacemaker import View
+from webha_node.upkeep.pacemaker import PacemakerStatus
 from webha_node.upkeep.values import UpkeepError, Values
 
-_SQL = (
+_GALERA_STATUS_QUERY = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size')"
 )
-CLIENTS = 2  # the mount and the self-heal daemon
+GLUSTER_CLIENTS_PER_NODE = 2  # the mount and the self-heal daemon
 # The total also counts files that are being healed right now, which are not "in heal pending" (glfs-heal.c).
-_OWED = re.compile(r"^Total Number of entries: (\S+)$", re.MULTILINE)
+_PENDING_HEALS_PATTERN = re.compile(r"^Total Number of entries: (\S+)$", re.MULTILINE)
 
 
-def problems(
+def find_cluster_problems(
     values: Values, without: Collection[str] = (), *, serving: bool = True, apart: Collection[str] = ()
 ) -> list[str]:
     """Return a message for each problem with Pacemaker, Galera or the volume.
@@ -32,19 +33,26 @@ def problems(
     With ``serving``, a node that could not serve the site right now is also a problem. The nodes in ``apart`` may be
     missing from Pacemaker, but their databases and bricks still count.
     """
-    status = pacemaker.view()
+    status = pacemaker.query_status()
     if status is None:
         return ["Pacemaker does not answer"]
     return [
-        *of_nodes(
-            values, status, attributes.hear(attributes.READY, pacemaker.PATIENCE) if serving else None, {*without, *apart}
+        *find_node_problems(
+            values,
+            status,
+            attributes.query_all_nodes(attributes.READY_ATTRIBUTE, pacemaker.COMMAND_TIMEOUT_SECONDS)
+            if serving
+            else None,
+            {*without, *apart},
         ),
-        *of_database(values, without),
-        *of_volume(values, without),
+        *find_database_problems(values, without),
+        *find_volume_problems(values, without),
     ]
 
 
-def of_nodes(values: Values, status: View, ready: dict[str, str] | None, without: Collection[str]) -> list[str]:
+def find_node_problems(
+    values: Values, status: PacemakerStatus, ready: dict[str, str] | None, without: Collection[str]
+) -> list[str]:
     """Return messages about a lost quorum and offline nodes.
 
     If ``ready`` gives each node's readiness attribute, nodes that are in standby or not ready are reported too.
@@ -57,14 +65,14 @@ def of_nodes(values: Values, status: View, ready: dict[str, str] | None, without
             messages.append(f"{name} is not online")
         elif ready is not None and name in status.standby:
             messages.append(f"{name} is in standby")
-        elif ready is not None and ready.get(name) != str(attributes.BEST):
+        elif ready is not None and ready.get(name) != str(attributes.MAX_READY_SCORE):
             messages.append(f"{name} is not ready to serve")
     return messages
 
 
-def of_database(values: Values, without: Collection[str]) -> list[str]:
+def find_database_problems(values: Values, without: Collection[str]) -> list[str]:
     """Return a message if the local MariaDB is not synced or its Galera cluster has too few nodes."""
-    process = sql.ask(_SQL)
+    process = sql.run_query(_GALERA_STATUS_QUERY)
     if process.returncode != 0:
         return [f"MariaDB on {values.name} does not answer"]
     state = dict(line.split("\t", 1) for line in process.stdout.splitlines() if "\t" in line)
@@ -75,59 +83,69 @@ def of_database(values: Values, without: Collection[str]) -> list[str]:
     return [] if int(size) >= expected_size else [f"Galera has {size} of {len(values.nodes)} nodes"]
 
 
-def of_volume(values: Values, without: Collection[str]) -> list[str]:
+def find_volume_problems(values: Values, without: Collection[str]) -> list[str]:
     """Return messages about an unresponsive docroot, missing brick connections and pending heals.
 
     None of these may exist when another brick is stopped. If one brick lacks a change to a file while the next one goes
     down, the file can end up in split-brain. A client that is disconnected from a brick creates such files as it
     writes.
     """
-    keeper = docroot.Keeper(
+    keeper = docroot.DocrootKeeper(
         docroot.Values(values.volume, values.brick, values.root, values.unit, values.vip, values.nodes)
     )
-    if not keeper.mounted() or keeper.stat_root().returncode != 0:
+    if not keeper.is_mounted() or keeper.stat_docroot().returncode != 0:
         return [f"the volume is not mounted on {values.name}, or does not answer"]
-    unreachable, messages = _connections(keeper, values, without)
+    unreachable, messages = _find_brick_connection_problems(keeper, values, without)
     # Heals for a brick that is down can only happen once it is back.
-    return messages or ([] if unreachable else _owed(values.volume, len(keeper.holders())))
+    return messages or ([] if unreachable else _find_heal_problems(values.volume, len(keeper.list_brick_nodes())))
 
 
-def _connections(keeper: docroot.Keeper, values: Values, without: Collection[str]) -> tuple[set[str], list[str]]:
+def _find_brick_connection_problems(
+    keeper: docroot.DocrootKeeper, values: Values, without: Collection[str]
+) -> tuple[set[str], list[str]]:
     """Return the nodes whose bricks are unreachable from here, and messages about lost connections.
 
     Both directions are checked: from the local clients to all bricks, and from all nodes to the local brick.
     """
-    sockets = keeper.connections()
-    client_pids = [keeper.newest(kind) for kind in keeper.clients]
+    sockets = keeper.list_tcp_connections()
+    client_pids = [keeper.find_newest_client_pid(kind) for kind in keeper.client_patterns]
     unreachable = {
-        name for pid in client_pids for name in (keeper.missing(sockets, pid) if pid is not None else values.nodes)
+        name
+        for pid in client_pids
+        for name in (keeper.find_disconnected_bricks(sockets, pid) if pid is not None else values.nodes)
     }
     messages = [f"{values.name} has no connection to the brick of {name}" for name in sorted(unreachable - {*without})]
-    brick_pid = next(iter(keeper.pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(values.brick)} ")), None)
+    brick_pid = next(iter(keeper.find_pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(values.brick)} ")), None)
     if brick_pid is None:
-        brick_messages = [f"the brick of {values.name} does not run"] if values.name in keeper.holders() else []
+        brick_messages = (
+            [f"the brick of {values.name} does not run"] if values.name in keeper.list_brick_nodes() else []
+        )
         return unreachable, messages + brick_messages
-    disconnected = [name for name, address in values.nodes.items() if clients(sockets, brick_pid, address) < CLIENTS]
+    disconnected = [
+        name
+        for name, address in values.nodes.items()
+        if count_brick_clients(sockets, brick_pid, address) < GLUSTER_CLIENTS_PER_NODE
+    ]
     return unreachable, messages + [
         f"{name} has no connection to the brick of {values.name}" for name in disconnected if name not in without
     ]
 
 
-def _owed(volume: str, brick_count: int) -> list[str]:
-    output = said("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
-    counts = _OWED.findall(output or "")
+def _find_heal_problems(volume: str, brick_count: int) -> list[str]:
+    output = capture_stdout("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
+    counts = _PENDING_HEALS_PATTERN.findall(output or "")
     if len(counts) != brick_count or not all(count.isdigit() for count in counts):
         return ["Gluster does not say whether files need healing"]
     return [f"{sum(map(int, counts))} files need healing"] if any(map(int, counts)) else []
 
 
-def clients(sockets: str, brick_pid: str, address: str) -> int:
+def count_brick_clients(sockets: str, brick_pid: str, address: str) -> int:
     """Count the clients at ``address`` that are connected to a brick, from the output of ``ss -Htnp``."""
     peers = [line.split()[3].rpartition(":") for line in sockets.splitlines() if f"pid={brick_pid}," in line]
-    return sum(peer_address == address and port != MANAGEMENT for peer_address, _, port in peers)
+    return sum(peer_address == address and port != GLUSTERD_PORT for peer_address, _, port in peers)
 
 
-def wait(find_problems: Callable[[], list[str]], seconds: float, description: str) -> None:
+def wait_until_no_problems(find_problems: Callable[[], list[str]], seconds: float, description: str) -> None:
     """Wait until ``find_problems`` returns nothing twice in a row; raise UpkeepError on timeout.
 
     The problems are printed whenever they change.
@@ -139,7 +157,9 @@ def wait(find_problems: Callable[[], list[str]], seconds: float, description: st
         if clean_checks > 1:
             return
         if time.monotonic() > deadline:
-            raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {description}: {summary or 'not for long enough'}")
+            raise UpkeepError(
+                f"timed out after {seconds:.0f} s waiting for {description}: {summary or 'not for long enough'}"
+            )
         signature = re.sub(r"\d+", "", summary)  # ignore the numbers, which change constantly
         if summary and signature != last_signature:
             print(f"waiting: {summary}", flush=True)

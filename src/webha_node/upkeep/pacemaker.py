@@ -4,16 +4,16 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from xml.etree import ElementTree
 
-from webha_node import attributes
-from webha_node.commands import run, said, wait_until
+from webha_node.system import attributes
+from webha_node.system.commands import capture_stdout, run, wait_until
 from webha_node.upkeep.values import UpkeepError
 
-STANDBY = "standby"  # Pacemaker's own attribute: no resource runs on a node in standby
-PATIENCE = 30.0
+STANDBY_ATTRIBUTE = "standby"  # Pacemaker's own attribute: no resource runs on a node in standby
+COMMAND_TIMEOUT_SECONDS = 30.0
 
 
 @dataclass(frozen=True)
-class View:
+class PacemakerStatus:
     """The cluster's quorum, node states and active resources, as reported by Pacemaker."""
 
     quorate: bool
@@ -21,17 +21,17 @@ class View:
     standby: frozenset[str]
     active: dict[str, frozenset[str]]  # maps a resource ID to the nodes where it is active
 
-    def busy(self, node: str) -> list[str]:
+    def list_active_resources(self, node: str) -> list[str]:
         return sorted(resource_id for resource_id, nodes in self.active.items() if node in nodes)
 
 
-def view() -> View | None:
+def query_status() -> PacemakerStatus | None:
     """Return Pacemaker's status, or None if it does not answer."""
-    text = said("crm_mon", "--one-shot", "--inactive", "--output-as=xml", seconds=PATIENCE)
-    return None if text is None else read(text)
+    text = capture_stdout("crm_mon", "--one-shot", "--inactive", "--output-as=xml", seconds=COMMAND_TIMEOUT_SECONDS)
+    return None if text is None else parse_status_xml(text)
 
 
-def read(text: str) -> View:
+def parse_status_xml(text: str) -> PacemakerStatus:
     """Parse the XML output of crm_mon (Pacemaker 2.1 and 3.0)."""
     root = ElementTree.fromstring(text)  # noqa: S314  # the XML comes from the local Pacemaker
     coordinator = root.find("summary/current_dc")
@@ -42,43 +42,63 @@ def read(text: str) -> View:
             resource_id = resource.get("id", "").partition(":")[0]
             resource_nodes = {node.get("name", "") for node in resource.findall("node")}
             active[resource_id] = active.get(resource_id, frozenset()) | resource_nodes
-    return View(
+    return PacemakerStatus(
         coordinator is not None and coordinator.get("with_quorum") == "true",
-        frozenset(node.get("name", "") for node in nodes if node.get("online") == "true" and node.get("pending") != "true"),
+        frozenset(
+            node.get("name", "") for node in nodes if node.get("online") == "true" and node.get("pending") != "true"
+        ),
         frozenset(node.get("name", "") for node in nodes if node.get("standby") == "true"),
         active,
     )
 
 
-def remember(node: str, name: str, value: str) -> None:
+def set_node_attribute(node: str, name: str, value: str) -> None:
     """Set a permanent attribute on a node."""
-    _change(node, name, "--update", value)
+    _change_node_attribute(node, name, "--update", value)
 
 
-def forget(node: str, name: str) -> None:
+def delete_node_attribute(node: str, name: str) -> None:
     """Delete a permanent attribute of a node; it is not an error if the attribute is missing."""
-    _change(node, name, "--delete")
+    _change_node_attribute(node, name, "--delete")
 
 
-def note(node: str) -> str | None:
+def read_out_of_service_note(node: str) -> str | None:
     """Return the note that says since when and why the node is out of service, or None if it is not."""
-    output = said(
-        "crm_attribute", "--node", node, "--name", attributes.NOTE, "--lifetime", "forever", "--query", "--quiet"
+    output = capture_stdout(
+        "crm_attribute",
+        "--node",
+        node,
+        "--name",
+        attributes.MAINTENANCE_ATTRIBUTE,
+        "--lifetime",
+        "forever",
+        "--query",
+        "--quiet",
     )
     return (output or "").strip() or None
 
 
-def _change(node: str, name: str, *options: str) -> None:
-    process = run("crm_attribute", "--node", node, "--name", name, "--lifetime", "forever", *options, seconds=PATIENCE)
+def _change_node_attribute(node: str, name: str, *options: str) -> None:
+    process = run(
+        "crm_attribute",
+        "--node",
+        node,
+        "--name",
+        name,
+        "--lifetime",
+        "forever",
+        *options,
+        seconds=COMMAND_TIMEOUT_SECONDS,
+    )
     if process.returncode != 0:
         output = " ".join((process.stderr or process.stdout).split())
         raise UpkeepError(f"Pacemaker did not change the attribute {name} of {node}: {output}")
 
 
-def until(condition: Callable[[View], bool], seconds: float, description: str) -> None:
+def wait_for_status(condition: Callable[[PacemakerStatus], bool], seconds: float, description: str) -> None:
     """Wait until Pacemaker's status meets ``condition``; raise UpkeepError on timeout.
 
     ``description`` names the condition in the error message.
     """
-    if not wait_until(lambda: (status := view()) is not None and condition(status), seconds, 0.5):
+    if not wait_until(lambda: (status := query_status()) is not None and condition(status), seconds, 0.5):
         raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {description}: crm_mon -1rf")

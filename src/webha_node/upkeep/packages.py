@@ -7,25 +7,25 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from shutil import disk_usage
 
-from webha_node.commands import run
-from webha_node.files import replace
+from webha_node.system.commands import run
+from webha_node.system.files import write_atomically
 from webha_node.upkeep.values import UpkeepError
 
-LOCKED = (
+APT_LOCK_TIMEOUT_SECONDS = (
     600.0  # wait for another apt; DPkg::Lock::Timeout covers only dpkg's lock, not the lists or downloads
 )
-SPARE = 500 << 20  # must stay free on top of the space that apt says it needs
-BLOCK = Path("/usr/sbin/policy-rc.d")
-MARK = "webha: services stay down while their packages install"
-DATABASE = re.compile(r"(mariadb-(server|plugin|backup)|galera-)")
-_APT = (
+SPARE_DISK_BYTES = 500 << 20  # must stay free on top of the space that apt says it needs
+POLICY_RC_D = Path("/usr/sbin/policy-rc.d")
+POLICY_MARKER = "webha: services stay down while their packages install"
+DATABASE_PACKAGE_PATTERN = re.compile(r"(mariadb-(server|plugin|backup)|galera-)")
+_APT_GET = (
     *("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=600", "-o", "Acquire::Retries=3"),
     *("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold"),
 )
-WITHIN = ("upgrade", "--with-new-pkgs")  # stays within one Debian release
-TO_THE_NEXT = ("full-upgrade",)
+UPGRADE_ARGS = ("upgrade", "--with-new-pkgs")  # stays within one Debian release
+FULL_UPGRADE_ARGS = ("full-upgrade",)
 # Without these packages, the cluster does not work or the machine cannot be reached.
-NEEDED = (
+ESSENTIAL_PACKAGES = (
     "apache2",
     "corosync",
     "galera-4",
@@ -43,16 +43,20 @@ NEEDED = (
 # policy-rc.d receives the name of a service or its unit, and the action. sshd is exempt: since OpenSSH 9.8 a separate
 # program serves each login, and an older sshd that is still running admits nobody until it is restarted. Open sessions
 # survive the restart.
-_BLOCK = f"""#!/bin/sh
-# {MARK}
+_POLICY_SCRIPT = f"""#!/bin/sh
+# {POLICY_MARKER}
 case " $* " in *" ssh "*|*" ssh.service "*) exit 0;; esac
 exit 101
 """
-_CONFIGURE = ("dpkg", "--configure", "-a", "--force-confdef", "--force-confold")
-_NEEDS = re.compile(r"^After this operation, ([\d,.]+) ([kMG]?)B of additional disk space", re.MULTILINE)
-_UNITS = {"": 1, "k": 1e3, "M": 1e6, "G": 1e9}  # apt uses decimal units
-_LEFT = re.compile(r"^Errors were encountered while processing:\n((?: .+\n?)+)", re.MULTILINE)
-_QUIET = {"DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1", "APT_LISTCHANGES_FRONTEND": "none"}
+_DPKG_CONFIGURE = ("dpkg", "--configure", "-a", "--force-confdef", "--force-confold")
+_DISK_SPACE_PATTERN = re.compile(r"^After this operation, ([\d,.]+) ([kMG]?)B of additional disk space", re.MULTILINE)
+_BYTES_PER_UNIT = {"": 1, "k": 1e3, "M": 1e6, "G": 1e9}  # apt uses decimal units
+_FAILED_PACKAGES_PATTERN = re.compile(r"^Errors were encountered while processing:\n((?: .+\n?)+)", re.MULTILINE)
+_NONINTERACTIVE_ENV = {
+    "DEBIAN_FRONTEND": "noninteractive",
+    "NEEDRESTART_SUSPEND": "1",
+    "APT_LISTCHANGES_FRONTEND": "none",
+}
 
 
 def refresh_lists() -> None:
@@ -61,45 +65,45 @@ def refresh_lists() -> None:
     One fresh source says nothing about the others.
     """
     # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
-    _call(*_APT, "--error-on=any", "update", seconds=1200)
+    _run_apt(*_APT_GET, "--error-on=any", "update", seconds=1200)
 
 
-def pending(apt_args: Sequence[str] = WITHIN) -> list[str]:
+def list_pending_upgrades(apt_args: Sequence[str] = UPGRADE_ARGS) -> list[str]:
     """Return the packages that an upgrade would install or finish installing, with new dependencies."""
-    unfinished_names = list_unfinished()
+    unfinished_names = list_unfinished_packages()
     repair = ("--fix-broken",) if unfinished_names else ()  # apt simulates nothing else while dependencies are unmet
-    return sorted({*unfinished_names, *re.findall(r"^Inst (\S+) ", _simulated((*repair, *apt_args)), re.MULTILINE)})
+    return sorted({*unfinished_names, *re.findall(r"^Inst (\S+) ", _simulate_apt((*repair, *apt_args)), re.MULTILINE)})
 
 
-def _simulated(apt_args: Sequence[str]) -> str:
+def _simulate_apt(apt_args: Sequence[str]) -> str:
     process = run("apt-get", "-s", *apt_args, seconds=300)
     if process.returncode != 0:
-        raise UpkeepError(f"apt cannot tell what it would upgrade: {_last(process.stderr)}")
+        raise UpkeepError(f"apt cannot tell what it would upgrade: {_join_last_lines(process.stderr)}")
     return process.stdout
 
 
-def upgraded() -> None:
+def install_upgrades() -> None:
     """Upgrade the packages within the Debian release, after finishing any interrupted installation.
 
     Modified configuration files are kept.
     """
-    with _no_starts():
+    with _block_service_actions():
         _finish_interrupted_run("--no-remove")
-        _call(*_APT, *WITHIN, seconds=7200)
-    if names := list_unfinished():
+        _run_apt(*_APT_GET, *UPGRADE_ARGS, seconds=7200)
+    if names := list_unfinished_packages():
         raise UpkeepError(f"apt has ended, but {', '.join(names)} are not fully installed: see 'dpkg --audit'")
 
 
 def _finish_interrupted_run(*options: str) -> None:
     # dpkg fails on packages whose dependencies were not unpacked yet. apt repairs those, and reports what remains.
-    run(*_CONFIGURE, seconds=1800, env=_QUIET)
-    _call(*_APT, *options, "--fix-broken", "install", seconds=7200)
+    run(*_DPKG_CONFIGURE, seconds=1800, env=_NONINTERACTIVE_ENV)
+    _run_apt(*_APT_GET, *options, "--fix-broken", "install", seconds=7200)
 
 
-def install(name: str) -> None:
+def install_package(name: str) -> None:
     """Install one package without starting any service."""
-    with _no_starts():
-        _call(*_APT, "install", name, seconds=1800)
+    with _block_service_actions():
+        _run_apt(*_APT_GET, "install", name, seconds=1800)
 
 
 def is_installed(name: str) -> bool:
@@ -107,108 +111,115 @@ def is_installed(name: str) -> bool:
     return run("dpkg-query", "-W", "-f", "${db:Status-Abbrev}", name, seconds=60).stdout[1:2] not in ("", "n", "c")
 
 
-def fetched() -> None:
+def download_release_upgrade() -> None:
     """Download the packages of the next Debian release without installing them.
 
     Raises UpkeepError if the upgrade would remove essential packages or PHP extensions, or fill the disk.
     """
-    simulation = _simulated(TO_THE_NEXT)
-    installed, removed = ({*re.findall(rf"^(?:{action}) (\S+) ", simulation, re.MULTILINE)} for action in ("Inst", "Remv|Purg"))
-    if lost := sorted(removed & {*NEEDED}):
+    simulation = _simulate_apt(FULL_UPGRADE_ARGS)
+    installed, removed = (
+        {*re.findall(rf"^(?:{action}) (\S+) ", simulation, re.MULTILINE)} for action in ("Inst", "Remv|Purg")
+    )
+    if lost := sorted(removed & {*ESSENTIAL_PACKAGES}):
         raise UpkeepError(
             f"apt would remove {', '.join(lost)}: 'apt-get -s full-upgrade' with the next release's sources"
         )
-    if lost := extensions_lost(installed, removed):
+    if lost := find_lost_php_extensions(installed, removed):
         raise UpkeepError(
             f"apt would remove {', '.join(lost)}, and nothing takes their place. If the site needs them, install the packages without "
             "a number first (php-soap for php8.2-soap), which bring the next PHP's. If it does not, remove them"
         )
-    output = _call(*_APT, "--download-only", *TO_THE_NEXT, seconds=7200)
-    needed_bytes, free_bytes = _needed(output), disk_usage("/usr").free
-    if free_bytes < needed_bytes + SPARE:
+    output = _run_apt(*_APT_GET, "--download-only", *FULL_UPGRADE_ARGS, seconds=7200)
+    needed_bytes, free_bytes = _parse_needed_bytes(output), disk_usage("/usr").free
+    if free_bytes < needed_bytes + SPARE_DISK_BYTES:
         raise UpkeepError(
             f"the packages need {needed_bytes >> 20} MB more below /usr, where {free_bytes >> 20} MB are free: free some"
         )
 
 
-def extensions_lost(installed: Collection[str], removed: Collection[str]) -> list[str]:
+def find_lost_php_extensions(installed: Collection[str], removed: Collection[str]) -> list[str]:
     """Return the PHP extensions that are removed and not installed again for the next PHP version."""
     extension_names = {re.sub(r"^php\d+\.\d+-", "", package) for package in installed}
     matches = (re.fullmatch(r"php\d+\.\d+-(.+)", package) for package in sorted(removed))
     return [match[0] for match in matches if match is not None and match[1] not in extension_names]
 
 
-def _needed(output: str) -> int:
+def _parse_needed_bytes(output: str) -> int:
     """Return the additional disk space in bytes that apt's output says the packages need."""
-    match = _NEEDS.search(output)
-    return int(float(match[1].replace(",", "")) * _UNITS[match[2]]) if match else 0
+    match = _DISK_SPACE_PATTERN.search(output)
+    return int(float(match[1].replace(",", "")) * _BYTES_PER_UNIT[match[2]]) if match else 0
 
 
-def moved(extra_package: str = "") -> None:
+def install_release_upgrade(extra_package: str = "") -> None:
     """Upgrade to the Debian release in apt's sources, after finishing any interrupted installation.
 
     Modified configuration files are kept. ``extra_package`` is a package that the machine needs only on the new
     release.
     """
-    with _no_starts():
+    with _block_service_actions():
         _finish_interrupted_run()
-        _call(*_APT, *TO_THE_NEXT, seconds=7200)
+        _run_apt(*_APT_GET, *FULL_UPGRADE_ARGS, seconds=7200)
     if extra_package:
-        install(extra_package)
+        install_package(extra_package)
 
 
-def unfinished() -> bool:
+def has_unfinished_install() -> bool:
     """Return True if dpkg was interrupted or packages have unmet dependencies."""
-    return bool(list_unfinished()) or run("apt-get", "-q", "check", seconds=300).returncode != 0
+    return bool(list_unfinished_packages()) or run("apt-get", "-q", "check", seconds=300).returncode != 0
 
 
-def list_unfinished() -> list[str]:
+def list_unfinished_packages() -> list[str]:
     """Return the packages that an interrupted dpkg has left behind."""
     process = run("dpkg-query", "-W", "-f", "${db:Status-Abbrev} ${Package}\\n", seconds=60)
     if process.returncode != 0:
-        raise UpkeepError(f"dpkg-query cannot list the packages: {_last(process.stderr)}")
+        raise UpkeepError(f"dpkg-query cannot list the packages: {_join_last_lines(process.stderr)}")
     # The second letter is the package's status: half-installed, unpacked, half-configured, or waiting for triggers
     # (dpkg-query(1)).
     return re.findall(r"^.[HUFWt]. (\S+)$", process.stdout, re.MULTILINE)
 
 
 @contextmanager
-def _no_starts() -> Generator[None]:
+def _block_service_actions() -> Generator[None]:
     """Keep package scripts from starting or stopping services, with a policy-rc.d (invoke-rc.d(8)).
 
     Running services continue with their old version. A foreign policy-rc.d is left in place. One that a killed run left
     behind is recognised by its marker and removed at the end.
     """
-    if not BLOCK.exists():
-        replace(BLOCK, _BLOCK, 0o755)
+    if not POLICY_RC_D.exists():
+        write_atomically(POLICY_RC_D, _POLICY_SCRIPT, 0o755)
     try:
         yield
     finally:
-        unblock()
+        remove_managed_policy_rc_d()
 
 
-def unblock() -> None:
+def remove_managed_policy_rc_d() -> None:
     with suppress(OSError):
-        if MARK in BLOCK.read_text():
-            BLOCK.unlink()
+        if POLICY_MARKER in POLICY_RC_D.read_text():
+            POLICY_RC_D.unlink()
 
 
-def _call(*command: str, seconds: float) -> str:
+def _run_apt(*command: str, seconds: float) -> str:
     """Run an apt command and return its output, waiting while another apt holds the lock.
 
     Raises UpkeepError with the last lines of the output and the packages that failed.
     """
-    deadline = time.monotonic() + LOCKED
-    while "Could not get lock" in (process := run(*command, seconds=seconds, env=_QUIET)).stderr and time.monotonic() < deadline:
+    deadline = time.monotonic() + APT_LOCK_TIMEOUT_SECONDS
+    while (
+        "Could not get lock" in (process := run(*command, seconds=seconds, env=_NONINTERACTIVE_ENV)).stderr
+        and time.monotonic() < deadline
+    ):
         time.sleep(5)
     if process.returncode != 0:
-        failed_match = _LEFT.search(process.stdout) or _LEFT.search(process.stderr)
+        failed_match = _FAILED_PACKAGES_PATTERN.search(process.stdout) or _FAILED_PACKAGES_PATTERN.search(
+            process.stderr
+        )
         location = f" at {', '.join(failed_match[1].split())}" if failed_match else ""
         raise UpkeepError(
-            f"'{command[0]} {command[-1]}' failed{location}: {_last(process.stderr or process.stdout)} (/var/log/apt/term.log)"
+            f"'{command[0]} {command[-1]}' failed{location}: {_join_last_lines(process.stderr or process.stdout)} (/var/log/apt/term.log)"
         )
     return process.stdout
 
 
-def _last(text: str) -> str:
+def _join_last_lines(text: str) -> str:
     return " ".join([line.strip() for line in text.splitlines() if line.strip()][-3:])

@@ -3,12 +3,12 @@
 import re
 from pathlib import Path
 
-from webha_node.commands import run
+from webha_node.system.commands import run
 
 ETC = Path("/etc")
 
 
-def use_newest_version() -> None:
+def enable_newest_php() -> None:
     """Enable the newest PHP version and remove this project's settings for the older ones.
 
     Debian's packages leave the old version enabled.

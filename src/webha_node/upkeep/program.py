@@ -1,39 +1,39 @@
 """The node program that performs one planned maintenance action.
 
 It reads a JSON request from standard input, and its last line of output is the result. It runs in its own systemd unit
-(``webha.upkeep.work``), so that it finishes even if the control machine goes away.
+(``webha.upkeep.jobs``), so that it finishes even if the control machine goes away.
 """
 
 import json
 import sys
 from collections.abc import Callable, Sequence
 
-from webha_node.upkeep import debian, health, renewal, service
+from webha_node.upkeep import debian, health, node_standby, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
 
 
-def look(values: Values, without: list[str], apart: Sequence[str] = ()) -> str:
+def report_cluster_problems(values: Values, without: list[str], apart: Sequence[str] = ()) -> str:
     """Return the cluster's problems as a JSON list.
 
     The nodes in ``without`` are ignored, and those in ``apart`` may be missing from Pacemaker.
     """
-    return json.dumps(health.problems(values, without, apart=apart))
+    return json.dumps(health.find_cluster_problems(values, without, apart=apart))
 
 
 # Each action returns the text that follows "done" in the last line. The request's other keys are its arguments.
-DONE: dict[str, Callable[..., str]] = {
-    "back": service.back,
-    "begin": debian.begin,
-    "examine": debian.examine,
-    "leave": service.leave,
-    "look": look,
-    "move": debian.move,
-    "plan": renewal.plan,
-    "rebooted": renewal.finish_reboot,
-    "renew": renewal.renew,
-    "settle": debian.settle,
+ACTIONS: dict[str, Callable[..., str]] = {
+    "back": node_standby.return_to_service,
+    "begin": debian.begin_release_upgrade,
+    "examine": debian.gather_upgrade_facts,
+    "leave": node_standby.take_out_of_service,
+    "look": report_cluster_problems,
+    "move": debian.upgrade_node_release,
+    "plan": rolling_update.report_update_plan,
+    "rebooted": rolling_update.finish_reboot,
+    "renew": rolling_update.upgrade_and_restart_node,
+    "settle": debian.finish_release_upgrade,
 }
 
 
@@ -44,7 +44,7 @@ def main(values: Values) -> None:
     """
     request = json.loads(sys.stdin.read())
     try:
-        result = DONE[request.pop("do")](values, **request)
+        result = ACTIONS[request.pop("do")](values, **request)
     except (UpkeepError, OSError, ValueError) as error:
         print(f"failed: {error}", flush=True)
         sys.exit(1)

@@ -12,32 +12,36 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from webha_node import lock
-from webha_node.upkeep import health, left_out
+from webha_node.system import lock
+from webha_node.upkeep import health, postponed_upgrades
 from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
-DEBIANS = ("/usr/lib/apt/apt.systemd.daily", "install")  # apt-daily-upgrade.service(8)
-PROGRAM = Path("/usr/bin/unattended-upgrade")
-WHO, TURN = "unattended-upgrades", "WEBHA_TURN"
+APT_DAILY_COMMAND = ("/usr/lib/apt/apt.systemd.daily", "install")  # apt-daily-upgrade.service(8)
+UNATTENDED_UPGRADE_PATH = Path("/usr/bin/unattended-upgrade")
+LOCK_OWNER, TURN_ENV_VAR = "unattended-upgrades", "WEBHA_TURN"
 # The day's upgrade is skipped after this wait. Each other node may take an hour, and the timer spreads their starts
 # over another hour.
-LONGEST = 6 * 3600.0
-PAUSE = 30.0
-WELL = 1800.0  # for this node to be healthy again after the upgrade
+TURN_TIMEOUT_SECONDS = 6 * 3600.0
+RETRY_INTERVAL_SECONDS = 30.0
+RECOVERY_TIMEOUT_SECONDS = 1800.0  # for this node to be healthy again after the upgrade
 
 
 def main(values: Values) -> None:
     """Wait for this node's turn, and then run Debian's daily upgrade."""
-    if not PROGRAM.exists():  # without unattended-upgrade, the command upgrades nothing
-        subprocess.run(DEBIANS, check=False)
+    if not UNATTENDED_UPGRADE_PATH.exists():  # without unattended-upgrade, the command upgrades nothing
+        subprocess.run(APT_DAILY_COMMAND, check=False)
         return
-    reason = in_turn(values, lambda: subprocess.run(DEBIANS, check=False, env=os.environ | {TURN: "1"}), LONGEST)
+    reason = run_in_turn(
+        values,
+        lambda: subprocess.run(APT_DAILY_COMMAND, check=False, env=os.environ | {TURN_ENV_VAR: "1"}),
+        TURN_TIMEOUT_SECONDS,
+    )
     if reason:
-        print(f"no upgrades today, after {LONGEST / 3600:.0f} hours: {reason}", flush=True)
+        print(f"no upgrades today, after {TURN_TIMEOUT_SECONDS / 3600:.0f} hours: {reason}", flush=True)
 
 
-def in_turn(
+def run_in_turn(
     values: Values, work: Callable[[], object], seconds: float, should_keep_waiting: Callable[[], bool] = lambda: True
 ) -> str:
     """Wait for this node's turn and run ``work``; return an empty string, or why the turn did not come.
@@ -45,26 +49,26 @@ def in_turn(
     The wait ends after ``seconds``, or as soon as ``should_keep_waiting`` returns False.
     """
     deadline, last_reason = time.monotonic() + seconds, ""
-    while reason := _attempt(values, work):
+    while reason := _try_run_in_turn(values, work):
         if reason != last_reason:
             print(f"waiting: {reason}", flush=True)
         if time.monotonic() > deadline or not should_keep_waiting():
-            left_out.note(reason)
+            postponed_upgrades.record_postponement(reason)
             return reason
         last_reason = reason
-        time.sleep(PAUSE)
-    left_out.note("")
+        time.sleep(RETRY_INTERVAL_SECONDS)
+    postponed_upgrades.record_postponement("")
     return ""
 
 
-def _attempt(values: Values, work: Callable[[], object]) -> str:
+def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
     """Run ``work`` if the cluster is healthy and the lock is free; otherwise return the reason."""
-    if problems := health.problems(values):
+    if problems := health.find_cluster_problems(values):
         return "; ".join(problems)
     try:
-        with lock.one_node_at_a_time(WHO, "Debian's security updates"):
+        with lock.hold_cluster_turn(LOCK_OWNER, "Debian's security updates"):
             # Check again, because the previous holder of the lock may have changed something.
-            if problems := health.problems(values):
+            if problems := health.find_cluster_problems(values):
                 return "; ".join(problems)
             print("this node's turn", flush=True)
             # An upgrade may trigger a shutdown. On SIGTERM, let the running work finish, as Debian's unit does, and
@@ -73,7 +77,11 @@ def _attempt(values: Values, work: Callable[[], object]) -> str:
             signal.signal(signal.SIGTERM, lambda number, _: received_signals.append(number))
             work()
             try:
-                health.wait(lambda: [] if received_signals else health.problems(values), WELL, "this node to be well again")
+                health.wait_until_no_problems(
+                    lambda: [] if received_signals else health.find_cluster_problems(values),
+                    RECOVERY_TIMEOUT_SECONDS,
+                    "this node to be well again",
+                )
             except UpkeepError as error:
                 print(f"{error}: the other nodes wait with their upgrades", flush=True)
     except (lock.LockedError, OSError) as error:

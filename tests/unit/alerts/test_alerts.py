@@ -6,8 +6,8 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.alerts import channels, operations
-from webha.settings.schema import Settings, unfit
-from webha_node.alerts import channels as on_the_node
+from webha.settings.schema import Settings, find_invalid_value_problems
+from webha_node.monitor.alerts import channels as on_the_node
 
 from ..prepared import prepare
 from ..stubs import NAMES, perform
@@ -17,12 +17,12 @@ SECRET = "https://hooks.example.org/a-secret"
 
 def test_a_node_reads_what_was_set(tmp_path, monkeypatch):
     data = Settings({"alert_mail": "ops@example.org", "site_mail_relay": "mail.example.org", "alert_url": SECRET})
-    monkeypatch.setattr(on_the_node, "FILE", tmp_path / "alerts.json")
-    on_the_node.FILE.write_text(channels.file(data))
-    found = on_the_node.read()
+    monkeypatch.setattr(on_the_node, "CHANNELS_FILE", tmp_path / "alerts.json")
+    on_the_node.CHANNELS_FILE.write_text(channels.render_channels_file(data))
+    found = on_the_node.read_channels()
     assert (found.names, found.url, found.relay, found.alive) == (("mail", "url"), SECRET, "mail.example.org", "")
-    on_the_node.FILE.write_text(channels.file(Settings({})))
-    assert on_the_node.read().names == ()
+    on_the_node.CHANNELS_FILE.write_text(channels.render_channels_file(Settings({})))
+    assert on_the_node.read_channels().names == ()
 
 
 def test_mail_without_a_server_is_refused_before_any_change():
@@ -33,7 +33,7 @@ def test_mail_without_a_server_is_refused_before_any_change():
 @pytest.mark.parametrize("value", ["ftp://a-secret", "https://me:a-secret@example.org/", "https://a secret", 5])
 @pytest.mark.parametrize("key", ["alert_url", "alert_alive_url"])
 def test_an_address_that_is_refused_is_not_shown(key, value):
-    (said,) = unfit({key: value}, {key: "a-secret"})
+    (said,) = find_invalid_value_problems({key: value}, {key: "a-secret"})
     assert "secret" not in said
     assert "a URL of http or https" in said
 
@@ -48,14 +48,16 @@ def answered(monkeypatch):
     """What the nodes answer to the test message, and what is said at the run's end."""
     said = []
     answers = {name: {"mail": [True, "the mail server answered 250 taken"]} for name in NAMES}
-    monkeypatch.setattr(operations, "say_at_end", said.append)
-    monkeypatch.setattr(operations.Nodes, "__init__", lambda _self, _patience: None)
+    monkeypatch.setattr(operations, "add_final_note", said.append)
+    monkeypatch.setattr(operations.NodeRunner, "__init__", lambda _self, _patience: None)
     monkeypatch.setattr(
-        operations.Nodes, "call_all", lambda *_: {name: json.dumps(one) for name, one in answers.items()}
+        operations.NodeRunner,
+        "call_program_on_all",
+        lambda *_: {name: json.dumps(one) for name, one in answers.items()},
     )
 
     def tested():
-        command, *more = perform(operations.tested, NAMES).commands
+        command, *more = perform(operations.send_test_alert, NAMES).commands
         command.function()
         return [*more]
 

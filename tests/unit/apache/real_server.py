@@ -17,12 +17,18 @@ from unittest.mock import patch
 
 import pytest
 
-from webha.apache.manifest import CERTIFICATE, HEALTH, PREPEND, RUNTIME, STATUS_USERS
-from webha.apache.state import modules
+from webha.apache.manifest import (
+    HEALTH_DIR,
+    PHP_RUNTIME_DIR,
+    PREPEND_SCRIPT_PATH,
+    SITE_CERTIFICATE_PATH,
+    STATUS_HTPASSWD_PATH,
+)
+from webha.apache.state import list_required_modules
 from webha.secrets import keys, status_page
-from webha_node.page import live
+from webha_node.monitor.page import live
 from webha_node.site.fpm import HEALTH_SOCKET, SOCKET
-from webha_node.site.webroot import link
+from webha_node.site.webroot import get_document_root
 
 from ..prepared import SECRETS, prepare
 
@@ -36,7 +42,18 @@ NOBODY = pwd.getpwnam("www-data")
 VOLUME = "/var/www/html/drupal"
 _DEBIANS_MODULES = ("authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "dir", "mime")
 _MODULES = (*_DEBIANS_MODULES, "filter", "deflate", "rewrite", "headers", "expires", "status")
-_PATHS = (link(), VOLUME, CERTIFICATE, STATUS_USERS, live.FILE, HEALTH, PREPEND, RUNTIME, SOCKET, HEALTH_SOCKET)
+_PATHS = (
+    get_document_root(),
+    VOLUME,
+    SITE_CERTIFICATE_PATH,
+    STATUS_HTPASSWD_PATH,
+    live.STATUS_PAGE_PATH,
+    HEALTH_DIR,
+    PREPEND_SCRIPT_PATH,
+    PHP_RUNTIME_DIR,
+    SOCKET,
+    HEALTH_SOCKET,
+)
 _MAIN = """ServerRoot {folder}
 PidFile {folder}/pid
 DefaultRuntimeDir {folder}
@@ -65,7 +82,7 @@ class Server:
     """Apache on free ports of 127.0.0.1. Every path of a node is below ``folder``."""
 
     def __init__(self, folder: Path, **settings: object) -> None:
-        self.folder, self.root = folder, Path(f"{folder}{link()}")
+        self.folder, self.root = folder, Path(f"{folder}{get_document_root()}")
         self.is_fpm = settings.get("php_handler") != "mod_php"
         self.fpm: subprocess.Popen[bytes] | None = None
         with ExitStack() as stack:
@@ -76,7 +93,7 @@ class Server:
         self.semaphores = 0x50000000 + (self.ports["http"] << 8)  # servers that run side by side must not share them
         plan = prepare("tasks/apache.py", status_page=True, health_port=self.ports["health"], **settings)
         rendered = {template: self._relocate(text) for _, template, _, text in plan.rendered}
-        names = modules(_MODULES, 13, encrypted=True, fpm=self.is_fpm, cached=self.is_fpm, proxied=True)
+        names = list_required_modules(_MODULES, 13, encrypted=True, fpm=self.is_fpm, cached=self.is_fpm, proxied=True)
         loaded = "\n".join(
             f"LoadModule php_module {MOD_PHP}"
             if name.startswith("php")
@@ -87,8 +104,8 @@ class Server:
         self.write("/apache2.conf", _MAIN.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
         pools = rendered.get("apache/fpm-pools.conf.j2", "")
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
-        self.write(PREPEND, rendered["apache/prepend.php.j2"])
-        self.write(f"{HEALTH}/index.php", rendered["apache/health.php.j2"])
+        self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
+        self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
 
     def _relocate(self, text: str) -> str:
         text = text.replace("*:80>", f"*:{self.ports['http']}>").replace("*:443>", f"*:{self.ports['https']}>")
@@ -105,7 +122,7 @@ class Server:
 
     def publish(self, name: str, text: str) -> None:
         """Write a file below the DocumentRoot."""
-        self.write(f"{link()}/{name}", text)
+        self.write(f"{get_document_root()}/{name}", text)
 
     def ask(
         self, path: str, scheme: str = "https", password: str = "", source: str = "127.0.0.1", **headers: str
@@ -166,25 +183,27 @@ def _start_daemon(stack: ExitStack, folder: Path, *command: str) -> subprocess.P
 
 
 def _write_files(server: Server) -> None:
-    server.write(str(live.FILE), "the state")
+    server.write(str(live.STATUS_PAGE_PATH), "the state")
     server.publish("index.php", "the site")
-    users = server.write(STATUS_USERS, render_users())
+    users = server.write(STATUS_HTPASSWD_PATH, render_users())
     os.chown(users, 0, NOBODY.pw_gid)
     users.chmod(0o640)
     Path(f"{server.folder}{SOCKET}").parent.mkdir(parents=True)
-    Path(f"{server.folder}{RUNTIME}").mkdir()
-    os.chown(f"{server.folder}{RUNTIME}", NOBODY.pw_uid, NOBODY.pw_gid)
+    Path(f"{server.folder}{PHP_RUNTIME_DIR}").mkdir()
+    os.chown(f"{server.folder}{PHP_RUNTIME_DIR}", NOBODY.pw_uid, NOBODY.pw_gid)
     request = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -keyout -"
     )
-    server.write(CERTIFICATE, subprocess.run(request.split(), check=True, capture_output=True, text=True).stdout)
+    server.write(
+        SITE_CERTIFICATE_PATH, subprocess.run(request.split(), check=True, capture_output=True, text=True).stdout
+    )
 
 
 def render_users() -> str:
     """Return the file that the step places, of the tests' password."""
     with (
         tempfile.TemporaryDirectory() as secrets,
-        patch.object(keys, "SECRETS", Path(secrets)),
+        patch.object(keys, "SECRETS_DIR", Path(secrets)),
         patch.dict("os.environ", SECRETS),
     ):
-        return status_page.htpasswd("self-signed")
+        return status_page.build_htpasswd("self-signed")

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha.apache.state import AGENT
+from webha.apache.state import RESOURCE_AGENT_PATH
 from webha.ground.render import render
 
 from ..stubs import NAMES, fake_program
@@ -68,8 +68,8 @@ def test_children_of_an_apache_that_was_killed_alone_are_ended_before_a_start(he
 
 
 def test_the_agent_is_where_pacemaker_looks_for_ocf_webha_apache():
-    assert AGENT == "/usr/lib/ocf/resource.d/webha/apache"
-    assert STANDARD_AGENT != AGENT
+    assert RESOURCE_AGENT_PATH == "/usr/lib/ocf/resource.d/webha/apache"
+    assert STANDARD_AGENT != RESOURCE_AGENT_PATH
 
 
 @pytest.mark.parametrize(

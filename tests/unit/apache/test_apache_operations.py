@@ -3,7 +3,7 @@ from dataclasses import replace
 
 from webha.apache import operations as apache
 from webha.apache.facts import Apache
-from webha.apache.state import Server
+from webha.apache.state import ApacheState
 from webha.machine.facts import Files
 from webha.machine.operations import File
 from webha.machine.state import FileState
@@ -12,7 +12,7 @@ from ..stubs import perform
 
 ABSENT = FileState(None, None, None)
 
-SERVER = Server(
+SERVER = ApacheState(
     True,
     True,
     frozenset({"rewrite", "php"}),
@@ -58,7 +58,7 @@ def test_sites_in_place_are_left_alone_and_any_difference_is_tried_first():
 
 def test_systemds_unit_is_handed_over_once_and_what_cannot_be_asked_is_refused():
     def handed_over(server):
-        return perform(apache.handed_over, 8081, facts={Apache: server})
+        return perform(apache.hand_over_to_pacemaker, 8081, facts={Apache: server})
 
     assert handed_over(SERVER).idle
     assert "systemctl start apache2.service" in handed_over(replace(SERVER, handed=False)).text
@@ -68,7 +68,7 @@ def test_systemds_unit_is_handed_over_once_and_what_cannot_be_asked_is_refused()
 
 def test_only_a_running_apache_on_an_old_configuration_is_reloaded():
     def reloaded(server):
-        return perform(apache.configuration_in_force, 8081, facts={Apache: server})
+        return perform(apache.reload_apache, 8081, facts={Apache: server})
 
     assert reloaded(SERVER).idle
     assert reloaded(replace(SERVER, running=False, changed_at=2000.0)).idle

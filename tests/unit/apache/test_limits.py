@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha.apache.limits import useless
+from webha.apache.limits import upload_limit_warning
 from webha.settings.schema import Settings
 
 
@@ -21,6 +21,6 @@ from webha.settings.schema import Settings
     ],
 )
 def test_uploads_that_no_request_can_hold_are_said(own, said):
-    words = useless(Settings({"php_settings": own}).php_settings)
+    words = upload_limit_warning(Settings({"php_settings": own}).php_settings)
     assert bool(words) is said
     assert not said or "set post_max_size to" in words

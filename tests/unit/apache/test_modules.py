@@ -7,7 +7,7 @@ import pytest
 
 from webha.apache import operations
 from webha.apache.facts import Apache
-from webha.apache.state import Server, modules, running_mpm
+from webha.apache.state import ApacheState, list_required_modules, parse_running_mpm
 from webha.machine.facts import Files
 from webha.machine.state import FileState
 
@@ -16,20 +16,27 @@ from ..stubs import fake_program, given, perform
 
 SITE = "<VirtualHost *:80>\n"
 RIGHT = FileState("644", "root:root", hashlib.sha256(SITE.encode()).hexdigest())
-WANTED = modules(["rewrite"], 13)
+WANTED = list_required_modules(["rewrite"], 13)
 
 
 def sites(*enabled):
-    server = Server(True, True, frozenset(enabled), frozenset({"webha"}), 1000.0, 900.0)
+    server = ApacheState(True, True, frozenset(enabled), frozenset({"webha"}), 1000.0, 900.0)
     files = {"/etc/apache2/sites-available/webha.conf": RIGHT}
     return perform(operations.sites, {"webha": SITE}, {}, WANTED, 8081, facts={Apache: server, Files: files})
 
 
 @pytest.mark.parametrize(("debian", "php"), [(12, "php8.2"), (13, "php8.4")])
 def test_what_makes_the_pages_is_enabled_whatever_is_asked_for(debian, php):
-    assert modules(["rewrite", "status"], debian) == ("rewrite", "status", "alias", "setenvif", "mpm_prefork", php)
-    assert modules([php], debian) == (php, "alias", "setenvif", "mpm_prefork")
-    assert modules([php], debian, encrypted=True) == (php, "alias", "setenvif", "mpm_prefork", "ssl")
+    assert list_required_modules(["rewrite", "status"], debian) == (
+        "rewrite",
+        "status",
+        "alias",
+        "setenvif",
+        "mpm_prefork",
+        php,
+    )
+    assert list_required_modules([php], debian) == (php, "alias", "setenvif", "mpm_prefork")
+    assert list_required_modules([php], debian, encrypted=True) == (php, "alias", "setenvif", "mpm_prefork", "ssl")
 
 
 @pytest.mark.parametrize(
@@ -76,19 +83,19 @@ STATUS = "Total Accesses: 7\nServerMPM: {}\nParentServerConfigGeneration: 1\n"
     ("status", "mpm"), [(STATUS.format("event"), "mpm_event"), (STATUS.format("prefork"), "mpm_prefork"), ("", None)]
 )
 def test_the_running_server_says_what_it_is_made_of(status, mpm):
-    assert running_mpm(status) == mpm
+    assert parse_running_mpm(status) == mpm
 
 
 def test_converged_servers_run_processes():
     for suite in CONVERGED:
         one = fact(suite, "apache")
         assert one.mpm == "mpm_prefork" in one.modules
-        assert not one.of_another_kind
+        assert not one.has_mpm_mismatch
 
 
 def in_force(mpm, changed_at=900.0):
-    server = Server(True, True, frozenset(WANTED), frozenset({"webha"}), 1000.0, changed_at, mpm=mpm)
-    return perform(operations.configuration_in_force, 8081, facts={Apache: server})
+    server = ApacheState(True, True, frozenset(WANTED), frozenset({"webha"}), 1000.0, changed_at, mpm=mpm)
+    return perform(operations.reload_apache, 8081, facts={Apache: server})
 
 
 def test_a_server_of_threads_is_ended_and_not_reloaded_which_would_kill_it():

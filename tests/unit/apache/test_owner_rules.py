@@ -7,13 +7,13 @@ import pytest
 
 from webha.apache.owner_rules import add_auth_merging
 from webha_node.site.apps import APPS
-from webha_node.site.webroot import link
+from webha_node.site.webroot import get_document_root
 
 from ..prepared import SECRETS
-from .real_server import STATUS_USERS, needs_apache, run_apache
+from .real_server import STATUS_HTPASSWD_PATH, needs_apache, run_apache
 
 PASSWORD = SECRETS["WEBHA_STATUS_PAGE_PASSWORD"]
-LOGIN = f'AuthType Basic\nAuthName "Staff"\nAuthUserFile {STATUS_USERS}\nRequire valid-user\n'
+LOGIN = f'AuthType Basic\nAuthName "Staff"\nAuthUserFile {STATUS_HTPASSWD_PATH}\nRequire valid-user\n'
 TOOLS = '<LocationMatch "^/tools/[^/]+\\.php$">\nRequire all granted\n</LocationMatch>\n'
 ALWAYS_DENIED = {
     "drupal": ("sites/default/files/private/a.txt", "sites/default/files/a.php", "composer.json", ".git/config"),
@@ -37,7 +37,7 @@ def serve_site(tmp_path, rules, app="drupal"):
     """Yield a function that creates a file below the DocumentRoot and returns the status of a request for it."""
     (tmp_path / "site.conf").write_text(rules)
     with run_apache(apache_rules=str(tmp_path / "site.conf"), app=app) as server:
-        root = Path(f"{server.folder}{link()}")
+        root = Path(f"{server.folder}{get_document_root()}")
         closed = root / APPS[app].uploads_url / "closed"
         closed.mkdir(parents=True)
         (closed / ".htaccess").write_text("Require all denied\n")

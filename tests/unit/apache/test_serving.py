@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from webha.apache.manifest import HEALTH
+from webha.apache.manifest import HEALTH_DIR
+from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site import fpm
-from webha_node.site.serving import CACHE_BYPASS
-from webha_node.watch.looks import OVERLOAD_MARKER
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 
 from .real_server import VOLUME, needs_apache, run_apache
 
@@ -83,7 +83,7 @@ def test_a_challenge_on_the_volume_is_served_at_once(server):
 def test_the_applications_503_is_labelled(server, closed, state):
     script = f"<?php $wpdb = 1; function webha_closed() {{ return {closed}; }} http_response_code(503); echo 'later';"
     server.publish(f"{state}.php", script)
-    status, body, headers = server.ask(f"/{state}.php", Cookie=CACHE_BYPASS)
+    status, body, headers = server.ask(f"/{state}.php", Cookie=CACHE_BYPASS_COOKIE)
     assert (status, body, headers.get_all("X-Webha-State")) == (503, "later", [state])
 
 
@@ -114,7 +114,7 @@ def test_a_release_switch_reaches_fpm_and_lets_requests_finish():
         assert {server.ask("/")[1] for _ in range(20)} == {"old"}
         index.unlink()
         index.symlink_to(server.folder / "releases/new.php")
-        fpm.forget_code(f"{server.folder}{fpm.HEALTH_SOCKET}", f"{server.folder}{HEALTH}/index.php")
+        fpm.clear_code_caches(f"{server.folder}{fpm.HEALTH_SOCKET}", f"{server.folder}{HEALTH_DIR}/index.php")
         assert {server.ask("/")[1] for _ in range(20)} == {"new"}
         server.publish("go", "")
         assert running.result()[:2] == (200, "done")

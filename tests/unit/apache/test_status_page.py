@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from webha.apache.manifest import STATUS_USERS
-from webha_node.commands import wait_until
-from webha_node.page import live
-from webha_node.site.webroot import link
+from webha.apache.manifest import STATUS_HTPASSWD_PATH
+from webha_node.monitor.page import live
+from webha_node.site.webroot import get_document_root
+from webha_node.system.commands import wait_until
 
 from ..prepared import SECRETS
 from .real_server import NOBODY, Server, needs_apache, run_apache
@@ -32,7 +32,7 @@ def test_who_answers_is_no_root_and_reads_the_password_all_the_same(server: Serv
     children = Path(f"/proc/{parent}/task/{parent}/children").read_text().split()
     # One that has just begun is root for a moment.
     assert wait_until(lambda: {Path(f"/proc/{one}").stat().st_uid for one in children} == {NOBODY.pw_uid}, 20, 0.05)
-    assert Path(f"{server.folder}{STATUS_USERS}").stat().st_mode & 0o777 == 0o640
+    assert Path(f"{server.folder}{STATUS_HTPASSWD_PATH}").stat().st_mode & 0o777 == 0o640
 
 
 def test_the_page_is_for_who_has_the_password(server: Server) -> None:
@@ -74,7 +74,9 @@ def test_the_site_has_the_rest(server: Server) -> None:
 
 
 def test_it_answers_while_the_volume_is_away_and_says_so_where_nobody_wrote_it(server: Server) -> None:
-    index, page = (Path(f"{server.folder}{path}") for path in (f"{link()}/index.php", live.FILE))
+    index, page = (
+        Path(f"{server.folder}{path}") for path in (f"{get_document_root()}/index.php", live.STATUS_PAGE_PATH)
+    )
     index.rename(f"{index}.away")
     try:
         assert server.ask("/")[0] == 503

@@ -5,7 +5,7 @@ from base64 import b64encode
 
 import pytest
 
-from webha.apache.trial import sites_and
+from webha.apache.validation import build_sites_validator
 
 from .real_server import needs_apache
 
@@ -16,7 +16,7 @@ def check_site_after_boot(folder, content):
     """Run the check with an empty /run, as on a node where Apache has not started since the boot."""
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode:
         pytest.skip("needs a mount namespace")
-    trial = sites_and("rewrite", "", 1)
+    trial = build_sites_validator("rewrite", "", 1)
     candidate = folder / "sites"
     candidate.write_text(f"site sites webha {b64encode(content.encode()).decode()}\n")
     script = f"mount -t tmpfs none /run\n{trial.script}"

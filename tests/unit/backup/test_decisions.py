@@ -4,16 +4,23 @@ from dataclasses import replace
 
 import pytest
 
-from webha.backup.decisions import FULL, listed, problems, shown, to_begin, to_restore
-from webha.backup.state import Drill, Failure, Logs, Made, Points
-from webha.site.state import Site
+from webha.backup.decisions import (
+    DISK_FULL_PERCENT,
+    decide_repository_init,
+    decide_restore,
+    describe_last_backup,
+    describe_restore_point,
+    find_backup_problems,
+)
+from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
+from webha.site.state import SiteState
 
 NOW = 1_800_000_000.0
 NAMES = ("a", "b", "c")
-LAST = Made("0a1b2c3d", "b", NOW - 3600, NOW - 3610, "", 10, 5, 3, 7, 1_000_000)
-WELL = Points(LAST, None, Drill(NOW - 86400, "c", "", 20), "repository", 40, writable=True, installed=True)
-NEW = Points(None, None, None, "empty", 1, writable=True, installed=True)
-SITE = Site(True, "complete", "sha256:x", True, True, 5, False, None, True)
+LAST = LastBackup("0a1b2c3d", "b", NOW - 3600, NOW - 3610, "", 10, 5, 3, 7, 1_000_000)
+WELL = BackupState(LAST, None, DrillResult(NOW - 86400, "c", "", 20), "repository", 40, writable=True, installed=True)
+NEW = BackupState(None, None, None, "empty", 1, writable=True, installed=True)
+SITE = SiteState(True, "complete", "sha256:x", True, True, 5, False, None, True)
 EMPTY = replace(SITE, code="none", tables=0)
 
 
@@ -22,37 +29,45 @@ def seen(*each):
 
 
 def test_a_repository_is_made_in_a_folder_that_is_empty_everywhere():
-    assert to_begin(seen(NEW, NEW, NEW), "/b", SITE).action == "begin"
+    assert decide_repository_init(seen(NEW, NEW, NEW), "/b", SITE).action == "begin"
 
 
 def test_none_is_made_where_no_site_is_or_one_is_there():
-    assert to_begin(seen(NEW, NEW, NEW), "/b", EMPTY).action == "nothing"
-    assert to_begin(seen(WELL, WELL, WELL), "/b", SITE).action == "nothing"
+    assert decide_repository_init(seen(NEW, NEW, NEW), "/b", EMPTY).action == "nothing"
+    assert decide_repository_init(seen(WELL, WELL, WELL), "/b", SITE).action == "nothing"
 
 
 def test_a_target_that_is_asked_by_nobody_is_begun_once_and_another_one_anew():
     far = replace(NEW, target="remote")
-    assert to_begin(seen(far, far, far), "s3:https://h/b", SITE).action == "begin"
-    assert to_begin(seen(*(replace(far, begun="s3:https://h/b"),) * 3), "s3:https://h/b", SITE).action == "nothing"
-    assert to_begin(seen(*(replace(far, begun="/b", last=LAST),) * 3), "s3:https://h/b", SITE).action == "begin"
-    assert to_begin(seen(*(replace(NEW, begun="/a", last=LAST),) * 3), "/b", SITE).action == "begin"
-    assert problems(seen(*(replace(WELL, target="remote", full=None),) * 3), "s3:https://h/b", NOW, 30) == []
-    assert to_restore(EMPTY, False, "ha", "s3:https://h/b", far).action == "restore"
+    assert decide_repository_init(seen(far, far, far), "s3:https://h/b", SITE).action == "begin"
+    assert (
+        decide_repository_init(seen(*(replace(far, begun="s3:https://h/b"),) * 3), "s3:https://h/b", SITE).action
+        == "nothing"
+    )
+    assert (
+        decide_repository_init(seen(*(replace(far, begun="/b", last=LAST),) * 3), "s3:https://h/b", SITE).action
+        == "begin"
+    )
+    assert decide_repository_init(seen(*(replace(NEW, begun="/a", last=LAST),) * 3), "/b", SITE).action == "begin"
+    assert (
+        find_backup_problems(seen(*(replace(WELL, target="remote", full=None),) * 3), "s3:https://h/b", NOW, 30) == []
+    )
+    assert decide_restore(EMPTY, False, "ha", "s3:https://h/b", far).action == "restore"
 
 
 def test_points_are_listed_with_age_and_size():
     one = {"id": "0a1b2c3d", "when": 1_800_000_000.0, "time": "", "tags": ["webha", "at=1800000000.000"]}
     said = "restore point 0a1b2c3d of 2027-01-15 08:00:00 UTC, 3 hours ago"
-    assert listed(one, NOW + 3 * 3600) == said
+    assert describe_restore_point(one, NOW + 3 * 3600) == said
     more = {**one, "tags": [*one["tags"], "size=12345678", "torn", "before-restore"]}
-    assert listed(more, NOW + 3 * 3600) == (
+    assert describe_restore_point(more, NOW + 3 * 3600) == (
         f"{said}, 12 MB (saved before a restore, database and files from different moments)"
     )
 
 
 def test_a_drill_of_a_time_to_come_is_said():
-    ahead = replace(WELL, drill=Drill(NOW + 86400, "c", "", 20))
-    assert problems(seen(ahead, ahead, ahead), "/b", NOW, 30)[0].startswith(
+    ahead = replace(WELL, drill=DrillResult(NOW + 86400, "c", "", 20))
+    assert find_backup_problems(seen(ahead, ahead, ahead), "/b", NOW, 30)[0].startswith(
         "c: the last drill is dated 24 hours in the future"
     )
 
@@ -70,27 +85,29 @@ def test_a_drill_of_a_time_to_come_is_said():
     ],
 )
 def test_a_place_that_is_none_is_refused(states, words):
-    verdict = to_begin(seen(*states), "/b", SITE)
+    verdict = decide_repository_init(seen(*states), "/b", SITE)
     assert verdict.action == "refuse"
     assert words in verdict.reason
 
 
 def test_a_point_comes_back_onto_what_is_empty_or_where_that_was_said():
-    assert to_restore(EMPTY, False, "ha", "/b", WELL).action == "restore"
-    assert to_restore(SITE, True, "ha", "/b", WELL).action == "replace"
-    asked = to_restore(SITE, False, "ha", "/b", WELL)
+    assert decide_restore(EMPTY, False, "ha", "/b", WELL).action == "restore"
+    assert decide_restore(SITE, True, "ha", "/b", WELL).action == "replace"
+    asked = decide_restore(SITE, False, "ha", "/b", WELL)
     assert (asked.action, "confirm=ha" in asked.reason) == ("refuse", True)
     for unseen in (replace(EMPTY, tables=None), replace(EMPTY, mounted=False)):  # which is not absent
-        asked = to_restore(unseen, False, "ha", "/b", WELL)
+        asked = decide_restore(unseen, False, "ha", "/b", WELL)
         assert (asked.action, "cannot tell whether there is one" in asked.reason) == ("refuse", True)
-        assert to_restore(unseen, True, "ha", "/b", WELL).action == "replace"
+        assert decide_restore(unseen, True, "ha", "/b", WELL).action == "replace"
     for site, state in ((None, WELL), (SITE, None), (SITE, replace(WELL, target="empty"))):
-        assert to_restore(site, True, "ha", "/b", state).action == "refuse"
+        assert decide_restore(site, True, "ha", "/b", state).action == "refuse"
 
 
 def test_what_is_well_has_no_problem_and_says_what_there_is():
-    assert problems(seen(WELL, WELL, WELL), "/b", NOW, 30) == []
-    assert shown(seen(None, WELL, WELL), NOW).startswith("last point 0a1b2c3d, 60 minutes ago (3 files, 7 rows")
+    assert find_backup_problems(seen(WELL, WELL, WELL), "/b", NOW, 30) == []
+    assert describe_last_backup(seen(None, WELL, WELL), NOW).startswith(
+        "last point 0a1b2c3d, 60 minutes ago (3 files, 7 rows"
+    )
 
 
 @pytest.mark.parametrize(
@@ -98,26 +115,28 @@ def test_what_is_well_has_no_problem_and_says_what_there_is():
     [
         (replace(WELL, target="absent"), "/b has no repository"),
         (replace(WELL, writable=False), "/b cannot be written"),
-        (replace(WELL, full=FULL), "/b is 90 % full"),
+        (replace(WELL, full=DISK_FULL_PERCENT), "/b is 90 % full"),
         (replace(WELL, installed=False), "no timer makes restore points"),
-        (replace(WELL, failed=Failure(NOW, "b", "it is full")), "b: the last backup failed: it is full"),
+        (replace(WELL, failed=BackupFailure(NOW, "b", "it is full")), "b: the last backup failed: it is full"),
         (replace(WELL, last=None), "no restore point was made yet"),
         (replace(WELL, last=replace(LAST, when=NOW - 31 * 3600)), "the last restore point is 31 hours old"),
         (replace(WELL, last=replace(LAST, why="a request")), "are from different moments: a request"),
         (replace(WELL, drill=None), "was ever tested"),
-        (replace(WELL, drill=Drill(NOW, "c", "x is damaged", 1)), "c: the last drill failed: x is damaged"),
-        (replace(WELL, drill=Drill(NOW - 9 * 86400, "c", "", 1)), "the last drill was 9 days ago"),
+        (replace(WELL, drill=DrillResult(NOW, "c", "x is damaged", 1)), "c: the last drill failed: x is damaged"),
+        (replace(WELL, drill=DrillResult(NOW - 9 * 86400, "c", "", 1)), "the last drill was 9 days ago"),
     ],
 )
 def test_each_problem_is_said(state, words):
-    assert any(words in line for line in problems(seen(state, state, state), "/b", NOW, 30))
+    assert any(words in line for line in find_backup_problems(seen(state, state, state), "/b", NOW, 30))
 
 
 def test_a_node_that_did_not_say_is_unknown():
-    assert problems(seen(WELL, None, WELL), "/b", NOW, 30) == ["b: unknown, the volume or /b did not answer in time"]
+    assert find_backup_problems(seen(WELL, None, WELL), "/b", NOW, 30) == [
+        "b: unknown, the volume or /b did not answer in time"
+    ]
 
 
-SAVED = {name: Logs(NOW - 120, "") for name in NAMES}
+SAVED = {name: BinlogBackup(NOW - 120, "") for name in NAMES}
 WANTED = "its binary logs were never saved, but should be every 5 minutes (galera_binlog)"
 
 
@@ -126,18 +145,18 @@ WANTED = "its binary logs were never saved, but should be every 5 minutes (galer
     [
         (SAVED, 5, None),
         ({}, 0, None),
-        (SAVED | {"b": Logs(NOW - 9999, "")}, 0, None),
+        (SAVED | {"b": BinlogBackup(NOW - 9999, "")}, 0, None),
         ({name: SAVED[name] for name in "ac"}, 5, f"b: {WANTED}"),
         (
-            SAVED | {"b": Logs(NOW - 3600, "")},
+            SAVED | {"b": BinlogBackup(NOW - 3600, "")},
             5,
             "b: its binary logs were last saved 60 minutes ago, but should be every 5 minutes",
         ),
-        (SAVED | {"c": Logs(NOW - 60, "/b is full")}, 5, "c: its binary logs could not be saved: /b is full"),
-        (SAVED | {"c": Logs(0, "/b is full")}, 5, f"c: {WANTED}: /b is full"),
+        (SAVED | {"c": BinlogBackup(NOW - 60, "/b is full")}, 5, "c: its binary logs could not be saved: /b is full"),
+        (SAVED | {"c": BinlogBackup(0, "/b is full")}, 5, f"c: {WANTED}: /b is full"),
     ],
 )
 def test_binary_logs_are_missed_where_they_are_wanted(logs, minutes, words):
-    said = problems(seen(*(replace(WELL, logs=logs),) * 3), "/b", NOW, 30, minutes)
+    said = find_backup_problems(seen(*(replace(WELL, logs=logs),) * 3), "/b", NOW, 30, minutes)
     assert len(said) == (words is not None)
     assert words is None or words in said[0]

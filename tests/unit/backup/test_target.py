@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from webha.backup import access
-from webha.backup.manifest import HOST_KEYS, SSH_KEY
-from webha.backup.target import remote, s3, sftp
+from webha.backup.manifest import KNOWN_HOSTS_PATH, SSH_KEY_PATH
+from webha.backup.target import is_remote_target, is_s3_target, parse_sftp_target
 from webha.settings.schema import VALIDATORS
-from webha.settings.types import S3, SFTP
-from webha_node.backup.repository import SFTP as COMMAND
+from webha.settings.types import S3_URL_PATTERN, SFTP_URL_PATTERN
+from webha_node.backup.repository import SFTP_COMMAND_VARIABLE as COMMAND
 
 FAR = "sftp://webha@backup.example.org//srv/points"
 
@@ -24,9 +24,9 @@ FAR = "sftp://webha@backup.example.org//srv/points"
 )
 def test_places_are_taken(target):
     assert VALIDATORS["backup_target"].fits(target)
-    assert remote(target) == (target[0] != "/")
-    assert (sftp(target) is not None) == target.startswith("sftp")
-    assert s3(target) == target.startswith("s3")
+    assert is_remote_target(target) == (target[0] != "/")
+    assert (parse_sftp_target(target) is not None) == target.startswith("sftp")
+    assert is_s3_target(target) == target.startswith("s3")
 
 
 @pytest.mark.parametrize(
@@ -38,29 +38,29 @@ def test_what_is_none_is_refused(target):
     assert not VALIDATORS["backup_target"].fits(target)
 
 
-@given(st.from_regex(SFTP, fullmatch=True))
+@given(st.from_regex(SFTP_URL_PATTERN, fullmatch=True))
 def test_whatever_is_taken_is_one_word_each_for_ssh(target):
-    machine = sftp(target)
+    machine = parse_sftp_target(target)
     words = shlex.split(machine.command)
     assert words[-3:] == [f"{machine.user}@{machine.host}", "-s", "sftp"]
-    assert words[words.index("-i") + 1] == SSH_KEY
+    assert words[words.index("-i") + 1] == SSH_KEY_PATH
     assert not machine.host.startswith("-")
 
 
-@given(st.from_regex(S3, fullmatch=True))
+@given(st.from_regex(S3_URL_PATTERN, fullmatch=True))
 def test_s3_is_one_line(target):
-    assert s3(target)
+    assert is_s3_target(target)
     assert "\n" not in target
 
 
 def test_the_clusters_key_is_made_once_and_taken_by_ssh(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    first = access.files(FAR, "ssh-ed25519 AAAA")
-    assert first == access.files(FAR, "ssh-ed25519 AAAA")
-    assert first[HOST_KEYS].splitlines()[1] == "backup.example.org ssh-ed25519 AAAA"
-    assert sftp("sftp://a@h:2222//x").known("k") == "[h]:2222 k"
+    first = access.build_ssh_files(FAR, "ssh-ed25519 AAAA")
+    assert first == access.build_ssh_files(FAR, "ssh-ed25519 AAAA")
+    assert first[KNOWN_HOSTS_PATH].splitlines()[1] == "backup.example.org ssh-ed25519 AAAA"
+    assert parse_sftp_target("sftp://a@h:2222//x").format_known_hosts_line("k") == "[h]:2222 k"
     key = tmp_path / "key"
-    key.write_text(first[SSH_KEY])
+    key.write_text(first[SSH_KEY_PATH])
     key.chmod(0o600)
     said = subprocess.run(["ssh-keygen", "-y", "-f", key], capture_output=True, text=True, check=True).stdout
     public = (tmp_path / "secrets/backup_ssh_key.pub").read_text()
@@ -71,17 +71,20 @@ def test_the_clusters_key_is_made_once_and_taken_by_ssh(tmp_path, monkeypatch):
 def test_a_machine_of_no_known_key_is_not_trusted(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ValueError, match="any machine that answers as backup"):
-        access.files(FAR, None)
-    assert access.files("/srv/points", None) == {}
+        access.build_ssh_files(FAR, None)
+    assert access.build_ssh_files("/srv/points", None) == {}
 
 
 def test_s3_asks_for_its_two_secrets(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ValueError, match=re.escape("write it into secrets/backup_s3_id")):
-        access.variables("s3:https://h/b")
+        access.build_target_environment("s3:https://h/b")
     monkeypatch.setenv("WEBHA_BACKUP_S3_ID", "me")
     (tmp_path / "secrets").mkdir()
     (tmp_path / "secrets/backup_s3_secret").write_text("word\n")
-    assert access.variables("s3:https://h/b") == {"AWS_ACCESS_KEY_ID": "me", "AWS_SECRET_ACCESS_KEY": "word"}
-    assert access.variables("/srv/points") == {}
-    assert COMMAND in access.variables(FAR)
+    assert access.build_target_environment("s3:https://h/b") == {
+        "AWS_ACCESS_KEY_ID": "me",
+        "AWS_SECRET_ACCESS_KEY": "word",
+    }
+    assert access.build_target_environment("/srv/points") == {}
+    assert COMMAND in access.build_target_environment(FAR)

@@ -3,13 +3,21 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha.cloud.decisions import Wanted, allowed_pair, pair_requests, place, port_requests, vip_port, wanted
-from webha.cloud.state import Cloud, Network, Port, Subnet, parse
+from webha.cloud.decisions import (
+    DesiredCloud,
+    build_desired_cloud,
+    find_allowed_pair,
+    find_cluster_network,
+    find_vip_port,
+    plan_address_pairs,
+    plan_vip_port,
+)
+from webha.cloud.state import Cloud, Network, Port, Subnet, parse_project
 from webha.ground.inventory import Node
 
 VIP = "10.0.0.250"
 NODES = (("nodoha", "10.0.0.133"), ("nodoha2", "10.0.0.134"), ("nodoha3", "10.0.0.135"))
-WANTED = Wanted("hacloud", VIP, NODES)
+WANTED = DesiredCloud("hacloud", VIP, NODES)
 PAIR = {"ip_address": VIP}
 NETWORKS = (Network("net-red", "red", False), Network("net-out", "externa", True))
 SUBNETS = (Subnet("sub-red", "net-red", "10.0.0.0/24"), Subnet("sub-out", "net-out", "172.22.0.0/16"))
@@ -52,23 +60,23 @@ def refusal(decide, *arguments):
 
 
 def test_a_problem_is_read_without_anything_else():
-    assert parse('{"problem": "cloud x is not reached"}') == Cloud(problem="cloud x is not reached")
+    assert parse_project('{"problem": "cloud x is not reached"}') == Cloud(problem="cloud x is not reached")
 
 
 def test_group_data_is_what_is_asked_for():
     names = ("network", "external_network", "security_group")
     data = SimpleNamespace(cluster_name="c", vip="10.1.0.9", floating_ip="192.0.2.1", floating_ip_takeover=True)
     vars(data).update({f"openstack_{name}": name for name in names}, corosync_port=5410, https="files")
-    asks = wanted(data, [Node("a", "10.1.0.1", "a.example.org")])
-    assert asks == Wanted("c", "10.1.0.9", (("a", "10.1.0.1"),), "192.0.2.1", True, *names, 5410, "files")
+    asks = build_desired_cloud(data, [Node("a", "10.1.0.1", "a.example.org")])
+    assert asks == DesiredCloud("c", "10.1.0.9", (("a", "10.1.0.1"),), "192.0.2.1", True, *names, 5410, "files")
     assert asks.addresses == ("10.1.0.9", "10.1.0.1")
     assert len({asks.tag, asks.pair_tag, asks.associated_tag}) == 3
     data.floating_ip = ""
-    assert wanted(data, []).floating_ip is None
+    assert build_desired_cloud(data, []).floating_ip is None
 
 
 def test_the_network_is_the_one_that_holds_the_nodes_addresses():
-    where = place(tenant(instance("other", "10.0.0.133", "twin")), WANTED)
+    where = find_cluster_network(tenant(instance("other", "10.0.0.133", "twin")), WANTED)
     assert (where.network, where.subnet) == ("net-red", "sub-red")
     assert {name: port.id for name, port in where.nodes.items()} == {name: f"port-{name}" for name, _ in NODES}
 
@@ -80,13 +88,13 @@ def twins(**changes):
 
 @pytest.mark.parametrize("network", ["twin", "net-twin"])
 def test_of_two_networks_the_named_one_is_taken(network):
-    where = place(twins(), replace(WANTED, network=network))
+    where = find_cluster_network(twins(), replace(WANTED, network=network))
     assert where.network == "net-twin"
     assert {port.network for port in where.nodes.values()} == {"net-twin"}
 
 
 def test_two_networks_with_the_addresses_are_listed_and_none_is_chosen():
-    sentence = refusal(place, twins(), WANTED)
+    sentence = refusal(find_cluster_network, twins(), WANTED)
     assert "red (net-red), twin (net-twin)" in sentence
     assert "externa" not in sentence
     assert "Set openstack_network" in sentence
@@ -94,12 +102,12 @@ def test_two_networks_with_the_addresses_are_listed_and_none_is_chosen():
 
 def test_a_name_that_two_networks_have_is_no_choice():
     cloud = replace(twins(), networks=(NETWORKS[0], Network("net-twin", "red", False)))
-    assert "red (net-red), red (net-twin)" in refusal(place, cloud, replace(WANTED, network="red"))
-    assert place(cloud, replace(WANTED, network="net-red")).network == "net-red"
+    assert "red (net-red), red (net-twin)" in refusal(find_cluster_network, cloud, replace(WANTED, network="red"))
+    assert find_cluster_network(cloud, replace(WANTED, network="net-red")).network == "net-red"
 
 
 def test_an_unknown_network_is_named_with_those_that_are_there():
-    sentence = refusal(place, tenant(), replace(WANTED, network="blue"))
+    sentence = refusal(find_cluster_network, tenant(), replace(WANTED, network="blue"))
     assert "openstack_network 'blue'" in sentence
     assert "externa, red" in sentence
 
@@ -112,34 +120,34 @@ def test_an_unknown_network_is_named_with_those_that_are_there():
     ],
 )
 def test_nodes_without_a_port_are_named(ports, named, silent):
-    sentence = refusal(place, tenant(ports=ports), WANTED)
+    sentence = refusal(find_cluster_network, tenant(ports=ports), WANTED)
     assert all(word in sentence for word in [*named, "openstack_cloud"])
     assert not any(word in sentence for word in silent)
 
 
 def test_nodes_in_different_networks_share_none():
     cloud = tenant(*nodes("twin")[2:], ports=nodes()[:2], networks=(*NETWORKS, TWINS[0]), subnets=(*SUBNETS, TWINS[1]))
-    assert "the nodes must share one network" in refusal(place, cloud, WANTED)
+    assert "the nodes must share one network" in refusal(find_cluster_network, cloud, WANTED)
 
 
 @pytest.mark.parametrize("vip", ["10.0.1.250", "172.22.0.9"])
 def test_a_vip_outside_the_nodes_subnets_is_refused(vip):
-    sentence = refusal(place, tenant(), replace(WANTED, vip=vip))
+    sentence = refusal(find_cluster_network, tenant(), replace(WANTED, vip=vip))
     assert f"subnet that contains the vip {vip}" in sentence
 
 
 def test_the_vips_subnet_is_taken_where_the_network_has_several():
     both = (Subnet("sub-first", "net-red", "10.1.0.0/24"), Subnet("sub-6", "net-red", "2001:db8::/64"), *SUBNETS)
-    assert place(tenant(subnets=both), WANTED).subnet == "sub-red"
+    assert find_cluster_network(tenant(subnets=both), WANTED).subnet == "sub-red"
 
 
-@pytest.mark.parametrize("decide", [place, vip_port, port_requests, pair_requests])
+@pytest.mark.parametrize("decide", [find_cluster_network, find_vip_port, plan_vip_port, plan_address_pairs])
 def test_where_openstack_did_not_answer_its_problem_is_the_refusal(decide):
     assert refusal(decide, Cloud(problem="cloud x is not reached"), WANTED) == "cloud x is not reached"
 
 
 def test_a_port_with_exactly_the_vip_is_made_and_tagged():
-    (made,) = port_requests(tenant(), WANTED)
+    (made,) = plan_vip_port(tenant(), WANTED)
     assert asked([made]) == [("POST", "/ports")]
     assert made.body == {
         "port": {
@@ -153,7 +161,7 @@ def test_a_port_with_exactly_the_vip_is_made_and_tagged():
 
 
 def test_the_vips_address_in_another_network_is_not_the_vip():
-    assert asked(port_requests(tenant(foreign(network="net-twin", owner="compute:nova")), WANTED)) == [
+    assert asked(plan_vip_port(tenant(foreign(network="net-twin", owner="compute:nova")), WANTED)) == [
         ("POST", "/ports")
     ]
 
@@ -162,8 +170,8 @@ def test_the_vips_address_in_another_network_is_not_the_vip():
     "port", [foreign(), foreign(name="", description="kept for later", tags=frozenset({"x", "webha-other"})), ours()]
 )
 def test_a_port_that_holds_the_vip_unbound_is_left_as_it_is(port):
-    assert port_requests(tenant(port), WANTED) == []
-    assert vip_port(tenant(port), WANTED) == port
+    assert plan_vip_port(tenant(port), WANTED) == []
+    assert find_vip_port(tenant(port), WANTED) == port
 
 
 @pytest.mark.parametrize("port", [foreign, ours])
@@ -176,20 +184,20 @@ def test_a_port_that_holds_the_vip_unbound_is_left_as_it_is(port):
     ],
 )
 def test_a_vip_that_something_else_uses_is_refused(port, use, named):
-    sentence = refusal(port_requests, tenant(port(**use, name="web-7")), WANTED)
+    sentence = refusal(plan_vip_port, tenant(port(**use, name="web-7")), WANTED)
     assert named in sentence
     assert "web-7" in sentence
     assert "choose another vip" in sentence
 
 
 def test_a_nodes_own_address_is_no_vip():
-    assert "machine-nodoha2" in refusal(port_requests, tenant(), replace(WANTED, vip="10.0.0.134"))
+    assert "machine-nodoha2" in refusal(plan_vip_port, tenant(), replace(WANTED, vip="10.0.0.134"))
 
 
 @pytest.mark.parametrize("port", [foreign, ours])
 def test_a_port_with_more_than_the_vip_is_refused_with_what_it_holds(port):
     port = port(addresses=(("sub-red", "10.0.0.7"), ("sub-red", VIP)))
-    assert f"holds 10.0.0.7 besides the vip {VIP}" in refusal(port_requests, tenant(port), WANTED)
+    assert f"holds 10.0.0.7 besides the vip {VIP}" in refusal(plan_vip_port, tenant(port), WANTED)
 
 
 @pytest.mark.parametrize(
@@ -201,7 +209,7 @@ def test_a_port_with_more_than_the_vip_is_refused_with_what_it_holds(port):
     ],
 )
 def test_what_somebody_changed_on_our_port_is_set_again(changes, repaired):
-    (request,) = port_requests(tenant(ours(**changes)), WANTED)
+    (request,) = plan_vip_port(tenant(ours(**changes)), WANTED)
     assert asked([request]) == [("PUT", "/ports/port-vip")]
     assert request.body == {"port": repaired}
     assert request.revision == 2
@@ -209,9 +217,9 @@ def test_what_somebody_changed_on_our_port_is_set_again(changes, repaired):
 
 def test_our_port_is_known_by_its_description_and_tagged_where_the_tag_is_missing():
     tagged = ("PUT", "/ports/port-vip/tags/webha-hacloud")
-    assert asked(port_requests(tenant(ours(tags=frozenset({"x"}))), WANTED)) == [tagged]
+    assert asked(plan_vip_port(tenant(ours(tags=frozenset({"x"}))), WANTED)) == [tagged]
     renamed = tenant(ours(tags=frozenset(), name="mine"))
-    assert asked(port_requests(renamed, WANTED)) == [("PUT", "/ports/port-vip"), tagged]
+    assert asked(plan_vip_port(renamed, WANTED)) == [("PUT", "/ports/port-vip"), tagged]
 
 
 def pairs(*addresses):
@@ -220,7 +228,7 @@ def pairs(*addresses):
 
 def test_every_node_without_the_pair_gets_it_and_its_port_our_tag():
     first, second, third = nodes()
-    requests = pair_requests(tenant(ports=(third, replace(second, pairs=pairs(VIP)), first)), WANTED)
+    requests = plan_address_pairs(tenant(ports=(third, replace(second, pairs=pairs(VIP)), first)), WANTED)
     assert asked(requests) == [("PUT", "/ports/port-nodoha"), ("PUT", "/ports/port-nodoha3")]
     for one in requests:
         assert one.body == {"port": {"allowed_address_pairs": [PAIR]}}
@@ -230,28 +238,30 @@ def test_every_node_without_the_pair_gets_it_and_its_port_our_tag():
 
 @pytest.mark.parametrize("has", [(VIP,), (f"{VIP}/32", VIP), (VIP, "10.9.0.0/16")])
 def test_where_the_plain_address_is_there_nothing_is_asked(has):
-    assert pair_requests(tenant(ports=nodes(pairs=pairs(*has))), WANTED) == []
+    assert plan_address_pairs(tenant(ports=nodes(pairs=pairs(*has))), WANTED) == []
 
 
 @pytest.mark.parametrize("has", [("10.0.0.0/24",), (f"{VIP}/32",), ("10.0.0.25",), ("10.0.0.251/32", "10.9.0.1")])
 def test_no_range_and_no_other_address_does_and_what_is_there_stays(has):
-    for one in pair_requests(tenant(ports=nodes(pairs=pairs(*has))), WANTED):
+    for one in plan_address_pairs(tenant(ports=nodes(pairs=pairs(*has))), WANTED):
         assert one.body["port"]["allowed_address_pairs"] == [*pairs(*has), PAIR]
-    assert len(pair_requests(tenant(ports=nodes(pairs=pairs(*has))), WANTED)) == 3
+    assert len(plan_address_pairs(tenant(ports=nodes(pairs=pairs(*has))), WANTED)) == 3
 
 
 def test_a_port_without_port_security_needs_no_pair():
     first, second, third = nodes()
     cloud = tenant(ports=(first, replace(second, secured=False), third))
-    assert asked(pair_requests(cloud, WANTED)) == [("PUT", "/ports/port-nodoha"), ("PUT", "/ports/port-nodoha3")]
+    assert asked(plan_address_pairs(cloud, WANTED)) == [("PUT", "/ports/port-nodoha"), ("PUT", "/ports/port-nodoha3")]
 
 
 def test_once_the_pairs_are_there_nothing_is_asked():
     before = nodes(pairs=pairs("10.9.0.0/16"))
-    bodies = {one.path: one.body["port"] for one in pair_requests(tenant(ports=before), WANTED)}
+    bodies = {one.path: one.body["port"] for one in plan_address_pairs(tenant(ports=before), WANTED)}
     after = [replace(port, pairs=tuple(bodies[f"/ports/{port.id}"]["allowed_address_pairs"])) for port in before]
-    assert pair_requests(tenant(ports=after), WANTED) == []
+    assert plan_address_pairs(tenant(ports=after), WANTED) == []
 
 
 def test_a_pair_for_another_hardware_address_does_not_let_the_vip_through():
-    assert not allowed_pair(replace(foreign(), mac="02:01", pairs=({"ip_address": VIP, "mac_address": "02:02"},)), VIP)
+    assert not find_allowed_pair(
+        replace(foreign(), mac="02:01", pairs=({"ip_address": VIP, "mac_address": "02:02"},)), VIP
+    )

@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from webha.cloud import neutron
-from webha.cloud.files import misread, unusable
+from webha.cloud.clouds_yaml import find_file_problems, find_quoting_problems
 
 GOOD = "clouds:\n  lab:\n    region_name: one\n"
 
@@ -32,7 +32,7 @@ def written(tmp_path):
 
 @pytest.mark.parametrize("contents", [(), (None,), (GOOD,), (None, GOOD), ("clouds: [", GOOD), ("clouds: {}\n",)])
 def test_a_file_that_has_the_cloud_or_simply_not_is_nothing_to_say(written, contents):
-    assert unusable("lab", written(*contents)) == []
+    assert find_file_problems("lab", written(*contents)) == []
 
 
 @pytest.mark.parametrize(
@@ -46,13 +46,13 @@ def test_a_file_that_has_the_cloud_or_simply_not_is_nothing_to_say(written, cont
     ],
 )
 def test_a_file_that_cannot_be_used_is_said_with_its_reason(written, content, words):
-    (said,) = unusable("lab", written(content))
+    (said,) = find_file_problems("lab", written(content))
     assert words in said
-    assert unusable("envvars", written()) == []
+    assert find_file_problems("envvars", written()) == []
 
 
 def test_the_file_that_is_used_may_lack_the_cloud_that_an_unusable_one_before_it_has(written):
-    (said,) = unusable("lab", written("clouds:\n\tlab: {}\n", "clouds:\n  other: {}\n"))
+    (said,) = find_file_problems("lab", written("clouds:\n\tlab: {}\n", "clouds:\n  other: {}\n"))
     assert "clouds0.yaml, line 2" in said
 
 
@@ -61,20 +61,20 @@ AUTH = "clouds:\n  lab:\n    auth:\n      username: maria\n      password: {}\n"
 
 @pytest.mark.parametrize("password", ["0123456", "true", "True", "2024-01-01", "1.50", "0x1f", "1_000", "12:30:45"])
 def test_a_password_that_yaml_reads_as_something_else_is_said(written, password):
-    (said,) = misread("lab", written(AUTH.format(password)))
+    (said,) = find_quoting_problems("lab", written(AUTH.format(password)))
     assert "password below auth is no text to YAML" in said
     assert password not in said
-    assert misread("lab", written(AUTH.format(f'"{password}"'))) == []
+    assert find_quoting_problems("lab", written(AUTH.format(f'"{password}"'))) == []
 
 
 @pytest.mark.parametrize(
     "content", [AUTH.format("12345"), AUTH.format("word"), AUTH.format(""), GOOD, "clouds: {lab: x}", None]
 )
 def test_of_others_nothing_is_said(written, content):
-    assert misread("lab", written(content)) == []
+    assert find_quoting_problems("lab", written(content)) == []
 
 
-@pytest.mark.skipif(not neutron.INSTALLED, reason="no openstacksdk here")
+@pytest.mark.skipif(not neutron.SDK_INSTALLED, reason="no openstacksdk here")
 def test_a_file_as_the_dashboard_gives_it_lacks_a_password_and_nobody_is_asked(tmp_path):
     words = (sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", "openstack")
     clean = {key: value for key, value in os.environ.items() if not key.startswith("OS_")} | {"HOME": str(tmp_path)}

@@ -10,8 +10,8 @@ from requests import Response
 from requests import exceptions as http
 
 from webha.cloud import neutron
-from webha.cloud.decisions import Request
-from webha.cloud.state import parse
+from webha.cloud.decisions import NeutronRequest
+from webha.cloud.state import parse_project
 
 QUOTA = {"type": "OverQuota", "message": "Quota exceeded for resources: ['port'].", "detail": ""}
 
@@ -68,7 +68,7 @@ def raised(response):
     ],
 )
 def test_every_error_is_one_sentence_with_what_was_said_and_what_to_do(error, words):
-    sentence = neutron.explain(error, "lab")
+    sentence = neutron.describe_cloud_error(error, "lab")
     assert sentence.startswith("cloud 'lab' ")
     for word in words:
         assert word in sentence
@@ -78,7 +78,9 @@ def test_every_error_is_one_sentence_with_what_was_said_and_what_to_do(error, wo
 
 @pytest.mark.parametrize("kind", neutron._REMEDIES)
 def test_every_error_with_a_remedy_says_it(kind):
-    assert neutron.explain(raised(refused(409, kind)), "lab").endswith(f"No. What to do: {neutron._REMEDIES[kind]}")
+    assert neutron.describe_cloud_error(raised(refused(409, kind)), "lab").endswith(
+        f"No. What to do: {neutron._REMEDIES[kind]}"
+    )
 
 
 class Recorder:
@@ -97,11 +99,11 @@ class Recorder:
 
 
 def apply(connection, *requests):
-    neutron.apply(connection, json.loads(json.dumps([one.to_json() for one in requests])))
+    neutron.send_requests(connection, json.loads(json.dumps([one.to_json() for one in requests])))
 
 
 def put(name, **changes):
-    return replace(Request(f"set {name}", "PUT", f"/{name}", {"x": name}), **changes)
+    return replace(NeutronRequest(f"set {name}", "PUT", f"/{name}", {"x": name}), **changes)
 
 
 def test_requests_are_sent_in_order_and_said_when_done(capsys):
@@ -115,7 +117,7 @@ def test_requests_are_sent_in_order_and_said_when_done(capsys):
 def test_what_was_made_is_named_in_path_and_body_of_what_follows():
     of_it = put("ports/{id}/tags/x", body={"rule": {"of": "{id}", "also": ["{id}"]}}, then=(put("again/{id}"),))
     connection = Recorder(answer(201, {"port": {"id": "p-7", "name": "{id}"}}), answer(200), answer(200), answer(200))
-    apply(connection, Request("make", "POST", "/ports", {"port": {}}, then=(of_it, put("next/{id}"))))
+    apply(connection, NeutronRequest("make", "POST", "/ports", {"port": {}}, then=(of_it, put("next/{id}"))))
     assert [path for _, path, *_ in connection.asked] == ["/ports", "/ports/p-7/tags/x", "/again/p-7", "/next/p-7"]
     assert connection.asked[1][2] == {"rule": {"of": "p-7", "also": ["p-7"]}}
 
@@ -129,7 +131,7 @@ def test_a_revision_is_asked_to_be_still_there(revision, headers):
 
 def test_what_is_gone_already_need_not_be_removed(capsys):
     connection = Recorder(refused(404))
-    apply(connection, Request("remove a", "DELETE", "/a", then=(put("b"),)), put("c"))
+    apply(connection, NeutronRequest("remove a", "DELETE", "/a", then=(put("b"),)), put("c"))
     assert [path for _, path, *_ in connection.asked] == ["/a", "/b", "/c"]
     assert capsys.readouterr().out.splitlines() == ["remove a", "set b", "set c"]
 
@@ -148,13 +150,13 @@ def test_a_listing_follows_its_pages():
     first = {"security_groups": [{"id": 1}, {"id": 2}], "security_groups_links": links}
     last = {"security_groups": [{"id": 3}], "security_groups_links": links[:1]}
     connection = Recorder(answer(200, first), answer(200, last))
-    assert neutron._listing(connection, "security-groups", tags="t") == [{"id": 1}, {"id": 2}, {"id": 3}]
+    assert neutron._list_resources(connection, "security-groups", tags="t") == [{"id": 1}, {"id": 2}, {"id": 3}]
     assert connection.asked == [("/security-groups", {"tags": "t"}), (links[1]["href"], {})]
 
 
 def test_a_listing_that_is_refused_is_an_error_and_not_empty():
     with pytest.raises(sdk.ForbiddenException):
-        neutron._listing(Recorder(refused(403)), "ports")
+        neutron._list_resources(Recorder(refused(403)), "ports")
 
 
 @pytest.mark.parametrize("verb", ["observe", "apply"])
@@ -169,5 +171,5 @@ def test_a_failure_is_printed_where_its_caller_reads_it(monkeypatch, capsys, ver
         monkeypatch.setattr(name, lambda *_given: None)
     assert neutron.main() == (1 if verb == "apply" else 0)
     said = capsys.readouterr()
-    sentence = said.err.strip() if verb == "apply" else parse(said.out).problem
-    assert sentence == neutron.explain(auth.ConnectFailure("no way"), "lab")
+    sentence = said.err.strip() if verb == "apply" else parse_project(said.out).problem
+    assert sentence == neutron.describe_cloud_error(auth.ConnectFailure("no way"), "lab")

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from webha.cloud import neutron
-from webha.cloud.removal import everything
-from webha.cloud.state import Cloud, FloatingIp, Group, Network, Port, Rule, Subnet, parse
+from webha.cloud.removal import plan_full_removal
+from webha.cloud.state import Cloud, FloatingIp, Network, Port, Rule, SecurityGroup, Subnet, parse_project
 from webha.ground.probe import ProbeError
 
 from .test_cloud import NODES, VIP, WANTED
@@ -45,7 +45,7 @@ def raw_rule(**more):
 
 
 def seen(project, floating_ip=None, groups=True):
-    return parse(json.dumps(neutron.observe(project, WANTED.addresses, WANTED.tag, floating_ip, groups)))
+    return parse_project(json.dumps(neutron.query_project(project, WANTED.addresses, WANTED.tag, floating_ip, groups)))
 
 
 def test_what_is_observed_is_read():
@@ -69,7 +69,7 @@ def test_what_is_observed_is_read():
             Port("q", "", "n", other, revision=None),
         ),
         floating=(FloatingIp("f", "192.0.2.1", "p", VIP, frozenset("t")), FloatingIp("f", "192.0.2.1")),
-        groups=(Group("g", "web", "", frozenset(), frozenset({Rule("tcp", 80, 80, "g")})),),
+        groups=(SecurityGroup("g", "web", "", frozenset(), frozenset({Rule("tcp", 80, 80, "g")})),),
     )
 
 
@@ -102,9 +102,9 @@ def lists(**damage):
     ],
 )
 def test_a_damaged_answer_is_an_error_and_no_empty_project(text):
-    assert len(parse(lists()).ports) == 1
+    assert len(parse_project(lists()).ports) == 1
     with pytest.raises(ProbeError, match="not in the expected form"):
-        parse(text)
+        parse_project(text)
 
 
 @pytest.mark.parametrize("groups", [True, False])
@@ -143,4 +143,4 @@ def test_from_anywhere_is_what_neutron_takes_for_it(rule, rules):
 
 def test_an_allocated_address_is_known_by_its_description_where_the_tag_is_missing():
     project = Project(floatingips=[raw_floating(None, description=WANTED.description)])
-    assert [one.verb for one in everything(seen(project), WANTED)] == ["DELETE"]
+    assert [one.verb for one in plan_full_removal(seen(project), WANTED)] == ["DELETE"]

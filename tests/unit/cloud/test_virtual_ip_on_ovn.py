@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from webha.cloud.decisions import pair_requests
-from webha.cloud.removal import everything
+from webha.cloud.decisions import plan_address_pairs
+from webha.cloud.removal import plan_full_removal
 
 from .test_cloud import VIP, WANTED, asked, nodes, tenant
 
@@ -49,21 +49,21 @@ def virtual(ports):
 )
 def test_one_run_gives_every_node_the_plain_address_and_the_next_changes_nothing(has, tags, left):
     before = nodes(mac="02:00:0a:00:00:01", pairs=tuple(map(pair, has)), tags=tags)
-    ports = after(before, pair_requests(tenant(ports=before), WANTED))
+    ports = after(before, plan_address_pairs(tenant(ports=before), WANTED))
     assert virtual(ports)
     assert [[one["ip_address"] for one in port.pairs] for port in ports] == [left] * 3
-    assert pair_requests(tenant(ports=ports), WANTED) == []
+    assert plan_address_pairs(tenant(ports=ports), WANTED) == []
 
 
 def test_a_pair_of_somebodys_for_another_hardware_address_stays():
     theirs = pair(RANGE, "02:99")
     before = nodes(mac="02:00:0a:00:00:01", pairs=(theirs, pair(RANGE)), tags=OURS)
-    for port in after(before, pair_requests(tenant(ports=before), WANTED)):
+    for port in after(before, plan_address_pairs(tenant(ports=before), WANTED)):
         assert port.pairs == (theirs, pair(VIP))
 
 
 def test_a_reset_takes_our_pair_and_leaves_somebodys_range_beside_it():
     ports = nodes(mac="02:00:0a:00:00:01", pairs=(pair(RANGE), pair(VIP)), tags=OURS)
-    requests = everything(tenant(ports=ports), WANTED)
+    requests = plan_full_removal(tenant(ports=ports), WANTED)
     assert asked(requests) == [("PUT", f"/ports/{port.id}") for port in ports]
     assert all(one.body == {"port": {"allowed_address_pairs": [pair(RANGE)]}} for one in requests)

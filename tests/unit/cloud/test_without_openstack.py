@@ -6,7 +6,7 @@ import sys
 import tomllib
 
 from webha.cloud import neutron
-from webha.cloud.state import parse
+from webha.cloud.state import parse_project
 
 from ..stubs import ROOT
 
@@ -22,21 +22,21 @@ def python(code, *words, stdin=""):
 
 def test_the_sentence_says_what_to_install():
     (extra,) = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]["openstack"]
-    assert f"pip install '{extra}'" in neutron.NOT_INSTALLED
+    assert f"pip install '{extra}'" in neutron.SDK_MISSING_MESSAGE
     assert f"pip install '{extra}'" in (ROOT / "docs/install.md").read_text()
-    assert "\n" not in neutron.NOT_INSTALLED
+    assert "\n" not in neutron.SDK_MISSING_MESSAGE
 
 
 def test_a_look_answers_with_the_sentence_which_the_step_refuses_with():
     done = python(RUN, "observe", "--cloud", "lab")
     assert (done.returncode, done.stderr) == (0, "")
-    assert json.loads(done.stdout) == {"problem": neutron.NOT_INSTALLED}
-    assert parse(done.stdout).problem == neutron.NOT_INSTALLED
+    assert json.loads(done.stdout) == {"problem": neutron.SDK_MISSING_MESSAGE}
+    assert parse_project(done.stdout).problem == neutron.SDK_MISSING_MESSAGE
 
 
 def test_a_change_fails_with_the_sentence_and_nothing_else():
     done = python(RUN, "apply", "--cloud", "lab", stdin="[]")
-    assert (done.returncode, done.stdout, done.stderr) == (1, "", f"{neutron.NOT_INSTALLED}\n")
+    assert (done.returncode, done.stdout, done.stderr) == (1, "", f"{neutron.SDK_MISSING_MESSAGE}\n")
 
 
 def test_everything_else_is_imported_without_it():

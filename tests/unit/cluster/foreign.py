@@ -6,7 +6,7 @@ from xml.etree import ElementTree as ET
 
 from hypothesis import strategies as st
 
-from webha.cluster.cib import Cib, merged
+from webha.cluster.cib import Cib, merge_desired_objects
 
 from .test_cib import EMPTY
 from .test_cib_clone import ONCE, WANTED
@@ -87,7 +87,15 @@ def _wrap(draw: Callable[..., Any], resources: ET.Element, of_ours: list[str]) -
 @st.composite
 def cibs(draw: Callable[..., Any]) -> Cib:
     """Draw one: with ours as deployed, as an older version left it, in part, or not at all."""
-    base = draw(st.sampled_from([EMPTY, Cib("1.1", merged(EMPTY, WANTED)[0]), Cib("1.1", merged(EMPTY, ONCE)[0])]))
+    base = draw(
+        st.sampled_from(
+            [
+                EMPTY,
+                Cib("1.1", merge_desired_objects(EMPTY, WANTED)[0]),
+                Cib("1.1", merge_desired_objects(EMPTY, ONCE)[0]),
+            ]
+        )
+    )
     root = ET.fromstring(base.configuration)  # noqa: S314
     resources, constraints = root.find("resources"), root.find("constraints")
     assert resources is not None

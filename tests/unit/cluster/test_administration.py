@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from webha.cluster import operations
-from webha.cluster.administration import administration, forbidden
+from webha.cluster.admin_overrides import describe_blocking_overrides, describe_overrides
 from webha.cluster.facts import Cluster
-from webha.cluster.state import CrmNode, Placement, parse_cib, parse_crm_mon
-from webha.vip.manifest import OBJECTS
+from webha.cluster.state import CrmNode, Placement, parse_cib_summary, parse_crm_mon
+from webha.vip.manifest import CIB_OBJECT_IDS
 
 from ..captured_facts import CONVERGED, fact, text
 from ..status.whole_stack import found, peer, with_
@@ -25,15 +25,17 @@ def said(*changes, constraints=""):
     for old, new in changes:
         assert old in changed, old
         changed = changed.replace(old, new, 1)
-    written = parse_cib(f"<cib><configuration><constraints>\n{constraints}\n</constraints></configuration></cib>")
+    written = parse_cib_summary(
+        f"<cib><configuration><constraints>\n{constraints}\n</constraints></configuration></cib>"
+    )
     preferences, tickets = written.preferences, written.tickets
     status = parse_crm_mon(changed)
-    return administration(replace(PEER, status=status, preferences=preferences, tickets=tickets), OBJECTS)
+    return describe_overrides(replace(PEER, status=status, preferences=preferences, tickets=tickets), CIB_OBJECT_IDS)
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_of_a_cluster_that_nobody_touched_nothing_is_said(suite):
-    assert administration(fact(suite, "cluster"), OBJECTS) == []
+    assert describe_overrides(fact(suite, "cluster"), CIB_OBJECT_IDS) == []
 
 
 VIP = '<resource id="HA_VIP" resource_agent="ocf:heartbeat:IPaddr2" role="Started" active="true"'
@@ -160,17 +162,19 @@ def test_what_is_left_on_somebodys_own_resource_is_theirs():
     unmanaged = replace(PEER.status.resources[0], id="theirs", managed=False, stopped=True)
     ban = Placement("cli-ban-theirs-on-nodoha", "theirs", "nodoha", ban=True)
     status = replace(PEER.status, resources=(*PEER.status.resources, unmanaged), bans=(ban,))
-    assert administration(replace(PEER, status=status), OBJECTS) == []
+    assert describe_overrides(replace(PEER, status=status), CIB_OBJECT_IDS) == []
 
 
 @pytest.mark.parametrize("places", [("nodoha",), ()])
 def test_a_deploy_says_it_at_its_end_and_does_not_wait_for_what_cannot_be(monkeypatch, places):
     told = []
-    monkeypatch.setattr(operations.ending, "say_at_end", told.append)
+    monkeypatch.setattr(operations.summary, "add_final_note", told.append)
     vip = replace(PEER.status.resources[0], id="HA_VIP", nodes=places, stopped=not places)
     others = tuple(one for one in PEER.status.resources if one.id != "HA_VIP")
     status = replace(PEER.status, maintenance=bool(places), resources=(vip, *others))
-    done = perform(operations.running, "WebServer", "HA_VIP", NAMES, facts={Cluster: replace(PEER, status=status)})
+    done = perform(
+        operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: replace(PEER, status=status)}
+    )
     sentence = CASES["maintenance" if places else "stopped"][1]
     assert told == [sentence]
     assert done.idle if places else sentence in done.refused
@@ -190,8 +194,8 @@ def failed(**changes):
 @pytest.mark.parametrize("changes", [{"preferences": (MOVE,)}, {"bans": (BAN,)}], ids=["move", "ban of the address"])
 def test_what_does_not_keep_a_failed_resource_down_keeps_no_deploy_from_mending_it(monkeypatch, changes):
     told = []
-    monkeypatch.setattr(operations.ending, "say_at_end", told.append)
-    done = perform(operations.running, "WebServer", "HA_VIP", NAMES, facts={Cluster: failed(**changes)})
+    monkeypatch.setattr(operations.summary, "add_final_note", told.append)
+    done = perform(operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: failed(**changes)})
     assert done.texts[:2] == [f"crm_resource --cleanup --resource {one}" for one in ("WebServer", "HA_VIP")]
     assert len(told) == 1
 
@@ -211,7 +215,7 @@ WEB_BAN = Placement("cli-ban-WebServer-clone-on-nodoha2", "WebServer-clone", "no
     ids=["maintenance", "all stopped", "ban of the web server", "ban by hand", "standby"],
 )
 def test_what_keeps_it_down_is_refused(changes):
-    assert len(forbidden(failed(**changes), "WebServer", "HA_VIP")) == 1
+    assert len(describe_blocking_overrides(failed(**changes), "WebServer", "HA_VIP")) == 1
 
 
 def test_a_move_for_a_time_is_passed_over():

@@ -2,7 +2,17 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from webha.cluster.cib import Cib, Colocation, Operation, Order, Primitive, Wanted, merged, parse, without
+from webha.cluster.cib import (
+    Cib,
+    Colocation,
+    DesiredCib,
+    Operation,
+    Order,
+    Primitive,
+    merge_desired_objects,
+    parse_live_cib,
+    remove_objects,
+)
 
 VIP = Primitive(
     "HA_VIP",
@@ -13,7 +23,7 @@ VIP = Primitive(
 WEB = Primitive(
     "WebServer", "ocf:heartbeat:apache", {"configfile": "/etc/apache2/apache2.conf"}, (Operation("stop", "90s"),)
 )
-WANTED = Wanted(
+WANTED = DesiredCib(
     properties={"stonith-enabled": "false"},
     resource_defaults={"resource-stickiness": "100"},
     primitives=(VIP, WEB),
@@ -24,7 +34,7 @@ EMPTY = Cib("0.1", "<configuration><crm_config/><nodes/><resources/><constraints
 
 
 def full():
-    return Cib("0.7", merged(EMPTY, WANTED)[0])
+    return Cib("0.7", merge_desired_objects(EMPTY, WANTED)[0])
 
 
 def tree(text):
@@ -46,7 +56,9 @@ def find(text, path):
 
 
 def test_a_cib_has_its_version_and_its_configuration():
-    cib = parse('<cib admin_epoch="2" epoch="7" num_updates="9"><configuration><nodes/></configuration><status/></cib>')
+    cib = parse_live_cib(
+        '<cib admin_epoch="2" epoch="7" num_updates="9"><configuration><nodes/></configuration><status/></cib>'
+    )
     assert cib.version == "2.7"
     assert tree(cib.configuration) == "<configuration><nodes></nodes></configuration>"
 
@@ -56,12 +68,12 @@ def test_a_cib_has_its_version_and_its_configuration():
 )
 def test_anything_else_is_no_cib(text):
     with pytest.raises((ValueError, SyntaxError)):
-        parse(text)
+        parse_live_cib(text)
 
 
 @pytest.mark.parametrize("configuration", [EMPTY.configuration, "<configuration/>"], ids=["bare", "no sections"])
 def test_everything_is_put_into_a_bare_cib(configuration):
-    text, changes = merged(Cib("0.1", configuration), WANTED)
+    text, changes = merge_desired_objects(Cib("0.1", configuration), WANTED)
     assert [next(name for name in OBJECTS if line.startswith(name)) for line in changes] == OBJECTS
     assert find(text, "crm_config/cluster_property_set/nvpair[@name='stonith-enabled']").get("value") == "false"
     assert find(text, "rsc_defaults/meta_attributes/nvpair[@name='resource-stickiness']").get("value") == "100"
@@ -94,7 +106,7 @@ def test_ids_are_unique_in_the_whole_configuration():
 
 
 def test_where_all_is_there_nothing_is_to_do():
-    text, changes = merged(full(), WANTED)
+    text, changes = merge_desired_objects(full(), WANTED)
     assert changes == []
     assert tree(text) == tree(full().configuration)
 
@@ -106,9 +118,9 @@ def test_a_missing_object_is_the_only_change_and_is_put_back(identity):
         for child in list(parent):
             if child.get("id") == identity:
                 parent.remove(child)
-    text, changes = merged(Cib("0.8", ET.tostring(root, encoding="unicode")), WANTED)
+    text, changes = merge_desired_objects(Cib("0.8", ET.tostring(root, encoding="unicode")), WANTED)
     assert changes == [f"{identity} is not there"]
-    assert merged(Cib("0.9", text), WANTED)[1] == []
+    assert merge_desired_objects(Cib("0.9", text), WANTED)[1] == []
 
 
 @pytest.mark.parametrize(
@@ -134,9 +146,9 @@ def test_a_missing_object_is_the_only_change_and_is_put_back(identity):
     ],
 )
 def test_a_changed_object_is_the_only_change_and_is_set_right(old, new, change):
-    text, changes = merged(edited(old, new), WANTED)
+    text, changes = merge_desired_objects(edited(old, new), WANTED)
     assert changes == [change]
-    assert merged(Cib("0.9", text), WANTED)[1] == []
+    assert merge_desired_objects(Cib("0.9", text), WANTED)[1] == []
     assert new not in text
 
 
@@ -153,10 +165,10 @@ def test_a_changed_object_is_the_only_change_and_is_set_right(old, new, change):
 )
 def test_an_operation_that_somebody_switched_off_is_put_back(how):
     live = edited('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {how}')
-    text, changes = merged(live, WANTED)
+    text, changes = merge_desired_objects(live, WANTED)
     assert changes == ["HA_VIP differs"]
     assert tree(text) == tree(full().configuration)
-    assert merged(edited('interval="20s"', 'interval="0"'), WANTED)[1] == ["HA_VIP differs"]
+    assert merge_desired_objects(edited('interval="20s"', 'interval="0"'), WANTED)[1] == ["HA_VIP differs"]
 
 
 @pytest.mark.parametrize(
@@ -164,7 +176,7 @@ def test_an_operation_that_somebody_switched_off_is_put_back(how):
 )
 def test_what_an_administrator_asks_of_an_operation_that_is_on_stays(how):
     live = edited('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {how} />')
-    assert merged(live, WANTED)[1] == []
+    assert merge_desired_objects(live, WANTED)[1] == []
 
 
 def test_a_resource_without_any_parameter_or_operation_is_filled_in():
@@ -172,7 +184,7 @@ def test_a_resource_without_any_parameter_or_operation_is_filled_in():
         "0.2",
         '<configuration><resources><primitive id="HA_VIP" class="ocf" provider="heartbeat" type="IPaddr2"/></resources></configuration>',
     )
-    text, changes = merged(bare, Wanted(primitives=(VIP,)))
+    text, changes = merge_desired_objects(bare, DesiredCib(primitives=(VIP,)))
     assert changes == ["HA_VIP differs"]
     assert find(text, "resources/primitive/instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.250"
 
@@ -198,7 +210,7 @@ def test_a_resource_without_any_parameter_or_operation_is_filled_in():
 )
 def test_what_an_administrator_added_is_no_difference_and_stays(old, new):
     live = edited(old, new)
-    text, changes = merged(live, WANTED)
+    text, changes = merge_desired_objects(live, WANTED)
     assert changes == []
     assert tree(text) == tree(live.configuration)
 
@@ -206,7 +218,7 @@ def test_what_an_administrator_added_is_no_difference_and_stays(old, new):
 def test_an_administrators_additions_survive_a_change_of_ours():
     live = edited("</instance_attributes>", '<nvpair id="own" name="nic" value="eth1"/></instance_attributes>')
     other = Primitive(VIP.id, VIP.agent, VIP.parameters | {"ip": "10.0.0.251"}, VIP.operations)
-    text, changes = merged(live, Wanted(primitives=(other,)))
+    text, changes = merge_desired_objects(live, DesiredCib(primitives=(other,)))
     assert changes == ["HA_VIP differs"]
     assert find(text, "resources/primitive/instance_attributes/nvpair[@name='nic']").get("value") == "eth1"
     assert find(text, "resources/primitive/instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.251"
@@ -220,13 +232,13 @@ def test_a_resource_inside_a_group_or_clone_is_found_there(tag):
     resources.remove(moved)
     ET.SubElement(resources, tag, id="around").append(moved)
     live = Cib("0.8", ET.tostring(root, encoding="unicode"))
-    text, changes = merged(live, WANTED)
+    text, changes = merge_desired_objects(live, WANTED)
     assert changes == []
     assert tree(text) == tree(live.configuration)
 
 
 def test_a_resource_goes_with_every_constraint_that_refers_to_it():
-    text, removed = without(full(), ["HA_VIP"])
+    text, removed = remove_objects(full(), ["HA_VIP"])
     assert sorted(removed) == ["primitive HA_VIP", "rsc_colocation web-with-vip", "rsc_order vip-before-web"]
     assert find(text, "resources/primitive[@id='WebServer']") is not None
     assert find(text, "constraints/*") is None
@@ -237,13 +249,13 @@ def test_an_administrators_constraint_on_a_removed_resource_goes_and_others_stay
         "</constraints>",
         '<rsc_location id="on-vip" rsc="HA_VIP" node="a" score="5"/><rsc_location id="on-web" rsc="WebServer" node="a" score="5"/></constraints>',
     )
-    text, removed = without(live, ["HA_VIP"])
+    text, removed = remove_objects(live, ["HA_VIP"])
     assert "rsc_location on-vip" in removed
     assert find(text, "constraints/rsc_location[@id='on-web']") is not None
 
 
 @pytest.mark.parametrize("ids", [(), ("nothing",), ("HA",)])
 def test_what_is_not_there_is_not_removed(ids):
-    text, removed = without(full(), ids)
+    text, removed = remove_objects(full(), ids)
     assert removed == []
     assert tree(text) == tree(full().configuration)

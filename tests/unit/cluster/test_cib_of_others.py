@@ -7,12 +7,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 
 from webha.cluster import operations as cluster
-from webha.cluster.cib import Cib, merged, without
-from webha.cluster.conflicts import holding, unfit
+from webha.cluster.cib import Cib, merge_desired_objects, remove_objects
+from webha.cluster.conflicts import find_merge_conflicts, find_removal_conflicts
 from webha.cluster.facts import Cluster, LiveCib
-from webha.cluster.references import dangling, identities, identity
+from webha.cluster.references import collect_object_ids, find_dangling_references, get_object_id
 from webha.reset import operations as reset
-from webha.vip.manifest import OBJECTS
+from webha.vip.manifest import CIB_OBJECT_IDS
 
 from ..captured_facts import fact
 from ..stubs import execute, perform
@@ -38,7 +38,7 @@ KINDS = (
 )
 KINDS += ("rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket", "meta_attributes")
 _REFERENCE = re.compile(r'(?:(?:obj_ref|resource_ref|role) id|rsc|first|then|reference|id-ref|template)="([^"]*)"')
-NAMES = {*OBJECTS, *(one.id for one in CONSTRAINTS)}
+NAMES = {*CIB_OBJECT_IDS, *(one.id for one in CONSTRAINTS)}
 
 
 def theirs(text):
@@ -54,9 +54,9 @@ def theirs(text):
 def sound(text):
     """What Pacemaker's schema asks for and a merge could break."""
     root = element(text)
-    ids = [found for one in root.iter() if (found := identity(one)) is not None]
+    ids = [found for one in root.iter() if (found := get_object_id(one)) is not None]
     assert len(ids) == len(set(ids))
-    assert list(dangling(root)) == []
+    assert list(find_dangling_references(root)) == []
     for one in root.iter():
         if one.tag in ("group", "clone"):
             assert one.findall("primitive") + one.findall("group"), one.get("id")
@@ -70,38 +70,40 @@ def sound(text):
 @given(cibs())
 def test_a_merge_changes_nothing_of_others_is_sound_and_is_done_once(cib):
     sound(cib.configuration)
-    wrong = unfit(cib, WANTED)
+    wrong = find_merge_conflicts(cib, WANTED)
     if wrong:
-        assert all(any(f" {name} " in f"{line} " for name in identities(element(cib.configuration))) for line in wrong)
+        assert all(
+            any(f" {name} " in f"{line} " for name in collect_object_ids(element(cib.configuration))) for line in wrong
+        )
         assert all("crm configure " in line for line in wrong)
         return
-    text, changes = merged(cib, WANTED)
+    text, changes = merge_desired_objects(cib, WANTED)
     sound(text)
-    gone = identities(element(cib.configuration)) - identities(element(text))
+    gone = collect_object_ids(element(cib.configuration)) - collect_object_ids(element(text))
     kept, after = apart(theirs(cib.configuration), gone), theirs(text)
     assert {key: after.get(key) for key in kept} == kept
     again = Cib("1.3", text)
-    assert unfit(again, WANTED) == []
-    assert merged(again, WANTED) == (text, [])
+    assert find_merge_conflicts(again, WANTED) == []
+    assert merge_desired_objects(again, WANTED) == (text, [])
     assert changes or tree(text) == tree(cib.configuration)
 
 
 @modest
 @given(cibs())
 def test_a_reset_leaves_nothing_of_ours_and_nothing_that_points_at_it(cib):
-    held = holding(cib, OBJECTS)
+    held = find_removal_conflicts(cib, CIB_OBJECT_IDS)
     if held:
         assert all("crm configure " in line for line in held)
         return
-    text, _ = without(cib, OBJECTS)
+    text, _ = remove_objects(cib, CIB_OBJECT_IDS)
     sound(text)
-    assert not set(OURS) & identities(element(text))
+    assert not set(OURS) & collect_object_ids(element(text))
     before = theirs(cib.configuration)
-    gone = identities(element(cib.configuration)) - identities(element(text))
+    gone = collect_object_ids(element(cib.configuration)) - collect_object_ids(element(text))
     kept, after = apart(before, gone), theirs(text)
     assert {key: after.get(key) for key in kept} == kept
     assert all(not apart({key: one}, gone - {key[1]}) for key, one in before.items() if key[1] in gone), "about ours"
-    assert without(Cib("1.3", text), OBJECTS) == (text, [])
+    assert remove_objects(Cib("1.3", text), CIB_OBJECT_IDS) == (text, [])
 
 
 def apart(things, gone):
@@ -113,7 +115,7 @@ DUMMY = '<primitive id="own" class="ocf" provider="heartbeat" type="Dummy"/>'
 
 
 def deployed(*changes):
-    text = merged(EMPTY, WANTED)[0]
+    text = merge_desired_objects(EMPTY, WANTED)[0]
     for old, new in changes:
         assert old in text
         text = text.replace(old, new, 1)
@@ -122,7 +124,7 @@ def deployed(*changes):
 
 
 def vip():
-    text = merged(EMPTY, WANTED)[0]
+    text = merge_desired_objects(EMPTY, WANTED)[0]
     return text[text.index('<primitive id="HA_VIP"') : text.index("</primitive>") + len("</primitive>")]
 
 
@@ -149,10 +151,10 @@ ABOUT_OURS_ALONE = {
 
 @pytest.mark.parametrize("live", ABOUT_OURS_ALONE.values(), ids=ABOUT_OURS_ALONE)
 def test_what_was_about_ours_alone_goes_with_it(live):
-    assert holding(live, OBJECTS) == []
-    text, removed = without(live, OBJECTS)
+    assert find_removal_conflicts(live, CIB_OBJECT_IDS) == []
+    text, removed = remove_objects(live, CIB_OBJECT_IDS)
     assert "mine" in {line.split()[1] for line in removed}
-    assert "mine" not in identities(element(text))
+    assert "mine" not in collect_object_ids(element(text))
     sound(text)
 
 
@@ -162,7 +164,7 @@ def test_a_tag_and_a_set_of_others_lose_the_name_of_ours_and_stay():
         ("</resources>", f"{DUMMY}</resources>"),
         ("</constraints>", TAGS.format('<obj_ref id="HA_VIP"/><obj_ref id="own"/>')),
     )  # fmt: skip
-    text, removed = without(live, OBJECTS)
+    text, removed = remove_objects(live, CIB_OBJECT_IDS)
     assert not {"tag mine", "rsc_order o"} & set(removed)
     assert [one.get("id") for one in element(text).iter() if one.tag in ("obj_ref", "resource_ref")] == ["own", "own"]
 
@@ -172,7 +174,7 @@ def test_a_constraint_on_a_tag_of_ours_alone_goes_with_the_tag():
         ("</constraints>", '<rsc_location id="l" rsc="mine" node="nodoha" score="1"/></constraints>'),
         ("</constraints>", TAGS.format('<obj_ref id="HA_VIP"/>')),
     )
-    text, removed = without(live, OBJECTS)
+    text, removed = remove_objects(live, CIB_OBJECT_IDS)
     assert "rsc_location l" in removed
     sound(text)
 
@@ -202,8 +204,10 @@ HELD = {
 
 @pytest.mark.parametrize(("live", "sentence"), HELD.values(), ids=HELD)
 def test_what_would_be_another_thing_without_ours_is_named_and_nothing_changes(live, sentence):
-    assert holding(live, OBJECTS) == [sentence]
-    done = perform(reset.unconfigured, OBJECTS, facts={Cluster: fact("trixie", "cluster"), LiveCib: live})
+    assert find_removal_conflicts(live, CIB_OBJECT_IDS) == [sentence]
+    done = perform(
+        reset.remove_pacemaker_objects, CIB_OBJECT_IDS, facts={Cluster: fact("trixie", "cluster"), LiveCib: live}
+    )
     assert done.refused
     assert execute(done.commands[0]).stderr == f"refused: {sentence}\n"
 
@@ -238,8 +242,8 @@ UNFIT = {
 
 @pytest.mark.parametrize(("live", "sentence"), UNFIT.values(), ids=UNFIT)
 def test_what_a_deploy_cannot_put_ours_beside_is_named_and_nothing_changes(live, sentence):
-    assert sentence in unfit(live, WANTED)
-    done = perform(cluster.configured, WANTED, facts={LiveCib: live})
+    assert sentence in find_merge_conflicts(live, WANTED)
+    done = perform(cluster.cib_objects, WANTED, facts={LiveCib: live})
     assert done.refused
     assert sentence in execute(done.commands[0]).stderr
 
@@ -247,5 +251,5 @@ def test_what_a_deploy_cannot_put_ours_beside_is_named_and_nothing_changes(live,
 def test_a_group_with_the_address_in_it_stays_as_it_is():
     """Its others go where the address goes: to where the node is ready (tried with Pacemaker's own scheduler)."""
     live = within('<group id="mine">', DUMMY)
-    assert unfit(live, WANTED) == []
-    assert merged(live, WANTED)[1] == []
+    assert find_merge_conflicts(live, WANTED) == []
+    assert merge_desired_objects(live, WANTED)[1] == []

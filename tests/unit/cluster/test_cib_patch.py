@@ -5,7 +5,7 @@ import os
 import pytest
 
 from webha.cluster import operations as cluster
-from webha.cluster.cib import Colocation, Wanted, parse
+from webha.cluster.cib import Colocation, DesiredCib, parse_live_cib
 from webha.cluster.facts import LiveCib
 
 from ..captured_facts import CONVERGED, text
@@ -25,14 +25,14 @@ def change(tmp_path):
 
     def changed(suite, drift=0, refusals=0, code=103):
         cib = text(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip()
-        live = parse(cib)
+        live = parse_live_cib(cib)
         epoch = int(live.version.split(".")[1])
         (tmp_path / "cib").write_text(cib.replace(f' epoch="{epoch}"', f' epoch="{epoch + drift}"', 1))
         fake_program(tmp_path, "cibadmin", CIBADMIN.format(tmp_path, refusals, code))
         fake_program(tmp_path, "crm_diff", 'cat "$4"; exit 1')
         fake_program(tmp_path, "sleep", "true")
-        wanted = Wanted(constraints=(Colocation("new", "a", "b"),))
-        (command,) = perform(cluster.configured, wanted, facts={LiveCib: live}).commands
+        wanted = DesiredCib(constraints=(Colocation("new", "a", "b"),))
+        (command,) = perform(cluster.cib_objects, wanted, facts={LiveCib: live}).commands
         return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
     return changed

@@ -1,8 +1,13 @@
 import pytest
 
-from webha.cluster.corosync_conf import cluster_name, flatten
-from webha.cluster.decisions import classify_existing_cluster, in_force, key, offline
-from webha.cluster.state import CrmNode, CrmStatus, Peer, parse_crm_mon
+from webha.cluster.corosync_conf import parse_cluster_name, parse_dotted_keys
+from webha.cluster.decisions import (
+    classify_existing_cluster,
+    decide_config_activation,
+    decide_key_source,
+    find_membership_problems,
+)
+from webha.cluster.state import ClusterNodeState, CrmNode, CrmStatus, parse_crm_mon
 
 NAMES = ("a", "b", "c")
 
@@ -23,7 +28,7 @@ def peer(**changes):
         "configuration": configuration(),
         "running_configuration": configuration(),
     }
-    return Peer(**values | changes)
+    return ClusterNodeState(**values | changes)
 
 
 STOPPED = {"corosync": "inactive", "pacemaker": "inactive", "running_key": None, "running_configuration": None}
@@ -67,14 +72,14 @@ def test_resources_are_read_wherever_they_stand():
             '<clone id="cl"><resource id="Web" role="Stopped" active="false" failed="true" blocked="true"><node name="b"/></resource></clone>'
         )
     )
-    (vip,), (web,) = status.instances("VIP"), status.instances("Web")
+    (vip,), (web,) = status.get_instances("VIP"), status.get_instances("Web")
     assert (vip.nodes, vip.failed, vip.blocked) == (("a",), False, False)
     assert (web.nodes, web.failed, web.blocked) == ((), True, True)
-    assert status.instances("cl") == ()
+    assert status.get_instances("cl") == ()
 
 
 def test_a_configuration_is_read_as_dotted_keys_with_its_nodes_numbered():
-    values = flatten(configuration())
+    values = parse_dotted_keys(configuration())
     assert values["totem.cluster_name"] == "hacloud"
     assert values["nodelist.node.0.name"] == "a"
     assert values["nodelist.node.2.nodeid"] == "3"
@@ -95,21 +100,23 @@ def test_a_configuration_is_read_as_dotted_keys_with_its_nodes_numbered():
     ],
 )
 def test_any_layout_is_read(text, values):
-    assert flatten(text) == values
+    assert parse_dotted_keys(text) == values
 
 
 @pytest.mark.parametrize(("text", "name"), [(None, None), ("", None), ("totem {\n}", None), (configuration("x"), "x")])
 def test_the_clusters_name_may_be_missing(text, name):
-    assert cluster_name(text) == name
+    assert parse_cluster_name(text) == name
 
 
-@pytest.mark.parametrize("decision", [lambda: classify_existing_cluster(None, "hacloud"), lambda: in_force(None)])
+@pytest.mark.parametrize(
+    "decision", [lambda: classify_existing_cluster(None, "hacloud"), lambda: decide_config_activation(None)]
+)
 def test_an_unknown_node_is_refused(decision):
     assert decision().action == "refuse"
     assert "cannot read" in decision().reason
 
 
-BARE = Peer(True, "inactive", "inactive")
+BARE = ClusterNodeState(True, "inactive", "inactive")
 
 
 def of(*peers):
@@ -117,23 +124,23 @@ def of(*peers):
 
 
 def test_a_key_is_made_where_no_node_has_one():
-    assert key(of(BARE, BARE, BARE)).action == "make"
+    assert decide_key_source(of(BARE, BARE, BARE)).action == "make"
 
 
 def test_a_key_that_is_there_is_carried_from_the_first_holder():
-    verdict = key(of(BARE, peer(key="k"), peer(key="k")))
+    verdict = decide_key_source(of(BARE, peer(key="k"), peer(key="k")))
     assert (verdict.action, verdict.source) == ("carry", "b")
 
 
 @pytest.mark.parametrize("others", [(BARE, BARE), (peer(), peer()), (peer(), BARE)])
 def test_with_an_unknown_node_no_key_is_made_or_carried(others):
-    verdict = key(of(others[0], others[1], None))
+    verdict = decide_key_source(of(others[0], others[1], None))
     assert (verdict.action, verdict.source) == ("refuse", None)
     assert "cannot tell whether c has a Corosync key" in verdict.reason
 
 
 def test_two_different_keys_are_not_chosen_between():
-    verdict = key(of(peer(key="k"), BARE, peer(key="other")))
+    verdict = decide_key_source(of(peer(key="k"), BARE, peer(key="other")))
     assert verdict.action == "refuse"
     assert verdict.reason.startswith("a, c have different Corosync keys")
 
@@ -159,17 +166,19 @@ def test_two_different_keys_are_not_chosen_between():
     ],
 )
 def test_how_a_configuration_gets_in_force(one, action):
-    assert in_force(one).action == action
+    assert decide_config_activation(one).action == action
 
 
 def test_the_reason_names_what_changed():
-    verdict = in_force(peer(configuration=configuration(token=5000, name="shop")))
+    verdict = decide_config_activation(peer(configuration=configuration(token=5000, name="shop")))
     assert verdict.differing == ("totem.cluster_name", "totem.token")
     assert "totem.cluster_name, totem.token changed" in verdict.reason
 
 
 def test_another_key_is_told_apart_from_another_configuration():
-    assert in_force(peer(running_key="old", configuration=configuration(token=5))).differing == ("authkey",)
+    assert decide_config_activation(peer(running_key="old", configuration=configuration(token=5))).differing == (
+        "authkey",
+    )
 
 
 def status(online=NAMES, known=NAMES, dc="a", quorate=True):
@@ -177,7 +186,7 @@ def status(online=NAMES, known=NAMES, dc="a", quorate=True):
 
 
 def test_all_nodes_online_with_quorum_is_nothing_wrong():
-    assert offline(status(), NAMES) == []
+    assert find_membership_problems(status(), NAMES) == []
 
 
 @pytest.mark.parametrize(
@@ -196,4 +205,4 @@ def test_all_nodes_online_with_quorum_is_nothing_wrong():
     ],
 )
 def test_what_keeps_the_nodes_from_being_one_cluster_is_said(seen, words):
-    assert offline(seen, NAMES) == words
+    assert find_membership_problems(seen, NAMES) == words

@@ -5,9 +5,9 @@ from unittest.mock import patch
 import pytest
 
 from webha.cluster import operations as cluster
-from webha.cluster.cib import Wanted, parse
+from webha.cluster.cib import DesiredCib, parse_live_cib
 from webha.cluster.facts import Cluster, LiveCib, SitePage
-from webha.cluster.state import CrmNode, CrmResource, CrmStatus, Page, Peer
+from webha.cluster.state import ClusterNodeState, CrmNode, CrmResource, CrmStatus, PageResponse
 from webha.reset import operations as reset
 
 from ..captured_facts import CONVERGED, fact, text
@@ -30,14 +30,14 @@ def resource(name, *nodes, failed=False, blocked=False):
 
 
 def test_the_key_is_made_where_no_node_has_one():
-    assert "corosync-keygen" in perform(cluster.key_made, NAMES, peers=of(BARE, BARE, BARE)).text
-    assert perform(cluster.key_made, NAMES, peers=of(BARE, peer(), BARE)).idle
-    assert perform(cluster.key_made, NAMES, peers=of(BARE, None, BARE)).refused
+    assert "corosync-keygen" in perform(cluster.generate_authkey, NAMES, peers=of(BARE, BARE, BARE)).text
+    assert perform(cluster.generate_authkey, NAMES, peers=of(BARE, peer(), BARE)).idle
+    assert perform(cluster.generate_authkey, NAMES, peers=of(BARE, None, BARE)).refused
 
 
 def carried(peers, on="nodoha3"):
-    with patch.object(cluster, "read_secret", side_effect=lambda _name, _path: KEY) as read:
-        return perform(cluster.key_carried, NAMES, on=on, peers=peers), read
+    with patch.object(cluster, "read_secret_file", side_effect=lambda _name, _path: KEY) as read:
+        return perform(cluster.copy_authkey, NAMES, on=on, peers=peers), read
 
 
 def test_the_key_is_carried_on_standard_input_alone():
@@ -66,12 +66,12 @@ def test_a_key_that_is_unknown_or_ambiguous_is_not_carried(peers):
 
 @pytest.mark.parametrize("one", [peer(), BARE, peer(corosync="failed")])
 def test_a_configuration_in_force_and_a_stopped_corosync_are_left_alone(one):
-    assert perform(cluster.configuration_in_force, facts={Cluster: one}).idle
+    assert perform(cluster.activate_configuration, facts={Cluster: one}).idle
 
 
 def test_a_token_is_reloaded_and_noted():
     (command,) = perform(
-        cluster.configuration_in_force, facts={Cluster: peer(configuration=configuration(token=5000))}
+        cluster.activate_configuration, facts={Cluster: peer(configuration=configuration(token=5000))}
     ).texts
     assert (
         command.index("corosync -t") < command.index("corosync-cfgtool -R") < command.index("/run/webha/corosync.conf")
@@ -81,7 +81,7 @@ def test_a_token_is_reloaded_and_noted():
 
 def test_what_cannot_be_reloaded_restarts_this_node_and_waits_for_it():
     begin, wait = perform(
-        cluster.configuration_in_force, on="nodoha2", facts={Cluster: peer(running_configuration=None)}
+        cluster.activate_configuration, on="nodoha2", facts={Cluster: peer(running_configuration=None)}
     ).texts
     assert begin.index("corosync -t") < begin.index("systemctl stop pacemaker corosync")
     assert "nodoha2 to be online with quorum" in wait
@@ -89,32 +89,32 @@ def test_what_cannot_be_reloaded_restarts_this_node_and_waits_for_it():
 
 @pytest.mark.parametrize("one", [None, peer(running_key="old")])
 def test_an_unknown_node_or_another_key_is_not_restarted(one):
-    assert perform(cluster.configuration_in_force, facts={Cluster: one}).refused
+    assert perform(cluster.activate_configuration, facts={Cluster: one}).refused
 
 
 def test_all_nodes_online_is_nothing_to_do_and_anything_else_is_waited_for():
-    assert perform(cluster.online, NAMES, facts={Cluster: peer(status=crm())}).idle
+    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: peer(status=crm())}).idle
     for one in (None, peer(), peer(status=crm(online=("nodoha",)))):
-        (wait,) = perform(cluster.online, NAMES, facts={Cluster: one}).texts
+        (wait,) = perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: one}).texts
         assert "nodoha, nodoha2, nodoha3 to be online with quorum" in wait
 
 
 def test_a_stranger_in_the_cluster_is_not_waited_for():
-    refused = perform(cluster.online, NAMES[:2], facts={Cluster: peer(status=crm())}).refused
+    refused = perform(cluster.wait_for_nodes_online, NAMES[:2], facts={Cluster: peer(status=crm())}).refused
     assert "nodoha3 is not in the inventory" in refused
     assert "crm_node -R" in refused
 
 
-LIVE = parse('<cib admin_epoch="0" epoch="7"><configuration><crm_config/></configuration></cib>')
+LIVE = parse_live_cib('<cib admin_epoch="0" epoch="7"><configuration><crm_config/></configuration></cib>')
 
 
 def test_only_a_difference_is_sent_to_the_cib_in_one_transaction():
-    done = perform(cluster.configured, Wanted(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE})
+    done = perform(cluster.cib_objects, DesiredCib(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE})
     assert len(done.commands) == 1
     assert done.text.endswith("webha 0.7")
     assert 'name="stonith-enabled" value="false"' in done.stdin
-    assert perform(cluster.configured, Wanted(), facts={LiveCib: LIVE}).idle
-    assert "cannot be read" in perform(cluster.configured, Wanted(), facts={LiveCib: None}).refused
+    assert perform(cluster.cib_objects, DesiredCib(), facts={LiveCib: LIVE}).idle
+    assert "cannot be read" in perform(cluster.cib_objects, DesiredCib(), facts={LiveCib: None}).refused
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
@@ -133,7 +133,7 @@ def test_the_wait_for_all_nodes_reads_crm_mon(tmp_path, suite, old, new, code):
     (tmp_path / "shown").write_text(shown.replace(old, new) if old else shown)
     fake_program(tmp_path, "crm_mon", f"cat {tmp_path}/shown")
     fake_program(tmp_path, "journalctl", ":")
-    done = execute(cluster._online(NAMES, 0), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    done = execute(cluster._build_online_wait_command(NAMES, 0), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
     assert done.returncode == code
 
 
@@ -144,7 +144,7 @@ ON_ONE = resource("HA_VIP", "nodoha")
 
 def running(*resources, **named):
     facts = {Cluster: peer(status=crm(*resources))}
-    return perform(cluster.running, *RESOURCES, NAMES, facts=facts, **named)
+    return perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **named)
 
 
 def test_a_web_server_everywhere_and_an_address_on_one_node_are_left_alone():
@@ -187,14 +187,14 @@ def test_an_address_that_only_starts_is_waited_for(tmp_path, shown, code):
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_a_converged_cluster_is_left_alone(suite):
     one = fact(suite, "cluster")
-    assert perform(cluster.running, *RESOURCES, NAMES, facts={Cluster: one}).idle
-    assert perform(cluster.online, NAMES, facts={Cluster: one}).idle
-    assert perform(cluster.configuration_in_force, facts={Cluster: one}).idle
+    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: one}).idle
+    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: one}).idle
+    assert perform(cluster.activate_configuration, facts={Cluster: one}).idle
 
 
 @pytest.mark.parametrize("one", [None, peer()])
 def test_without_pacemaker_no_resource_is_touched(one):
-    assert perform(cluster.running, *RESOURCES, NAMES, facts={Cluster: one}).refused
+    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: one}).refused
 
 
 @pytest.mark.parametrize(
@@ -230,13 +230,13 @@ def test_the_wait_for_resources_counts_where_they_run(tmp_path, web, address, co
 @pytest.mark.parametrize(
     ("page", "idle"),
     [
-        *((Page(status, "hacloud"), status < 500) for status in (200, 302, 404, 500, 503)),
-        *((page, False) for page in (Page(0), Page(200), Page(200, "another"), None)),
+        *((PageResponse(status, "hacloud"), status < 500) for status in (200, 302, 404, 500, 503)),
+        *((page, False) for page in (PageResponse(0), PageResponse(200), PageResponse(200, "another"), None)),
     ],
 )
 def test_a_page_of_the_site_that_answers_is_not_waited_for(page, idle):
     told = []
-    with patch.object(cluster.ending, "served", side_effect=lambda *words: told.append(words)):
+    with patch.object(cluster.summary, "report_page_served", side_effect=lambda *words: told.append(words)):
         done = perform(
             cluster.site_reachable,
             "10.0.0.250",
@@ -257,21 +257,23 @@ def test_a_page_of_the_site_that_answers_is_not_waited_for(page, idle):
     )
     assert waits.idle is (page is not None and page.status > 0 and page.site == "hacloud")
     both = ("10.0.0.250", "HA_VIP", "hacloud", ("http", "https"))
-    with patch.object(cluster.ending, "served"):
+    with patch.object(cluster.summary, "report_page_served"):
         done = perform(cluster.site_reachable, *both, facts={SitePage: page, Cluster: fact("trixie", "cluster")})
     assert idle or "a page of this site at https://10.0.0.250/" in done.text
 
 
 def test_objects_leave_the_cib_and_what_is_unknown_is_refused():
-    live = parse(
+    live = parse_live_cib(
         '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive id="HA_VIP"/></resources></configuration></cib>'
     )
-    done = perform(reset.unconfigured, ["HA_VIP"], facts={Cluster: peer(), LiveCib: live})
+    done = perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: peer(), LiveCib: live})
     assert "HA_VIP" not in done.stdin
     assert done.texts[1] == "crm_resource --wait --timeout 120s"
-    assert perform(reset.unconfigured, ["other"], facts={Cluster: peer(), LiveCib: live}).idle
+    assert perform(reset.remove_pacemaker_objects, ["other"], facts={Cluster: peer(), LiveCib: live}).idle
     assert perform(
-        reset.unconfigured, ["HA_VIP"], facts={Cluster: Peer(False, "inactive", "inactive"), LiveCib: None}
+        reset.remove_pacemaker_objects,
+        ["HA_VIP"],
+        facts={Cluster: ClusterNodeState(False, "inactive", "inactive"), LiveCib: None},
     ).idle
-    assert perform(reset.unconfigured, ["HA_VIP"], facts={Cluster: peer(), LiveCib: None}).refused
-    assert perform(reset.unconfigured, ["HA_VIP"], facts={Cluster: None, LiveCib: live}).refused
+    assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: peer(), LiveCib: None}).refused
+    assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: None, LiveCib: live}).refused

@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha.cluster.decisions import misplaced
+from webha.cluster.decisions import find_placement_problems
 from webha.cluster.state import CrmResource, CrmStatus
 
 NAMES = ("a", "b", "c")
@@ -19,14 +19,14 @@ def resources(*found):
 def test_a_cloned_resource_has_an_instance_for_each_node_numbered_or_not():
     found = (instance("Web", "a"), instance("Web:1", "b"), instance("Web:2"))
     status = resources(*found, instance("Website", "c"), instance("VIP", "a"))
-    assert status.instances("Web") == found
-    assert status.places("Web") == {"a", "b"}
+    assert status.get_instances("Web") == found
+    assert status.get_active_nodes("Web") == {"a", "b"}
 
 
 def test_a_resource_that_is_not_there_has_no_instance_and_no_place():
-    assert resources(instance("VIP")).places("VIP") == set()
-    assert resources().instances("VIP") == ()
-    assert resources().places("VIP") == set()
+    assert resources(instance("VIP")).get_active_nodes("VIP") == set()
+    assert resources().get_instances("VIP") == ()
+    assert resources().get_active_nodes("VIP") == set()
 
 
 WEBS = tuple(instance("Web", name) for name in NAMES)
@@ -57,8 +57,8 @@ LOOK = "crm_mon -1rf"
     ],
 )
 def test_what_keeps_the_resources_from_their_places_is_said(found, words):
-    assert misplaced(resources(*found), "Web", "VIP", NAMES) == words
+    assert find_placement_problems(resources(*found), "Web", "VIP", NAMES) == words
 
 
 def test_a_node_that_is_none_of_ours_may_run_what_it_likes():
-    assert misplaced(resources(*WEBS, instance("Web", "other"), ADDRESS), "Web", "VIP", NAMES) == []
+    assert find_placement_problems(resources(*WEBS, instance("Web", "other"), ADDRESS), "Web", "VIP", NAMES) == []

@@ -6,16 +6,18 @@ from unittest.mock import patch
 import pytest
 
 from webha.cluster import election, operations
-from webha.cluster.cib import Cib, Wanted, merged
-from webha.cluster.state import Peer
-from webha.ground.manifest import HEADER
+from webha.cluster.cib import Cib, DesiredCib, merge_desired_objects
+from webha.cluster.state import ClusterNodeState
+from webha.ground.manifest import MANAGED_HEADER
 
 from ..prepared import prepare
 from .test_cib import EMPTY, VIP
 
-BARE = Peer(installed=False, corosync="inactive", pacemaker="inactive")
-DEBIANS = Peer(installed=True, corosync="active", pacemaker="active", configuration="totem {}", has_cib=True)
-FIRST = Wanted(first_properties={"stonith-enabled": "false", "no-quorum-policy": "stop"})
+BARE = ClusterNodeState(installed=False, corosync="inactive", pacemaker="inactive")
+DEBIANS = ClusterNodeState(
+    installed=True, corosync="active", pacemaker="active", configuration="totem {}", has_cib=True
+)
+FIRST = DesiredCib(first_properties={"stonith-enabled": "false", "no-quorum-policy": "stop"})
 
 
 @pytest.mark.parametrize(
@@ -27,7 +29,7 @@ FIRST = Wanted(first_properties={"stonith-enabled": "false", "no-quorum-policy":
     ],
 )
 def test_which_step_waits_on_bare_nodes(file, waiting):
-    with patch.object(operations, "online") as online:
+    with patch.object(operations, "wait_for_nodes_online") as online:
         prepare(file)
     calls = [one.kwargs for one in online.call_args_list]
     assert {one["name"] for one in calls if one.get("wait", True) and one.get("_if", lambda: True)()} == waiting
@@ -39,23 +41,23 @@ def test_which_step_waits_on_bare_nodes(file, waiting):
         (BARE, True),
         (DEBIANS, True),
         (None, False),
-        (replace(BARE, configuration=f"# {HEADER}"), False),
-        (replace(DEBIANS, running_configuration=f"# {HEADER}"), False),
+        (replace(BARE, configuration=f"# {MANAGED_HEADER}"), False),
+        (replace(DEBIANS, running_configuration=f"# {MANAGED_HEADER}"), False),
         (replace(DEBIANS, agent=True), False),
     ],
 )
 def test_it_is_postponed_only_where_no_node_can_be_serving(third, postponed):
-    with patch.object(election, "last_step_waits", return_value=True):
-        assert election.is_postponed([BARE, BARE, third]) is postponed
+    with patch.object(election, "is_wait_deferred", return_value=True):
+        assert election.can_skip_election_wait([BARE, BARE, third]) is postponed
 
 
 @pytest.mark.parametrize(
     ("before", "changes"),
     [
-        (Wanted(), ["stonith-enabled=false (was not set)", "no-quorum-policy=stop (was not set)"]),
-        (Wanted(properties={"stonith-enabled": "true"}), ["no-quorum-policy=stop (was not set)"]),
-        (Wanted(primitives=(VIP,)), []),
+        (DesiredCib(), ["stonith-enabled=false (was not set)", "no-quorum-policy=stop (was not set)"]),
+        (DesiredCib(properties={"stonith-enabled": "true"}), ["no-quorum-policy=stop (was not set)"]),
+        (DesiredCib(primitives=(VIP,)), []),
     ],
 )
 def test_the_last_step_gives_a_new_cluster_the_properties_that_it_lacks_and_changes_none(before, changes):
-    assert merged(Cib("0.2", merged(EMPTY, before)[0]), FIRST)[1] == changes
+    assert merge_desired_objects(Cib("0.2", merge_desired_objects(EMPTY, before)[0]), FIRST)[1] == changes

@@ -93,7 +93,7 @@ def node(folder, command):
 def test_what_is_erased_is_copied_first(tmp_path):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text("theirs")
-    (command,) = perform(cluster.stray_removed, "hacloud", NAMES, peers=of(peer(**SHIPPED), BARE, BARE)).texts
+    (command,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(peer(**SHIPPED), BARE, BARE)).texts
     assert list(node(tmp_path, command).values()) == ["theirs"]
     assert list((tmp_path / "var/lib/pacemaker/cib").iterdir()) == []
 

@@ -6,7 +6,7 @@ import pytest
 
 from webha.cluster import operations as cluster
 from webha.cluster.decisions import classify_existing_cluster
-from webha.cluster.state import Peer
+from webha.cluster.state import ClusterNodeState
 
 from ..stubs import NAMES, perform
 from .test_cluster import BARE, configuration, peer
@@ -19,10 +19,12 @@ DEBIANS = {"configuration": configuration("debian"), "shipped": True}
     "one",
     [
         peer(),
-        Peer(False, "inactive", "inactive"),
-        Peer(True, "inactive", "inactive", configuration=configuration("debian"), shipped=True),
-        Peer(True, "inactive", "inactive", configuration=f"# Written by pyinfra-webha.\n{configuration('shop')}"),
-        Peer(True, "inactive", "inactive", has_cib=True),
+        ClusterNodeState(False, "inactive", "inactive"),
+        ClusterNodeState(True, "inactive", "inactive", configuration=configuration("debian"), shipped=True),
+        ClusterNodeState(
+            True, "inactive", "inactive", configuration=f"# Written by pyinfra-webha.\n{configuration('shop')}"
+        ),
+        ClusterNodeState(True, "inactive", "inactive", has_cib=True),
     ],
     ids=["ours", "bare", "shipped, never started", "our file of another name, never started", "no name"],
 )
@@ -35,7 +37,7 @@ def test_our_cluster_or_none_is_left_alone(one):
     [
         peer(**DEBIANS, running_configuration=configuration("debian")),
         peer(running_configuration=configuration("debian")),
-        Peer(True, "failed", "inactive", **DEBIANS, has_cib=True),
+        ClusterNodeState(True, "failed", "inactive", **DEBIANS, has_cib=True),
     ],
     ids=["runs", "runs under our file", "left a CIB"],
 )
@@ -55,8 +57,8 @@ def test_a_cluster_that_is_to_be_called_debian_stays():
     [
         peer(configuration=configuration("shop")),
         peer(running_configuration=configuration("shop")),
-        Peer(True, "inactive", "inactive", configuration=configuration("shop"), has_cib=True),
-        Peer(True, "inactive", "inactive", configuration=configuration("shop")),
+        ClusterNodeState(True, "inactive", "inactive", configuration=configuration("shop"), has_cib=True),
+        ClusterNodeState(True, "inactive", "inactive", configuration=configuration("shop")),
         peer(configuration=configuration("debian"), running_configuration=configuration("shop")),
     ],
 )
@@ -78,8 +80,8 @@ def test_the_shipped_cluster_that_somebody_uses_is_refused_with_its_resources():
         peer(configuration=configuration("debian"), running_configuration=configuration("debian")),
         peer(configuration="totem {\n}\n", running_configuration=None),
         peer(configuration="# by hand\n" + configuration(), running_configuration="# by hand\n" + configuration()),
-        Peer(True, "active", "active", has_cib=True, resources=("shop_ip",)),
-        Peer(True, "inactive", "inactive", has_cib=True, resources=("shop_ip",)),
+        ClusterNodeState(True, "active", "active", has_cib=True, resources=("shop_ip",)),
+        ClusterNodeState(True, "inactive", "inactive", has_cib=True, resources=("shop_ip",)),
     ],
     ids=["a debian of their own", "without a name", "our name by hand", "no file", "a configuration left"],
 )
@@ -97,8 +99,8 @@ OURS = {"has_cib": True, "resources": ("HA_VIP", "WebServer", "shop_ip"), "agent
         peer(configuration="# by hand\n" + configuration(), has_cib=True, resources=OURS["resources"]),
         peer(**DEBIANS, **OURS),
         peer(configuration=None, **OURS),
-        Peer(True, "inactive", "inactive", **DEBIANS, **OURS),
-        Peer(True, "inactive", "inactive", configuration="# by hand\n" + configuration(), **OURS),
+        ClusterNodeState(True, "inactive", "inactive", **DEBIANS, **OURS),
+        ClusterNodeState(True, "inactive", "inactive", configuration="# by hand\n" + configuration(), **OURS),
     ],
     ids=["line 1 edited", "Debian's on disk", "no file", "Debian's, stopped", "line 1 edited, stopped"],
 )
@@ -143,17 +145,17 @@ def test_what_is_called_as_ours_and_is_not_is_refused_without_asking_for_our_res
     ],
 )
 def test_a_stray_cluster_goes_or_is_refused(one, words):
-    assert words in perform(cluster.stray_removed, "hacloud", NAMES, peers=of(one, BARE, BARE)).text
+    assert words in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(one, BARE, BARE)).text
 
 
 def test_ours_that_runs_as_debians_is_stopped_with_its_resources_kept():
     lost = peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
-    (text,) = perform(cluster.stray_removed, "hacloud", NAMES, peers=of(lost, lost, lost)).texts
+    (text,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(lost, lost, lost)).texts
     assert "systemctl stop pacemaker.service corosync.service" in text
     assert "rm " not in text
-    assert "rm -rf" in perform(cluster.stray_removed, "hacloud", NAMES, peers=of(lost, peer(), lost)).text
+    assert "rm -rf" in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(lost, peer(), lost)).text
 
 
 @pytest.mark.parametrize("one", [peer(), BARE])
 def test_our_cluster_stays(one):
-    assert perform(cluster.stray_removed, "hacloud", NAMES, peers=of(one, BARE, BARE)).idle
+    assert perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(one, BARE, BARE)).idle

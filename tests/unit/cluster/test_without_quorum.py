@@ -5,17 +5,17 @@ import subprocess
 
 import pytest
 
-from webha.cluster.cib import Cib, Clone, Wanted, merged
+from webha.cluster.cib import Cib, Clone, DesiredCib, merge_desired_objects
 
 from ..captured_facts import CONVERGED, text
 from ..stubs import NAMES
 
-WEB = Wanted(clones=(Clone("WebServer-clone", "WebServer"),))
+WEB = DesiredCib(clones=(Clone("WebServer-clone", "WebServer"),))
 
 
 def test_a_clone_of_ours_needs_no_quorum():
     bare = Cib("0.1", '<configuration><resources><primitive id="WebServer"/></resources></configuration>')
-    assert 'name="requires" value="nothing"' in merged(bare, WEB)[0]
+    assert 'name="requires" value="nothing"' in merge_desired_objects(bare, WEB)[0]
 
 
 def read_here() -> list[str]:

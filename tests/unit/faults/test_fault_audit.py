@@ -4,14 +4,14 @@ import json
 
 import pytest
 
-from lab.loss import Loss, handles
+from lab.packet_loss import LossRule, find_rule_handles
 from tests.faults.audit import judge, sections
 from tests.faults.scenarios import command_of_status
 from tests.faults.trial import after, unsaid
 from tests.lab.nodes import ADDRESSES, resources_problem
-from webha.galera.recovery import recovery_advice
-from webha.galera.state import Member
-from webha_node.grastate import Grastate
+from webha.galera.recovery import describe_recovery_options
+from webha.galera.state import GaleraNodeState
+from webha_node.galera.grastate import Grastate
 
 NODE = '<node name="{}" online="{}" standby="{}" pending="false" unclean="false"/>'
 RESOURCE = '<resource id="{}" role="Started" active="true" failed="{}" blocked="false"><node name="{}"/></resource>'
@@ -127,10 +127,10 @@ class TestResources:
 
 def test_the_command_that_the_status_names_is_understood():
     past = {
-        name: Member(True, "activating", grastate=Grastate("772159c2", seqno, False))
+        name: GaleraNodeState(True, "activating", grastate=Grastate("772159c2", seqno, False))
         for name, seqno in (("nodoha2", 411), ("nodoha3", 412))
     }
-    line = f"galera   PROBLEM  - no primary component: {recovery_advice({'nodoha': None, **past})}"
+    line = f"galera   PROBLEM  - no primary component: {describe_recovery_options({'nodoha': None, **past})}"
     name, command = command_of_status(f"hosts  fine\n{line}\n")
     assert name == "nodoha3"
     assert command.startswith("sed -i ")
@@ -151,9 +151,9 @@ def test_only_what_two_hold_after_a_resume_is_counted_as_such():
 
 
 def test_lost_packets_are_told_in_nfts_words():
-    assert Loss("nodoha", "all").match == 'iifname "nodoha" drop comment "nodoha all"'
-    partial = Loss("all", "nodoha2", 5405, 5)
-    assert partial.match == 'oifname "nodoha2" udp dport 5405 numgen random mod 100 < 5 drop comment "all nodoha2"'
+    assert LossRule("nodoha", "all").nft_rule == 'iifname "nodoha" drop comment "nodoha all"'
+    partial = LossRule("all", "nodoha2", 5405, 5)
+    assert partial.nft_rule == 'oifname "nodoha2" udp dport 5405 numgen random mod 100 < 5 drop comment "all nodoha2"'
 
 
 def test_the_rules_of_a_node_are_found_whichever_end_it_is():
@@ -162,4 +162,4 @@ def test_the_rules_of_a_node_are_found_whichever_end_it_is():
         {"rule": {"handle": 3, "comment": "nodoha3 nodoha"}},
         {"rule": {"handle": 4, "comment": "nodoha2 nodoha3"}},
     ]
-    assert handles(json.dumps({"nftables": [{"metainfo": {}}, *rules]}), "nodoha") == [2, 3]
+    assert find_rule_handles(json.dumps({"nftables": [{"metainfo": {}}, *rules]}), "nodoha") == [2, 3]

@@ -134,8 +134,8 @@ def test_a_variant_fares_well_only_where_all_of_it_did(change):
 
 
 def test_what_ends_a_variant_early_is_in_its_result_with_what_was_seen(nodes, monkeypatch, tmp_path):
-    monkeypatch.setattr(variants, "call", lambda *_: "")
-    monkeypatch.setattr(variants, "timed", lambda *_: (_ for _ in ()).throw(LabError("pyinfra failed")))
+    monkeypatch.setattr(variants, "run_command", lambda *_: "")
+    monkeypatch.setattr(variants, "time_pyinfra_run", lambda *_: (_ for _ in ()).throw(LabError("pyinfra failed")))
     found = variants.measure(VARIANTS["used"], "trixie", "document", tmp_path)
     assert (found["variant"], found["failed"]) == ("used", "pyinfra failed")
     assert "up_s" in found

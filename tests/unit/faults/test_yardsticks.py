@@ -2,7 +2,7 @@
 
 import pytest
 
-from lab.bench import last_lines
+from lab.bench import format_last_lines
 from lab.layout import LabError
 from tests.faults.playbook import PLAYBOOK, changes, changing
 from tests.faults.static import rate, same_rules
@@ -63,7 +63,7 @@ def test_what_is_no_other_checkout_is_refused(tmp_path):
 
 
 def test_only_the_end_of_a_long_failure_is_said():
-    assert last_lines("a\nb\nc\n", 2) == "    b\n    c"
+    assert format_last_lines("a\nb\nc\n", 2) == "    b\n    c"
 
 
 def test_ansible_says_what_it_changed():

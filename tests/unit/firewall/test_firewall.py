@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from webha.firewall import decisions as firewall
-from webha.firewall.state import Connection, Firewall, Listener, networks
+from webha.firewall.state import Connection, Firewall, Listener, parse_networks
 from webha.ground import ports
 from webha.ground.inventory import Node
 
@@ -18,7 +18,7 @@ CLOSED = Firewall("rules", loaded=True, in_force=True, unit="enabled", ssh=(22,)
 
 
 def opened(**wishes):
-    return firewall.openings(ports.table(), NODES, VIP, **wishes)
+    return firewall.build_allow_rules(ports.list_stack_ports(), NODES, VIP, **wishes)
 
 
 def enters(openings, source, protocol, port, at="10.0.0.133"):
@@ -72,22 +72,22 @@ def test_a_protocol_without_ports_is_opened_by_its_number_and_so_is_what_switche
 
 def test_ssh_is_open_to_all_or_to_whom_it_is_said():
     everybody = ["0.0.0.0/0", "::/0"]
-    assert firewall.ssh([2222, 22], everybody)[0].rules == ["tcp dport 22 accept"]
-    assert [one.first for one in firewall.ssh([2222, 22], everybody)] == [22, 2222]
-    assert firewall.ssh([], ["10.0.0.1", "fe80::/10"])[0].rules == [
+    assert firewall.build_ssh_rules([2222, 22], everybody)[0].rules == ["tcp dport 22 accept"]
+    assert [one.first for one in firewall.build_ssh_rules([2222, 22], everybody)] == [22, 2222]
+    assert firewall.build_ssh_rules([], ["10.0.0.1", "fe80::/10"])[0].rules == [
         "ip saddr { 10.0.0.1/32 } tcp dport 22 accept",
         "ip6 saddr { fe80::/10 } tcp dport 22 accept",
     ]
-    assert firewall.ssh([22], ["0.0.0.0/0"])[0].rules == ["ip saddr { 0.0.0.0/0 } tcp dport 22 accept"]
+    assert firewall.build_ssh_rules([22], ["0.0.0.0/0"])[0].rules == ["ip saddr { 0.0.0.0/0 } tcp dport 22 accept"]
 
 
 @given(
     st.lists(st.ip_addresses(v=4).map(str) | st.sampled_from(["10.0.0.0/8", "10.1.0.0/16", "0.0.0.0/0"]), min_size=1)
 )
 def test_networks_overlap_nowhere_and_hold_what_was_given(words):
-    found = networks(words)
+    found = parse_networks(words)
     assert not [(one, other) for one in found for other in found if one != other and one.overlaps(other)]
-    assert all(any(one.overlaps(given) for one in found) for word in words for given in networks([word]))
+    assert all(any(one.overlaps(given) for one in found) for word in words for given in parse_networks([word]))
 
 
 @pytest.mark.parametrize(
@@ -100,15 +100,15 @@ def test_networks_overlap_nowhere_and_hold_what_was_given(words):
 )
 def test_what_is_no_opening_is_none(text):
     with pytest.raises(ValueError):  # noqa: PT011 -- that is all that is promised
-        ports.asked(text)
+        ports.parse_allow_rule(text)
 
 
 def test_what_is_shut_out_is_named():
     listeners = (Listener("tcp", 22, "sshd"), Listener("tcp", 9100, "node_exporter"), Listener("udp", 68, "dhclient"))
     state = replace(CLOSED, listeners=listeners)
-    ssh = firewall.ssh([22], ["10.0.0.1"])
-    assert firewall.closed_to_all(state, (*opened(), *ssh)) == ["node_exporter (tcp 9100)"]
-    assert firewall.closed_to_all(state, (*opened(further=["tcp 9100"]), *ssh)) == []
+    ssh = firewall.build_ssh_rules([22], ["10.0.0.1"])
+    assert firewall.describe_blocked_listeners(state, (*opened(), *ssh)) == ["node_exporter (tcp 9100)"]
+    assert firewall.describe_blocked_listeners(state, (*opened(further=["tcp 9100"]), *ssh)) == []
 
 
 @pytest.mark.parametrize(
@@ -124,7 +124,7 @@ def test_what_is_shut_out_is_named():
     ],
 )
 def test_a_node_that_is_not_closed_is_said(state, words):
-    (line,) = firewall.not_as_wished(state, wanted=True)
+    (line,) = firewall.find_firewall_problems(state, enabled=True)
     assert words in line
 
 
@@ -140,14 +140,14 @@ def test_a_node_that_is_not_closed_is_said(state, words):
 )
 def test_who_would_lock_an_administrator_out_or_have_two_nodes_take_one_address_is_said(listener, words):
     state = replace(CLOSED, rules="tcp dport 22 accept\nmeta l4proto 89 accept", listeners=(listener,))
-    lines = firewall.not_as_wished(state, wanted=True)
+    lines = firewall.find_firewall_problems(state, enabled=True)
     assert [words in line for line in lines] == ([True] if words else [])
 
 
 def test_a_closed_node_and_one_that_is_open_by_wish_are_well():
-    assert firewall.not_as_wished(CLOSED, wanted=True) == []
-    assert firewall.not_as_wished(replace(CLOSED, rules=None, loaded=False), wanted=False) == []
-    assert "but the setting firewall is False" in firewall.not_as_wished(CLOSED, wanted=False)[0]
+    assert firewall.find_firewall_problems(CLOSED, enabled=True) == []
+    assert firewall.find_firewall_problems(replace(CLOSED, rules=None, loaded=False), enabled=False) == []
+    assert "but the setting firewall is False" in firewall.find_firewall_problems(CLOSED, enabled=False)[0]
 
 
 @pytest.mark.parametrize(
@@ -169,10 +169,10 @@ def test_a_closed_node_and_one_that_is_open_by_wish_are_well():
 def test_who_is_in_and_may_not_come_in_any_more_goes(connection, goes):
     listeners = tuple(Listener("tcp", port, "x") for port in (22, 3306, 9100, 24007, 51234))
     state = replace(CLOSED, listeners=listeners)
-    known = (*opened(), *firewall.ssh([22], ["10.0.0.1"]))
-    assert firewall.intruders([connection], state, known) == ([connection] if goes else [])
+    known = (*opened(), *firewall.build_ssh_rules([22], ["10.0.0.1"]))
+    assert firewall.find_forbidden_connections([connection], state, known) == ([connection] if goes else [])
 
 
 def test_a_container_answers_for_itself():
     state = replace(CLOSED, listeners=(Listener("tcp", 8080, "docker-proxy"),))
-    assert firewall.closed_to_all(state, opened()) == []
+    assert firewall.describe_blocked_listeners(state, opened()) == []

@@ -7,11 +7,11 @@ from pyinfra.api.command import FunctionCommand, StringCommand
 from pyinfra.context import ctx_host
 
 from webha.firewall.facts import Connections, FirewallState
-from webha.firewall.operations import closed, lets_visitors_in, opened
-from webha.firewall.state import DROP_IN, RULES, SSH_UNIT, UNIT, Connection, Listener
-from webha.ground.ports import table
-from webha.run import ending
-from webha_node.ssh_ports import opened as followed
+from webha.firewall.operations import assert_web_ports_open, firewall_rules, remove_firewall
+from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT, Connection, Listener
+from webha.ground.ports import list_stack_ports
+from webha.run import summary
+from webha_node.system.ssh_ports import replace_ssh_rules as followed
 
 from ..stubs import Host, given, perform
 from .test_firewall import CLOSED, VIP
@@ -27,7 +27,7 @@ def run(state, knock="", sources=ANYBODY, connections=()):
     ctx_host.set(host)
     commands = []
     try:
-        for one in closed._inner(openings(), VIP, sources):
+        for one in firewall_rules._inner(openings(), VIP, sources):
             commands.append(one)
             if isinstance(one, FunctionCommand) and knock:
                 one.args[0].append(knock)
@@ -43,7 +43,7 @@ def texts(commands):
 @pytest.fixture(autouse=True)
 def said(monkeypatch):
     lines = []
-    monkeypatch.setattr(ending, "say_at_end", lines.append)
+    monkeypatch.setattr(summary, "add_final_note", lines.append)
     return lines
 
 
@@ -62,7 +62,7 @@ def test_the_clock_of_the_way_back_runs_before_the_rules_are_loaded_and_they_lan
     assert trial.index("nft -c -f") < trial.index("systemd-run") < trial.rindex("nft -f $new")
     assert "systemd-run" not in "".join(shown[2:])
     assert shown[2].index("is-active webha-firewall-undo.timer") < shown[2].index("stop webha-firewall-undo.timer")
-    assert [RULES in one for one in shown[1:]] == [False, False, True]
+    assert [RULES_FILE in one for one in shown[1:]] == [False, False, True]
 
 
 def test_rules_that_shut_the_run_itself_out_go_back_and_nothing_lands():
@@ -118,12 +118,15 @@ def test_who_came_before_and_may_not_come_any_more_is_shown_out(said):
 
 def test_a_virtual_ip_that_the_rules_do_not_know_is_refused_before_it_moves():
     rules = replace(CLOSED, rules=text_of())
-    assert perform(lets_visitors_in, VIP, table(), facts={FirewallState: rules}).idle
-    assert perform(lets_visitors_in, VIP, table(), facts={FirewallState: OPEN}).idle
-    for vip, ports, said in (("10.0.0.25", table(), "port 80"), (VIP, table(https="files"), "port 443")):
-        refused = perform(lets_visitors_in, vip, ports, facts={FirewallState: rules}).refused
+    assert perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: rules}).idle
+    assert perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: OPEN}).idle
+    for vip, ports, said in (
+        ("10.0.0.25", list_stack_ports(), "port 80"),
+        (VIP, list_stack_ports(https="files"), "port 443"),
+    ):
+        refused = perform(assert_web_ports_open, vip, ports, facts={FirewallState: rules}).refused
         assert f"blocks visitors at {vip}, {said}: run tasks/firewall.py with the same data first" in refused
-    assert "cannot read" in perform(lets_visitors_in, VIP, table(), facts={FirewallState: None}).refused
+    assert "cannot read" in perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: None}).refused
 
 
 def test_a_file_of_somebodys_is_not_replaced():
@@ -152,9 +155,9 @@ def test_the_program_on_the_node_writes_the_same_rules_as_a_deploy():
 
 
 def test_openness_takes_away_what_is_ours_and_is_nothing_where_there_is_nothing():
-    assert perform(opened, facts={FirewallState: OPEN}).idle
-    taken = perform(opened, facts={FirewallState: CLOSED})
+    assert perform(remove_firewall, facts={FirewallState: OPEN}).idle
+    taken = perform(remove_firewall, facts={FirewallState: CLOSED})
     assert isinstance(taken.commands[0], StringCommand)
     assert f"for unit in {SSH_UNIT} {UNIT}; do systemctl -q disable --now $unit" in taken.text
-    assert f"rm -f {DROP_IN} {RULES}" in taken.text
-    assert perform(opened, facts={FirewallState: None}).refused
+    assert f"rm -f {NFTABLES_DROP_IN} {RULES_FILE}" in taken.text
+    assert perform(remove_firewall, facts={FirewallState: None}).refused

@@ -1,10 +1,10 @@
-from webha.galera.decisions import donors
+from webha.galera.decisions import choose_sst_donors
 
 from .test_galera import BARE, of, stopped, synced
 
 
 def test_what_a_node_lacks_comes_from_a_member_without_the_virtual_ip():
     members = of(synced(), synced(), BARE)
-    assert donors("c", members, ["a"]) == "b,"
-    assert donors("c", members, []) == "", "nobody has it yet"
-    assert donors("c", of(synced(), stopped(), BARE), ["a"]) == "", "there is no other one"
+    assert choose_sst_donors("c", members, ["a"]) == "b,"
+    assert choose_sst_donors("c", members, []) == "", "nobody has it yet"
+    assert choose_sst_donors("c", of(synced(), stopped(), BARE), ["a"]) == "", "there is no other one"

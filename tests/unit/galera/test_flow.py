@@ -2,8 +2,8 @@
 
 import pytest
 
-from webha.galera.flow import held_up
-from webha.galera.state import Member
+from webha.galera.flow_control import describe_slow_nodes
+from webha.galera.state import GaleraNodeState
 
 WAITS = {"wsrep_flow_control_requested": "true", "wsrep_local_recv_queue": "24"}
 SEARCHES = {"webha_searched": "556.814 UPDATE old_log SET"}
@@ -21,6 +21,6 @@ SEARCHES = {"webha_searched": "556.814 UPDATE old_log SET"}
     ],
 )
 def test_the_node_that_the_others_wait_for_is_named(status, words):
-    lines = held_up({"a": Member(installed=True, unit="active", status=status), "b": None})
+    lines = describe_slow_nodes({"a": GaleraNodeState(installed=True, unit="active", status=status), "b": None})
     assert len(lines) == bool(words)
     assert all(line.startswith("a: ") and one in line for line in lines for one in words)

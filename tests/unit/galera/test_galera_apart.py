@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from webha.galera import operations as galera
-from webha.galera.components import split_components
-from webha.galera.decisions import cluster_problems, foreign_data, may_join, may_restart
-from webha.status.decisions import _galera
-from webha.status.state import Seen
+from webha.galera.components import describe_split_brain
+from webha.galera.decisions import decide_join, decide_restart, find_cluster_problems, find_deploy_blockers
+from webha.status.decisions import _check_galera
+from webha.status.state import NodeStatus
 
 from ..captured_facts import CONVERGED, fact
 from ..status.whole_stack import expecting
@@ -40,22 +40,22 @@ WORDS = (
 
 
 def test_the_smaller_side_is_named_with_what_is_lost():
-    assert split_components(PARTED) == WORDS
-    assert split_components(of(TWO, TWO, sees("c", uuid=OTHER))) == WORDS
-    assert split_components(of(synced(size=2), synced(size=2), synced(size=1, uuid=OTHER))) == WORDS
+    assert describe_split_brain(PARTED) == WORDS
+    assert describe_split_brain(of(TWO, TWO, sees("c", uuid=OTHER))) == WORDS
+    assert describe_split_brain(of(synced(size=2), synced(size=2), synced(size=1, uuid=OTHER))) == WORDS
 
 
 def test_it_stands_in_the_place_of_what_each_sees():
-    assert cluster_problems(PARTED) == [WORDS]
-    layer = _galera({name: Seen(galera=one) for name, one in PARTED.items()}, expecting(galera_tls=False))
+    assert find_cluster_problems(PARTED) == [WORDS]
+    layer = _check_galera({name: NodeStatus(galera=one) for name, one in PARTED.items()}, expecting(galera_tls=False))
     assert layer.problems == (WORDS,)
 
 
 def test_between_equal_sides_a_person_decides():
-    words = split_components(of(sees("a"), BARE, sees("c")))
+    words = describe_split_brain(of(sees("a"), BARE, sees("c")))
     assert "2 primary components: a (1 node) and c (1 node)" in words
     assert "Decide whose data to keep; on the others, one node at a time" in words
-    assert split_components(of(sees("a"), sees("b"), sees("c"))).startswith("3 primary components")
+    assert describe_split_brain(of(sees("a"), sees("b"), sees("c"))).startswith("3 primary components")
 
 
 @pytest.mark.parametrize(
@@ -72,20 +72,20 @@ def test_between_equal_sides_a_person_decides():
     ],
 )
 def test_a_component_that_changes_between_the_answers_is_one(members):
-    assert split_components(members) == ""
+    assert describe_split_brain(members) == ""
 
 
 def test_nothing_is_changed_joined_or_restarted_before_a_person_chose():
-    assert foreign_data(PARTED) == [WORDS]
-    assert may_join("b", of(sees("a"), BARE, sees("c"))).action == "refuse"
-    assert "primary components" in may_join("b", of(sees("a"), BARE, sees("c"))).reason
+    assert find_deploy_blockers(PARTED) == [WORDS]
+    assert decide_join("b", of(sees("a"), BARE, sees("c"))).action == "refuse"
+    assert "primary components" in decide_join("b", of(sees("a"), BARE, sees("c"))).reason
     old = sees("ab", stale())
-    assert may_restart("b", of(sees("ab"), old, sees("c"))).reason.startswith("2 primary components")
-    assert may_restart("b", of(sees("ab"), old, sees("abc"))).action == "restart"
-    refused = perform(galera.whole, NODES, peers=of(*PARTED.values(), names=NODES)).refused
+    assert decide_restart("b", of(sees("ab"), old, sees("c"))).reason.startswith("2 primary components")
+    assert decide_restart("b", of(sees("ab"), old, sees("abc"))).action == "restart"
+    refused = perform(galera.assert_synced, NODES, peers=of(*PARTED.values(), names=NODES)).refused
     assert refused.startswith("2 primary components: nodoha, nodoha2 (2 nodes) and nodoha3 (1 node)")
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_a_real_node_says_who_is_in_its_component(suite):
-    assert fact(suite, "galera").component == {"10.0.0.133:3306", "10.0.0.134:3306", "10.0.0.135:3306"}
+    assert fact(suite, "galera").component_addresses == {"10.0.0.133:3306", "10.0.0.134:3306", "10.0.0.135:3306"}

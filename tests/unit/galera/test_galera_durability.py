@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from webha.galera import operations as galera
-from webha.galera.durability import endangered
-from webha.galera.facts import _VARIABLES, Galera
+from webha.galera.durability import find_durability_problems
+from webha.galera.facts import _QUERIED_VARIABLES, Galera
 from webha.galera.state import parse_status
-from webha.run import ending
+from webha.run import summary
 
 from ..stubs import NAMES, perform
 from .test_galera import BARE, synced
@@ -33,7 +33,7 @@ def of(*members):
     ],
 )
 def test_what_the_argument_does_not_need_is_not_said(said):
-    assert endangered(of(runs(**said), BARE, None)) == []
+    assert find_durability_problems(of(runs(**said), BARE, None)) == []
 
 
 @pytest.mark.parametrize(
@@ -48,22 +48,22 @@ def test_what_the_argument_does_not_need_is_not_said(said):
     ],
 )
 def test_what_loses_writes_is_said_with_the_statement_that_ends_it(said, words):
-    (line,) = endangered(of(synced(), runs(**said), synced()))
+    (line,) = find_durability_problems(of(synced(), runs(**said), synced()))
     assert line.startswith("nodoha2: ")
     assert [word for word in words if word not in line] == []
 
 
 def test_a_deploy_says_it_at_its_end_and_is_not_refused(monkeypatch):
     said = []
-    monkeypatch.setattr(ending, "say_at_end", said.append)
-    done = perform(galera.whole, NAMES, peers=of(synced(), runs(wsrep_on="OFF"), synced()))
+    monkeypatch.setattr(summary, "add_final_note", said.append)
+    done = perform(galera.assert_synced, NAMES, peers=of(synced(), runs(wsrep_on="OFF"), synced()))
     assert done.idle
-    assert said == endangered({"nodoha2": runs(wsrep_on="OFF")})
+    assert said == find_durability_problems({"nodoha2": runs(wsrep_on="OFF")})
 
 
 def test_every_variable_of_a_rule_is_asked_for():
-    asked = {name.lower() for name in _VARIABLES.split()}
+    asked = {name.lower() for name in _QUERIED_VARIABLES.split()}
     needed = {"innodb_flush_log_at_trx_commit", "log_bin", "sync_binlog", "wsrep_on", "wsrep_osu_method"}
     assert needed <= asked
-    assert all(f"'{name}'" in Galera().command() for name in _VARIABLES.split())
+    assert all(f"'{name}'" in Galera().command() for name in _QUERIED_VARIABLES.split())
     assert parse_status("wsrep_OSU_method\tRSU\n") == {"wsrep_osu_method": "RSU"}

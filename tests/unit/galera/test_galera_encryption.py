@@ -5,7 +5,12 @@ from dataclasses import replace
 import pytest
 
 from webha.galera import operations as galera
-from webha.galera.encryption import next_mode, options, unencrypted, without_own
+from webha.galera.encryption import (
+    build_provider_options,
+    choose_next_tls_mode,
+    find_tls_mismatches,
+    reject_tls_options,
+)
 from webha.galera.facts import Galera
 from webha.machine.facts import Files, FileState
 from webha.machine.operations import File
@@ -31,8 +36,8 @@ def of(*modes):
 
 @pytest.mark.parametrize("mode", SAID)
 def test_a_member_says_how_it_speaks(mode):
-    assert speaks(mode).encryption == mode
-    assert synced().encryption is None
+    assert speaks(mode).tls_mode == mode
+    assert synced().tls_mode is None
 
 
 @pytest.mark.parametrize(
@@ -54,7 +59,7 @@ def test_a_member_says_how_it_speaks(mode):
     ],
 )
 def test_nobody_is_alone_on_the_way(members, wished, mode):
-    assert next_mode(members, encrypted=wished) == mode
+    assert choose_next_tls_mode(members, encrypted=wished) == mode
 
 
 def test_both_kinds_are_never_together_without_the_one_that_speaks_both():
@@ -63,7 +68,7 @@ def test_both_kinds_are_never_together_without_the_one_that_speaks_both():
     for wished in (True, False):
         state = ["off"] * 3 if wished else ["on"] * 3
         for _ in range(2):
-            mode = next_mode(of(*state), encrypted=wished)
+            mode = choose_next_tls_mode(of(*state), encrypted=wished)
             for index in range(3):
                 state[index] = mode
                 assert all(kinds[one] & kinds[other] for one in state for other in state), state
@@ -72,30 +77,30 @@ def test_both_kinds_are_never_together_without_the_one_that_speaks_both():
 
 def test_while_both_kinds_are_taken_nobody_is_suspected_soon():
     fast = {"evs.suspect_timeout": "PT2S", "gcache.size": "256M"}
-    assert options("off", "/k", "/a", fast) == fast
-    assert options("on", "/k", "/a", fast)["evs.suspect_timeout"] == "PT2S"
-    between = options("either", "/k", "/a", fast)
+    assert build_provider_options("off", "/k", "/a", fast) == fast
+    assert build_provider_options("on", "/k", "/a", fast)["evs.suspect_timeout"] == "PT2S"
+    between = build_provider_options("either", "/k", "/a", fast)
     assert (between["evs.suspect_timeout"], between["socket.dynamic"], between["gcache.size"]) == (
         "PT5S",
         "yes",
         "256M",
     )
     with pytest.raises(ValueError, match=r"sets socket.ssl: .*galera_tls"):
-        without_own({"socket.ssl": "no", "socket.ssl_cipher": "AES"})
+        reject_tls_options({"socket.ssl": "no", "socket.ssl_cipher": "AES"})
 
 
 def test_the_status_names_who_does_not_speak_as_is_wished():
-    assert unencrypted(of("on", "on", "on"), encrypted=True) == []
-    assert unencrypted(of(None, BARE, "on"), encrypted=True) == []
-    (words,) = unencrypted(of("on", "either", "on"), encrypted=True)
+    assert find_tls_mismatches(of("on", "on", "on"), encrypted=True) == []
+    assert find_tls_mismatches(of(None, BARE, "on"), encrypted=True) == []
+    (words,) = find_tls_mismatches(of("on", "either", "on"), encrypted=True)
     assert words.startswith("nodoha2: MariaDB talks to the other members with or without TLS, but galera_tls is True")
-    assert len(unencrypted(of("on", "on", "on"), encrypted=False)) == 3
+    assert len(find_tls_mismatches(of("on", "on", "on"), encrypted=False)) == 3
 
 
 def configured(*modes, tls=True):
     files = {"/c": FileState(None, None, None)}
     return perform(
-        galera.configured,
+        galera.configuration_file,
         File("/c", "between"),
         File("/c", "wished"),
         NAMES,
@@ -131,7 +136,7 @@ def test_others_are_given_the_wished_one_at_once():
     ],
 )
 def test_new_keys_are_read_by_who_runs_in_tls(mode, keys, taken, idle):
-    done = perform(galera.keys_in_force, facts={Galera: speaks(mode, keys=keys, keys_taken=taken)})
+    done = perform(galera.reload_tls_keys, facts={Galera: speaks(mode, keys=keys, keys_taken=taken)})
     assert done.idle == idle
     assert idle or "socket_ssl_reload" in done.text
-    assert perform(galera.keys_in_force, facts={Galera: None}).refused
+    assert perform(galera.reload_tls_keys, facts={Galera: None}).refused

@@ -6,13 +6,19 @@ import subprocess
 import pytest
 
 from webha.galera import operations as galera
-from webha.galera.decisions import bootstrap, cluster_problems, foreign_data, may_join, may_restart
-from webha.galera.facts import Account, Galera
-from webha.galera.state import Member, parse_status
+from webha.galera.decisions import (
+    decide_bootstrap,
+    decide_join,
+    decide_restart,
+    find_cluster_problems,
+    find_deploy_blockers,
+)
+from webha.galera.facts import AccountGrants, Galera
+from webha.galera.state import GaleraNodeState, parse_status
 from webha.ground.render import render
-from webha.status.decisions import _galera
-from webha.status.state import Seen
-from webha_node.grastate import Grastate
+from webha.status.decisions import _check_galera
+from webha.status.state import NodeStatus
+from webha_node.galera.grastate import Grastate
 
 from ..captured_facts import CONVERGED, text
 from ..status.whole_stack import expecting
@@ -21,8 +27,8 @@ from .test_galera import OURS, status, stopped, synced
 
 NAMES = ("a", "b", "c")
 DENIED = "ERROR 1045 (28000): Access denied for user 'root'@'localhost' (using password: NO)"
-BLIND = Member(True, "active", {}, Grastate(OURS, -1, False), configured="x", running="x", shut_out=DENIED)
-ASKED_OTHERWISE = Member(
+BLIND = GaleraNodeState(True, "active", {}, Grastate(OURS, -1, False), configured="x", running="x", shut_out=DENIED)
+ASKED_OTHERWISE = GaleraNodeState(
     True, "active", status(), Grastate(OURS, -1, False), configured="x", running="x", shut_out=DENIED
 )
 
@@ -33,35 +39,35 @@ def of(*members):
 
 def test_a_password_for_root_is_said_and_no_second_cluster_is_advised():
     for members in (of(BLIND, BLIND, BLIND), of(stopped(Grastate(OURS, 3, True)), BLIND, None)):
-        verdict = bootstrap(members)
+        verdict = decide_bootstrap(members)
         assert verdict.action == "refuse"
         assert "root cannot log in to MariaDB through the socket on b (ERROR 1045" in verdict.reason
         assert "IDENTIFIED VIA unix_socket" in verdict.reason
         assert "galera_new_cluster" not in verdict.reason
         assert "safe_to_bootstrap" not in verdict.reason
-    assert bootstrap(of(synced(), BLIND, BLIND)).action == "nothing"
+    assert decide_bootstrap(of(synced(), BLIND, BLIND)).action == "nothing"
 
 
 def test_a_run_is_refused_before_anything_changes():
     for members in (of(BLIND, synced(), synced()), of(ASKED_OTHERWISE, synced(), synced())):
-        (said,) = foreign_data(members)
+        (said,) = find_deploy_blockers(members)
         assert said.startswith("a: root cannot log in to MariaDB through the socket on a")
 
 
 def test_nobody_joins_restarts_or_counts_as_well_where_root_is_shut_out():
-    assert "root cannot log in" in may_join("b", of(synced(), BLIND, synced())).reason
-    blind = Member(True, "active", {}, configured="x", running="y", shut_out=DENIED)
-    assert "root cannot log in" in may_restart("b", of(synced(), blind, synced())).reason
-    assert any("root cannot log in" in one for one in cluster_problems(of(synced(), ASKED_OTHERWISE, synced())))
-    refused = perform(galera.account, "mysql", "USAGE", facts={Galera: BLIND, Account: None}).refused
+    assert "root cannot log in" in decide_join("b", of(synced(), BLIND, synced())).reason
+    blind = GaleraNodeState(True, "active", {}, configured="x", running="y", shut_out=DENIED)
+    assert "root cannot log in" in decide_restart("b", of(synced(), blind, synced())).reason
+    assert any("root cannot log in" in one for one in find_cluster_problems(of(synced(), ASKED_OTHERWISE, synced())))
+    refused = perform(galera.account, "mysql", "USAGE", facts={Galera: BLIND, AccountGrants: None}).refused
     assert "root cannot log in to MariaDB through the socket on this node" in refused
 
 
 def test_the_status_names_it_and_does_not_speak_of_a_lost_primary_component():
-    layer = _galera({name: Seen(galera=BLIND) for name in NAMES}, expecting(galera_tls=False))
+    layer = _check_galera({name: NodeStatus(galera=BLIND) for name in NAMES}, expecting(galera_tls=False))
     assert len(layer.problems) == 3
     assert all("root cannot log in" in one for one in layer.problems)
-    asked = _galera({name: Seen(galera=ASKED_OTHERWISE) for name in NAMES}, expecting(galera_tls=False))
+    asked = _check_galera({name: NodeStatus(galera=ASKED_OTHERWISE) for name in NAMES}, expecting(galera_tls=False))
     assert asked.state == "primary component of 3"
     assert not asked.healthy
 
@@ -72,28 +78,34 @@ def test_what_mariadb_said_of_root_is_read_beside_what_it_told_the_other_account
     answer = text(suite, "galera").replace(begin, f"{begin}{DENIED}\n")
     found = Galera().process(answer.splitlines())
     assert found.shut_out == DENIED
-    assert found.synced
+    assert found.is_synced
     assert not any("error" in key for key in found.status)
     assert Galera().process(text(suite, "galera").splitlines()).shut_out is None
 
 
 def runs(name="warner", addresses="10.0.0.1,10.0.0.2:4567,10.0.0.3?pc.wait_prim=no", **changes):
     told = {"wsrep_cluster_name": name, "wsrep_cluster_address": f"gcomm://{addresses}"}
-    return Member(True, "active", status(**changes) | told, Grastate(OURS, -1, False), configured="x", running="x")
+    return GaleraNodeState(
+        True, "active", status(**changes) | told, Grastate(OURS, -1, False), configured="x", running="x"
+    )
 
 
 WANTED = {"called": "warner", "addresses": {"c": "10.0.0.3", "a": "10.0.0.1", "b": "10.0.0.2"}}
 
 
 def test_a_cluster_of_that_name_and_of_these_nodes_is_gone_on_with():
-    assert foreign_data(of(runs(), runs(), runs()), **WANTED) == []
-    assert foreign_data(of(synced(), synced(), synced()), **WANTED) == [], "one that does not say is not another one"
-    assert foreign_data(of(runs(addresses=""), runs(), runs()), **WANTED) == [], "galera_new_cluster by hand"
-    assert foreign_data(of(runs(), runs(addresses="10.0.0.1,10.0.0.3"), runs()), **WANTED) == [], (
+    assert find_deploy_blockers(of(runs(), runs(), runs()), **WANTED) == []
+    assert find_deploy_blockers(of(synced(), synced(), synced()), **WANTED) == [], (
+        "one that does not say is not another one"
+    )
+    assert find_deploy_blockers(of(runs(addresses=""), runs(), runs()), **WANTED) == [], "galera_new_cluster by hand"
+    assert find_deploy_blockers(of(runs(), runs(addresses="10.0.0.1,10.0.0.3"), runs()), **WANTED) == [], (
         "it need not name itself"
     )
     elsewhere = stopped(Grastate(OURS, 3, True))
-    assert foreign_data(of(elsewhere, elsewhere, elsewhere), "", called="other", addresses={"a": "x"}) == []
+    assert (
+        find_deploy_blockers(of(elsewhere, elsewhere, elsewhere), "", cluster_name="other", addresses={"a": "x"}) == []
+    )
 
 
 @pytest.mark.parametrize(
@@ -108,7 +120,7 @@ def test_a_cluster_of_that_name_and_of_these_nodes_is_gone_on_with():
     ],
 )
 def test_another_name_and_other_nodes_are_refused_while_it_runs(member, words):
-    (said,) = foreign_data(of(runs(), member, runs()), **WANTED)
+    (said,) = find_deploy_blockers(of(runs(), member, runs()), **WANTED)
     assert words in said
 
 

@@ -5,10 +5,10 @@ import re
 import pytest
 
 from webha.galera.facts import Galera
-from webha.galera.recovery import recovery_advice
-from webha.galera.state import Member
-from webha_node.grastate import NO_HISTORY, Grastate
-from webha_node.grastate import position as parse_position
+from webha.galera.recovery import describe_recovery_options
+from webha.galera.state import GaleraNodeState
+from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
+from webha_node.galera.grastate import parse_start_position as parse_position
 
 from ..captured_facts import text
 
@@ -21,11 +21,11 @@ _FRAME = r"(@@webha-begin {0}\n)(?:(?!@@).*\n)*(@@webha-end {0} 0\n)"
 
 
 def stopped(seqno=-1, uuid=OURS, safe=False, unit="failed", recovered=None, **more):
-    return Member(True, unit, grastate=Grastate(uuid, seqno, safe), recovered=recovered, **more)
+    return GaleraNodeState(True, unit, grastate=Grastate(uuid, seqno, safe), recovered=recovered, **more)
 
 
 def told(*members):
-    return recovery_advice(dict(zip(NAMES, members, strict=True)))
+    return describe_recovery_options(dict(zip(NAMES, members, strict=True)))
 
 
 def test_all_that_is_known_of_each_node_is_said():
@@ -78,19 +78,19 @@ def test_between_two_clusters_a_person_decides():
 
 
 def test_a_node_without_history_and_what_the_keeper_said_are_told():
-    words = told(stopped(7), stopped(uuid=NO_HISTORY), stopped(7, keeper="the nodes do not agree"))
+    words = told(stopped(7), stopped(uuid=NO_HISTORY_UUID), stopped(7, keeper="the nodes do not agree"))
     assert f"{B}: no cluster history, failed;" in words
     assert "failed, webha-galera-keeper: the nodes do not agree" in words
 
 
 def test_a_position_of_another_cluster_does_not_count():
-    assert stopped(recovered=(OTHER, 9)).position is None
-    assert stopped(recovered=(OURS, 9)).position == 9
-    assert stopped(8, recovered=(OURS, 9)).position == 8
+    assert stopped(recovered=(OTHER, 9)).last_seqno is None
+    assert stopped(recovered=(OURS, 9)).last_seqno == 9
+    assert stopped(8, recovered=(OURS, 9)).last_seqno == 8
 
 
 def test_the_position_at_the_start_says_nothing_of_one_that_answers():
-    assert stopped(recovered=(OURS, 9), status={"wsrep_cluster_status": "non-Primary"}).position is None
+    assert stopped(recovered=(OURS, 9), status={"wsrep_cluster_status": "non-Primary"}).last_seqno is None
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_the_position_at_the_start_says_nothing_of_one_that_answers():
         (f"--wsrep_start_position={OURS.upper()}:1424", (OURS, 1424)),
         (f"--wsrep_start_position={OURS}:1424,0-1-7", (OURS, 1424)),
         (f"_WSREP_START_POSITION=--wsrep_start_position={OURS}:0", (OURS, 0)),
-        (f"--wsrep_start_position={NO_HISTORY}:-1", None),
+        (f"--wsrep_start_position={NO_HISTORY_UUID}:-1", None),
         ("", None),
     ],
 )

@@ -20,7 +20,7 @@ EITHER = status() | {"wsrep_provider_options": "socket.ssl = YES; socket.dynamic
 
 @pytest.mark.parametrize(("file", "waits"), [("deploy.py", False), ("tasks/galera.py", True)])
 def test_only_a_whole_deploy_leaves_a_join_to_a_later_step(file, waits):
-    with patch.object(galera, "member") as member:
+    with patch.object(galera, "join_cluster") as member:
         prepare(file)
     assert {one.kwargs["wait"] for one in member.call_args_list} == {waits}
 
@@ -35,21 +35,21 @@ def test_only_a_whole_deploy_leaves_a_join_to_a_later_step(file, waits):
 )
 def test_one_of_the_last_two_of_a_new_cluster_is_only_started_and_that_is_noted(node, members, following):
     with patch.object(last_join, "note_begun") as noted:
-        (begin,) = perform(galera.member, node, NAMES, wait=False, peers=of(*members)).texts
+        (begin,) = perform(galera.join_cluster, node, NAMES, wait=False, peers=of(*members)).texts
     assert "systemctl --no-block start mariadb.service" in begin
     noted.assert_called_once_with(following)
 
 
 def test_of_five_nodes_those_before_the_last_two_are_waited_for():
     members = {"a": synced(), "b": synced(), "c": BARE, "d": BARE, "e": BARE}
-    with patch.object(galera, "facts_of_all", return_value=members):
-        begin, _ = perform(galera.member, "c", list(members), wait=False).texts
+    with patch.object(galera, "get_fact_from_hosts", return_value=members):
+        begin, _ = perform(galera.join_cluster, "c", list(members), wait=False).texts
     assert "--no-block" not in begin
 
 
 def test_each_join_that_is_begun_is_waited_for_once_and_before_the_next_begins(monkeypatch):
     first, host = SimpleNamespace(), SimpleNamespace()
-    monkeypatch.setattr(last_join.context, "members", lambda: [first])
+    monkeypatch.setattr(last_join.context, "get_cluster_hosts", lambda: [first])
     monkeypatch.setattr(last_join, "host", host)
 
     def where(*conditions):
@@ -96,14 +96,14 @@ def test_each_join_that_is_begun_is_waited_for_once_and_before_the_next_begins(m
     ],
 )
 def test_every_other_join_is_waited_for(members):
-    begin, wait = perform(galera.member, "nodoha3", NAMES, wait=False, peers=of(*members)).texts
+    begin, wait = perform(galera.join_cluster, "nodoha3", NAMES, wait=False, peers=of(*members)).texts
     assert "--no-block" not in begin
     assert "Synced in a primary component" in wait
 
 
 def later(member):
     peers = of(synced(), synced(), member)
-    return perform(galera.joined, NAMES, on="nodoha3", facts={Galera: member}, peers=peers)
+    return perform(galera.wait_for_join, NAMES, on="nodoha3", facts={Galera: member}, peers=peers)
 
 
 def test_the_site_goes_on_at_once_where_it_has_joined():

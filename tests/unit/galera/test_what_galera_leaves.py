@@ -6,43 +6,45 @@ from dataclasses import replace
 
 import pytest
 
-from webha.galera.datadir import parse
-from webha.galera.decisions import bootstrap, foreign_data, may_join
-from webha.galera.facts import _PLACES
-from webha_node.grastate import NO_HISTORY, Grastate
+from webha.galera.datadir import parse_datadir_listing
+from webha.galera.decisions import decide_bootstrap, decide_join, find_deploy_blockers
+from webha.galera.facts import _FIND_DATA_LOCATIONS_SCRIPT
+from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 
 from ..stubs import fake_program
 from .test_galera import OTHER, OURS, WAS_MEMBER, of, stopped, synced
 
 OWN = "intranet"  # a database that the cluster's first node brought
 KILLED = replace(
-    stopped(Grastate(NO_HISTORY, -1, False), ("drupal", OWN), unit="failed"), made=("drupal",), strangers=("notes.txt",)
+    stopped(Grastate(NO_HISTORY_UUID, -1, False), ("drupal", OWN), unit="failed"),
+    made=("drupal",),
+    strangers=("notes.txt",),
 )
 
 
 def test_a_member_that_was_killed_while_a_structure_changed_comes_back():
     members = of(synced(), synced(), KILLED)
-    assert foreign_data(members, "drupal") == []
-    assert may_join("c", members).action == "join"
+    assert find_deploy_blockers(members, "drupal") == []
+    assert decide_join("c", members).action == "join"
 
 
 def test_nothing_is_bootstrapped_beside_it():
-    assert bootstrap(of(stopped(), KILLED, KILLED)).action == "refuse"
-    assert bootstrap(of(WAS_MEMBER, KILLED, KILLED)).action == "refuse"
+    assert decide_bootstrap(of(stopped(), KILLED, KILLED)).action == "refuse"
+    assert decide_bootstrap(of(WAS_MEMBER, KILLED, KILLED)).action == "refuse"
 
 
 @pytest.mark.parametrize(
     "member", [replace(KILLED, made=()), replace(KILLED, grastate=None), replace(KILLED, configured=None)]
 )
 def test_what_may_be_somebodys_stays_and_is_dropped_on_nobodys_advice(member):
-    (said,) = foreign_data(of(synced(), synced(), member), "drupal")
+    (said,) = find_deploy_blockers(of(synced(), synced(), member), "drupal")
     assert f"c: has databases of its own ({'drupal, ' * (not member.made)}{OWN})" in said
     assert "drop" not in said
     assert "then stop MariaDB there and move them out of /var/lib/mysql" in said
 
 
 def test_the_history_of_another_cluster_on_one_node_is_that_nodes_matter():
-    said = may_join("c", of(synced(), synced(), stopped(Grastate(OTHER, 5, False)))).reason
+    said = decide_join("c", of(synced(), synced(), stopped(Grastate(OTHER, 5, False)))).reason
     assert f"({OTHER}, the others: {OURS})" in said
     assert "reset" not in said
     assert "On c only: stop MariaDB and move everything in /var/lib/mysql elsewhere" in said
@@ -63,7 +65,7 @@ def test_the_history_of_another_cluster_on_one_node_is_that_nodes_matter():
     ],
 )
 def test_what_the_daemons_put_there_is_no_strangers(entry):
-    assert parse(f"d .\nd mysql\nf grastate.dat\n{entry}").strangers == ()
+    assert parse_datadir_listing(f"d .\nd mysql\nf grastate.dat\n{entry}").strangers == ()
 
 
 @pytest.mark.parametrize(("state", "said"), [("activating", ""), ("active", "data /srv/db\n")])
@@ -78,7 +80,7 @@ def test_the_shell_that_starts_mariadbd_keeps_no_data(tmp_path, state, said):
     fake_program(tmp_path, "readlink", f'case $1 in /proc/4242/cwd) echo {place};; *) shift; echo "$@";; esac')
     fake_program(tmp_path, "mariadbd", "echo 'datadir  /var/lib/mysql'")
     run = subprocess.run(
-        ["sh", "-c", _PLACES],
+        ["sh", "-c", _FIND_DATA_LOCATIONS_SCRIPT],
         env={**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"},
         capture_output=True,
         text=True,

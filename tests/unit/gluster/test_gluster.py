@@ -1,7 +1,7 @@
 import pytest
 
-from webha.gluster.decisions import differing, to_create, to_probe
-from webha.gluster.state import PoolMember, Store, Volume, mount_unit, parse_pool, parse_volumes
+from webha.gluster.decisions import decide_peer_probes, decide_volume_creation, find_differing_options
+from webha.gluster.state import GlusterNodeState, PoolMember, Volume, get_mount_unit_name, parse_pool, parse_volumes
 from webha.ground.probe import ProbeError
 
 NAMES = ("a", "b", "c")
@@ -26,7 +26,7 @@ def pool(*names):
 
 
 def store(**changes):
-    return Store(**{"installed": True, "glusterd": "active", "pool": (), "volumes": ()} | changes)
+    return GlusterNodeState(**{"installed": True, "glusterd": "active", "pool": (), "volumes": ()} | changes)
 
 
 def volume(status="Started", bricks=BRICKS, replica=3, **options):
@@ -56,7 +56,7 @@ def test_an_empty_pool_is_empty():
 def test_a_peer_is_settled_when_it_is_connected_and_a_full_member(connected, state, settled):
     (found,) = parse_pool(answer(f"<peerStatus>{peer('b', '10.0.0.2', connected=connected, state=state)}</peerStatus>"))
     assert found.hostnames == ("b", "10.0.0.2")
-    assert found.settled is settled
+    assert found.is_connected_member is settled
 
 
 def test_a_peer_of_an_old_gluster_has_one_name():
@@ -76,7 +76,7 @@ def test_volumes_are_read_with_bricks_and_options():
 
 
 def test_an_unknown_pool_is_not_probed_into():
-    verdict = to_probe("a", NAMES, ALIASES, None)
+    verdict = decide_peer_probes("a", NAMES, ALIASES, None)
     assert (verdict.action, verdict.names) == ("refuse", ())
     assert "cannot be read" in verdict.reason
 
@@ -91,18 +91,18 @@ def test_an_unknown_pool_is_not_probed_into():
     ],
 )
 def test_nodes_that_the_pool_does_not_know_by_name_are_probed(members, names):
-    verdict = to_probe("a", NAMES, ALIASES, members)
+    verdict = decide_peer_probes("a", NAMES, ALIASES, members)
     assert (verdict.action, verdict.names) == ("probe", names)
 
 
 @pytest.mark.parametrize("members", [pool("b", "c"), pool(("10.0.0.2", "b"), "c")])
 def test_a_pool_of_all_nodes_by_name_is_left_alone(members):
-    assert to_probe("a", NAMES, ALIASES, members).action == "nothing"
+    assert decide_peer_probes("a", NAMES, ALIASES, members).action == "nothing"
 
 
 @pytest.mark.parametrize("members", [pool("b", "stranger"), pool("b", "c", ("stranger", "10.9.9.9"))])
 def test_a_pool_with_a_stranger_is_refused(members):
-    verdict = to_probe("a", NAMES, ALIASES, members)
+    verdict = decide_peer_probes("a", NAMES, ALIASES, members)
     assert verdict.action == "refuse"
     assert "the pool of a has stranger" in verdict.reason
     assert "gluster peer detach" in verdict.reason
@@ -114,18 +114,18 @@ def of(*stores):
 
 def test_a_volume_is_created_over_empty_or_missing_bricks():
     stores = of(store(brick="absent"), store(brick="empty"), store(brick="empty"))
-    assert to_create("fs_ha", BRICKS, stores).action == "create"
+    assert decide_volume_creation("fs_ha", BRICKS, stores).action == "create"
 
 
 def test_another_volume_is_none_of_ours():
     other = Volume("other", "Started", 1, ("a:/x",))
-    assert to_create("fs_ha", BRICKS, of(store(volumes=(other,)), store(), store())).action == "create"
+    assert decide_volume_creation("fs_ha", BRICKS, of(store(volumes=(other,)), store(), store())).action == "create"
 
 
 @pytest.mark.parametrize("unknown", [None, store(volumes=None)])
 @pytest.mark.parametrize("known", [store(), store(volumes=(volume(),), brick="used")])
 def test_with_a_node_that_does_not_answer_no_volume_is_created_or_started(unknown, known):
-    verdict = to_create("fs_ha", BRICKS, of(known, unknown, known))
+    verdict = decide_volume_creation("fs_ha", BRICKS, of(known, unknown, known))
     assert verdict.action == "refuse"
     assert "glusterd on b does not answer" in verdict.reason
 
@@ -133,16 +133,16 @@ def test_with_a_node_that_does_not_answer_no_volume_is_created_or_started(unknow
 @pytest.mark.parametrize(("status", "action"), [("Started", "nothing"), ("Stopped", "start"), ("Created", "start")])
 def test_our_volume_is_started_once(status, action):
     one = store(volumes=(volume(status, tuple(reversed(BRICKS))),), brick="used")
-    assert to_create("fs_ha", BRICKS, of(one, one, one)).action == action
+    assert decide_volume_creation("fs_ha", BRICKS, of(one, one, one)).action == action
 
 
 def test_a_volume_that_only_another_node_knows_is_not_created_again():
-    assert to_create("fs_ha", BRICKS, of(store(), store(), store(volumes=(volume(),)))).action == "nothing"
+    assert decide_volume_creation("fs_ha", BRICKS, of(store(), store(), store(volumes=(volume(),)))).action == "nothing"
 
 
 @pytest.mark.parametrize("other", [volume(bricks=BRICKS[:2]), volume(bricks=("x:/b", *BRICKS[1:])), volume(replica=1)])
 def test_a_volume_of_other_bricks_is_refused(other):
-    verdict = to_create("fs_ha", BRICKS, of(store(volumes=(other,)), store(), store()))
+    verdict = decide_volume_creation("fs_ha", BRICKS, of(store(volumes=(other,)), store(), store()))
     assert verdict.action == "refuse"
     assert "exists with other bricks" in verdict.reason
 
@@ -151,7 +151,9 @@ def test_a_volume_of_other_bricks_is_refused(other):
     ("brick", "words"), [("foreign", "has files that belong to no volume"), ("used", "may have the last copy")]
 )
 def test_files_in_a_brick_directory_are_not_built_over(brick, words):
-    verdict = to_create("fs_ha", BRICKS, of(store(brick="empty"), store(brick="empty"), store(brick=brick)))
+    verdict = decide_volume_creation(
+        "fs_ha", BRICKS, of(store(brick="empty"), store(brick="empty"), store(brick=brick))
+    )
     assert verdict.action == "refuse"
     assert "the brick directory on c " in verdict.reason
     assert words in verdict.reason
@@ -159,7 +161,7 @@ def test_files_in_a_brick_directory_are_not_built_over(brick, words):
 
 def test_options_that_differ_or_were_never_set_are_set():
     wanted = {"same": "on", "other": "on", "never": "1"}
-    assert differing(volume(same="on", other="off", own="x"), wanted) == {"other": "on", "never": "1"}
+    assert find_differing_options(volume(same="on", other="off", own="x"), wanted) == {"other": "on", "never": "1"}
 
 
 @pytest.mark.parametrize(
@@ -178,4 +180,4 @@ def test_options_that_differ_or_were_never_set_are_set():
     ],
 )
 def test_a_mount_unit_has_the_name_that_systemd_escape_gives(path, unit):
-    assert mount_unit(path) == unit
+    assert get_mount_unit_name(path) == unit

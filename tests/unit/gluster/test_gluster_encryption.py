@@ -6,14 +6,14 @@ from pathlib import Path
 import pytest
 
 from webha.gluster import operations as gluster
-from webha.gluster.encryption import encrypts, management, not_yet, options
-from webha.gluster.facts import IN_CLEAR
-from webha.gluster.rolling import _FILTER
+from webha.gluster.encryption import build_tls_options, describe_tls_mismatches, is_tls_enabled, needs_management_tls
+from webha.gluster.facts import PLAINTEXT_BRICKS_PATH
+from webha.gluster.rolling_restart import _VOLFILE_FILTER_SCRIPT
 
 from ..stubs import NAMES, perform
 from .test_gluster import store, volume
 
-TLS = options(NAMES, tls=True)
+TLS = build_tls_options(NAMES, tls=True)
 BRICKS = tuple(f"{name}:/gluster" for name in NAMES)
 KNOWN = {"fs_ha": "0a"}
 WHERE = {"brick": "/gluster", "root": "/srv/www"}
@@ -31,32 +31,34 @@ def of(*stores):
 
 def test_the_volume_is_for_the_nodes_alone():
     assert TLS == {"client.ssl": "on", "server.ssl": "on", "auth.ssl-allow": "nodoha,nodoha2,nodoha3"}
-    assert options(NAMES, tls=False) == {}
-    assert encrypts(volume(**TLS))
-    assert not encrypts(volume(**{"client.ssl": "on"}))
+    assert build_tls_options(NAMES, tls=False) == {}
+    assert is_tls_enabled(volume(**TLS))
+    assert not is_tls_enabled(volume(**{"client.ssl": "on"}))
 
 
 @pytest.mark.parametrize("tls", [True, False])
 def test_a_node_without_a_volume_speaks_as_those_that_have_one(tls):
     bare = store(brick="absent")
-    assert management(of(bare, bare, bare), tls=tls) == tls
-    assert management(of(None, bare, bare), tls=tls) == tls
-    assert management(of(bare, node(tls=not tls), node(tls=not tls)), tls=tls) != tls
+    assert needs_management_tls(of(bare, bare, bare), tls=tls) == tls
+    assert needs_management_tls(of(None, bare, bare), tls=tls) == tls
+    assert needs_management_tls(of(bare, node(tls=not tls), node(tls=not tls)), tls=tls) != tls
 
 
 def test_what_is_not_as_wished_is_named_and_what_is_not_said_is_not_judged():
-    assert not_yet(of(*[node(tls=True)] * 3), "fs_ha", tls=True) == []
-    assert not_yet(of(None, node(tls=True), node(tls=True)), "fs_ha", tls=True) == []
-    found = not_yet(of(*[node(tls=False)] * 3), "fs_ha", tls=True)
+    assert describe_tls_mismatches(of(*[node(tls=True)] * 3), "fs_ha", tls=True) == []
+    assert describe_tls_mismatches(of(None, node(tls=True), node(tls=True)), "fs_ha", tls=True) == []
+    found = describe_tls_mismatches(of(*[node(tls=False)] * 3), "fs_ha", tls=True)
     assert found[0] == "nodoha: glusterd talks to the others without TLS"
     assert found[-1] == "the volume fs_ha is served without TLS"
-    (moving,) = not_yet(of(node(tls=True, moving=True), node(tls=True), node(tls=True)), "fs_ha", tls=True)
+    (moving,) = describe_tls_mismatches(
+        of(node(tls=True, moving=True), node(tls=True), node(tls=True)), "fs_ha", tls=True
+    )
     assert moving.startswith("nodoha: a change to or from TLS was interrupted")
 
 
 def encrypted(*stores, tls=True):
     return perform(
-        gluster.encrypted, volume="fs_ha", nodes=NAMES, unit="u.mount", vip="10.0.0.250", options=TLS, tls=tls,
+        gluster.volume_tls, volume="fs_ha", nodes=NAMES, unit="u.mount", vip="10.0.0.250", options=TLS, tls=tls,
         peers=of(*stores), **WHERE,
     )  # fmt: skip
 
@@ -69,7 +71,7 @@ def test_a_volume_that_speaks_as_wished_is_left_alone_and_an_unknown_node_stops_
 def test_keys_are_taken_where_something_runs_with_older_ones():
     def asked(*stores):
         return perform(
-            gluster.keys_in_force,
+            gluster.activate_tls_keys,
             volume="fs_ha",
             nodes=NAMES,
             unit="u.mount",
@@ -84,7 +86,7 @@ def test_keys_are_taken_where_something_runs_with_older_ones():
 
 
 def managed(mine, *others, tls=True):
-    return perform(gluster.management, NAMES, tls=tls, peers=of(mine, *others), **WHERE)
+    return perform(gluster.management_tls, NAMES, tls=tls, peers=of(mine, *others), **WHERE)
 
 
 def test_glusterd_is_told_before_it_has_a_volume_and_not_after():
@@ -122,7 +124,7 @@ end-volume
 def test_the_filter_says_of_each_brick_how_it_speaks_and_leaves_all_else(tmp_path: Path):
     clear, script, file = tmp_path / "clear", tmp_path / "filter", tmp_path / "vols" / "fs_ha" / "volfile"
     file.parent.mkdir(parents=True)
-    script.write_text(_FILTER.replace(IN_CLEAR, str(clear)).replace("@VOLUME@", "fs_ha"))
+    script.write_text(_VOLFILE_FILTER_SCRIPT.replace(PLAINTEXT_BRICKS_PATH, str(clear)).replace("@VOLUME@", "fs_ha"))
 
     def filtered(names: str) -> str:
         clear.write_text(f"{names}\nserver\n")

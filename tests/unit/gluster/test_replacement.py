@@ -7,7 +7,7 @@ import pytest
 from pyinfra.api.command import FunctionCommand
 
 from webha.gluster import identity, replacement
-from webha.gluster.debts import _OWED, Debts
+from webha.gluster.pending_heals import _COUNT_PENDING_HEALS_SCRIPT, PendingHeals
 from webha.gluster.state import PoolMember
 from webha.ground import probe
 
@@ -41,12 +41,12 @@ def stores(**changes):
 
 
 def test_a_whole_pool_has_no_new_machine():
-    assert identity.new_machines(stores()) == []
+    assert identity.describe_replacement_machines(stores()) == []
 
 
 @pytest.mark.parametrize("new", [NEW, store(uuid="dddd"), member(B, replacing=True)])
 def test_a_bare_machine_under_the_name_of_a_member_is_told_with_its_command(new):
-    (said,) = identity.new_machines(stores(nodoha2=new))
+    (said,) = identity.describe_replacement_machines(stores(nodoha2=new))
     assert said.startswith("nodoha2 is a new machine")
     assert "tasks/replace.py --data node=nodoha2" in said
 
@@ -54,22 +54,22 @@ def test_a_bare_machine_under_the_name_of_a_member_is_told_with_its_command(new)
 def test_the_nodes_of_a_first_run_that_was_cut_off_are_not_new():
     """Whoever was probed has the identity that the pool knows; whoever was not is not known."""
     first = store(uuid="aaaa", pool=(PoolMember((B,), True, "3", "bbbb"),))
-    assert identity.new_machines({A: first, B: store(uuid="bbbb"), C: store(brick="absent")}) == []
+    assert identity.describe_replacement_machines({A: first, B: store(uuid="bbbb"), C: store(brick="absent")}) == []
 
 
 @pytest.mark.parametrize("silent", [None, store(pool=None, volumes=None)])
 def test_an_unknown_node_is_not_taken_for_a_new_one(silent):
-    assert identity.new_machines({A: silent, B: silent, C: silent}) == []
+    assert identity.describe_replacement_machines({A: silent, B: silent, C: silent}) == []
 
 
 def test_the_new_machine_takes_the_identity_that_the_others_know():
-    verdict = identity.to_adopt(B, stores(nodoha2=NEW))
+    verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW))
     assert (verdict.action, verdict.uuid, verdict.operating) == ("adopt", "bbbb", "110000")
     assert dict(verdict.peers) == {A: "aaaa", C: "cccc"}
 
 
 def test_a_member_keeps_its_identity():
-    assert identity.to_adopt(B, stores()).action == "nothing"
+    assert identity.decide_uuid_adoption(B, stores()).action == "nothing"
 
 
 @pytest.mark.parametrize(
@@ -82,14 +82,14 @@ def test_a_member_keeps_its_identity():
     ],
 )
 def test_no_identity_is_given_where_it_is_not_certain_whose(changes, words):
-    verdict = identity.to_adopt(B, stores(nodoha2=NEW) | changes)
+    verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW) | changes)
     assert verdict.action == "refuse"
     assert words in verdict.reason
 
 
 def test_the_files_of_glusterd_are_written_as_it_writes_them(tmp_path, monkeypatch):
     where = {**WHERE, "brick": f"{tmp_path}/brick"}
-    (command,) = perform(replacement.identity_taken, NAMES, on=B, peers=stores(nodoha2=NEW), **where).commands
+    (command,) = perform(replacement.adopt_peer_uuid, NAMES, on=B, peers=stores(nodoha2=NEW), **where).commands
     for name in ("systemctl", "sync"):
         fake_program(tmp_path / "bin", name, "exit 0")
     text = command.get_raw_value().replace("/var/lib", str(tmp_path))
@@ -110,7 +110,7 @@ def test_the_files_of_glusterd_are_written_as_it_writes_them(tmp_path, monkeypat
 @pytest.mark.parametrize("brick", ["absent", "empty"])
 def test_an_empty_brick_is_filled_by_the_others(brick):
     (command,) = perform(
-        replacement.brick_filled, "fs_ha", NAMES, on=B, peers=stores(nodoha2=member(B, brick=brick)), **WHERE
+        replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=member(B, brick=brick)), **WHERE
     ).texts
     start, commit = (line for line in command.splitlines() if line.startswith("change_gluster volume reset-brick"))
     assert start.endswith("start")
@@ -119,18 +119,18 @@ def test_an_empty_brick_is_filled_by_the_others(brick):
 
 
 def test_a_brick_of_the_volume_is_left_alone_unless_its_filling_was_cut_off():
-    assert perform(replacement.brick_filled, "fs_ha", NAMES, on=B, peers=stores(), **WHERE).idle
+    assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(), **WHERE).idle
     cut_off = stores(nodoha2=member(B, replacing=True))
-    assert "reset-brick" in perform(replacement.brick_filled, "fs_ha", NAMES, on=B, peers=cut_off, **WHERE).text
+    assert "reset-brick" in perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=cut_off, **WHERE).text
 
 
 @pytest.mark.parametrize("new", [None, member(B, brick="foreign")])
 def test_nobodys_files_are_filled_over(new):
-    assert perform(replacement.brick_filled, "fs_ha", NAMES, on=B, peers=stores(nodoha2=new), **WHERE).refused
+    assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=new), **WHERE).refused
 
 
 def healed(**debts):
-    return perform(replacement.healed, "fs_ha", NAMES, "/gluster", peers={name: {} for name in NAMES} | debts)
+    return perform(replacement.wait_for_heal, "fs_ha", NAMES, "/gluster", peers={name: {} for name in NAMES} | debts)
 
 
 def test_healing_is_waited_for_only_where_something_is_owed():
@@ -140,10 +140,10 @@ def test_healing_is_waited_for_only_where_something_is_owed():
 
 
 def test_what_the_others_owe_each_other_is_told_and_not_what_the_lost_one_lacks():
-    assert identity.owed({A: {B: 7}, C: {B: 7}}, (B,)) == []
-    (said,) = identity.owed({A: {B: 7, C: 2}, C: {}}, (B,))
+    assert identity.describe_pending_heals({A: {B: 7}, C: {B: 7}}, (B,)) == []
+    (said,) = identity.describe_pending_heals({A: {B: 7, C: 2}, C: {}}, (B,))
     assert said.startswith("nodoha3 lacks 2 files that nodoha has")
-    assert "cannot tell" in identity.owed({A: None, C: {}}, (B,))[0]
+    assert "cannot tell" in identity.describe_pending_heals({A: None, C: {}}, (B,))[0]
 
 
 def test_debts_are_read_from_the_index_of_the_brick(tmp_path):
@@ -162,7 +162,7 @@ def test_debts_are_read_from_the_index_of_the_brick(tmp_path):
         for name, lines in owed.items()
     )
     fake_program(tmp_path / "bin", "getfattr", f"for one; do\n{said}done")
-    script = _OWED.format(brick=tmp_path, volume="fs_ha")
+    script = _COUNT_PENDING_HEALS_SCRIPT.format(brick=tmp_path, volume="fs_ha")
     done = subprocess.run(
         ["sh", "-c", script], env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"}, capture_output=True, text=True, check=True
     )
@@ -170,7 +170,7 @@ def test_debts_are_read_from_the_index_of_the_brick(tmp_path):
         bricks=probe.Answer("fs_ha-client-0 nodoha\nfs_ha-client-1 nodoha2\nfs_ha-client-2 nodoha3", 0),
         owed=probe.Answer(done.stdout, 0),
     )
-    assert Debts().answer(answers) == {B: 2, C: 1}
+    assert PendingHeals().answer(answers) == {B: 2, C: 1}
 
 
 VOLUME = volume(bricks=BRICKS)
@@ -186,18 +186,22 @@ VOLUME = volume(bricks=BRICKS)
     ],
 )
 def test_the_brick_of_a_node_that_left_goes_to_one_without(names, wanted):
-    assert identity.moves(VOLUME, names, "/gluster") == wanted
+    assert identity.plan_brick_moves(VOLUME, names, "/gluster") == wanted
 
 
 def test_who_does_not_know_the_volume_is_still_to_come():
-    assert identity.newcomers("fs_ha", stores(nodoha2=NEW)) == [B]
-    assert identity.newcomers("fs_ha", stores(nodoha2=member(B, replacing=True), nodoha3=None)) == [B]
-    assert identity.newcomers("fs_ha", stores()) == identity.newcomers("fs_ha", dict.fromkeys(NAMES, NEW)) == []
+    assert identity.find_nodes_to_add("fs_ha", stores(nodoha2=NEW)) == [B]
+    assert identity.find_nodes_to_add("fs_ha", stores(nodoha2=member(B, replacing=True), nodoha3=None)) == [B]
+    assert (
+        identity.find_nodes_to_add("fs_ha", stores())
+        == identity.find_nodes_to_add("fs_ha", dict.fromkeys(NAMES, NEW))
+        == []
+    )
 
 
 def test_a_node_without_a_brick_is_given_none():
     four = stores(d=member(B, brick="absent"))
-    assert identity.to_fill("d", "fs_ha", "/gluster", four).action == "nothing"
+    assert identity.decide_brick_reset("d", "fs_ha", "/gluster", four).action == "nothing"
 
 
 class Pool:
@@ -213,10 +217,16 @@ class Pool:
 
 def left(monkeypatch, nodes, peers, output="committed"):
     pool = Pool(output)
-    monkeypatch.setattr(replacement, "Nodes", lambda: pool)
+    monkeypatch.setattr(replacement, "NodeRunner", lambda: pool)
     options = {"auth.ssl-allow": "all"}
     outcome = perform(
-        replacement.former_left, volume="fs_ha", nodes=nodes, aliases={}, options=options, peers=peers, **WHERE
+        replacement.remove_departed_peers,
+        volume="fs_ha",
+        nodes=nodes,
+        aliases={},
+        options=options,
+        peers=peers,
+        **WHERE,
     )
     for one in outcome.commands:
         if isinstance(one, FunctionCommand):
@@ -235,15 +245,15 @@ def test_a_node_that_left_is_out_of_volume_and_pool(monkeypatch):
     assert probe_[1].endswith("webha d nodoha")
     assert move[1].endswith("webha fs_ha nodoha2:/gluster d:/gluster")
     assert (waits[0], unmark[0]) == ("d", "d")
-    assert f"rm {replacement.REPLACING}" in unmark[1]
+    assert f"rm {replacement.REPLACING_MARKER_PATH}" in unmark[1]
     assert all("peer detach" in text and text.endswith("webha nodoha2") for _, text in detach)
     assert [name for name, _ in detach][:2] == [A, C]
 
 
 def test_a_move_that_failed_halfway_leaves_the_brick_marked_for_filling(monkeypatch):
     _, done = left(monkeypatch, (A, "d", C), {A: member(A), C: member(C), "d": NEW}, output="")
-    (prepare,) = [text for name, text in done if name == "d" and replacement.REPLACING in text]
-    assert f": > {replacement.REPLACING}" in prepare
+    (prepare,) = [text for name, text in done if name == "d" and replacement.REPLACING_MARKER_PATH in text]
+    assert f": > {replacement.REPLACING_MARKER_PATH}" in prepare
 
 
 def test_the_good_bricks_do_not_depend_on_the_new_machine_while_the_lost_one_is_in_the_pool(monkeypatch):
@@ -273,7 +283,7 @@ def test_a_brick_that_was_moved_is_not_moved_again(tmp_path, there):
     log = tmp_path / "log"
     info = f"echo 'Brick2: {there}'" if there else "exit 1"
     fake_program(tmp_path / "bin", "gluster", f'case "$*" in *info*) {info};; *) echo "$*" >> {log};; esac')
-    script = replacement._MOVE.replace("180", "0")
+    script = replacement._MOVE_BRICK_SCRIPT.replace("180", "0")
     done = subprocess.run(
         ["sh", "-euc", script, "webha", "fs_ha", "nodoha2:/gluster", "d:/gluster"],
         env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"},
@@ -287,6 +297,6 @@ def test_a_brick_that_was_moved_is_not_moved_again(tmp_path, there):
 
 
 def test_another_new_machine_has_no_say_in_who_a_node_is():
-    assert identity.to_adopt("d", stores(d=NEW, e=NEW)).action == "nothing"
-    verdict = identity.to_adopt(B, stores(nodoha2=NEW, e=NEW))
+    assert identity.decide_uuid_adoption("d", stores(d=NEW, e=NEW)).action == "nothing"
+    verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW, e=NEW))
     assert (verdict.uuid, [name for name, _ in verdict.peers]) == ("bbbb", [A, C])

@@ -6,13 +6,13 @@ from unittest.mock import patch
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.gluster import rolling
-from webha.gluster.encryption import options
-from webha.gluster.rolling import Rolling
-from webha.run import across
+from webha.gluster import rolling_restart
+from webha.gluster.encryption import build_tls_options
+from webha.gluster.rolling_restart import RollingRestart
+from webha.run import remote
 
 NODES = ("a", "b", "c")
-TLS = options(NODES, tls=True)
+TLS = build_tls_options(NODES, tls=True)
 
 
 @dataclass
@@ -63,31 +63,31 @@ class World:
         return said
 
     def done(self, name, text, *arguments, stdin=None):  # noqa: C901, PLR0912 (one command each)
-        if text == rolling._MANAGEMENT:
+        if text == rolling_restart._SET_MANAGEMENT_TLS_SCRIPT:
             self.management[name] = arguments[0]
             if self.quorum == "server":
                 self.bricks[name] = None
-        elif text == rolling._BRICK:
+        elif text == rolling_restart._STOP_BRICK_SCRIPT:
             self.bricks[name] = None
         elif "volume start" in text:
             self.bricks[name] = self.bricks[name] or self.ssl
-        elif text == rolling._KIND:
+        elif text == rolling_restart._PROBE_BRICK_TLS_SCRIPT:
             return self.bricks[name] or "down"
-        elif text == rolling._PLACED:
+        elif text == rolling_restart._INSTALL_FILTER_SCRIPT:
             assert "@VOLUME@" not in stdin
             self.noted[name], self.quorum_noted[name] = arguments[1].split(), arguments[2]
-        elif text == rolling._REREAD:
+        elif text == rolling_restart._FILTER_CLIENT_VOLFILES_SCRIPT:
             self.written(name)
-        elif text == rolling._CLIENT:
+        elif text == rolling_restart._REMOUNT_SCRIPT:
             self.client[name] = dict(self.volfile[name])
         elif "volume set" in text:
             given = dict(zip(arguments[1::2], arguments[2::2], strict=True))
             self.quorum = given.get("cluster.server-quorum-type", self.quorum)
             self.ssl = given.get("client.ssl", self.ssl)
             self.regenerated()
-        elif text == rolling.FILTER_GONE:
+        elif text == rolling_restart.REMOVE_FILTER_SCRIPT:
             pass
-        elif text.startswith(f"rm -f {rolling.IN_CLEAR}"):
+        elif text.startswith(f"rm -f {rolling_restart.PLAINTEXT_BRICKS_PATH}"):
             self.noted[name] = None
         elif text.startswith("sed -n 2p"):
             return self.quorum_noted.get(name, "")
@@ -101,12 +101,12 @@ class World:
 
 
 def run(world, wished, *, tls, resumed=False):
-    one = Rolling(NODES, "fs_ha", "/gluster", "/srv", "srv.mount", "10.0.0.250", {})
+    one = RollingRestart(NODES, "fs_ha", "/gluster", "/srv", "srv.mount", "10.0.0.250", {})
     with (
-        patch.object(Rolling, "on", lambda _self, *arguments, **named: world.on(*arguments, **named)),
-        patch.object(across, "together", lambda calls: {name: call() for name, call in calls.items()}),
+        patch.object(RollingRestart, "run_on_node", lambda _self, *arguments, **named: world.on(*arguments, **named)),
+        patch.object(remote, "run_in_parallel", lambda calls: {name: call() for name, call in calls.items()}),
     ):
-        one.encrypt(wished, "server", tls=tls, resumed=resumed)
+        one.switch_tls(wished, "server", tls=tls, resumed=resumed)
 
 
 def is_whole(world, kind):

@@ -1,7 +1,7 @@
 import pytest
 
 from webha.gluster import operations as gluster
-from webha.gluster.facts import CHANGE, Gluster, Pool
+from webha.gluster.facts import CHANGE_GLUSTER_FUNCTION, Gluster, PoolPeers
 from webha.gluster.state import PoolMember
 from webha.ground import shell
 
@@ -16,7 +16,7 @@ FULL = pool("nodoha2", "nodoha3")
 
 
 def peers(one, on="nodoha"):
-    return perform(gluster.peers, NAMES, ALIASES, on=on, facts={Pool: one})
+    return perform(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: one})
 
 
 def test_missing_nodes_are_probed_by_name_and_waited_for():
@@ -95,7 +95,7 @@ def test_a_brick_directory_may_lie_deep(tmp_path):
 
 
 def seal(one, **where):
-    return perform(gluster.mountpoint_sealed, facts={Gluster: one}, **WHERE | where)
+    return perform(gluster.immutable_mountpoint, facts={Gluster: one}, **WHERE | where)
 
 
 def test_a_sealed_mountpoint_is_left_alone():
@@ -118,7 +118,7 @@ def test_files_under_the_mountpoint_are_refused_and_stay(tmp_path):
 
 
 def mounted(one):
-    return perform(gluster.mounted, "srv-www.mount", facts={Gluster: one}, **WHERE)
+    return perform(gluster.mount_volume, "srv-www.mount", facts={Gluster: one}, **WHERE)
 
 
 def test_a_mount_that_answers_is_left_alone():
@@ -137,7 +137,7 @@ def test_another_file_system_at_the_docroot_is_refused(kind):
     assert f"is a mount of type {kind}" in mounted(store(mounted=kind, reachable=True)).refused
 
 
-@pytest.mark.parametrize("operation", [gluster.brick_directory, gluster.mountpoint_sealed])
+@pytest.mark.parametrize("operation", [gluster.brick_directory, gluster.immutable_mountpoint])
 def test_an_unknown_store_is_left_alone(operation):
     assert perform(operation, facts={Gluster: None}, **WHERE).refused
     assert mounted(None).refused
@@ -160,7 +160,10 @@ def test_a_change_outlasts_glusterds_lock_and_a_timeout_has_a_message(tmp_path):
         "timeout",
         f'echo "$1" >> {tmp_path}/limits; set -- $(wc -l < {tmp_path}/limits); exit $(($1 == 1 ? 1 : $1 == 2 ? 0 : 124))',
     )
-    command, path = shell.script(f"{CHANGE}change_gluster volume set fs_ha"), {"PATH": f"{tmp_path}:/usr/bin:/bin"}
+    command, path = (
+        shell.build_script(f"{CHANGE_GLUSTER_FUNCTION}change_gluster volume set fs_ha"),
+        {"PATH": f"{tmp_path}:/usr/bin:/bin"},
+    )
     assert execute(command, env=path).returncode == 0
     assert (tmp_path / "limits").read_text().split() == ["120", "120"]
     assert execute(command, env=path).stderr == "gluster volume set fs_ha: no answer within 120 s\n"

@@ -7,12 +7,12 @@ from webha.ground import probe
 
 
 def asked(questions):
-    done = subprocess.run(["sh", "-c", probe.script(questions)], capture_output=True, text=True, check=True)
+    done = subprocess.run(["sh", "-c", probe.build_script(questions)], capture_output=True, text=True, check=True)
     return done.stdout
 
 
 def answered(questions):
-    return probe.read(asked(questions).splitlines())
+    return probe.parse_answers(asked(questions).splitlines())
 
 
 def test_several_questions_are_answered_in_one_script():
@@ -53,37 +53,39 @@ def test_a_question_does_not_change_the_directory_of_the_next():
 
 def test_lines_outside_of_frames_are_ignored():
     output = ["Welcome to Debian", *asked({"one": "echo 1"}).splitlines(), "logout"]
-    assert probe.read(output) == {"one": probe.Answer("1", 0)}
+    assert probe.parse_answers(output) == {"one": probe.Answer("1", 0)}
 
 
 def test_an_unanswered_question_raises_rather_than_being_empty():
     with pytest.raises(probe.ProbeError, match="'one'"):
-        probe.read([])["one"]
+        probe.parse_answers([])["one"]
 
 
 def test_every_cut_off_output_lacks_the_question_or_cannot_be_read():
     whole = asked({"one": "echo some text; echo more"}).rstrip("\n")
     for end in range(len(whole)):
         try:
-            answers = probe.read(whole[:end].splitlines())
+            answers = probe.parse_answers(whole[:end].splitlines())
         except ValueError:
             continue
         assert "one" not in answers, whole[:end]
 
 
 def test_a_frame_that_another_one_interrupts_is_not_answered():
-    answers = probe.read([f"{probe.OPENING} one", "half", f"{probe.OPENING} two", "2", f"{probe.CLOSING} two 0"])
+    answers = probe.parse_answers(
+        [f"{probe.BEGIN_MARKER} one", "half", f"{probe.BEGIN_MARKER} two", "2", f"{probe.END_MARKER} two 0"]
+    )
     assert set(answers) == {"two"}
 
 
 def test_a_closing_line_of_another_question_is_text():
-    lines = [f"{probe.OPENING} one", f"{probe.CLOSING} other 0", f"{probe.CLOSING} one 0"]
-    assert probe.read(lines)["one"].text == f"{probe.CLOSING} other 0"
+    lines = [f"{probe.BEGIN_MARKER} one", f"{probe.END_MARKER} other 0", f"{probe.END_MARKER} one 0"]
+    assert probe.parse_answers(lines)["one"].text == f"{probe.END_MARKER} other 0"
 
 
 @pytest.mark.parametrize(("text", "word"), [("", None), (" \n", None), ("abc  -\n", "abc"), ("\n x y", "x")])
 def test_the_first_word_of_nothing_is_none(text, word):
-    assert probe.first_word(probe.Answer(text, 0)) == word
+    assert probe.get_first_word(probe.Answer(text, 0)) == word
 
 
 def test_lines_leave_empty_ones_out():

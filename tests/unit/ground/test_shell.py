@@ -9,8 +9,8 @@ import pytest
 from pyinfra.connectors.util import write_stdin
 
 from webha.ground import probe, shell
-from webha.ground.encoded import CHUNK
-from webha.machine.operations import File, place, send
+from webha.ground.base64_stream import BYTES_PER_LINE
+from webha.machine.operations import File, build_upload_command, build_write_command
 
 from ..stubs import execute, fake_program
 
@@ -29,7 +29,7 @@ def mode(path):
 
 @pytest.mark.usefixtures("login")
 def test_files_and_folders_of_a_script_can_be_read_by_others(tmp_path):
-    done = execute(shell.script('mkdir -p "$1/a/b"; : > "$1/a/b/c"', str(tmp_path)))
+    done = execute(shell.build_script('mkdir -p "$1/a/b"; : > "$1/a/b/c"', str(tmp_path)))
     assert (done.returncode, done.stderr) == (0, "")
     assert [mode(tmp_path / one) for one in ("a", "a/b", "a/b/c")] == [0o755, 0o755, 0o644]
 
@@ -37,7 +37,7 @@ def test_files_and_folders_of_a_script_can_be_read_by_others(tmp_path):
 @pytest.mark.usefixtures("login")
 def test_a_placed_file_has_its_mode_and_its_new_folders_debians(tmp_path):
     owner = f"{os.getuid()}:{os.getgid()}"
-    done = execute(place(File(str(tmp_path / "new/deep/file"), "text\n", "640", owner)))
+    done = execute(build_write_command(File(str(tmp_path / "new/deep/file"), "text\n", "640", owner)))
     assert (done.returncode, done.stderr) == (0, "")
     assert [mode(tmp_path / one) for one in ("new", "new/deep", "new/deep/file")] == [0o755, 0o755, 0o640]
 
@@ -49,10 +49,10 @@ SAYS = 'echo "$LC_ALL ${LANGUAGE-none}"'
 @pytest.mark.parametrize(
     "command",
     [
-        shell.script(SAYS).get_raw_value(),
-        shell.until(f"{SAYS}; true", 1, "said").get_raw_value(),
-        probe.script({"it": SAYS}),
-        probe.together({"it": SAYS}, 2),
+        shell.build_script(SAYS).get_raw_value(),
+        shell.build_wait_command(f"{SAYS}; true", 1, "said").get_raw_value(),
+        probe.build_script({"it": SAYS}),
+        probe.build_parallel_script({"it": SAYS}, 2),
     ],
     ids=["script", "until", "probe", "together"],
 )
@@ -63,7 +63,9 @@ def test_whatever_the_login_speaks_programs_answer_in_english(command):
 
 @pytest.mark.parametrize(("overtime", "code"), [("touch {}", 0), ("true", 1), ("touch {}; false", 1)])
 def test_a_wait_checks_once_more_after_successful_overtime(tmp_path, overtime, code):
-    result = execute(shell.until(f"[ -e {tmp_path}/done ]", 0, "the file", overtime=overtime.format(tmp_path / "done")))
+    result = execute(
+        shell.build_wait_command(f"[ -e {tmp_path}/done ]", 0, "the file", overtime=overtime.format(tmp_path / "done"))
+    )
     assert result.returncode == code
     assert ("timed out after 0 s waiting for the file" in result.stderr) == bool(code)
 
@@ -72,17 +74,17 @@ def test_a_wait_checks_once_more_after_successful_overtime(tmp_path, overtime, c
 def test_a_slow_probe_is_followed_by_a_long_pause(probe_seconds, pause):
     clock = 'clock_time=0; date() { echo $clock_time; }; sleep() { echo "$1"; clock_time=$((clock_time + ${1%.*})); }; tries=0; '
     check = f"clock_time=$((clock_time + {probe_seconds})); tries=$((tries + 1)); [ $tries = 3 ]"
-    result = execute(shell.script(clock + shell.waiting(check, 100, "the third try")))
+    result = execute(shell.build_script(clock + shell.build_wait_loop(check, 100, "the third try")))
     assert (result.returncode, result.stdout.split()) == (0, [pause, pause])
 
 
-@pytest.mark.parametrize("size", [0, 1, CHUNK, 3 * CHUNK + 7])
+@pytest.mark.parametrize("size", [0, 1, BYTES_PER_LINE, 3 * BYTES_PER_LINE + 7])
 def test_a_file_of_any_size_is_sent_for_root_alone(tmp_path, size):
     content = os.urandom(size)
     (tmp_path / "local").write_bytes(content)
     remote = tmp_path / "remote.tar"
     (tmp_path / "remote.tar.abcdef").write_text("of a run that was cut off")
-    done = execute(send(tmp_path / "local", str(remote)))
+    done = execute(build_upload_command(tmp_path / "local", str(remote)))
     assert (done.returncode, done.stderr) == (0, "")
     assert remote.read_bytes() == content
     assert mode(remote) == 0o600
@@ -93,18 +95,18 @@ def test_a_file_is_read_as_it_is_sent(tmp_path):
     """By pyinfra's own hand."""
     local = tmp_path / "local"
     local.write_bytes(b"")
-    command = send(local, "/remote")
-    local.write_bytes(b"x" * (2 * CHUNK))
+    command = build_upload_command(local, "/remote")
+    local.write_bytes(b"x" * (2 * BYTES_PER_LINE))
     buffer = Mock()
     write_stdin(command.connector_arguments["_stdin"], buffer)
-    assert [len(call.args[0]) for call in buffer.write.call_args_list] == [CHUNK * 4 // 3 + 1] * 2
+    assert [len(call.args[0]) for call in buffer.write.call_args_list] == [BYTES_PER_LINE * 4 // 3 + 1] * 2
 
 
 def test_a_disk_without_room_is_heard_though_most_was_not_read(tmp_path):
-    (tmp_path / "local").write_bytes(os.urandom(4 * CHUNK))
+    (tmp_path / "local").write_bytes(os.urandom(4 * BYTES_PER_LINE))
     fake_program(tmp_path / "bin", "base64", "exit 1")
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
-    done = execute(send(tmp_path / "local", str(tmp_path / "remote.tar")), env={"PATH": path})
+    done = execute(build_upload_command(tmp_path / "local", str(tmp_path / "remote.tar")), env={"PATH": path})
     assert done.returncode == 1
     assert "%" in done.stderr  # df's
     assert {one.name for one in tmp_path.iterdir()} == {"local", "bin"}

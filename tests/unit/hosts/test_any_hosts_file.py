@@ -7,8 +7,15 @@ from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import FactProcessError
 
 from webha.hosts import operations
-from webha.hosts.decisions import BEGIN, CLOUD_INIT_NAMES, END, HIDDEN, with_nodes, without_nodes
-from webha.hosts.facts import Hosts
+from webha.hosts.decisions import (
+    BEGIN_MARKER,
+    CLOUD_INIT_PLACEHOLDERS,
+    DISABLED_LINE_PREFIX,
+    END_MARKER,
+    add_node_entries,
+    remove_node_entries,
+)
+from webha.hosts.facts import HostsFiles
 
 from ..stubs import execute, perform
 from .test_hosts import BLOCK, NODES
@@ -28,11 +35,11 @@ LINES = st.sampled_from(
         ),
         *(
             "# webha hides: 127.0.1.1 nodoha",
-            f"{HIDDEN}x",
-            BEGIN,
-            END,
-            f" {BEGIN}",
-            f"{END}.",
+            f"{DISABLED_LINE_PREFIX}x",
+            BEGIN_MARKER,
+            END_MARKER,
+            f" {BEGIN_MARKER}",
+            f"{END_MARKER}.",
             "127.0.1.1 {{fqdn}} {{hostname}}",
         ),
         *(
@@ -53,59 +60,62 @@ def others(text):
     """The lines that are nobody's but the administrator's: outside of a whole block of ours, and not hidden by us."""
     kept, block = [], None
     for line in text.split("\n"):
-        if line == BEGIN:
+        if line == BEGIN_MARKER:
             kept += block or []
             block = []
-        elif line == END and block is not None:
+        elif line == END_MARKER and block is not None:
             block = None
         elif block is not None:
             block.append(line)
         else:
             kept.append(line)
-    return [line.removeprefix(HIDDEN) for line in kept + (block or [])]
+    return [line.removeprefix(DISABLED_LINE_PREFIX) for line in kept + (block or [])]
 
 
 @modest
 @given(TEXTS)
 @example("127.0.1.1 nodoha\x85\n")
-@example(f"{BEGIN}\n10.9.9.9 printer\n")
+@example(f"{BEGIN_MARKER}\n10.9.9.9 printer\n")
 def test_the_lines_of_others_stay_and_ours_are_there_once(text):
-    for own in ((), CLOUD_INIT_NAMES):
-        done = with_nodes(text, NODES, own)
+    for own in ((), CLOUD_INIT_PLACEHOLDERS):
+        done = add_node_entries(text, NODES, own)
         assert others(done) == others(text)
         lines = done.split("\n")
         assert lines[-len(BLOCK) - 1 :] == [*BLOCK, ""]
-        assert (lines.count(BEGIN), lines.count(END)) == (1, 1 + sum(one == END for one in others(text)))
-        assert with_nodes(done, NODES, own) == done
-        assert others(without_nodes(done)) == others(text)
-        assert BEGIN not in without_nodes(done).split("\n")
+        assert (lines.count(BEGIN_MARKER), lines.count(END_MARKER)) == (
+            1,
+            1 + sum(one == END_MARKER for one in others(text)),
+        )
+        assert add_node_entries(done, NODES, own) == done
+        assert others(remove_node_entries(done)) == others(text)
+        assert BEGIN_MARKER not in remove_node_entries(done).split("\n")
 
 
 @modest
 @given(TEXTS)
 def test_only_a_loopback_line_with_a_name_of_ours_is_hidden(text):
-    plain = without_nodes(text)
+    plain = remove_node_entries(text)
     taken = {word for line in BLOCK[1:-1] for word in line.split()[1:]}
-    for before, after in zip(plain.split("\n"), with_nodes(text, NODES).split("\n"), strict=False):
+    for before, after in zip(plain.split("\n"), add_node_entries(text, NODES).split("\n"), strict=False):
         if after != before and after not in BLOCK:
-            assert after == HIDDEN + before
+            assert after == DISABLED_LINE_PREFIX + before
             assert before.split()[0].startswith("127.")
             assert taken & set(before.split("#")[0].split()[1:])
 
 
 def test_a_file_that_is_no_text_is_not_written_back_without_what_was_lost(tmp_path):
     (tmp_path / "hosts").write_bytes(b"127.0.0.1 localhost\n# Jos\xe9\n")
-    command = Hosts().command().replace("/etc/hosts", str(tmp_path / "hosts"))
+    command = HostsFiles().command().replace("/etc/hosts", str(tmp_path / "hosts"))
     done = execute(StringCommand(command))
     with pytest.raises(FactProcessError, match="iconv"):
-        Hosts().process(done.stdout.splitlines())
-    refused = perform(operations.names, NODES, facts={Hosts: None}).refused
+        HostsFiles().process(done.stdout.splitlines())
+    refused = perform(operations.node_entries, NODES, facts={HostsFiles: None}).refused
     assert "iconv -f latin1 -t utf-8 /etc/hosts" in refused
 
 
 def test_a_file_of_any_language_is_read_as_it_is(tmp_path):
     text = "127.0.0.1 localhost\n# José\u2028\x85 impresora\n"
     (tmp_path / "hosts").write_text(text)
-    command = Hosts().command().replace("/etc/hosts", str(tmp_path / "hosts"))
+    command = HostsFiles().command().replace("/etc/hosts", str(tmp_path / "hosts"))
     done = execute(StringCommand(command))
-    assert Hosts().process(done.stdout.split("\n")).hosts == text
+    assert HostsFiles().process(done.stdout.split("\n")).hosts == text

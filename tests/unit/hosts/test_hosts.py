@@ -1,7 +1,15 @@
 import pytest
 
 from webha.ground.inventory import Node
-from webha.hosts.decisions import BEGIN, CLOUD_INIT_NAMES, END, HIDDEN, elsewhere, with_nodes, without_nodes
+from webha.hosts.decisions import (
+    BEGIN_MARKER,
+    CLOUD_INIT_PLACEHOLDERS,
+    DISABLED_LINE_PREFIX,
+    END_MARKER,
+    add_node_entries,
+    find_conflicting_entries,
+    remove_node_entries,
+)
 
 NODES = (
     Node("nodoha", "10.0.0.133", "nodoha.gonzalonazareno.com"),
@@ -9,11 +17,11 @@ NODES = (
     Node("nodoha3", "10.0.0.135", "nodoha3.gonzalonazareno.com"),
 )
 BLOCK = [
-    BEGIN,
+    BEGIN_MARKER,
     "10.0.0.133 nodoha.gonzalonazareno.com nodoha",
     "10.0.0.134 nodoha2.gonzalonazareno.com nodoha2",
     "10.0.0.135 nodoha3.gonzalonazareno.com nodoha3",
-    END,
+    END_MARKER,
 ]
 DEBIAN = """127.0.0.1\tlocalhost
 127.0.1.1\tnodoha.gonzalonazareno.com nodoha
@@ -42,32 +50,35 @@ every_text = pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS.keys())
 
 
 def test_the_nodes_stand_in_one_block_at_the_end():
-    assert with_nodes(DEBIAN, NODES).splitlines()[-5:] == BLOCK
+    assert add_node_entries(DEBIAN, NODES).splitlines()[-5:] == BLOCK
 
 
 def test_the_loopback_line_of_the_nodes_own_name_is_hidden():
-    assert HIDDEN + "127.0.1.1\tnodoha.gonzalonazareno.com nodoha" in with_nodes(DEBIAN, NODES).splitlines()
+    assert (
+        DISABLED_LINE_PREFIX + "127.0.1.1\tnodoha.gonzalonazareno.com nodoha"
+        in add_node_entries(DEBIAN, NODES).splitlines()
+    )
 
 
 @every_text
 def test_what_was_added_can_be_taken_away(text):
-    assert without_nodes(with_nodes(text, NODES, CLOUD_INIT_NAMES)) == text
+    assert remove_node_entries(add_node_entries(text, NODES, CLOUD_INIT_PLACEHOLDERS)) == text
 
 
 @every_text
 def test_adding_twice_is_adding_once(text):
-    once = with_nodes(text, NODES, CLOUD_INIT_NAMES)
-    assert with_nodes(once, NODES, CLOUD_INIT_NAMES) == once
+    once = add_node_entries(text, NODES, CLOUD_INIT_PLACEHOLDERS)
+    assert add_node_entries(once, NODES, CLOUD_INIT_PLACEHOLDERS) == once
 
 
 @every_text
 def test_a_text_without_a_block_is_left_as_it_is(text):
-    assert without_nodes(text) == text
+    assert remove_node_entries(text) == text
 
 
 def test_all_other_lines_are_untouched():
-    before, after = DEBIAN.splitlines(), with_nodes(DEBIAN, NODES).splitlines()
-    assert [line for line in after[:-5] if not line.startswith(HIDDEN)] == [before[0], *before[2:]]
+    before, after = DEBIAN.splitlines(), add_node_entries(DEBIAN, NODES).splitlines()
+    assert [line for line in after[:-5] if not line.startswith(DISABLED_LINE_PREFIX)] == [before[0], *before[2:]]
 
 
 @pytest.mark.parametrize(
@@ -83,12 +94,15 @@ def test_all_other_lines_are_untouched():
     ],
 )
 def test_a_line_that_maps_no_node_to_a_loopback_alias_stays(line):
-    assert line in with_nodes(line + "\n", NODES).splitlines()
+    assert line in add_node_entries(line + "\n", NODES).splitlines()
 
 
 @pytest.mark.parametrize("name", ["nodoha", "nodoha3", "nodoha2.gonzalonazareno.com"])
 def test_any_nodes_name_on_a_loopback_alias_is_hidden(name):
-    assert with_nodes(f"127.0.1.1 {name} other\n", NODES).splitlines()[0] == f"{HIDDEN}127.0.1.1 {name} other"
+    assert (
+        add_node_entries(f"127.0.1.1 {name} other\n", NODES).splitlines()[0]
+        == f"{DISABLED_LINE_PREFIX}127.0.1.1 {name} other"
+    )
 
 
 @pytest.mark.parametrize(
@@ -105,8 +119,8 @@ def test_any_nodes_name_on_a_loopback_alias_is_hidden(name):
 )
 @pytest.mark.parametrize("after", [False, True])
 def test_a_line_that_says_that_a_node_is_elsewhere_is_named(line, node, after):
-    text = with_nodes(DEBIAN, NODES) + f"{line}\n" if after else with_nodes(f"{line}\n{DEBIAN}", NODES)
-    (said,) = elsewhere(text, NODES, "nodoha")
+    text = add_node_entries(DEBIAN, NODES) + f"{line}\n" if after else add_node_entries(f"{line}\n{DEBIAN}", NODES)
+    (said,) = find_conflicting_entries(text, NODES, "nodoha")
     assert node in said
     assert said.endswith("remove that line")
 
@@ -127,26 +141,26 @@ def test_a_line_that_says_that_a_node_is_elsewhere_is_named(line, node, after):
     ],
 )
 def test_a_line_that_misleads_nobody_is_let_be(line):
-    assert elsewhere(with_nodes(f"{line}\n{DEBIAN}", NODES), NODES, "nodoha") == []
+    assert find_conflicting_entries(add_node_entries(f"{line}\n{DEBIAN}", NODES), NODES, "nodoha") == []
 
 
 def test_cloud_inits_placeholders_are_hidden_in_its_template_only():
     line = "127.0.1.1 {{fqdn}} {{hostname}}"
-    assert HIDDEN + line in with_nodes(TEMPLATE, NODES, CLOUD_INIT_NAMES).splitlines()
-    assert line in with_nodes(TEMPLATE, NODES).splitlines()
+    assert DISABLED_LINE_PREFIX + line in add_node_entries(TEMPLATE, NODES, CLOUD_INIT_PLACEHOLDERS).splitlines()
+    assert line in add_node_entries(TEMPLATE, NODES).splitlines()
 
 
 def test_a_changed_address_replaces_the_block():
-    old = with_nodes(DEBIAN, (Node("nodoha", "10.0.0.9", "nodoha.gonzalonazareno.com"), *NODES[1:]))
-    assert with_nodes(old, NODES) == with_nodes(DEBIAN, NODES)
+    old = add_node_entries(DEBIAN, (Node("nodoha", "10.0.0.9", "nodoha.gonzalonazareno.com"), *NODES[1:]))
+    assert add_node_entries(old, NODES) == add_node_entries(DEBIAN, NODES)
 
 
 def test_lines_added_after_the_block_survive():
-    text = with_nodes(DEBIAN, NODES) + "10.9.9.9 printer\n"
-    assert "10.9.9.9 printer" in with_nodes(text, NODES).splitlines()
-    assert without_nodes(text) == DEBIAN + "10.9.9.9 printer\n"
+    text = add_node_entries(DEBIAN, NODES) + "10.9.9.9 printer\n"
+    assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()
+    assert remove_node_entries(text) == DEBIAN + "10.9.9.9 printer\n"
 
 
 def test_a_block_whose_end_was_deleted_takes_no_line_of_the_administrators_along():
-    text = with_nodes(DEBIAN, NODES).replace(END + "\n", "") + "10.9.9.9 printer\n"
-    assert "10.9.9.9 printer" in with_nodes(text, NODES).splitlines()
+    text = add_node_entries(DEBIAN, NODES).replace(END_MARKER + "\n", "") + "10.9.9.9 printer\n"
+    assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()

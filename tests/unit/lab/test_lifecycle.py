@@ -13,9 +13,9 @@ def acts(monkeypatch):
     done = []
     monkeypatch.setattr(lifecycle.node, "switch_on", lambda one: done.append(f"{one.name} on"))
     monkeypatch.setattr(lifecycle.node, "switch_off", lambda one: done.append(f"{one.name} off"))
-    monkeypatch.setattr(lifecycle.layers, "below", lambda *_: dict.fromkeys(NODES, ()))
-    monkeypatch.setattr(lifecycle.node, "new_disk", lambda *_: None)
-    monkeypatch.setattr(lifecycle.saves, "load", lambda _: None)
+    monkeypatch.setattr(lifecycle.layers, "ensure_node_images", lambda *_: dict.fromkeys(NODES, ()))
+    monkeypatch.setattr(lifecycle.node, "create_bare_disk", lambda *_: None)
+    monkeypatch.setattr(lifecycle.saves, "load_save", lambda _: None)
 
     def wait(one, **_):
         if one is NODES[0] and done.count(f"{one.name} on") == 1:
@@ -26,12 +26,12 @@ def acts(monkeypatch):
 
 
 def test_a_saved_cluster_that_does_not_come_back_is_started_once_more(acts, capsys):
-    lifecycle._boot("trixie", VARIANTS[PLAIN], "a save")
+    lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], "a save")
     assert [acts.count(f"{one.name} {what}") for one in NODES for what in ("on", "off")] == [2, 1] * 3
     assert "gives no ssh login. All nodes are switched off and on once more" in capsys.readouterr().err
 
 
 def test_bare_nodes_that_do_not_come_up_are_an_error(acts):
     with pytest.raises(LabError, match="gives no ssh login"):
-        lifecycle._boot("trixie", VARIANTS[PLAIN], None)
+        lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], None)
     assert not [one for one in acts if one.endswith("off")]

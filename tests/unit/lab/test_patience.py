@@ -14,6 +14,6 @@ from lab import patience
 )
 def test_a_machine_is_slow_only_if_it_is_so_twice(monkeypatch, seconds, slowness, factor):
     monkeypatch.delenv("WEBHA_PATIENCE", raising=False)
-    monkeypatch.setattr(patience, "_measured", iter(seconds).__next__)
-    monkeypatch.setattr(patience, "slowness", cache(patience.slowness.__wrapped__))
-    assert (patience.slowness(), patience.factor()) == (slowness, factor)
+    monkeypatch.setattr(patience, "_time_cpu_benchmark", iter(seconds).__next__)
+    monkeypatch.setattr(patience, "measure_slowdown", cache(patience.measure_slowdown.__wrapped__))
+    assert (patience.measure_slowdown(), patience.get_timeout_factor()) == (slowness, factor)

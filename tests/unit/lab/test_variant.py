@@ -7,7 +7,7 @@ import pytest
 
 from lab import access, layers, layout, variant, vm
 from lab.layout import NODES
-from lab.patience import patient
+from lab.patience import scale_timeout
 from lab.variant import PLAIN, VARIANTS
 
 SCRIPTS = sorted(Path(layers.__file__).with_name("variants").glob("*.sh"))
@@ -15,7 +15,7 @@ SCRIPTS = sorted(Path(layers.__file__).with_name("variants").glob("*.sh"))
 
 @pytest.fixture(autouse=True)
 def _without_this_machines_lab(tmp_path, monkeypatch):
-    monkeypatch.setattr(layout, "RUN", tmp_path)
+    monkeypatch.setattr(layout, "RUN_DIR", tmp_path)
 
 
 def test_every_script_is_of_some_variant():
@@ -27,7 +27,7 @@ def test_every_script_is_of_some_variant():
 
 @pytest.mark.parametrize("path", SCRIPTS, ids=lambda path: path.stem)
 def test_a_script_is_one_that_the_shell_can_read(path):
-    subprocess.run(["sh", "-n"], input=layers._PRELUDE + path.read_text(), text=True, check=True)
+    subprocess.run(["sh", "-n"], input=layers._SCRIPT_PRELUDE + path.read_text(), text=True, check=True)
 
 
 @pytest.fixture
@@ -43,40 +43,40 @@ def made(tmp_path, monkeypatch):
 
     base = tmp_path / "images/trixie-0123"
     base.mkdir(parents=True)
-    monkeypatch.setattr(layers, "STATE", tmp_path)
-    monkeypatch.setattr(layers, "_build", build)
-    monkeypatch.setattr(layers.image, "ensure", lambda _suite: base)
+    monkeypatch.setattr(layers, "STATE_DIR", tmp_path)
+    monkeypatch.setattr(layers, "_build_layer", build)
+    monkeypatch.setattr(layers.image, "ensure_base_image", lambda _suite: base)
     return names
 
 
 def test_layers_lie_over_the_image_and_are_made_once(made):
-    images = layers.below("trixie", VARIANTS["used"])
+    images = layers.ensure_node_images("trixie", VARIANTS["used"])
     assert made == ["used", "used-first"]
     names = [[one.name.rsplit("-", 1)[0] for one in images[node]] for node in NODES]
     assert names == [["used-first", "used", "trixie"], ["used", "trixie"], ["used", "trixie"]]
-    assert layers.below("trixie", VARIANTS["used"]) == images
+    assert layers.ensure_node_images("trixie", VARIANTS["used"]) == images
     assert made == ["used", "used-first"]
-    assert {len(one) for one in layers.below("trixie", VARIANTS[PLAIN]).values()} == {1}
+    assert {len(one) for one in layers.ensure_node_images("trixie", VARIANTS[PLAIN]).values()} == {1}
 
 
 def test_a_vm_has_one_more_layer_and_a_cloud_vm_changes_the_login(made, monkeypatch):
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     vm.set_kinds({NODES[1].name: "cloud"})
-    images = layers.below("trixie", VARIANTS["packaged"])
+    images = layers.ensure_node_images("trixie", VARIANTS["packaged"])
     assert made == ["packaged", "vm-cloud"]
     assert images[NODES[1]][1:] == images[NODES[0]]
-    assert access.environment()["WEBHA_SSH_USER"] == "debian"
-    assert patient(10, NODES[0]) < patient(10, NODES[1]) == patient(10)
+    assert access.build_environment()["WEBHA_SSH_USER"] == "debian"
+    assert scale_timeout(10, NODES[0]) < scale_timeout(10, NODES[1]) == scale_timeout(10)
     vm.set_kinds({NODES[1].name: vm.CONTAINER})
     assert vm.get_kinds() == {}
 
 
 def test_a_layer_over_another_image_is_another(made, tmp_path, monkeypatch):
-    over = layers.below("trixie", VARIANTS["hardened"])[NODES[0]][0]
+    over = layers.ensure_node_images("trixie", VARIANTS["hardened"])[NODES[0]][0]
     other = tmp_path / "images/bookworm-4567"
     other.mkdir()
-    monkeypatch.setattr(layers.image, "ensure", lambda _suite: other)
-    assert layers.below("bookworm", VARIANTS["hardened"])[NODES[0]][0] != over
+    monkeypatch.setattr(layers.image, "ensure_base_image", lambda _suite: other)
+    assert layers.ensure_node_images("bookworm", VARIANTS["hardened"])[NODES[0]][0] != over
     assert made == ["hardened"] * 2
 
 
@@ -85,11 +85,11 @@ def test_a_layer_over_another_image_is_another(made, tmp_path, monkeypatch):
     [(None, None, None), ("spanish", None, None), ("hardened", None, "debian"), ("hardened", "root", "root")],
 )
 def test_who_logs_in_is_the_variants_unless_it_is_given(tmp_path, monkeypatch, name, given, user):
-    monkeypatch.setattr(variant, "VARIANT", tmp_path / "variant")
+    monkeypatch.setattr(variant, "VARIANT_FILE", tmp_path / "variant")
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     if name:
         (tmp_path / "variant").write_text(name)
     if given:
         monkeypatch.setenv("WEBHA_SSH_USER", given)
-    assert variant.chosen().name == (name or PLAIN)
-    assert access.environment().get("WEBHA_SSH_USER") == user
+    assert variant.get_current_variant().name == (name or PLAIN)
+    assert access.build_environment().get("WEBHA_SSH_USER") == user

@@ -32,11 +32,11 @@ from pyinfra.api.command import StringCommand
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import CommandOutput, OutputLine
 
-import webha.run.holding
+import webha.run.deploy_lock
 
 config.FAIL_PERCENT = 0
-webha.run.holding.LAST_PATIENCE = 2
-webha.run.holding.FRESH = webha.run.holding.SHARE = 0
+webha.run.deploy_lock.RELEASE_TIMEOUT_SECONDS = 2
+webha.run.deploy_lock.MIN_RECHECK_SECONDS = webha.run.deploy_lock.RECHECK_FACTOR = 0
 NODES = Path(os.environ["NODES"])
 
 
@@ -73,7 +73,7 @@ from gevent import sleep
 from pyinfra.context import host
 from pyinfra.api.operation import operation
 from webha.ground import shell
-from webha.run import context, holding
+from webha.run import context, deploy_lock as holding
 
 nodes = context.nodes()
 

@@ -15,7 +15,7 @@ from gevent.monkey import get_original
 from pyinfra_cli.main import main
 
 import webha.run.context
-import webha.run.holding  # noqa: F401
+import webha.run.deploy_lock  # noqa: F401
 
 from ..quick import quick
 

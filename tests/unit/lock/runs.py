@@ -4,8 +4,8 @@ import time
 from base64 import b64encode
 
 from webha.lock import state
-from webha.lock.state import Entry, Notes
-from webha_node.lock import Run
+from webha.lock.state import JournalEntry, NodeLockState
+from webha_node.system.lock import LockHolder
 
 SINCE = int(time.mktime((2025, 11, 27, 12, 31, 4, 0, 0, -1)))  # 12:31:04 in whatever time zone this machine has
 NOW = SINCE + 190
@@ -13,23 +13,23 @@ NOW = SINCE + 190
 
 def run(number=0, **changes):
     words = {"who": "ana@control", "folder": "/srv/ha", "task": "deploy.py", "version": "0.2.0", "pid": 4711}
-    return Run(**{"id": f"{number:032x}", **words, "since": SINCE} | changes)
+    return LockHolder(**{"id": f"{number:032x}", **words, "since": SINCE} | changes)
 
 
 def lock(one):
-    return state.lock(encoded(one.raw))
+    return state.decode_lock(encoded(one.raw))
 
 
 def held(one, *journal):
-    return Notes(lock(one), journal)
+    return NodeLockState(lock(one), journal)
 
 
 def free(*journal):
-    return Notes(None, journal)
+    return NodeLockState(None, journal)
 
 
 def entry(one, **changes):
-    return Entry(**{"run": one, "until": NOW, "result": "done"} | changes)
+    return JournalEntry(**{"run": one, "until": NOW, "result": "done"} | changes)
 
 
 def encoded(raw):

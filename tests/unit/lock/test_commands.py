@@ -9,8 +9,8 @@ import pytest
 from pyinfra.api.command import StringCommand
 
 from webha.lock import commands, state
-from webha.lock.commands import GIVEN_BACK, TAKEN
-from webha.lock.manifest import KEPT
+from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
+from webha.lock.manifest import MAX_JOURNAL_LINES
 from webha.lock.state import Lock
 
 from ..stubs import execute
@@ -33,47 +33,47 @@ def node(tmp_path):
 
     say.folder = tmp_path / "webha"
     say.lock, say.journal = say.folder / "lock", say.folder / "journal"
-    say.take = lambda *words: say(commands.take(*words))
-    say.give_back = lambda *words: say(commands.give_back(*words))
+    say.feed_line = lambda *words: say(commands.build_acquire_command(*words))
+    say.give_back = lambda *words: say(commands.build_release_command(*words))
     return say
 
 
 def test_the_first_one_has_it_and_the_second_one_learns_who(node):
-    assert node.take(run(1)) == TAKEN
-    assert node.take(run(2)) == encoded(run(1).raw)
-    assert node.take(run(2), Lock("0" * 64, None)) == encoded(run(1).raw)
+    assert node.feed_line(run(1)) == REPLY_ACQUIRED
+    assert node.feed_line(run(2)) == encoded(run(1).raw)
+    assert node.feed_line(run(2), Lock("0" * 64, None)) == encoded(run(1).raw)
     assert node.lock.read_bytes() == run(1).raw
     assert node.lock.stat().st_mode & 0o777 == 0o644
     assert [one.name for one in node.folder.iterdir()] == ["lock"]
 
 
 def test_exactly_the_lock_that_was_seen_is_replaced(node):
-    node.take(run(1))
-    assert node.take(run(2), lock(run(1))) == TAKEN
-    assert node.take(run(3), lock(run(1))) == encoded(run(2).raw)
+    node.feed_line(run(1))
+    assert node.feed_line(run(2), lock(run(1))) == REPLY_ACQUIRED
+    assert node.feed_line(run(3), lock(run(1))) == encoded(run(2).raw)
     node.lock.unlink()
-    assert node.take(run(3), lock(run(1))) == TAKEN, "given back meanwhile"
+    assert node.feed_line(run(3), lock(run(1))) == REPLY_ACQUIRED, "given back meanwhile"
 
 
 @pytest.mark.parametrize("raw", [b"", b"\xff\x00", b"x" * 100_000])
 def test_whatever_lies_there_can_be_replaced(node, raw):
     node.folder.mkdir()
     node.lock.write_bytes(raw)
-    seen = state.lock(node.take(run(1)))
+    seen = state.decode_lock(node.feed_line(run(1)))
     assert seen.run is None
-    assert node.take(run(1), seen) == TAKEN
+    assert node.feed_line(run(1), seen) == REPLY_ACQUIRED
 
 
 @pytest.mark.parametrize("instead", [None, run(0)])
 def test_of_many_at_once_one_has_it(node, instead):
     if instead:
-        node.take(instead)
+        node.feed_line(instead)
     seen = instead and lock(instead)
     with ThreadPoolExecutor(6) as pool:
-        answers = list(pool.map(lambda number: node.take(run(number), seen), range(1, 7)))
-    assert answers.count(TAKEN) == 1
-    (winner,) = {state.lock(one).run.id for one in answers if one != TAKEN}
-    assert answers[int(winner, 16) - 1] == TAKEN
+        answers = list(pool.map(lambda number: node.feed_line(run(number), seen), range(1, 7)))
+    assert answers.count(REPLY_ACQUIRED) == 1
+    (winner,) = {state.decode_lock(one).run.id for one in answers if one != REPLY_ACQUIRED}
+    assert answers[int(winner, 16) - 1] == REPLY_ACQUIRED
 
 
 def test_a_program_on_the_node_has_it_as_long_as_it_lives(node):
@@ -84,61 +84,61 @@ def test_a_program_on_the_node_has_it_as_long_as_it_lives(node):
     with subprocess.Popen(["flock", "-o", node.lock, "cat"], stdin=subprocess.PIPE) as alive:
         while subprocess.run(["flock", "-n", "-s", node.lock, "true"], check=False).returncode == 0:
             time.sleep(0.05)
-        assert node.take(run(2)) == encoded(program.raw)
+        assert node.feed_line(run(2)) == encoded(program.raw)
         alive.kill()
         subprocess.run(["flock", node.lock, "true"], check=True)
-    assert node.take(run(2)) == TAKEN
+    assert node.feed_line(run(2)) == REPLY_ACQUIRED
 
 
 def test_what_a_killed_taker_left_is_cleaned_away(node):
     node.folder.mkdir()
     (node.folder / ".lock").touch()
-    node.take(run(1))
+    node.feed_line(run(1))
     assert [one.name for one in node.folder.iterdir()] == ["lock"]
 
 
 def test_ones_own_is_given_back_and_the_folder_goes_with_it(node):
-    node.take(run(1))
-    assert node.give_back(run(1), None) == GIVEN_BACK
+    node.feed_line(run(1))
+    assert node.give_back(run(1), None) == REPLY_RELEASED
     assert not node.folder.exists()
-    assert node.give_back(run(1), None) == GIVEN_BACK, "gone is given back"
+    assert node.give_back(run(1), None) == REPLY_RELEASED, "gone is given back"
 
 
 def test_anothers_is_not_given_back(node):
-    node.take(run(1))
-    assert node.give_back(run(2), entry(run(2))) == GIVEN_BACK
+    node.feed_line(run(1))
+    assert node.give_back(run(2), entry(run(2))) == REPLY_RELEASED
     assert node.lock.read_bytes() == run(1).raw
     assert node.journal.read_bytes() == entry(run(2)).raw
 
 
 def test_what_else_is_in_the_folder_stays(node):
-    node.take(run(1))
+    node.feed_line(run(1))
     (node.folder / "packages").write_text("mariadb-server\n")
-    assert node.give_back(run(1), None) == GIVEN_BACK
+    assert node.give_back(run(1), None) == REPLY_RELEASED
     assert [one.name for one in node.folder.iterdir()] == ["packages"]
 
 
 def test_lines_come_one_after_the_other_and_a_node_that_forgets_has_none(node):
-    node.take(run(1))
+    node.feed_line(run(1))
     node.give_back(run(1), entry(run(1), changed={"it's $(reboot) `x`": ("nodoha",)}))
     with node.journal.open("ab") as file:
         file.write(b'{"run": cut off')
     node.give_back(run(2), entry(run(2)))
-    read = state.entries(encoded(node.journal.read_bytes()))
+    read = state.decode_journal(encoded(node.journal.read_bytes()))
     assert [one.run for one in read] == [run(1), run(2)]
     assert node.journal.stat().st_mode & 0o777 == 0o640
-    node.take(run(3))
-    assert node.give_back(run(3), entry(run(3)), True) == GIVEN_BACK
+    node.feed_line(run(3))
+    assert node.give_back(run(3), entry(run(3)), True) == REPLY_RELEASED
     assert not node.folder.exists()
 
 
 def test_the_journal_is_kept_to_a_size(node):
     node.folder.mkdir()
-    node.journal.write_text("x\n" * KEPT)
+    node.journal.write_text("x\n" * MAX_JOURNAL_LINES)
     node.journal.chmod(0o640)
     node.give_back(run(1), entry(run(1)))
     lines = node.journal.read_bytes().splitlines()
-    assert len(lines) == KEPT
+    assert len(lines) == MAX_JOURNAL_LINES
     assert lines[-1] + b"\n" == entry(run(1)).raw
     assert node.journal.stat().st_mode & 0o777 == 0o640
     assert [one.name for one in node.folder.iterdir()] == ["journal"]
@@ -146,6 +146,6 @@ def test_the_journal_is_kept_to_a_size(node):
 
 def test_nothing_of_a_run_stands_in_the_process_list():
     one = run(folder="/srv/'; reboot; '")
-    for command in (commands.take(one), commands.give_back(one, entry(one))):
+    for command in (commands.build_acquire_command(one), commands.build_release_command(one, entry(one))):
         assert "reboot" not in command.get_raw_value()
         subprocess.run(["sh", "-n"], input=command.get_raw_value(), text=True, check=True)

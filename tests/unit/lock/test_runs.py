@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 
 from ..stubs import NAMES
 from .control import CHANGE, Control, ended, eventually, killed
@@ -192,7 +192,7 @@ def test_a_node_that_dies_keeps_its_copy_and_the_next_run_cleans_it_away(here, t
     here.go()
     begin = time.monotonic()
     done = ended(run)
-    assert time.monotonic() - begin < patient(15)
+    assert time.monotonic() - begin < scale_timeout(15)
     assert "Cannot remove the cluster's lock on nodoha3: the next run removes it." in done.err
     assert here.locks() == [THIRD]
     (here.nodes / THIRD / "gone").unlink()

@@ -12,11 +12,11 @@ from pyinfra.api.exceptions import FactProcessError
 
 from webha.ground import probe
 from webha.lock import state
-from webha.lock.facts import Runs
-from webha.lock.manifest import FOLDER
-from webha.lock.state import Entry, Lock
-from webha.run.changes import this_run
-from webha_node.lock import Run, printable
+from webha.lock.facts import LockAndJournal
+from webha.lock.manifest import LOCK_DIR
+from webha.lock.state import JournalEntry, Lock
+from webha.run.changes import create_run_record
+from webha_node.system.lock import LockHolder, sanitize_for_display
 
 from .runs import NOW, encoded, entry, free, held, lock, run
 
@@ -38,36 +38,36 @@ JSON = st.recursive(
 
 @given(st.fixed_dictionaries(WORDS), st.integers(0, 2**22), st.integers(0, 2**35))
 def test_what_a_run_says_of_itself_is_read_again_whatever_its_folder_is_called(words, pid, since):
-    one = run(7, **{key: printable(word) for key, word in words.items()}, pid=pid, since=since)
-    assert state.lock(encoded(one.raw)).run == one
+    one = run(7, **{key: sanitize_for_display(word) for key, word in words.items()}, pid=pid, since=since)
+    assert state.decode_lock(encoded(one.raw)).run == one
     assert len(one.raw.splitlines()) == 1
 
 
 def test_a_line_is_read_again():
-    assert state.entries(encoded(RICH.raw)) == (RICH,)
+    assert state.decode_journal(encoded(RICH.raw)) == (RICH,)
     assert len(RICH.raw.splitlines()) == 1
 
 
 @given(st.binary(max_size=300))
 def test_anything_at_all_is_a_lock_in_no_form_of_ours(raw):
-    found = state.lock(encoded(raw))
+    found = state.decode_lock(encoded(raw))
     assert found.run is None
     assert len(found.digest) == 64
 
 
 @given(st.sampled_from(sorted(asdict(run()))), JSON)
 def test_a_lock_with_anything_in_one_place_harms_no_screen(key, value):
-    found = state.lock(encoded(json.dumps(asdict(run()) | {key: value}).encode())).run
-    assert found is None or found.holds(NOW).isprintable()
+    found = state.decode_lock(encoded(json.dumps(asdict(run()) | {key: value}).encode())).run
+    assert found is None or found.describe_lock(NOW).isprintable()
 
 
 @pytest.mark.parametrize("changes", [{"pid": "?"}, {"since": 1e300}, {"since": 2**63}, {"nodes": 5}])
 def test_a_lock_with_an_impossible_value_is_not_valid(changes):
-    assert state.lock(encoded(json.dumps(asdict(run()) | changes).encode())).run is None
+    assert state.decode_lock(encoded(json.dumps(asdict(run()) | changes).encode())).run is None
 
 
 def test_a_newer_versions_lock_is_understood():
-    assert state.lock(encoded(json.dumps(asdict(run()) | {"more": 1}).encode())).run == run()
+    assert state.decode_lock(encoded(json.dumps(asdict(run()) | {"more": 1}).encode())).run == run()
 
 
 def test_version_0_2_0_understands_this_ones_lock_and_journal():
@@ -75,32 +75,32 @@ def test_version_0_2_0_understands_this_ones_lock_and_journal():
     found = json.loads(RICH.raw)
     assert {"run", "until", "result", "changed", "unfinished", "took", "left"} <= set(found)
     assert {"id", "who", "folder", "task", "version", "pid", "since"} <= set(found["run"])
-    assert re.fullmatch("[0-9a-f]{32}", this_run(["deploy.py"], ()).id)
+    assert re.fullmatch("[0-9a-f]{32}", create_run_record(["deploy.py"], ()).id)
 
 
 @given(st.integers(0, len(RICH.raw)))
 def test_a_line_that_is_cut_off_is_passed_over_and_harms_no_other(end):
     text = RICH.raw[:end] + b"\n" + entry(run(3)).raw
-    assert state.entries(encoded(text))[-1] == entry(run(3))
+    assert state.decode_journal(encoded(text))[-1] == entry(run(3))
 
 
 @given(st.sampled_from(sorted(RICH.to_json())), JSON)
 def test_a_line_with_anything_in_one_place_is_read_or_passed_over(key, value):
-    for one in state.entries(encoded(json.dumps(json.loads(RICH.raw) | {key: value}).encode())):
-        assert isinstance(one, Entry)
+    for one in state.decode_journal(encoded(json.dumps(json.loads(RICH.raw) | {key: value}).encode())):
+        assert isinstance(one, JournalEntry)
         assert all(text.isprintable() for text in (*one.changed, *one.unfinished, *one.left, one.result))
-        assert isinstance(one.run, Run)
+        assert isinstance(one.run, LockHolder)
 
 
 @given(st.binary(max_size=300))
 def test_foreign_text_is_no_line(raw):
-    assert state.entries(encoded(raw)) == ()
+    assert state.decode_journal(encoded(raw)) == ()
 
 
 def test_a_line_is_bounded():
     many = {f"Operation {number} {'x' * 300}": ("nodoha",) for number in range(100)}
-    (read,) = state.entries(encoded(entry(run(), changed=many).raw))
-    assert len(read.changed) == state.MOST_NAMES + 1
+    (read,) = state.decode_journal(encoded(entry(run(), changed=many).raw))
+    assert len(read.changed) == state.MAX_OPERATIONS_PER_ENTRY + 1
     assert list(read.changed)[-1] == "and 60 more"
     assert len(entry(run(), changed=many).raw) < 16_000
 
@@ -108,14 +108,14 @@ def test_a_line_is_bounded():
 @pytest.mark.parametrize("text", ["no base64", "cat: /var/lib/webha/lock: Permission denied", "eA=", "é"])
 def test_what_is_no_base64_is_unknown_and_not_free(text):
     with pytest.raises(ValueError, match=r"."):
-        state.lock(text)
+        state.decode_lock(text)
 
 
 def asked(tmp_path, **arguments):
     """Ask a real shell for the files under ``tmp_path``."""
-    command = Runs().command(**arguments).replace(FOLDER, str(tmp_path / "webha"))
+    command = LockAndJournal().command(**arguments).replace(LOCK_DIR, str(tmp_path / "webha"))
     done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True)
-    return Runs().process(done.stdout.splitlines())
+    return LockAndJournal().process(done.stdout.splitlines())
 
 
 def test_a_node_without_the_folder_is_free(tmp_path):
@@ -144,11 +144,17 @@ def test_a_lock_that_is_no_file_is_unknown(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "output", [[], ["nonsense"], [f"{probe.OPENING} lock", "", f"{probe.CLOSING} lock 0"], [f"{probe.OPENING} lock"]]
+    "output",
+    [
+        [],
+        ["nonsense"],
+        [f"{probe.BEGIN_MARKER} lock", "", f"{probe.END_MARKER} lock 0"],
+        [f"{probe.BEGIN_MARKER} lock"],
+    ],
 )
 def test_an_output_that_is_cut_off_is_unknown(output):
     with pytest.raises(FactProcessError):
-        Runs().process(output)
+        LockAndJournal().process(output)
 
 
 def test_a_journal_that_cannot_be_read_is_unknown_and_the_lock_is_known():
@@ -156,7 +162,7 @@ def test_a_journal_that_cannot_be_read_is_unknown_and_the_lock_is_known():
     output = [
         line
         for name, text, code in frames
-        for line in (f"{probe.OPENING} {name}", text, f"{probe.CLOSING} {name} {code}")
+        for line in (f"{probe.BEGIN_MARKER} {name}", text, f"{probe.END_MARKER} {name} {code}")
     ]
-    notes = Runs().process(output)
+    notes = LockAndJournal().process(output)
     assert (notes.lock, notes.journal) == (lock(run()), None)

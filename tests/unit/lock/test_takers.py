@@ -1,6 +1,6 @@
 """Takers over three nodes in any order of their steps, some of them killed, a node away for a while: who has the lock, what stays.
 
-The takers are the real :class:`webha.run.holding.DeployLock`; a node answers as :mod:`webha.lock.commands` makes a real one answer.
+The takers are the real :class:`webha.run.deploy_lock.DeployLock`; a node answers as :mod:`webha.lock.commands` makes a real one answer.
 """
 
 from contextlib import nullcontext
@@ -13,10 +13,10 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.lock.commands import GIVEN_BACK, TAKEN
-from webha.lock.state import Entry, Notes
-from webha.run import holding
-from webha_node.lock import Run
+from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
+from webha.lock.state import JournalEntry, NodeLockState
+from webha.run import deploy_lock
+from webha_node.system.lock import LockHolder
 
 from ..stubs import NAMES
 from .runs import encoded, free, lock, run
@@ -29,13 +29,13 @@ class Node:
     """What lies on a node, and whether it answers."""
 
     name: str
-    lock: Run | None = None
-    journal: list[Entry] = field(default_factory=list)
+    lock: LockHolder | None = None
+    journal: list[JournalEntry] = field(default_factory=list)
     away: bool = False
     deaf: bool = True  # while it is away: it hears nothing; else it does as it is told, and its answer is lost
 
     def notes(self):
-        return free(*self.journal) if self.lock is None else Notes(lock(self.lock), tuple(self.journal))
+        return free(*self.journal) if self.lock is None else NodeLockState(lock(self.lock), tuple(self.journal))
 
     def answer(self, command):
         said = None if self.away and self.deaf else self.obey(*command)
@@ -45,11 +45,11 @@ class Node:
         if verb == "take":
             if self.lock is None or (more is not None and lock(self.lock) == more):
                 self.lock = one
-                return TAKEN
-            return encoded(self.lock.raw)
+                return REPLY_ACQUIRED
+            return encoded(self.lock.file_content)
         self.journal += [more] if more is not None else []
         self.lock = None if self.lock == one else self.lock
-        return [GIVEN_BACK]
+        return [REPLY_RELEASED]
 
 
 class Taker:
@@ -59,12 +59,12 @@ class Taker:
         self.world, self.run = world, run(number, nodes=NAMES)
         self.looked = self.at_work = self.refused = self.dead = False
         self.changes = {"An operation": ("nodoha",)} if changes else {}
-        self.holder = holding.DeployLock(list(world.nodes.values()), takeover)
+        self.holder = deploy_lock.DeployLock(list(world.nodes.values()), takeover)
         self.thread = greenlet(self._live)
 
     def _live(self):
         try:
-            self.holder.look()
+            self.holder.require_lock_available()
             self.looked = True
             self.world.step()
             for _ in range(2):
@@ -77,7 +77,7 @@ class Taker:
         except PyinfraError:
             self.refused = True
         self.at_work = False
-        self.holder.end(STATE)
+        self.holder.release(STATE)
 
     @property
     def over(self):
@@ -148,8 +148,8 @@ class World:
                 result=lambda *_: "done",
             ),
             "commands": SimpleNamespace(
-                TAKEN=TAKEN,
-                GIVEN_BACK=GIVEN_BACK,
+                TAKEN=REPLY_ACQUIRED,
+                GIVEN_BACK=REPLY_RELEASED,
                 POWERLESS="",
                 take=lambda one, instead: ("take", one, instead),
                 give_back=lambda one, entry, _: ("give back", one, entry),
@@ -161,7 +161,7 @@ class World:
             "_end_on_signals": lambda: None,
             "_undisturbed": nullcontext,
         }
-        return patch.multiple(holding, **stand_ins)
+        return patch.multiple(deploy_lock, **stand_ins)
 
     def end(self):
         for one in self.takers:  # greenlets that stand still for ever

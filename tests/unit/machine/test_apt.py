@@ -10,8 +10,8 @@ import pytest
 
 from webha.ground import shell
 from webha.machine import apt, operations
-from webha.machine.facts import INSTALLED, START_BLOCK, Packages, PackageState
-from webha.reset.decisions import ours
+from webha.machine.facts import INSTALLED_PACKAGES_FILE, POLICY_RC_FILE, Packages, PackageState
+from webha.reset.decisions import find_managed_packages
 
 from ..stubs import execute, fake_program, perform
 
@@ -31,11 +31,13 @@ def installed(top: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) ->
         fake_program(programs, "dpkg", ":")
         fake_program(programs, "systemctl", 'echo "$*" >> "$TOP/systemctl"; [ "$1" != is-active ] || exit 3')
     (top / "lists").mkdir(exist_ok=True)
-    text = apt.INSTALL.replace("/bin/systemctl", f"{programs}/systemctl").replace("/var/lib/apt/lists", f"{top}/lists")
-    for path in (apt.HELD, INSTALLED, START_BLOCK):
+    text = apt.INSTALL_SCRIPT.replace("/bin/systemctl", f"{programs}/systemctl").replace(
+        "/var/lib/apt/lists", f"{top}/lists"
+    )
+    for path in (apt.INSTALL_WORK_DIR, INSTALLED_PACKAGES_FILE, POLICY_RC_FILE):
         text = text.replace(path, f"{top}/{Path(path).name}")
     env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(top), "SCRIPTS": scripts}
-    return execute(shell.script(text, *names), env=env)
+    return execute(shell.build_script(text, *names), env=env)
 
 
 def heard(top: Path, program: str = "systemctl") -> list[str]:
@@ -100,7 +102,9 @@ def test_translations_that_the_machine_has_are_kept_up(tmp_path, there):
 
 def test_a_reset_knows_this_apt_in_apts_history(tmp_path):
     installed(tmp_path)
-    assert ours((), f"Commandline: apt-get {heard(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n") == {"x"}
+    assert find_managed_packages((), f"Commandline: apt-get {heard(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n") == {
+        "x"
+    }
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,8 @@ def nodes(monkeypatch):
 
         monkeypatch.setattr(clocks, "run_or_none", said)
         return {
-            name: one.clock_offset for name, one in clocks.compared({name: SEEN[name] for name in named}, 1.0).items()
+            name: one.clock_offset
+            for name, one in clocks.refine_clock_offsets({name: SEEN[name] for name in named}, 1.0).items()
         }
 
     return they
@@ -46,4 +47,4 @@ def test_a_wrong_clock_is_one_however_slow_the_answer(nodes, slow):
 def test_clocks_that_agree_are_not_asked_again(monkeypatch):
     monkeypatch.setattr(clocks, "run_or_none", None)
     same = {"a": SEEN["a"], "b": SEEN["a"], "c": None}
-    assert clocks.compared(same, 1.0) == same
+    assert clocks.refine_clock_offsets(same, 1.0) == same

@@ -14,7 +14,7 @@ from webha.ground.render import render
 from webha.machine import operations as node
 from webha.machine.facts import Daemon, DaemonState
 from webha.programs import rights
-from webha.programs.archive import archive
+from webha.programs.archive import build_zipapp
 
 from ..stubs import execute, fake_program, perform
 
@@ -133,15 +133,15 @@ def on_disk(tmp_path):
     unit = render(
         "node/daemon.service.j2",
         task="vip",
-        program=manifest.program("handover", UNIT),
+        program=manifest.build_program_command("handover", UNIT),
         description="x",
         after="network.target",
         urgent=False,
-        rights=rights.of("handover"),
+        rights=rights.get_program_rights("handover"),
         watchdog=0,
     )
     (units / UNIT).write_text(unit)
-    with zipfile.ZipFile(io.BytesIO(archive())) as packed, zipfile.ZipFile(path, "w") as moved:
+    with zipfile.ZipFile(io.BytesIO(build_zipapp())) as packed, zipfile.ZipFile(path, "w") as moved:
         for name in packed.namelist():
             text = packed.read(name).decode()
             for old, new in (("/etc/systemd/system", units), ("/run/webha", notes), ("/etc/webha/node.json", values)):
@@ -155,7 +155,7 @@ def on_disk(tmp_path):
     def here(text):
         return (
             text.replace("/run/webha", str(notes))
-            .replace(manifest.ARCHIVE, str(path))
+            .replace(manifest.NODE_ARCHIVE, str(path))
             .replace("/usr/bin/python3", sys.executable)
         )
 
@@ -189,7 +189,7 @@ def test_a_program_unit_or_value_that_changed_since_shows(on_disk, which):
             texts = {name: packed.read(name).decode() for name in packed.namelist()}
         with zipfile.ZipFile(files[0], "w") as packed:
             for name, text in texts.items():
-                packed.writestr(name, f"{text}# changed\n" if name == "webha_node/handover.py" else text)
+                packed.writestr(name, f"{text}# changed\n" if name == "webha_node/failover/handover.py" else text)
     else:
         files[which].write_text(files[which].read_text().replace("192.0.2.7", "192.0.2.8").replace("=x", "=y"))
     state = look()

@@ -3,7 +3,7 @@
 import subprocess
 
 from webha.machine import operations as node
-from webha.machine.facts import Written
+from webha.machine.facts import ManagedPrograms
 
 from ..stubs import perform
 
@@ -11,13 +11,13 @@ from ..stubs import perform
 def test_what_another_version_left_is_stopped_and_removed():
     known = ("/usr/local/lib/webha/ready", "/etc/systemd/system/webha-ready.service")
     users = {known[0]: ("webha-ready.service",), known[1]: ()}
-    assert perform(node.former_removed, known, facts={Written: users}).idle
-    assert perform(node.former_removed, known, facts={Written: None}).refused
+    assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: users}).idle
+    assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: None}).refused
     left = users | {
         "/usr/local/lib/webha/older": ("webha-older.service",),
         "/etc/systemd/system/webha-older.service": (),
     }
-    stop, remove = perform(node.former_removed, known, facts={Written: left}).texts
+    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: left}).texts
     assert stop.endswith("webha webha-older.service")
     assert remove.endswith("webha /usr/local/lib/webha/older /etc/systemd/system/webha-older.service")
 
@@ -33,7 +33,7 @@ def test_a_program_of_another_version_stays_while_a_unit_that_stays_runs_it():
         "/etc/systemd/system/webha-reaper@.service": (),
         known[0]: (),
     }
-    stop, remove = perform(node.former_removed, known, facts={Written: written}).texts
+    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: written}).texts
     assert stop.endswith("webha webha-reaper.socket webha-reaper@.service")
     assert "/usr/local/lib/webha/aside" not in remove
     assert remove.endswith(
@@ -52,11 +52,11 @@ def test_who_names_a_program_is_found_in_the_units(tmp_path):
     (library / "theirs").write_text("#!/bin/sh\n")
     (etc / "node.json").write_text(f'{{"": "{ours.strip()}"}}')
     (units / "webha-a.service").write_text(f"{ours}ExecStart=python3 {library}/node.pyz a\n")
-    asked = Written().command()
+    asked = ManagedPrograms().command()
     for path, real in (("/usr/local/lib/webha", library), ("/etc/systemd/system", units), ("/etc/webha", etc)):
         asked = asked.replace(path, str(real))
     done = subprocess.run(["sh", "-c", asked], capture_output=True, text=True, check=True)
-    assert Written().process(done.stdout.splitlines()) == {
+    assert ManagedPrograms().process(done.stdout.splitlines()) == {
         f"{library}/node.pyz": ("webha-a.service",),
         f"{library}/older": (),
         f"{units}/webha-a.service": (),

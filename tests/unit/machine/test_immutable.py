@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from webha.machine.operations import File, place
+from webha.machine.operations import File, build_write_command
 
 from ..stubs import execute, fake_program
 
@@ -21,7 +21,7 @@ def test_an_immutable_file_is_named_with_the_way_out(tmp_path, attributes, said)
     fake_program(tmp_path / "bin", "lsattr", f'[ -n "{attributes}" ] || exit 1; echo "{attributes} {target}"')
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
     file = File(str(target), "ours\n", owner=f"{os.getuid()}:{os.getgid()}")
-    done = execute(place(file), env={"PATH": path})
+    done = execute(build_write_command(file), env={"PATH": path})
     assert done.returncode == 1
     assert (f"refused: {target} is immutable: chattr -i {target}" in done.stderr) is said
     assert [one.name for one in target.parent.iterdir()] == [target.name]

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from webha.ground import shell
-from webha.ground.ports import table
-from webha.machine.decisions import find_memory_shortage, find_reboot_collisions, shortcomings
-from webha.machine.facts import _REBOOT_TIME
+from webha.ground.ports import list_stack_ports
+from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
+from webha.machine.facts import _REBOOT_TIME_QUERY
 from webha.machine.state import Listener, Machine
 from webha.settings.schema import Settings
 
@@ -37,7 +37,7 @@ def machine(number, **changes):
 
 def found(**changes):
     """Judge three machines, the second of which is changed."""
-    return shortcomings({"a": machine(1), "b": machine(2, **changes), "c": machine(3)}, ADDRESSES, *NEEDS)
+    return find_machine_problems({"a": machine(1), "b": machine(2, **changes), "c": machine(3)}, ADDRESSES, *NEEDS)
 
 
 def test_three_good_machines_have_no_shortcomings():
@@ -56,7 +56,7 @@ def test_three_good_machines_have_no_shortcomings():
         {
             "listeners": tuple(
                 Listener(port.first, port.holders[0], port.protocol, "127.0.0.1")
-                for port in table(https="self-signed")
+                for port in list_stack_ports(https="self-signed")
                 if port.holders
             )
         },
@@ -116,7 +116,7 @@ def test_a_sentence_names_the_node_what_was_found_and_what_to_do(changes, findin
 
 def test_an_unknown_machine_is_named_and_the_others_are_still_judged():
     machines = {"a": None, "b": machine(2, root=False), "c": machine(3)}
-    first, second = shortcomings(machines, ADDRESSES, *NEEDS)
+    first, second = find_machine_problems(machines, ADDRESSES, *NEEDS)
     assert first.startswith("a: cannot read its state: ")
     assert second.startswith("b: commands do not run as root")
 
@@ -130,12 +130,12 @@ def test_two_clocks_apart_are_named_as_a_pair(offset):
 
 def test_clocks_that_agree_with_each_other_may_differ_from_this_machines():
     machines = {name: machine(i, clock_offset=900.0) for i, name in enumerate("abc", 1)}
-    assert shortcomings(machines, ADDRESSES, *NEEDS) == []
+    assert find_machine_problems(machines, ADDRESSES, *NEEDS) == []
 
 
 def test_a_vip_that_a_stranger_answers_for_is_refused_once():
     machines = {name: machine(i, vip_holder="52:54:00:00:00:99") for i, name in enumerate("abc", 1)}
-    (sentence,) = shortcomings(machines, ADDRESSES, *NEEDS)
+    (sentence,) = find_machine_problems(machines, ADDRESSES, *NEEDS)
     assert sentence.startswith(
         "vip 10.0.0.250 is already used by 52:54:00:00:00:99, which is not in the inventory: choose a free address"
     )
@@ -168,8 +168,8 @@ def test_automatic_reboots_at_the_same_time_are_reported(times, colliding):
 def test_the_reboot_time_is_read_from_apt(tmp_path, enabled, time):
     config = tmp_path / "apt.conf"
     config.write_text(f'Unattended-Upgrade {{ Automatic-Reboot "{enabled}"; Automatic-Reboot-Time "02:00"; }};\n')
-    script = _REBOOT_TIME.replace("/usr/bin/unattended-upgrade", str(config))
-    assert execute(shell.script(script), env={**os.environ, "APT_CONFIG": str(config)}).stdout == time
+    script = _REBOOT_TIME_QUERY.replace("/usr/bin/unattended-upgrade", str(config))
+    assert execute(shell.build_script(script), env={**os.environ, "APT_CONFIG": str(config)}).stdout == time
 
 
 def test_a_machine_of_one_gigabyte_gets_a_warning():

@@ -8,16 +8,16 @@ from hashlib import sha256
 import pytest
 
 from webha.ground.inventory import Node
-from webha.ground.manifest import Part
+from webha.ground.manifest import Component
 from webha.hosts import operations as hosts
-from webha.hosts.decisions import with_nodes
-from webha.hosts.facts import Hosts, HostsState
+from webha.hosts.decisions import add_node_entries
+from webha.hosts.facts import HostsFiles, HostsState
 from webha.machine import operations as node
 from webha.machine.facts import Files, FileState, Packages, PackageState, Units, UnitState
 from webha.machine.operations import File
 from webha.reset import decisions as reset_state
 from webha.reset import operations as reset
-from webha.reset.facts import Remains
+from webha.reset.facts import LayerLeftovers
 
 from ..stubs import execute, fake_program, perform
 
@@ -36,7 +36,7 @@ def states(plain=None, secret=None):
 
 
 def test_files_that_are_as_they_should_be_are_left_alone():
-    assert perform(node.placed, [PLAIN, SECRET], facts=states()).idle
+    assert perform(node.managed_files, [PLAIN, SECRET], facts=states()).idle
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_files_that_are_as_they_should_be_are_left_alone():
     [ABSENT, in_place(SECRET, mode="644"), in_place(SECRET, owner="root:root"), in_place(SECRET, sha256="0" * 64)],
 )
 def test_only_the_file_that_differs_is_placed_and_its_content_is_on_no_command_line(state):
-    done = perform(node.placed, [PLAIN, SECRET], facts=states(secret=state))
+    done = perform(node.managed_files, [PLAIN, SECRET], facts=states(secret=state))
     assert len(done.commands) == 1
     assert SECRET.path in done.text
     assert "440 root:www-data" in done.text
@@ -54,22 +54,22 @@ def test_only_the_file_that_differs_is_placed_and_its_content_is_on_no_command_l
 
 
 def test_unknown_files_are_not_placed():
-    assert PLAIN.path in perform(node.placed, [PLAIN], facts={Files: None}).refused
+    assert PLAIN.path in perform(node.managed_files, [PLAIN], facts={Files: None}).refused
 
 
 def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced():
     theirs = in_place(SECRET, sha256="0" * 64, ours=False)
-    done = perform(node.placed, [PLAIN, SECRET], facts=states(secret=theirs))
+    done = perform(node.managed_files, [PLAIN, SECRET], facts=states(secret=theirs))
     assert done.refused.startswith("/etc/secret exists, but was not written by pyinfra-webha")
-    assert perform(node.placed, [PLAIN, replace(SECRET, shipped=True)], facts=states(secret=theirs)).commands
-    assert perform(node.placed, [PLAIN, SECRET], facts=states(secret=in_place(SECRET, ours=False))).idle
+    assert perform(node.managed_files, [PLAIN, replace(SECRET, shipped=True)], facts=states(secret=theirs)).commands
+    assert perform(node.managed_files, [PLAIN, SECRET], facts=states(secret=in_place(SECRET, ours=False))).idle
 
 
 @pytest.mark.parametrize("content", ["text\nwith 'quotes' and $HOME\n", "", b"\x00\xff\n", "no newline", "ñ\n"])
 def test_a_placed_file_has_its_content_mode_and_owner(tmp_path, content):
     owner = f"{getpass.getuser()}:{grp.getgrgid(os.getgid()).gr_name}"
     file = File(str(tmp_path / "new folder" / "it's a file"), content, mode="640", owner=owner)
-    done = execute(node.place(file))
+    done = execute(node.build_write_command(file))
     assert (done.returncode, done.stderr) == (0, "")
     path = tmp_path / "new folder" / "it's a file"
     assert path.read_bytes() == file.raw
@@ -80,7 +80,7 @@ def test_a_placed_file_has_its_content_mode_and_owner(tmp_path, content):
 def test_a_file_that_cannot_be_placed_leaves_the_old_one_and_no_trace(tmp_path):
     path = tmp_path / "file"
     path.write_text("old")
-    done = execute(node.place(File(str(path), "new", owner="nobody-of-that-name:root")))
+    done = execute(node.build_write_command(File(str(path), "new", owner="nobody-of-that-name:root")))
     assert done.returncode != 0
     assert path.read_text() == "old"
     assert list(tmp_path.iterdir()) == [path]
@@ -88,9 +88,11 @@ def test_a_file_that_cannot_be_placed_leaves_the_old_one_and_no_trace(tmp_path):
 
 def test_systemd_reads_its_unit_files_again_when_one_was_placed():
     drop_in = File("/etc/systemd/system/x.service.d/webha.conf", "[Service]\n")
-    done = perform(node.placed, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: ABSENT}})
+    done = perform(node.managed_files, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: ABSENT}})
     assert done.texts[-1] == "systemctl daemon-reload"
-    done = perform(node.placed, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: in_place(drop_in)}})
+    done = perform(
+        node.managed_files, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: in_place(drop_in)}}
+    )
     assert "daemon-reload" not in done.text
 
 
@@ -98,7 +100,7 @@ def test_a_unit_is_enabled_when_it_is_first_written_and_systemd_reloads_once():
     new, old = (File(f"/etc/systemd/system/{name}.timer", "[Timer]\n", at_boot=True) for name in ("new", "old"))
     plain = File("/etc/systemd/system/new.service", "[Service]\n")
     there = {new.path: ABSENT, old.path: in_place(old, sha256="0" * 64), plain.path: ABSENT}
-    done = perform(node.placed, [new, old, plain], facts={Files: there})
+    done = perform(node.managed_files, [new, old, plain], facts={Files: there})
     assert done.texts[3:] == ["systemctl --no-reload -q enable -- new.timer", "systemctl daemon-reload"]
 
 
@@ -189,10 +191,12 @@ def test_a_unit_that_does_not_start_fails_with_its_last_words(tmp_path):
 
 def test_files_of_ours_go_and_those_of_somebody_stay():
     ours, theirs = FileState("600", "root:root", "0"), FileState("600", "root:root", "0", ours=False)
-    assert perform(node.removed, ("/a",), facts={Files: {"/a": ABSENT}}).idle
-    assert perform(node.removed, ("/a",), facts={Files: {"/a": theirs}}).idle
-    assert perform(node.removed, ("/a", "/b"), facts={Files: {"/a": ours, "/b": theirs}}).texts == ["rm -f -- /a"]
-    assert "cannot read the state of /a" in perform(node.removed, ("/a",), facts={Files: None}).refused
+    assert perform(node.remove_managed_files, ("/a",), facts={Files: {"/a": ABSENT}}).idle
+    assert perform(node.remove_managed_files, ("/a",), facts={Files: {"/a": theirs}}).idle
+    assert perform(node.remove_managed_files, ("/a", "/b"), facts={Files: {"/a": ours, "/b": theirs}}).texts == [
+        "rm -f -- /a"
+    ]
+    assert "cannot read the state of /a" in perform(node.remove_managed_files, ("/a",), facts={Files: None}).refused
 
 
 NODES = (Node("nodoha", "10.0.0.133", "nodoha.example.org"), Node("nodoha2", "10.0.0.134", "nodoha2.example.org"))
@@ -200,38 +204,42 @@ BEFORE = "127.0.0.1 localhost\n127.0.1.1 nodoha\n"
 
 
 def test_names_that_are_there_are_left_alone():
-    assert perform(hosts.names, NODES, facts={Hosts: HostsState(with_nodes(BEFORE, NODES), None)}).idle
-    assert perform(hosts.names, NODES, present=False, facts={Hosts: HostsState(BEFORE, None)}).idle
-    assert perform(hosts.names, NODES, facts={Hosts: None}).refused
+    assert perform(
+        hosts.node_entries, NODES, facts={HostsFiles: HostsState(add_node_entries(BEFORE, NODES), None)}
+    ).idle
+    assert perform(hosts.node_entries, NODES, present=False, facts={HostsFiles: HostsState(BEFORE, None)}).idle
+    assert perform(hosts.node_entries, NODES, facts={HostsFiles: None}).refused
 
 
 def test_a_name_that_is_somebody_elses_is_refused_and_may_be_taken_away():
-    theirs = HostsState(with_nodes(f"10.9.9.9 nodoha2\n{BEFORE}", NODES), None)
-    assert "nodoha2 is 10.9.9.9" in perform(hosts.names, NODES, facts={Hosts: theirs}).refused
-    assert "nodoha2 is 10.9.9.9" in perform(hosts.known, NODES, facts={Hosts: theirs}).refused
-    assert perform(hosts.names, NODES, present=False, facts={Hosts: theirs}).refused is None
-    assert perform(hosts.known, NODES, facts={Hosts: HostsState(with_nodes(BEFORE, NODES), None)}).idle
+    theirs = HostsState(add_node_entries(f"10.9.9.9 nodoha2\n{BEFORE}", NODES), None)
+    assert "nodoha2 is 10.9.9.9" in perform(hosts.node_entries, NODES, facts={HostsFiles: theirs}).refused
+    assert "nodoha2 is 10.9.9.9" in perform(hosts.assert_node_entries, NODES, facts={HostsFiles: theirs}).refused
+    assert perform(hosts.node_entries, NODES, present=False, facts={HostsFiles: theirs}).refused is None
+    assert perform(
+        hosts.assert_node_entries, NODES, facts={HostsFiles: HostsState(add_node_entries(BEFORE, NODES), None)}
+    ).idle
 
 
 def test_missing_names_are_placed_and_cloud_init_is_told_only_where_it_is():
-    done = perform(hosts.names, NODES, facts={Hosts: HostsState(BEFORE, None)})
+    done = perform(hosts.node_entries, NODES, facts={HostsFiles: HostsState(BEFORE, None)})
     assert len(done.commands) == 1
-    assert done.stdin == b64encode(with_nodes(BEFORE, NODES).encode()).decode()
-    done = perform(hosts.names, NODES, facts={Hosts: HostsState(with_nodes(BEFORE, NODES), BEFORE)})
+    assert done.stdin == b64encode(add_node_entries(BEFORE, NODES).encode()).decode()
+    done = perform(hosts.node_entries, NODES, facts={HostsFiles: HostsState(add_node_entries(BEFORE, NODES), BEFORE)})
     first, second = done.texts
     assert "/etc/cloud/cloud.cfg.d/99-webha-hosts.cfg" in first  # else a run that died in between would never place it
     assert "/etc/cloud/templates/hosts.debian.tmpl" in second
 
 
 def test_names_are_taken_away_again():
-    facts = {Hosts: HostsState(with_nodes(BEFORE, NODES), with_nodes(BEFORE, NODES))}
-    done = perform(hosts.names, NODES, present=False, facts=facts)
+    facts = {HostsFiles: HostsState(add_node_entries(BEFORE, NODES), add_node_entries(BEFORE, NODES))}
+    done = perform(hosts.node_entries, NODES, present=False, facts=facts)
     assert b64encode(BEFORE.encode()).decode() in done.stdin
     assert "rm -f /etc/cloud/cloud.cfg.d/99-webha-hosts.cfg" in done.texts
 
 
 def test_a_part_is_erased_while_something_is_left_of_it():
-    part = Part(
+    part = Component(
         "php",
         files=("/etc/php",),
         units=("x.timer",),
@@ -239,10 +247,10 @@ def test_a_part_is_erased_while_something_is_left_of_it():
         stop="stop it",
         folders=("/var/a", "/b"),
     )
-    nothing, left = reset_state.Remains((), ()), reset_state.Remains(("php",), ("/etc/php",))
-    assert perform(reset.erased, part, ["php"], facts={Remains: nothing}).idle
-    assert perform(reset.erased, part, ["php"], facts={Remains: None}).refused
-    done = perform(reset.erased, part, ["php", "apache2"], facts={Remains: left})
+    nothing, left = reset_state.Leftovers((), ()), reset_state.Leftovers(("php",), ("/etc/php",))
+    assert perform(reset.remove_part, part, ["php"], facts={LayerLeftovers: nothing}).idle
+    assert perform(reset.remove_part, part, ["php"], facts={LayerLeftovers: None}).refused
+    done = perform(reset.remove_part, part, ["php", "apache2"], facts={LayerLeftovers: left})
     asked, paths = done.text.rsplit(" webha ", 1)[1].split(" php '/var/a /b' ")
     assert asked == "'systemctl -q disable --now x.timer || :; stop it'"
     assert paths.split() == [

@@ -53,7 +53,7 @@ def test_a_step_alone_installs_what_it_needs(step):
 
 def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():
     def of_galera(**settings):
-        return packages.of_layers(SimpleNamespace(**DEFAULTS | settings))["galera"]
+        return packages.get_packages_by_layer(SimpleNamespace(**DEFAULTS | settings))["galera"]
 
     assert "stunnel4" in of_galera(wsrep_sst_method="rsync")
     assert "stunnel4" not in of_galera(wsrep_sst_method="rsync", galera_tls=False)
@@ -62,8 +62,8 @@ def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():
 
 def test_a_reset_knows_the_packages_of_a_layer_that_is_off_now():
     off = SimpleNamespace(**DEFAULTS | {"firewall": False, "backup_target": None})
-    assert packages.of_layers(off)["firewall"] == ("nftables", "python3")
-    assert packages.of_layers(off)["backup"] == ("restic", "rsync")
+    assert packages.get_packages_by_layer(off)["firewall"] == ("nftables", "python3")
+    assert packages.get_packages_by_layer(off)["backup"] == ("restic", "rsync")
 
 
 def test_mariadbs_own_repository_is_there_before_its_packages():

@@ -3,7 +3,7 @@ from base64 import b64decode, b64encode
 import pytest
 
 from webha.machine.facts import Files
-from webha.machine.openpgp import fingerprints
+from webha.machine.openpgp import read_fingerprints
 from webha.machine.operations import File
 from webha.machine.repository import repository
 
@@ -76,7 +76,7 @@ def test_a_key_that_windows_saved_or_a_binary_one_is_placed_as_text(tmp_path, mo
     done = perform(repository, "mariadb", "https://x", "trixie", "~/key.gpg", FINGERPRINT, facts={Files: NEITHER})
     sent = b64decode(done.stdin.split()[0])
     assert sent.startswith(b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n")
-    assert fingerprints(sent) == [FINGERPRINT]
+    assert read_fingerprints(sent) == [FINGERPRINT]
 
 
 def test_a_key_that_is_in_place_already_needs_no_name(placed):
@@ -133,7 +133,7 @@ def test_a_packet_of_each_form_is_read():
     assert PACKETS[1] == len(body)
     size = len(body).to_bytes(4, "big")
     for header in (b"\xc6\x33", b"\xc6\xff" + size, b"\x99" + size[2:], b"\x9a" + size):
-        assert fingerprints(armoured(header + body).encode()) == [FINGERPRINT]
+        assert read_fingerprints(armoured(header + body).encode()) == [FINGERPRINT]
     long = body + bytes(200)
     forms = (b"\xc6\xc0" + bytes([len(long) - 192]), b"\x99" + len(long).to_bytes(2, "big"))
-    assert len({tuple(fingerprints(armoured(header + long).encode())) for header in forms}) == 1
+    assert len({tuple(read_fingerprints(armoured(header + long).encode())) for header in forms}) == 1

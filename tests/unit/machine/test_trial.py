@@ -5,24 +5,24 @@ from dataclasses import replace
 
 import pytest
 
-from webha.apache.trial import php
-from webha.cluster.trial import COROSYNC
-from webha.galera.trial import MARIADB
+from webha.apache.validation import build_php_validator
+from webha.cluster.validation import COROSYNC
+from webha.galera.validation import MARIADB
 from webha.machine.facts import Files, FileState
 from webha.machine.operations import File
-from webha.machine.trial import Trial, taken, tried
+from webha.machine.validation import ConfigValidator, build_validation_command, validate_config
 
 from ..stubs import execute, fake_program, perform
 
 ABSENT = FileState(None, None, None)
-PICKY = Trial("Picky", "/etc/picky.conf", 'echo "read ${1##*/} $2" >&2; grep -q good "$1"', ("twice",))
+PICKY = ConfigValidator("Picky", "/etc/picky.conf", 'echo "read ${1##*/} $2" >&2; grep -q good "$1"', ("twice",))
 
 
 def run(trial, content, tmp_path, **programs):
     for name, body in programs.items():
         fake_program(tmp_path / "bin", name.replace("_", "-"), body)
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
-    return execute(tried(trial, content), env={"PATH": path, "TMPDIR": str(tmp_path)})
+    return execute(build_validation_command(trial, content), env={"PATH": path, "TMPDIR": str(tmp_path)})
 
 
 def test_a_candidate_that_is_taken_says_nothing_and_leaves_nothing(tmp_path):
@@ -41,10 +41,10 @@ def test_a_candidate_that_is_refused_fails_with_the_daemons_own_words_under_the_
 def test_only_what_differs_is_tried_and_nothing_lands():
     file = File(PICKY.path, "")
     right = FileState("644", "root:root", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
-    (trying,) = perform(taken, file, PICKY, facts={Files: {file.path: ABSENT}}).texts
+    (trying,) = perform(validate_config, file, PICKY, facts={Files: {file.path: ABSENT}}).texts
     assert "refuses this configuration" in trying
-    assert perform(taken, file, PICKY, facts={Files: {file.path: right}}).idle
-    assert perform(taken, file, PICKY, facts={Files: None}).idle
+    assert perform(validate_config, file, PICKY, facts={Files: {file.path: right}}).idle
+    assert perform(validate_config, file, PICKY, facts={Files: None}).idle
 
 
 def test_corosync_is_asked_about_the_candidate_and_not_about_what_runs(tmp_path):
@@ -57,7 +57,9 @@ def test_corosync_is_asked_about_the_candidate_and_not_about_what_runs(tmp_path)
 
 @pytest.mark.parametrize(("warns", "code"), [("", 0), ('echo; echo "Warning: Invalid memory_limit"', 1)])
 def test_php_that_warns_of_a_setting_refuses_it_although_it_ends_well(tmp_path, warns, code):
-    done = run(php(13), b"memory_limit = 256 MB", tmp_path, php=f'[ "$2 $4" = "-c -d" ] || exit 9\n{warns}')
+    done = run(
+        build_php_validator(13), b"memory_limit = 256 MB", tmp_path, php=f'[ "$2 $4" = "-c -d" ] || exit 9\n{warns}'
+    )
     assert done.returncode == code
     assert not code or done.stderr.splitlines()[1:] == ["Warning: Invalid memory_limit"]
 

@@ -6,12 +6,12 @@ from pyinfra.api.exceptions import FactProcessError
 from webha.cluster.facts import Cluster
 from webha.galera.facts import Galera
 from webha.gluster.facts import Gluster
-from webha.ground.forms import all_of
-from webha.ground.probe import CLOSING, OPENING
+from webha.ground.conversions import to_tuple
+from webha.ground.probe import BEGIN_MARKER, END_MARKER
 from webha.machine import operations as node
 from webha.machine.facts import Files, Packages, Units
 from webha.machine.state import PackageState
-from webha.reset.facts import Remains
+from webha.reset.facts import LayerLeftovers
 
 from ..captured_facts import CONVERGED, text
 from ..stubs import perform
@@ -21,9 +21,9 @@ NO_SYSTEMD = "System has not been booted with systemd as init system (PID 1). Ca
 
 def answered(suite, name, question, said, status):
     """The capture with another answer to one question."""
-    before, _, rest = text(suite, name).partition(f"{OPENING} {question}\n")
-    behind = rest.partition(f"{CLOSING} {question} ")[2].partition("\n")[2]
-    return f"{before}{OPENING} {question}\n{said}\n{CLOSING} {question} {status}\n{behind}".splitlines()
+    before, _, rest = text(suite, name).partition(f"{BEGIN_MARKER} {question}\n")
+    behind = rest.partition(f"{END_MARKER} {question} ")[2].partition("\n")[2]
+    return f"{before}{BEGIN_MARKER} {question}\n{said}\n{END_MARKER} {question} {status}\n{behind}".splitlines()
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
@@ -48,7 +48,7 @@ def test_a_brick_that_could_not_be_looked_at_is_none_of_the_four(suite):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-@pytest.mark.parametrize(("fact", "name"), [(Packages, "packages"), (Remains, "remains")])
+@pytest.mark.parametrize(("fact", "name"), [(Packages, "packages"), (LayerLeftovers, "remains")])
 def test_without_dpkg_nothing_is_known_of_packages(suite, fact, name):
     assert fact().process(answered(suite, name, "packages", "dpkg-query: no packages found matching x", 1)) is not None
     for status in (2, 127):
@@ -57,7 +57,7 @@ def test_without_dpkg_nothing_is_known_of_packages(suite, fact, name):
 
 
 def test_a_text_is_one_name_and_not_its_letters():
-    assert all_of("bash") == all_of(["bash"]) == all_of(iter(("bash",))) == ("bash",)
+    assert to_tuple("bash") == to_tuple(["bash"]) == to_tuple(iter(("bash",))) == ("bash",)
     for fact, argument in ((Packages, "names"), (Units, "names"), (Files, "paths")):
         assert fact().command(**{argument: "bash"}) == fact().command(**{argument: ("bash",)})
     done = perform(node.packages, "bash", facts={Packages: PackageState(frozenset(), False, False)})

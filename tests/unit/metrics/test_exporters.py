@@ -5,18 +5,18 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha.galera.facts import Account, Galera
+from webha.galera.facts import AccountGrants, Galera
 from webha.ground import ports
-from webha.ground.exporters import CLUSTER, DATABASE, EXPORTERS, NODE, WEB
-from webha.ground.manifest import drop_in
+from webha.ground.exporters import CLUSTER_EXPORTER, DATABASE_EXPORTER, EXPORTERS, NODE_EXPORTER, WEB_EXPORTER
+from webha.ground.manifest import get_drop_in_path
 from webha.machine.facts import Files
 from webha.machine.state import FileState
 from webha.metrics import operations
-from webha.metrics.decisions import to_start
+from webha.metrics.decisions import find_units_to_restart
 from webha.metrics.facts import Exporters
 from webha.metrics.manifest import DROP_INS
 from webha.metrics.state import ExporterState
-from webha.metrics.units import started
+from webha.metrics.units import build_exporter_unit
 from webha.programs import rights
 
 from ..prepared import prepare
@@ -27,12 +27,12 @@ WELL = ExporterState("active", "enabled", "abc")
 
 
 def unit(exporter, debian=13, address="10.0.0.133"):
-    return started(
+    return build_exporter_unit(
         exporter,
         debian=debian,
         address=address,
         health_port=8081,
-        rights=rights.EXPORTERS[exporter.name],
+        rights=rights.EXPORTER_RIGHTS[exporter.name],
         docroot="/var/www/html/drupal",
     )
 
@@ -49,15 +49,15 @@ def test_an_exporter_listens_at_the_nodes_address_alone_and_has_no_rights_of_roo
 
 
 def test_both_debians_get_the_options_that_their_versions_know():
-    assert "--telemetry.address=10.0.0.133:9117" in unit(WEB, 12).file.content
-    assert "--web.listen-address=10.0.0.133:9117" in unit(WEB, 13).file.content
-    assert "DATA_SOURCE_NAME=prometheus@unix(/run/mysqld/mysqld.sock)/" in unit(DATABASE, 12).file.content
-    assert "DATA_SOURCE_NAME" not in unit(DATABASE, 13).file.content
-    assert "SetCredential=my.cnf:[client]\\nuser=prometheus\\n" in unit(DATABASE, 13).file.content
+    assert "--telemetry.address=10.0.0.133:9117" in unit(WEB_EXPORTER, 12).file.content
+    assert "--web.listen-address=10.0.0.133:9117" in unit(WEB_EXPORTER, 13).file.content
+    assert "DATA_SOURCE_NAME=prometheus@unix(/run/mysqld/mysqld.sock)/" in unit(DATABASE_EXPORTER, 12).file.content
+    assert "DATA_SOURCE_NAME" not in unit(DATABASE_EXPORTER, 13).file.content
+    assert "SetCredential=my.cnf:[client]\\nuser=prometheus\\n" in unit(DATABASE_EXPORTER, 13).file.content
 
 
 def test_the_digest_is_in_the_environment_and_another_address_has_another_one():
-    one, other = unit(NODE), unit(NODE, address="10.0.0.134")
+    one, other = unit(NODE_EXPORTER), unit(NODE_EXPORTER, address="10.0.0.134")
     assert one.digest != other.digest
     assert f"\nEnvironment=WEBHA_CONFIGURATION={one.digest}\n" in one.file.content
     assert repr(one).count("10.0.0") == 0  # operations are told apart by their arguments
@@ -73,25 +73,25 @@ def test_the_digest_is_in_the_environment_and_another_address_has_another_one():
 )
 def test_what_does_not_run_as_it_should_is_started_again_and_nothing_else(state):
     wanted = dict.fromkeys(UNITS, "abc")
-    states = dict.fromkeys(UNITS, WELL) | {CLUSTER.unit: state}
-    assert to_start(states, wanted) == [CLUSTER.unit]
+    states = dict.fromkeys(UNITS, WELL) | {CLUSTER_EXPORTER.unit: state}
+    assert find_units_to_restart(states, wanted) == [CLUSTER_EXPORTER.unit]
     exporters = [SimpleNamespace(unit=one, digest="abc") for one in UNITS]
-    done = perform(operations.running, exporters, facts={Exporters: states})
-    assert CLUSTER.unit in done.text
-    assert NODE.unit not in done.text
-    assert perform(operations.running, exporters, facts={Exporters: dict.fromkeys(UNITS, WELL)}).idle
+    done = perform(operations.exporter_services, exporters, facts={Exporters: states})
+    assert CLUSTER_EXPORTER.unit in done.text
+    assert NODE_EXPORTER.unit not in done.text
+    assert perform(operations.exporter_services, exporters, facts={Exporters: dict.fromkeys(UNITS, WELL)}).idle
 
 
 def test_a_masked_exporter_is_left_alone_and_an_unknown_state_is_said():
-    exporters = [SimpleNamespace(unit=NODE.unit, digest="abc")]
-    masked = {NODE.unit: ExporterState("inactive", "masked", "")}
-    assert perform(operations.running, exporters, facts={Exporters: masked}).idle
-    assert "cannot read" in perform(operations.running, exporters, facts={Exporters: None}).refused
+    exporters = [SimpleNamespace(unit=NODE_EXPORTER.unit, digest="abc")]
+    masked = {NODE_EXPORTER.unit: ExporterState("inactive", "masked", "")}
+    assert perform(operations.exporter_services, exporters, facts={Exporters: masked}).idle
+    assert "cannot read" in perform(operations.exporter_services, exporters, facts={Exporters: None}).refused
 
 
 def off(state, account={"USAGE"}, synced=True):  # noqa: B006 (nothing changes it)
-    facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(synced=synced), Account: account}
-    return perform(operations.off, facts=facts)
+    facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(synced=synced), AccountGrants: account}
+    return perform(operations.disable_exporters, facts=facts)
 
 
 def test_off_does_nothing_where_nothing_of_ours_is():
@@ -102,7 +102,7 @@ def test_off_does_nothing_where_nothing_of_ours_is():
 def test_off_removes_the_drop_ins_and_the_account_that_we_made():
     ours = FileState("644", "root:root", "0", ours=True)
     text = off(ours).text
-    assert all(drop_in(one) in text for one in UNITS)
+    assert all(get_drop_in_path(one) in text for one in UNITS)
     assert "DROP USER" in text
     assert "DROP USER" not in off(ours, account={"USAGE", "PROCESS"}).text  # somebody's own
     assert "DROP USER" not in off(ours, synced=False).text
@@ -110,9 +110,9 @@ def test_off_removes_the_drop_ins_and_the_account_that_we_made():
 
 def test_the_firewall_lets_in_metrics_sources_alone():
     assert {one.port for one in EXPORTERS} == {
-        one.first for one in ports.table(metrics=True) if one.source == "metrics_sources"
+        one.first for one in ports.list_stack_ports(metrics=True) if one.source == "metrics_sources"
     }
-    assert not [one for one in ports.table() if one.source == "metrics_sources"]
+    assert not [one for one in ports.list_stack_ports() if one.source == "metrics_sources"]
     plan = prepare("tasks/firewall.py", metrics=True, metrics_sources=["192.0.2.10"])
     (rules,) = {text for _, name, _, text in plan.rendered if name == "firewall/firewall.nft.j2"}
     for one in EXPORTERS:

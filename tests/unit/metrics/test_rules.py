@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node import metrics
+from webha_node.monitor import metrics
 
 from ..stubs import ROOT
 from ..test_docs import anchors

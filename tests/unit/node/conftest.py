@@ -2,9 +2,9 @@
 
 import pytest
 
-from webha_node import address
+from webha_node.system import vip
 
 
 @pytest.fixture(autouse=True)
 def _a_note_of_its_own(tmp_path_factory, monkeypatch):
-    monkeypatch.setattr(address, "NOTE", tmp_path_factory.mktemp("run") / "leaving")
+    monkeypatch.setattr(vip, "HANDOVER_MARKER_PATH", tmp_path_factory.mktemp("run") / "leaving")

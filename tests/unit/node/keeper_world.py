@@ -4,8 +4,8 @@ import random
 from dataclasses import dataclass, field, replace
 
 from webha_node.galera import keeper
-from webha_node.galera.decisions import Position, Seen
-from webha_node.grastate import Grastate
+from webha_node.galera.decisions import LocalObservation, RecoveredPosition
+from webha_node.galera.grastate import Grastate
 
 from ..stubs import NAMES
 
@@ -49,7 +49,7 @@ class World:
 
     def __post_init__(self):
         self.dice = random.Random(self.seed)  # noqa: S311 (a test's)
-        self.keepers = {name: keeper.Keeper(name, NAMES, Pretended(self, name)) for name in NAMES}
+        self.keepers = {name: keeper.GaleraKeeper(name, NAMES, Pretended(self, name)) for name in NAMES}
 
     @property
     def primary(self):
@@ -92,8 +92,8 @@ class World:
             return
         if self.dice.random() < 0.01:
             self.nodes[name].reading = None
-            self.keepers[name] = keeper.Keeper(name, NAMES, Pretended(self, name))
-        self.keepers[name].round()
+            self.keepers[name] = keeper.GaleraKeeper(name, NAMES, Pretended(self, name))
+        self.keepers[name].run_round()
 
     def run(self, steps):
         for _ in range(steps):
@@ -115,7 +115,7 @@ class World:
     def power(self, name):
         node = self.nodes[name]
         node.powered, node.unit, node.since = True, "activating", self.time
-        self.keepers[name] = keeper.Keeper(name, NAMES, Pretended(self, name))
+        self.keepers[name] = keeper.GaleraKeeper(name, NAMES, Pretended(self, name))
 
 
 class Pretended:
@@ -128,15 +128,15 @@ class Pretended:
     def node(self):
         return self.world.nodes[self.name]
 
-    def now(self):
+    def read_clock(self):
         return self.world.time
 
-    def boot(self):
+    def get_instance_id(self):
         return self.begun
 
-    def look(self):
+    def observe_database(self):
         node = self.node
-        return Seen(
+        return LocalObservation(
             unit=node.unit,
             stopped_at=str(node.standstill),
             listens=node.unit == "activating" and self.world.time - node.since > 2,
@@ -149,11 +149,11 @@ class Pretended:
             job="recovering" if node.reading is not None and self.world.time < node.reading else "",
         )
 
-    def tell(self, text):
+    def publish_state(self, text):
         self.world.log.append((self.name, text))
         return True
 
-    def hear(self):
+    def read_peer_marks(self):
         node, dice = self.node, self.world.dice
         node.delivered = dice.randint(node.delivered, len(self.world.log))
         if dice.random() < 0.7:
@@ -162,43 +162,43 @@ class Pretended:
         values = {name: text for name, text in self.world.log[: node.delivered] if name in members}
         return members, values
 
-    def say(self, reason):
+    def log_reason(self, reason):
         self.node.said = reason
 
-    def recall(self):
+    def load_requested_stop(self):
         return self.node.memory
 
-    def remember(self, asked):
+    def save_requested_stop(self, asked):
         self.node.memory = asked
 
-    def stop(self):
+    def stop_database(self):
         assert self.world.primary == [] or not self.node.has_peer, self.world.seed
         self.node.unit, self.node.since = "deactivating", self.world.time
 
-    def kill(self):
+    def kill_database(self):
         assert self.node.hangs
         assert self.world.time - self.node.since > 60
         self.node.hangs = False
         self.world.rest(self.node, "inactive", -1)
 
-    def start(self, again):
+    def start_database(self, again):
         assert self.world.primary, self.world.seed
         self.node.unit, self.node.status, self.node.since = "activating", None, self.world.time
         self.node.new = False
         assert again is False or self.node.powered
 
-    def recover(self):
+    def start_position_recovery(self):
         assert self.node.unit in ("inactive", "failed")
         self.node.reading = self.world.time + self.world.dice.uniform(0.5, 8)
 
-    def recovered(self):
+    def collect_recovered_position(self):
         node = self.node
         if node.reading is None or self.world.time < node.reading:
             return None
         node.reading = None
-        return Position(str(node.standstill), OURS, node.seqno)
+        return RecoveredPosition(str(node.standstill), OURS, node.seqno)
 
-    def bootstrap(self):
+    def bootstrap_cluster(self):
         world = self.world
         if any(
             world.nodes[name].unit in ("active", "activating", "deactivating") for name in NAMES if name != self.name

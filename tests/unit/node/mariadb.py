@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from webha_node import sql
-from webha_node.backup import scratch
+from webha_node.backup import scratch_database
 from webha_node.site import database
+from webha_node.system import sql
 
 PRESENT = pytest.mark.skipif(
     shutil.which("mariadbd") is None or os.geteuid() != 0, reason="needs mariadb-server-core and root"
@@ -24,8 +24,8 @@ def server():
     with (
         tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as place,
         pytest.MonkeyPatch.context() as patched,
-        scratch.mariadbd(Path(place), "drupal", "utf8mb4", "utf8mb4_general_ci", LARGEST) as made,
+        scratch_database.run_scratch_server(Path(place), "drupal", "utf8mb4", "utf8mb4_general_ci", LARGEST) as made,
     ):
-        patched.setattr(sql, "SOCKET", f"{place}/mysql.sock")
-        patched.setattr(database, "SOCKET", f"{place}/mysql.sock")
+        patched.setattr(sql, "SOCKET_PATH", f"{place}/mysql.sock")
+        patched.setattr(database, "SOCKET_PATH", f"{place}/mysql.sock")
         yield made

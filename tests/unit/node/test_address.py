@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha_node import address
+from webha_node.system import vip
 
 TABLE = """Main:
   +-- 0.0.0.0/0 3 0 5
@@ -23,7 +23,7 @@ TABLE = """Main:
 
 @pytest.mark.parametrize(("ip", "ours"), [("127.0.0.1", True), ("192.0.2.1", False)])
 def test_an_address_is_held_where_the_kernel_has_it(ip, ours):
-    assert address.held(ip) is ours
+    assert vip.is_vip_local(ip) is ours
 
 
 @pytest.mark.parametrize(
@@ -40,12 +40,12 @@ def test_an_address_is_held_where_the_kernel_has_it(ip, ours):
     ],
 )
 def test_no_other_entry_of_the_table_is_an_address_of_ours(tmp_path, monkeypatch, ip, ours):
-    monkeypatch.setattr(address, "TRIE", tmp_path / "fib_trie")
-    address.TRIE.write_text(TABLE)
-    assert address.held(ip) is ours
+    monkeypatch.setattr(vip, "FIB_TRIE_PATH", tmp_path / "fib_trie")
+    vip.FIB_TRIE_PATH.write_text(TABLE)
+    assert vip.is_vip_local(ip) is ours
 
 
 def test_what_cannot_be_read_counts_as_held(tmp_path, monkeypatch):
     """The guard then looks for it with ip and takes off what is there; the docroot stays mounted."""
-    monkeypatch.setattr(address, "TRIE", tmp_path / "gone")
-    assert address.held("10.0.0.250") is True
+    monkeypatch.setattr(vip, "FIB_TRIE_PATH", tmp_path / "gone")
+    assert vip.is_vip_local("10.0.0.250") is True

@@ -17,10 +17,10 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 import webha_node
-from lab.patience import patient
-from webha.ground.manifest import HEADER, program
-from webha.programs.archive import archive
-from webha.programs.values import _confirm
+from lab.patience import scale_timeout
+from webha.ground.manifest import MANAGED_HEADER, build_program_command
+from webha.programs.archive import build_zipapp
+from webha.programs.values import _compute_confirm_seconds
 from webha.run import context
 from webha_node import PROGRAMS, entry
 
@@ -69,7 +69,7 @@ def placed(folder, values):
 
     def run(*words, script=None):
         path = folder / "node.pyz"
-        path.write_bytes(archive())
+        path.write_bytes(build_zipapp())
         with zipfile.ZipFile(path) as packed:
             text = {name: packed.read(name).decode() for name in packed.namelist()}
         text["webha_node/values.py"] = text["webha_node/values.py"].replace("/etc/webha", f"{folder}/etc")
@@ -86,7 +86,11 @@ def placed(folder, values):
                 packed.writestr(name, content)
         program = [path] if script is None else ["-c", script, path]
         return subprocess.run(
-            [sys.executable, "-Iu", *program, *words], capture_output=True, text=True, check=False, timeout=patient(60)
+            [sys.executable, "-Iu", *program, *words],
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=scale_timeout(60),
         )
 
     run.folder, run.values, run.changes = folder, values, changes
@@ -124,28 +128,28 @@ def changed(node, before):
 
 
 def test_the_same_sources_make_the_same_bytes(tmp_path, monkeypatch):
-    first = archive()
+    first = build_zipapp()
     for path in SOURCES.rglob("*.py"):
         copy = tmp_path / "webha_node" / path.relative_to(SOURCES)
         copy.parent.mkdir(parents=True, exist_ok=True)
         copy.write_bytes(path.read_bytes())
         os.utime(copy, (1, 1))
     monkeypatch.setattr(webha_node, "__file__", str(tmp_path / "webha_node/__init__.py"))
-    archive.cache_clear()
+    build_zipapp.cache_clear()
     try:
-        assert sha256(archive()).digest() == sha256(first).digest()
+        assert sha256(build_zipapp()).digest() == sha256(first).digest()
     finally:
-        archive.cache_clear()
+        build_zipapp.cache_clear()
 
 
 def test_it_says_that_it_is_ours_and_what_runs_it():
-    first, second, *_ = archive().split(b"\n")
+    first, second, *_ = build_zipapp().split(b"\n")
     assert first == b"#!/usr/bin/python3"
-    assert HEADER.encode() in second
+    assert MANAGED_HEADER.encode() in second
 
 
 def test_every_program_has_its_values_and_nothing_else_is_there(values):
-    assert HEADER in values.pop("")
+    assert MANAGED_HEADER in values.pop("")
     assert set(values) == set(PROGRAMS)
 
 
@@ -165,12 +169,12 @@ def test_no_value_is_a_secret(values):
 
 def test_a_change_of_one_programs_code_is_a_change_of_that_program_alone(node, before):
     assert digests(node) == before
-    node.changes["webha_node/ready.py"] = "# more\n"
+    node.changes["webha_node/failover/ready.py"] = "# more\n"
     assert changed(node, before) == {"ready"}
 
 
 def test_a_change_of_shared_code_is_one_of_all_that_use_it(node, before):
-    node.changes["webha_node/address.py"] = "# more\n"
+    node.changes["webha_node/system/vip.py"] = "# more\n"
     assert changed(node, before) == {
         "backup",
         "departure",
@@ -202,7 +206,7 @@ def test_a_change_of_the_unit_is_one(node, before):
 
 
 def test_a_program_notes_at_its_start_what_the_digest_says(node):
-    node.changes["webha_node/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
+    node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
     done = node("handover", UNIT)
     assert (done.returncode, done.stdout, done.stderr) == (0, "10.0.0.250\n", "")
     assert (node.folder / "run" / f"{UNIT}.sha256").read_text() == node("digest", "handover", UNIT).stdout
@@ -213,19 +217,19 @@ def test_a_program_notes_at_its_start_what_the_digest_says(node):
 def test_values_that_are_not_right_end_a_program_with_a_sentence(node, damage):
     (node.folder / "etc/node.json").write_text(damage)
     done = node("handover")
-    assert done.returncode == entry.CONFIGURATION
+    assert done.returncode == entry.EXIT_CONFIG_ERROR
     assert done.stderr.endswith("; deploy again\n")
     assert "Traceback" not in done.stderr
 
 
 @pytest.mark.parametrize("words", [(), ("nothing",), ("digest",), ("digest", "guard"), ("guard", "a", "b")])
 def test_anything_else_is_answered_with_the_usage(words, capsys):
-    assert entry.main(words) == entry.USAGE
+    assert entry.main(words) == entry.EXIT_USAGE
     assert "galera-keeper" in capsys.readouterr().err
 
 
 def test_the_command_line_of_a_unit_is_one_that_the_archive_knows():
-    assert program("guard", "webha-guard.service").split()[-3:] == [
+    assert build_program_command("guard", "webha-guard.service").split()[-3:] == [
         "/usr/local/lib/webha/node.pyz", "guard", "webha-guard.service",
     ]  # fmt: skip
 
@@ -242,7 +246,7 @@ def test_nothing_but_the_standard_library_is_imported_and_all_of_it_at_the_start
 
 
 def test_a_program_that_cannot_leave_its_note_runs_all_the_same(node):
-    node.changes["webha_node/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
+    node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
     (node.folder / "run").write_text("not a folder")
     done = node("handover", UNIT)
     assert (done.returncode, done.stdout) == (0, "10.0.0.250\n")
@@ -261,7 +265,7 @@ def test_what_the_nodes_would_refuse_is_refused_before_anything_is_placed():
     ("nodes", "token", "seconds"), [(3, 1000, 0.15), (3, 9000, 0.15), (4, 1000, 0.3), (5, 3000, 0.9)]
 )
 def test_a_loss_must_last_longer_where_a_minority_has_a_token_to_lose(nodes, token, seconds):
-    assert _confirm(nodes, token) == seconds
+    assert _compute_confirm_seconds(nodes, token) == seconds
 
 
 class TestWhatWasCompiled:
@@ -269,7 +273,7 @@ class TestWhatWasCompiled:
     def kept(self, node):
         """The bytecode of a program that has run once."""
         (node.folder / "run").mkdir()
-        node.changes["webha_node/handover.py"] = "\n\ndef main(values):\n    print('source')\n"
+        node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print('source')\n"
         assert node("handover").stdout == "source\n"
         return node.folder / "run/compiled/webha_node.handover"
 
@@ -281,7 +285,7 @@ class TestWhatWasCompiled:
 
     def test_gives_way_to_another_source_of_the_same_size(self, node, kept):
         before = sorted(kept.parent.iterdir())
-        node.changes["webha_node/handover.py"] = "\n\ndef main(values):\n    print('SOURCE')\n"
+        node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print('SOURCE')\n"
         assert node("handover").stdout == "SOURCE\n"
         assert sorted(kept.parent.iterdir()) == before
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import attributes
+from webha_node.system import attributes
 
 CHANGE = (
     "pacemaker-attrd [7] (update_attr_on_host) notice: Setting webha-watch[nodoha2] in instance_attributes: a -> b\n"
@@ -14,8 +14,8 @@ CHANGE = (
 @pytest.fixture
 def pacemaker(tmp_path, monkeypatch):
     state = SimpleNamespace(log=tmp_path / "pacemaker.log", value="old", now=1.0)
-    monkeypatch.setattr(attributes, "LOG", state.log)
-    monkeypatch.setattr(attributes, "hear", lambda _: {"nodoha2": state.value})
+    monkeypatch.setattr(attributes, "PACEMAKER_LOG_PATH", state.log)
+    monkeypatch.setattr(attributes, "query_all_nodes", lambda _: {"nodoha2": state.value})
     monkeypatch.setattr(attributes, "time", SimpleNamespace(monotonic=lambda: state.now))
     return state
 
@@ -32,15 +32,15 @@ def pacemaker(tmp_path, monkeypatch):
 )
 def test_the_values_are_kept_until_the_log_or_their_age_says_otherwise(pacemaker, line, seconds, value):
     pacemaker.log.write_text(CHANGE)
-    reader = attributes.CachedReader("webha-watch")
-    reader.read()
+    reader = attributes.CachedAttributeReader("webha-watch")
+    reader.read_values()
     pacemaker.log.write_text(CHANGE + line)
     pacemaker.value, pacemaker.now = "new", pacemaker.now + seconds
-    assert reader.read() == {"nodoha2": value}
+    assert reader.read_values() == {"nodoha2": value}
 
 
 def test_nothing_is_kept_where_pacemaker_does_not_log_changes(pacemaker):
-    reader = attributes.CachedReader("webha-watch")
-    reader.read()
+    reader = attributes.CachedAttributeReader("webha-watch")
+    reader.read_values()
     pacemaker.value, pacemaker.now = "new", 2.0
-    assert reader.read() == {"nodoha2": "new"}
+    assert reader.read_values() == {"nodoha2": "new"}

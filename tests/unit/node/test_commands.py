@@ -1,6 +1,6 @@
 """How a program on a node runs another one."""
 
-from webha_node.commands import run
+from webha_node.system.commands import run
 
 
 def test_what_is_run_speaks_english_whatever_the_machine_speaks(monkeypatch):

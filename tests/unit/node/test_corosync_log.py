@@ -2,8 +2,8 @@
 
 import pytest
 
-from webha_node import corosync_log
-from webha_node.corosync_log import Departures
+from webha_node.system import corosync_log
+from webha_node.system.corosync_log import DepartureTracker
 
 NODES = ("nodoha", "nodoha2", "nodoha3")
 LEFT = "[TOTEM ] A new membership (2.d) was formed. Members left: 1"
@@ -15,14 +15,14 @@ FAILED = "[TOTEM ] Failed to receive the leave message. failed: {}"
 @pytest.fixture
 def told(tmp_path, monkeypatch):
     """Return who has left in order once these lines were written, one look after each."""
-    monkeypatch.setattr(corosync_log, "LOG", tmp_path / "corosync.log")
+    monkeypatch.setattr(corosync_log, "COROSYNC_LOG_PATH", tmp_path / "corosync.log")
 
     def run(*lines, ended=True):
-        seen = Departures(NODES)
+        seen = DepartureTracker(NODES)
         for line in lines:
-            with corosync_log.LOG.open("a") as log:
+            with corosync_log.COROSYNC_LOG_PATH.open("a") as log:
                 log.write(f"Nov 27 23:47:41 [15497] nodoha3 corosync notice  {line}" + ("\n" if ended else ""))
-            seen.read()
+            seen.update_from_log()
         return seen.names
 
     return run
@@ -50,22 +50,22 @@ def test_who_left_in_order_is_told_from_who_was_lost(told, lines, names):
 
 def test_a_line_that_is_not_whole_yet_is_read_later(told):
     assert told(LEFT, ended=False) == set()
-    with corosync_log.LOG.open("a") as log:
+    with corosync_log.COROSYNC_LOG_PATH.open("a") as log:
         log.write("\n")
     assert told() == set(), "not read by this one yet"
-    seen = Departures(NODES)
-    seen.read()
+    seen = DepartureTracker(NODES)
+    seen.update_from_log()
     assert seen.names == {"nodoha"}, "what stood there before counts"
 
 
 def test_a_log_that_is_not_there_or_was_rotated_tells_nothing(told):
     assert told() == set()
-    seen = Departures(NODES)
+    seen = DepartureTracker(NODES)
     told(LEFT, LEFT)
-    seen.read()
-    corosync_log.LOG.write_text("")
-    seen.read()
+    seen.update_from_log()
+    corosync_log.COROSYNC_LOG_PATH.write_text("")
+    seen.update_from_log()
     assert seen.names == {"nodoha"}
-    corosync_log.LOG.write_text(f"x {JOINED}\n")
-    seen.read()
+    corosync_log.COROSYNC_LOG_PATH.write_text(f"x {JOINED}\n")
+    seen.update_from_log()
     assert seen.names == set()

@@ -4,7 +4,8 @@ import os
 
 import pytest
 
-from webha_node import address, departure, maintenance
+from webha_node.failover import departure
+from webha_node.system import maintenance, vip
 
 from ..stubs import fake_program
 
@@ -15,8 +16,8 @@ VIP = "10.0.0.250"
 def departing(tmp_path, monkeypatch, capsys):
     """Run it where the address stays for ``looks`` looks; what was told to Pacemaker, and what was said."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(maintenance, "CIB", tmp_path / "cib.xml")
-    monkeypatch.setattr(departure, "LONGEST", 0.3)
+    monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
+    monkeypatch.setattr(departure, "HANDOVER_TIMEOUT_SECONDS", 0.3)
 
     def run(looks, other=1000):
         rows = "".join(
@@ -27,7 +28,7 @@ def departing(tmp_path, monkeypatch, capsys):
             tmp_path, "attrd_updater", f"case $* in *-Q*) printf '{rows}';; *) echo \"$*\" >> {tmp_path}/told;; esac"
         )
         left = iter([True] * looks)
-        monkeypatch.setattr(address, "held", lambda vip: vip == VIP and next(left, False))
+        monkeypatch.setattr(vip, "is_vip_local", lambda vip: vip == VIP and next(left, False))
         departure.main(departure.Values("nodoha", VIP))
         told = tmp_path / "told"
         return told.read_text() if told.exists() else "", capsys.readouterr().out
@@ -41,7 +42,7 @@ def test_an_address_that_is_elsewhere_is_no_work(departing):
 
 def test_an_address_that_is_here_is_made_to_leave_and_waited_for(departing):
     told, said = departing(3)
-    assert told == " ".join(address.LEAVE[1:]) + "\n"
+    assert told == " ".join(vip.ZERO_SCORE_COMMAND[1:]) + "\n"
     assert said == ""
 
 
@@ -55,23 +56,23 @@ def test_it_stays_where_no_other_node_is_worth_more_than_this_one_will_be(depart
 
 
 def test_in_maintenance_mode_nothing_moves(departing, monkeypatch):
-    monkeypatch.setattr(maintenance, "on", lambda: True)
+    monkeypatch.setattr(maintenance, "is_enabled", lambda: True)
     assert departing(1000) == ("", "")
 
 
 @pytest.fixture
 def note(tmp_path, monkeypatch):
-    monkeypatch.setattr(address, "NOTE", tmp_path / "run/leaving")
-    return address.NOTE
+    monkeypatch.setattr(vip, "HANDOVER_MARKER_PATH", tmp_path / "run/leaving")
+    return vip.HANDOVER_MARKER_PATH
 
 
 def test_readiness_does_not_call_back_what_was_asked_to_leave_just_now(note, monkeypatch):
-    assert not address.leaving()
-    assert address.ask_to_leave() == address.LEAVE
-    assert address.leaving()
-    now = address.time.monotonic()
-    monkeypatch.setattr(address.time, "monotonic", lambda: now + address.AWAY + 1)
-    assert not address.leaving()
+    assert not vip.is_handover_requested()
+    assert vip.prepare_handover_command() == vip.ZERO_SCORE_COMMAND
+    assert vip.is_handover_requested()
+    now = vip.time.monotonic()
+    monkeypatch.setattr(vip.time, "monotonic", lambda: now + vip.HANDOVER_HOLD_SECONDS + 1)
+    assert not vip.is_handover_requested()
     assert note.exists()
 
 
@@ -79,4 +80,4 @@ def test_readiness_does_not_call_back_what_was_asked_to_leave_just_now(note, mon
 def test_a_note_that_is_none_of_ours_holds_nothing_back(note, text):
     note.parent.mkdir()
     note.write_text(text)
-    assert not address.leaving()
+    assert not vip.is_handover_requested()

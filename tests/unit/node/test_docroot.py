@@ -5,7 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import address, docroot
+from webha_node.gluster import docroot
+from webha_node.system import vip
 
 A, B, C = "10.0.0.133", "10.0.0.134", "10.0.0.135"
 NODES = {"nodoha": A, "nodoha2": B, "nodoha3": C}
@@ -34,9 +35,9 @@ class Node:
         self.mounted, self.dead, self.serves, self.glusterd = True, False, True, 0
         self.port = "57664"
         self.processes = {"shd": [SHD], "mount": [MOUNT], "brick": [BRICK]}
-        keeper.run, keeper.gluster, keeper.pids = self.run, self.gluster, self.pids
-        keeper.mounted = lambda: self.mounted
-        keeper.dead = lambda: self.dead
+        keeper.run, keeper.run_gluster, keeper.pids = self.run, self.gluster, self.pids
+        keeper.is_mounted = lambda: self.mounted
+        keeper.is_mount_disconnected = lambda: self.dead
         self.holds, self.lets_go = False, True
 
     def result(self, text="", code=0):
@@ -71,19 +72,19 @@ class Node:
 
     def look(self, times=1):
         for _ in range(times):
-            self.keeper.look()
+            self.keeper.check_and_repair()
         return self.done
 
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    keeper = docroot.Keeper(VALUES)
-    monkeypatch.setattr(docroot, "NOTES", tmp_path / "notes")
-    keeper.identified = lambda: True
+    keeper = docroot.DocrootKeeper(VALUES)
+    monkeypatch.setattr(docroot, "STATE_DIR", tmp_path / "notes")
+    keeper.has_volume_id = lambda: True
     one = Node(keeper)
-    monkeypatch.setattr(address, "held", lambda _: one.holds)
-    monkeypatch.setattr(address, "run", one.run)
-    monkeypatch.setattr(docroot, "VOLUMES", tmp_path)
+    monkeypatch.setattr(vip, "is_vip_local", lambda _: one.holds)
+    monkeypatch.setattr(vip, "run", one.run)
+    monkeypatch.setattr(docroot, "GLUSTERD_VOLUMES_DIR", tmp_path)
     (tmp_path / "fs_ha").mkdir()
     return one
 
@@ -148,15 +149,15 @@ def test_a_brick_before_there_is_a_volume_is_not_missed(node, tmp_path):
 
 @pytest.mark.parametrize("identified", [False, None])
 def test_a_brick_in_ruins_is_stopped_and_not_started_again(node, identified):
-    node.keeper.identified = lambda: identified
+    node.keeper.has_volume_id = lambda: identified
     assert node.look() == [f"kill {BRICK}"]
     node.processes["brick"] = []
     assert node.look(5)[1:] == []
 
 
 def test_a_directory_without_the_volumes_identity_is_no_brick(tmp_path):
-    assert docroot.Keeper(replace(VALUES, brick=str(tmp_path))).identified() is False
-    assert docroot.Keeper(replace(VALUES, brick=str(tmp_path / "gone"))).identified() is None
+    assert docroot.DocrootKeeper(replace(VALUES, brick=str(tmp_path))).has_volume_id() is False
+    assert docroot.DocrootKeeper(replace(VALUES, brick=str(tmp_path / "gone"))).has_volume_id() is None
 
 
 def without(pid, peer):
@@ -228,7 +229,7 @@ def test_the_node_with_the_address_hands_it_over_before_it_unmounts(node):
 
 
 def test_a_docroot_stays_where_the_address_does_not_leave(node, monkeypatch):
-    monkeypatch.setattr(docroot, "HANDOVER", 0.05)
+    monkeypatch.setattr(docroot, "HANDOVER_TIMEOUT_SECONDS", 0.05)
     node.holds, node.lets_go, node.sockets = True, False, without(MOUNT, A)
     assert set(node.look(4)) == {"attrd_updater -n webha-ready -U 0 -d 0"}
     node.lets_go = True
@@ -236,7 +237,7 @@ def test_a_docroot_stays_where_the_address_does_not_leave(node, monkeypatch):
 
 
 def test_the_mounts_client_is_known_by_the_docroot_alone():
-    assert docroot.Keeper(VALUES).clients["mount"] == "^/usr/sbin/glusterfs .* /var/www/html/drupal$"
+    assert docroot.DocrootKeeper(VALUES).client_patterns["mount"] == "^/usr/sbin/glusterfs .* /var/www/html/drupal$"
 
 
 def test_a_client_that_connects_again_is_forgiven(node):
@@ -258,10 +259,10 @@ def test_another_process_with_a_longer_number_is_not_taken_for_it(node):
 )
 def test_the_release_that_runs_is_followed_where_the_volume_answers(node, monkeypatch, running, answers, follows):
     followed = []
-    monkeypatch.setattr(docroot.layout, "running", lambda _: running)
-    monkeypatch.setattr(docroot.serving, "follow", followed.append)
-    node.keeper.stat_root = lambda: node.result(code=0 if answers else 124)
-    node.keeper.follow()
+    monkeypatch.setattr(docroot.layout, "get_current_release", lambda _: running)
+    monkeypatch.setattr(docroot.web_server, "follow_current_release", followed.append)
+    node.keeper.stat_docroot = lambda: node.result(code=0 if answers else 124)
+    node.keeper.switch_to_current_release()
     assert bool(followed) is follows
 
 
@@ -269,9 +270,9 @@ def test_a_release_that_cannot_be_followed_is_said(node, monkeypatch, capsys):
     def running(_):
         raise docroot.layout.LayoutError("no link of ours")
 
-    monkeypatch.setattr(docroot.layout, "running", running)
-    node.keeper.stat_root = node.result
-    node.keeper.follow()
+    monkeypatch.setattr(docroot.layout, "get_current_release", running)
+    node.keeper.stat_docroot = node.result
+    node.keeper.switch_to_current_release()
     assert "cannot switch to the current release: no link of ours" in capsys.readouterr().out
 
 
@@ -280,11 +281,11 @@ def test_a_node_that_only_mounts_the_volume_is_missed_by_nobody(node, tmp_path):
     notes.mkdir()
     for name in ("nodoha", "nodoha2"):
         (notes / f"{name}:-gluster").touch()
-    assert node.keeper.holders() == ["nodoha", "nodoha2"]
-    assert node.keeper.missing(sockets(socket(MOUNT, A)), MOUNT) == ["nodoha2"]
+    assert node.keeper.list_brick_nodes() == ["nodoha", "nodoha2"]
+    assert node.keeper.find_disconnected_bricks(sockets(socket(MOUNT, A)), MOUNT) == ["nodoha2"]
 
 
 def test_a_brick_whose_replacement_is_unfinished_is_not_started(node, tmp_path, monkeypatch):
-    monkeypatch.setattr(docroot, "REPLACING", tmp_path)
+    monkeypatch.setattr(docroot, "REPLACEMENT_MARKER_PATH", tmp_path)
     node.processes["brick"] = []
     assert node.look(5) == []

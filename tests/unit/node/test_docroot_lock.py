@@ -4,7 +4,7 @@ from itertools import cycle
 
 import pytest
 
-from webha_node import docroot
+from webha_node.gluster import docroot
 
 from .test_docroot import SHD, A, node, without
 
@@ -20,7 +20,7 @@ def refusing(node, monkeypatch, words, times):
             return node.run(program, *rest, **options)
         return next(answers) or node.gluster(*rest[1:])
 
-    del node.keeper.gluster
+    del node.keeper.run_gluster
     node.keeper.run = run
     monkeypatch.setattr(docroot.time, "sleep", lambda _: None)
 

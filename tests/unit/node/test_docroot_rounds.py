@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from webha_node import docroot
+from webha_node.gluster import docroot
 
 from .test_docroot import VALUES
 
@@ -13,17 +13,17 @@ from .test_docroot import VALUES
 @pytest.mark.parametrize("on", [True, False])
 def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
     looked = []
-    monkeypatch.setattr(docroot.maintenance, "on", lambda: on)
-    monkeypatch.setattr(docroot.Keeper, "look", lambda _: looked.append(1))
-    monkeypatch.setattr(docroot.Keeper, "follow", lambda _: looked.append(2))
-    monkeypatch.setattr(docroot, "LOOKS", 1)
+    monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: on)
+    monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: looked.append(1))
+    monkeypatch.setattr(docroot.DocrootKeeper, "switch_to_current_release", lambda _: looked.append(2))
+    monkeypatch.setattr(docroot, "CHECKS_PER_PROCESS", 1)
     docroot.main(VALUES)
     assert bool(looked) is not on
 
 
 @pytest.mark.parametrize(
     ("happens", "looks"),
-    [("nothing", docroot.LOOKS), ("timer stopped", 2), ("deploy", 2), ("reset", 2), ("maintenance", 2)],
+    [("nothing", docroot.CHECKS_PER_PROCESS), ("timer stopped", 2), ("deploy", 2), ("reset", 2), ("maintenance", 2)],
 )
 def test_one_process_looks_again_until_something_says_otherwise(monkeypatch, tmp_path, happens, looks):
     looked, happened, file = [], set(), tmp_path / "node.json"
@@ -34,15 +34,15 @@ def test_one_process_looks_again_until_something_says_otherwise(monkeypatch, tmp
             happened.add(happens)
             {"deploy": lambda: os.utime(file, (1, 1)), "reset": file.unlink}.get(happens, lambda: None)()
 
-    monkeypatch.setattr(docroot, "PATH", file)
+    monkeypatch.setattr(docroot, "NODE_CONFIG_PATH", file)
     monkeypatch.setattr(docroot.time, "sleep", sleep)
-    monkeypatch.setattr(docroot.maintenance, "on", lambda: "maintenance" in happened)
+    monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: "maintenance" in happened)
     monkeypatch.setattr(
-        docroot.Keeper,
-        "run",
+        docroot.DocrootKeeper,
+        "run_command",
         lambda *words: subprocess.CompletedProcess(words, 3 if "timer stopped" in happened else 0),
     )
-    monkeypatch.setattr(docroot.Keeper, "look", lambda _: looked.append(1))
-    monkeypatch.setattr(docroot.Keeper, "follow", lambda _: None)
+    monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: looked.append(1))
+    monkeypatch.setattr(docroot.DocrootKeeper, "switch_to_current_release", lambda _: None)
     docroot.main(VALUES)
     assert len(looked) == looks

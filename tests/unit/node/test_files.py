@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node import files
+from webha_node.system import files
 
 
 @pytest.fixture(autouse=True)
@@ -20,7 +20,7 @@ def secretive():
 def test_a_file_has_its_mode_whatever_the_umask_is(tmp_path, mode):
     path = tmp_path / "state.json"
     for text in ("old", "new"):
-        files.replace(path, text, mode)
+        files.write_atomically(path, text, mode)
     assert (path.read_text(), path.stat().st_mode & 0o777) == ("new", mode)
     assert list(tmp_path.iterdir()) == [path]
 
@@ -29,7 +29,7 @@ def test_an_edited_file_keeps_its_mode_and_bytes_that_are_no_text(tmp_path):
     path = tmp_path / "settings.php"
     path.write_bytes(b"caf\xe9")
     path.chmod(0o640)
-    files.edit(path, path.read_text(errors="surrogateescape") + "!")
+    files.rewrite_keeping_permissions(path, path.read_text(errors="surrogateescape") + "!")
     assert (path.read_bytes(), path.stat().st_mode & 0o777) == (b"caf\xe9!", 0o640)
     assert list(tmp_path.iterdir()) == [path]
 
@@ -39,7 +39,7 @@ def test_what_a_thread_creates_for_the_web_server_is_its_own_and_what_comes_afte
     with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
         folder = Path(name)
         folder.chmod(0o777)
-        with files.created_by("nobody"):
+        with files.create_files_as("nobody"):
             (folder / "folder").mkdir()
             (folder / "folder/upload").touch()
         (folder / "other").touch()

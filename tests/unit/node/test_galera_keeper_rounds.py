@@ -105,7 +105,7 @@ def test_a_value_counts_once_it_changed_and_until_it_is_silent_for_fifteen_secon
     one = here.keepers[A]
 
     def fresh(second, now, members=NAMES):
-        return sorted(one._fresh(set(members), {B: f"down/{OURS}/7/0/wants/{second}"}, now))
+        return sorted(one._collect_fresh_states(set(members), {B: f"down/{OURS}/7/0/wants/{second}"}, now))
 
     assert fresh("1", 0.0) == []
     assert fresh("1", 3.0) == []  # of a keeper that is dead, perhaps for long
@@ -119,9 +119,9 @@ def test_a_value_counts_once_it_changed_and_until_it_is_silent_for_fifteen_secon
 def test_a_primarys_value_counts_while_its_node_is_a_member():
     one = World(0, {name: Node() for name in NAMES}).keepers[A]
     value = {B: f"primary/{OURS}/?/0/left/1"}
-    assert sorted(one._fresh({A, B}, value, 0.0)) == [B]
-    assert sorted(one._fresh({A, B}, value, 900.0)) == [B]
-    assert one._fresh({A}, value, 901.0) == {}
+    assert sorted(one._collect_fresh_states({A, B}, value, 0.0)) == [B]
+    assert sorted(one._collect_fresh_states({A, B}, value, 900.0)) == [B]
+    assert one._collect_fresh_states({A}, value, 901.0) == {}
 
 
 @pytest.mark.parametrize("seed", range(40))

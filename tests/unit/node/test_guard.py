@@ -9,9 +9,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from lab.patience import patient
-from webha_node import guard as module
-from webha_node import reaper, votequorum
+from lab.patience import scale_timeout
+from webha_node.failover import guard as module
+from webha_node.failover import reaper
+from webha_node.system import votequorum
 
 from ..stubs import fake_program
 
@@ -32,7 +33,7 @@ VALUES = module.Values("nodoha", NODES, VIP, patience=1.5, detection=2.2, confir
     ],
 )
 def test_the_address_goes_for_a_standstill_a_lost_majority_or_silence(gap, silence, lost, words):
-    reason = module.verdict(gap, silence, lost, VALUES)
+    reason = module.find_release_reason(gap, silence, lost, VALUES)
     assert (reason is None) is (words is None)
     assert words is None or words in reason
 
@@ -118,13 +119,13 @@ def test_a_pacemaker_that_hangs_is_not_waited_for_and_does_not_stay(tmp_path, mo
     fake_program(
         tmp_path,
         "timeout",
-        f'echo "$*" > {tmp_path}/told.new; mv {tmp_path}/told.new {tmp_path}/told; exec sleep {patient(3)}',
+        f'echo "$*" > {tmp_path}/told.new; mv {tmp_path}/told.new {tmp_path}/told; exec sleep {scale_timeout(3)}',
     )
     begun = time.monotonic()
     module.release_vip(VIP, "because")
-    assert time.monotonic() - begun < patient(2)
+    assert time.monotonic() - begun < scale_timeout(2)
     while not (tmp_path / "told").exists():
-        assert time.monotonic() - begun < patient(10)
+        assert time.monotonic() - begun < scale_timeout(10)
         time.sleep(0.01)
     assert (tmp_path / "told").read_text() == "-k 1 8 attrd_updater -n webha-ready -U 0 -d 0\n"
 
@@ -159,8 +160,8 @@ class Corosync:
             return 2
         self.states = self.peers.pop(0) if self.peers else self.states
         info._obj.node = self.number
-        info._obj.votes[votequorum.TOTAL_VOTES] = 1 + sum(
-            state == votequorum.MEMBER for number, state in self.states.items() if number != self.number
+        info._obj.votes[votequorum.TOTAL_VOTES_INDEX] = 1 + sum(
+            state == votequorum.NODE_STATE_MEMBER for number, state in self.states.items() if number != self.number
         )
         info._obj.flags = 0b1101 | self.answers.pop(0) << 1  # the other flags mean other things
         return votequorum.CS_OK
@@ -171,8 +172,8 @@ class Corosync:
 
 def watched(monkeypatch, *connections, peers=(), number=1, departed=()):
     """A watch of these connections: the quorum, and what was lost after each answer."""
-    quorum, seen = module.Quorum.__new__(module.Quorum), []
-    quorum.heard, quorum.lost, quorum.news = 0.0, False, threading.Event()
+    quorum, seen = module.QuorumMonitor.__new__(module.QuorumMonitor), []
+    quorum.last_quorate_at, quorum.quorum_lost, quorum.loss_event = 0.0, False, threading.Event()
     library = Corosync(*connections)
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
     quorum.values, quorum.departures = VALUES, SimpleNamespace(read=lambda: None, names=set(departed))
@@ -180,10 +181,10 @@ def watched(monkeypatch, *connections, peers=(), number=1, departed=()):
     clock = iter(range(1, 1000))
     monkeypatch.setattr(module.time, "monotonic", lambda: next(clock))
     monkeypatch.setattr(
-        module.time, "sleep", lambda seconds: seen.append(quorum.lost) if seconds < module.STEP else None
+        module.time, "sleep", lambda seconds: seen.append(quorum.quorum_lost) if seconds < module.POLL_SECONDS else None
     )
     with pytest.raises(EnoughError):
-        quorum._watch()
+        quorum._poll_forever()
     quorum.finished = library.finished
     return quorum, seen
 
@@ -191,47 +192,47 @@ def watched(monkeypatch, *connections, peers=(), number=1, departed=()):
 def test_a_quorate_corosync_is_heard_each_time(monkeypatch):
     quorum, seen = watched(monkeypatch, [1, 1, 1])
     assert seen == [False, False, False]
-    assert quorum.heard == 3
-    assert not quorum.news.is_set()
+    assert quorum.last_quorate_at == 3
+    assert not quorum.loss_event.is_set()
 
 
 def test_the_first_majority_makes_how_corosync_ended_old_news(monkeypatch, tmp_path):
-    monkeypatch.setattr(module, "NOTE", tmp_path / "corosync.ended")
+    monkeypatch.setattr(module, "COROSYNC_RESULT_PATH", tmp_path / "corosync.ended")
     for answers, there in (([0, 0], True), ([0, 1], False)):
-        module.NOTE.write_text("success")
+        module.COROSYNC_RESULT_PATH.write_text("success")
         watched(monkeypatch, answers)
-        assert module.NOTE.exists() is there
+        assert module.COROSYNC_RESULT_PATH.exists() is there
 
 
 def test_a_majority_that_is_gone_is_lost_at_once_until_it_is_back(monkeypatch):
     quorum, seen = watched(monkeypatch, [1, 0, 0, 1])
     assert seen == [False, True, True, False]
-    assert quorum.heard == 4
-    assert quorum.news.is_set()
+    assert quorum.last_quorate_at == 4
+    assert quorum.loss_event.is_set()
 
 
 def test_a_corosync_that_never_had_a_majority_lost_none_and_is_not_heard(monkeypatch):
     quorum, seen = watched(monkeypatch, [0, 0, 0])
     assert seen == [False, False, False]
-    assert quorum.heard == 0
-    assert not quorum.news.is_set()
+    assert quorum.last_quorate_at == 0
+    assert not quorum.loss_event.is_set()
 
 
 def test_a_corosync_that_was_started_again_lost_nothing_by_that(monkeypatch):
     quorum, seen = watched(monkeypatch, [1, 0], [0, 0], [0, 1, 0])
     assert seen == [False, True, False, False, False, False, True]
-    assert quorum.lost is False  # the connection broke: silence tells from here on
+    assert quorum.quorum_lost is False  # the connection broke: silence tells from here on
     assert quorum.finished == 3
 
 
 def test_a_corosync_that_does_not_run_is_asked_again_and_never_heard(monkeypatch):
     quorum, seen = watched(monkeypatch, None, None)
-    assert (seen, quorum.heard, quorum.lost) == ([], 0, False)
+    assert (seen, quorum.last_quorate_at, quorum.quorum_lost) == ([], 0, False)
     assert quorum.finished == 0
 
 
-ALL = {2: reaper.MEMBER, 3: reaper.MEMBER}
-LOST = {2: reaper.MEMBER, 3: reaper.DEAD}
+ALL = {2: reaper.NODE_STATE_MEMBER, 3: reaper.NODE_STATE_MEMBER}
+LOST = {2: reaper.NODE_STATE_MEMBER, 3: reaper.NODE_STATE_DEAD}
 
 
 @pytest.mark.parametrize(
@@ -240,12 +241,12 @@ LOST = {2: reaper.MEMBER, 3: reaper.DEAD}
         ([1, 1, 1, 1], [ALL, LOST, LOST, LOST], [("nodoha3", "10.0.0.135")]),
         ([1, 1, 0, 0], [ALL, LOST, LOST, LOST], []),  # it is this node that is lost
         ([1, 1, 1, 1], [ALL, LOST, ALL, ALL], []),  # a member again
-        ([1, 1, 1, 1], [{2: reaper.MEMBER}, LOST, LOST, LOST], []),  # never seen as a member
+        ([1, 1, 1, 1], [{2: reaper.NODE_STATE_MEMBER}, LOST, LOST, LOST], []),  # never seen as a member
     ],
 )
 def test_the_connections_to_a_node_that_corosync_lost_are_destroyed_once(monkeypatch, quorate, peers, reaped):
     done = []
-    monkeypatch.setattr(reaper, "reap", lambda *which: done.append(which))
+    monkeypatch.setattr(reaper, "destroy_connections", lambda *which: done.append(which))
     before = {*threading.enumerate()}
     watched(monkeypatch, quorate, peers=peers)
     for thread in {*threading.enumerate()} - before:
@@ -255,31 +256,35 @@ def test_the_connections_to_a_node_that_corosync_lost_are_destroyed_once(monkeyp
 
 def test_the_connections_to_a_node_that_left_in_order_stay(monkeypatch):
     done = []
-    monkeypatch.setattr(reaper, "reap", lambda *which: done.append(which))
+    monkeypatch.setattr(reaper, "destroy_connections", lambda *which: done.append(which))
     quorum, _ = watched(monkeypatch, [1, 1, 1, 1], peers=[ALL, LOST, LOST, LOST], departed={"nodoha3"})
     assert done == []
-    assert quorum.away() == ({"nodoha3"}, {"nodoha3"})
+    assert quorum.get_missing_and_departed_nodes() == ({"nodoha3"}, {"nodoha3"})
 
 
 def test_where_corosync_numbers_the_nodes_otherwise_no_connection_is_destroyed(monkeypatch):
     """Its file is an older one than these values: number 3 may be another node."""
     done = []
-    monkeypatch.setattr(reaper, "reap", lambda *which: done.append(which))
+    monkeypatch.setattr(reaper, "destroy_connections", lambda *which: done.append(which))
     watched(monkeypatch, [1, 1, 1, 1], peers=[ALL, LOST, LOST, LOST], number=2)
     assert done == []
 
 
 def test_the_structure_is_votequorums():
     """corosync/votequorum.h: struct votequorum_info."""
-    assert (votequorum.Info.node.offset, votequorum.Info.state.offset, votequorum.Info.flags.offset) == (0, 4, 28)
-    assert ctypes.sizeof(votequorum.Info) == 292
+    assert (
+        votequorum.VotequorumInfo.node.offset,
+        votequorum.VotequorumInfo.state.offset,
+        votequorum.VotequorumInfo.flags.offset,
+    ) == (0, 4, 28)
+    assert ctypes.sizeof(votequorum.VotequorumInfo) == 292
 
 
 def test_a_watch_that_fails_ends_the_program(monkeypatch):
     ended = []
-    quorum = module.Quorum.__new__(module.Quorum)
+    quorum = module.QuorumMonitor.__new__(module.QuorumMonitor)
     monkeypatch.setattr(module.os, "_exit", ended.append)
-    quorum.watch()  # it has no values
+    quorum.poll_or_exit()  # it has no values
     assert ended == [1]
 
 
@@ -287,7 +292,7 @@ def test_a_watch_that_fails_ends_the_program(monkeypatch):
 @pytest.mark.parametrize("which", ["show", "del"])
 def test_an_ip_that_does_not_do_it_is_said_and_nothing_is_told(tmp_path, monkeypatch, capfd, body, which):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(module, "PATIENCE", 0.3)
+    monkeypatch.setattr(module, "IP_COMMAND_TIMEOUT_SECONDS", 0.3)
     (tmp_path / "shown").write_text(shown("10.0.0.250/24"))
     fake_program(tmp_path, "ip", f"case $* in *{which}*) {body} ;; esac; cat {tmp_path}/shown")
     fake_program(tmp_path, "attrd_updater", f"touch {tmp_path}/told")

@@ -5,39 +5,45 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import guard as module
-from webha_node import votequorum
+from webha_node.failover import guard as module
+from webha_node.system import votequorum
 
 from .test_guard import VALUES, Corosync, EnoughError
 
 
 def test_the_other_nodes_are_queried_only_when_the_total_of_votes_changes(monkeypatch):
     library, queried = Corosync([1] * 4), []
-    both, one_lost = {2: votequorum.MEMBER, 3: votequorum.MEMBER}, {2: votequorum.MEMBER, 3: votequorum.DEAD}
+    both, one_lost = (
+        {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_MEMBER},
+        {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_DEAD},
+    )
     library.peers, library.number, getinfo = [both, both, one_lost, both], 1, library.votequorum_getinfo
 
     def count_queries(handle, node, info):
         queried.append(node)
-        info._obj.state = votequorum.MEMBER
+        info._obj.state = votequorum.NODE_STATE_MEMBER
         return getinfo(handle, node, info)
 
     library.votequorum_getinfo = count_queries
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
     corosync = votequorum.Votequorum(VALUES.nodes)
-    assert [len(corosync.look().members) for _ in range(4)] == [3, 3, 2, 3]
+    assert [len(corosync.query_membership().members) for _ in range(4)] == [3, 3, 2, 3]
     assert queried == [0, 2, 3, 0, 0, 2, 3, 0, 2, 3]
 
 
 def test_checks_are_slow_only_while_all_are_members_and_the_log_is_quiet(monkeypatch):
-    both, one_lost = {2: votequorum.MEMBER, 3: votequorum.MEMBER}, {2: votequorum.MEMBER, 3: votequorum.DEAD}
+    both, one_lost = (
+        {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_MEMBER},
+        {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_DEAD},
+    )
     library, sleeps = Corosync([1] * 5), []
     library.peers, library.number = [both, both, both, both, one_lost], 1
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
-    quorum = module.Quorum(replace(VALUES, detection=8.0))
+    quorum = module.QuorumMonitor(replace(VALUES, detection=8.0))
     quorum.departures = SimpleNamespace(read=iter([False, True, False, False, False]).__next__, names=set())
-    quorum._reap = lambda _: None
+    quorum._start_connection_cleanup = lambda _: None
     monkeypatch.setattr(module.time, "monotonic", iter([1, 2, 3, 100, 101, 102, 103]).__next__)
     monkeypatch.setattr(module.time, "sleep", sleeps.append)
     with pytest.raises(EnoughError):
-        quorum._watch()
+        quorum._poll_forever()
     assert sleeps[:5] == [0.5, 0.05, 0.05, 0.5, 0.05]

@@ -5,7 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import commands, handover
+from webha_node.failover import handover
+from webha_node.system import commands
 
 from ..stubs import fake_program
 
@@ -15,7 +16,7 @@ def handed(tmp_path, monkeypatch):
     """The handover of a node in the state ``system``, whose address is gone after ``looks``, and what it ran."""
 
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(handover.maintenance, "CIB", tmp_path / "cib.xml")
+    monkeypatch.setattr(handover.maintenance, "CIB_PATH", tmp_path / "cib.xml")
 
     def program(name, body):
         fake_program(tmp_path, name, f'echo "{name} $*" >> {tmp_path}/done\n{body}')
@@ -26,7 +27,7 @@ def handed(tmp_path, monkeypatch):
                 done.write("look\n")
             return (tmp_path / "done").read_text().count("look") <= looks
 
-        monkeypatch.setattr(handover, "held", held)
+        monkeypatch.setattr(handover, "is_vip_local", held)
         program("systemctl", f"echo {system}")
         program("pkill", f"exit {0 if bricks else 1}")
         program("pgrep", f"[ $(grep -c ^pgrep {tmp_path}/done) -lt {bricks} ] || exit 1" if counted else "exit 3")
@@ -51,7 +52,7 @@ def test_a_shutdown_waits_until_the_address_is_gone_before_a_brick_ends(handed):
 
 
 def test_in_maintenance_mode_nothing_moves_and_nothing_is_waited_for(handed, monkeypatch):
-    monkeypatch.setattr(handover.maintenance, "on", lambda: True)
+    monkeypatch.setattr(handover.maintenance, "is_enabled", lambda: True)
     commands = handed(looks=3)
     assert len(ran(commands, "look")) == 1
     assert ran(commands, "pkill") == ["pkill -TERM -x glusterfsd"]

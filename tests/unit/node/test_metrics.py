@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node import metrics
+from webha_node.monitor import metrics
 
 NOW = 1_800_000_000.0
 VALUES = {
@@ -36,7 +36,7 @@ def samples(text: str) -> dict[str, str]:
 
 
 def test_what_is_known_is_a_number_and_what_is_not_is_missing() -> None:
-    found = samples(metrics.text(STATE))
+    found = samples(metrics.render_metrics(STATE))
     assert found["webha_ready"] == "1"
     assert found["webha_holds_virtual_ip"] == "0"
     assert found["webha_files_to_heal"] == "0"
@@ -48,26 +48,30 @@ def test_what_is_known_is_a_number_and_what_is_not_is_missing() -> None:
 
 
 def test_a_state_of_which_nothing_is_known_has_its_time() -> None:
-    found = samples(metrics.text({"at": NOW, "values": {}, "problems": []}))
+    found = samples(metrics.render_metrics({"at": NOW, "values": {}, "problems": []}))
     assert found == {"webha_state_timestamp_seconds": "1800000000", "webha_problems": "0"}
 
 
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="needs Debian's package prometheus")
 def test_prometheus_takes_the_text() -> None:
     done = subprocess.run(
-        ["promtool", "check", "metrics"], input=metrics.text(STATE), capture_output=True, text=True, check=False
+        ["promtool", "check", "metrics"],
+        input=metrics.render_metrics(STATE),
+        capture_output=True,
+        text=True,
+        check=False,
     )
     assert (done.returncode, done.stdout + done.stderr) == (0, "")
 
 
 def test_it_is_written_whole_for_everybody_and_only_where_somebody_reads_it(tmp_path: Path, monkeypatch) -> None:
     link, file = tmp_path / "webha.prom", tmp_path / "metrics.prom"
-    monkeypatch.setattr(metrics, "LINK", link)
-    monkeypatch.setattr(metrics, "FILE", file)
-    metrics.publish(STATE)
+    monkeypatch.setattr(metrics, "EXPORTER_LINK", link)
+    monkeypatch.setattr(metrics, "METRICS_PATH", file)
+    metrics.publish_metrics(STATE)
     assert not file.exists()
     link.symlink_to(file)
-    metrics.publish(STATE)
-    assert link.read_text() == metrics.text(STATE)
+    metrics.publish_metrics(STATE)
+    assert link.read_text() == metrics.render_metrics(STATE)
     assert file.stat().st_mode & 0o777 == 0o644
     assert sorted(one.name for one in tmp_path.iterdir()) == ["metrics.prom", "webha.prom"]

@@ -8,13 +8,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import ready as module
+from webha_node.failover import ready as module
 
 from ..stubs import fake_program
 
 
 def ready(root="/var/www/html/drupal", health_port=8081, interval=1, patience=8):
-    return module.Looks(module.Values(socket.gethostname(), 3, str(root), health_port, interval, patience))
+    return module.ReadinessChecks(module.Values(socket.gethostname(), 3, str(root), health_port, interval, patience))
 
 
 SCRIPT = ready()
@@ -23,10 +23,10 @@ BAD = "galera: Primary, Donor/Desynced, ON"
 
 def opinion(*looks, confirm=2):
     """An opinion after looks (began, ended, problem); a patience of 8 s."""
-    made = module.Opinion(patience=8, confirm=confirm)
+    made = module.CheckStatus(timeout=8, confirm=confirm)
     for began, ended, problem in looks:
-        made.begins(began)
-        made.ends(ended, problem)
+        made.record_start(began)
+        made.record_result(ended, problem)
     return made
 
 
@@ -35,61 +35,61 @@ WELL, ILL = (4, 5, None), (4, 5, BAD)
 
 
 def test_nothing_is_believed_before_two_looks_agree():
-    assert opinion().good(0) is None
-    assert [opinion((0, 1, problem)).good(1) for problem in (None, BAD)] == [None, None]
-    assert opinion((0, 1, None), (2, 3, BAD), (4, 5, None)).good(5) is None
+    assert opinion().is_healthy(0) is None
+    assert [opinion((0, 1, problem)).is_healthy(1) for problem in (None, BAD)] == [None, None]
+    assert opinion((0, 1, None), (2, 3, BAD), (4, 5, None)).is_healthy(5) is None
 
 
 def test_two_good_looks_are_good_and_two_bad_ones_are_bad_from_the_start():
-    assert opinion(*GOOD).good(3) is True
+    assert opinion(*GOOD).is_healthy(3) is True
     bad = opinion(ILL, ILL)
     assert bad.good(5) is False
     assert bad.problem == BAD
 
 
 def test_one_bad_look_moves_nothing_and_a_second_one_does():
-    assert (opinion(*GOOD, ILL).good(5), opinion(*GOOD, ILL).problem) == (True, None)
-    assert opinion(*GOOD, ILL, ILL).good(5) is False
+    assert (opinion(*GOOD, ILL).is_healthy(5), opinion(*GOOD, ILL).problem) == (True, None)
+    assert opinion(*GOOD, ILL, ILL).is_healthy(5) is False
 
 
 def test_bad_looks_count_only_in_a_row():
-    assert opinion(*GOOD, ILL, WELL, ILL).good(5) is True
-    assert opinion(*GOOD, ILL, WELL, ILL, ILL).good(5) is False
+    assert opinion(*GOOD, ILL, WELL, ILL).is_healthy(5) is True
+    assert opinion(*GOOD, ILL, WELL, ILL, ILL).is_healthy(5) is False
 
 
 def test_two_good_looks_bring_it_back_and_one_does_not():
-    assert opinion(ILL, ILL, WELL).good(5) is False
-    assert opinion(ILL, ILL, WELL, ILL, WELL).good(5) is False
+    assert opinion(ILL, ILL, WELL).is_healthy(5) is False
+    assert opinion(ILL, ILL, WELL, ILL, WELL).is_healthy(5) is False
     back = opinion(ILL, ILL, WELL, WELL)
     assert (back.good(5), back.problem) == (True, None)
 
 
 def test_one_slow_look_that_ended_well_moves_nothing():
     slow = (4, 13, None)
-    assert opinion(*GOOD, slow).good(14) is True
-    assert opinion((0, 1, None), slow).good(14) is None
-    assert opinion(ILL, ILL, WELL, slow).good(14) is False
-    assert opinion(*GOOD, slow, slow, slow).good(14) is True
+    assert opinion(*GOOD, slow).is_healthy(14) is True
+    assert opinion((0, 1, None), slow).is_healthy(14) is None
+    assert opinion(ILL, ILL, WELL, slow).is_healthy(14) is False
+    assert opinion(*GOOD, slow, slow, slow).is_healthy(14) is True
 
 
 def test_a_look_under_way_for_longer_than_patience_is_bad_and_says_since_when():
     waits = opinion(*GOOD)
-    waits.begins(10)
-    assert waits.good(18) is True
-    assert waits.good(19) is False
+    waits.record_start(10)
+    assert waits.is_healthy(18) is True
+    assert waits.is_healthy(19) is False
     assert waits.problem == "no answer since 9 s"
 
 
 def test_after_such_a_look_two_good_ones_are_needed():
     waits = opinion(*GOOD)
-    waits.begins(10)
-    waits.good(19)
-    waits.ends(20, None)
-    assert waits.good(20) is False
+    waits.record_start(10)
+    waits.is_healthy(19)
+    waits.record_result(20, None)
+    assert waits.is_healthy(20) is False
     for began, known in ((21, False), (23, True)):
-        waits.begins(began)
-        waits.ends(began + 1, None)
-        assert waits.good(began + 1) is known
+        waits.record_start(began)
+        waits.record_result(began + 1, None)
+        assert waits.is_healthy(began + 1) is known
 
 
 @pytest.mark.parametrize(
@@ -107,11 +107,11 @@ def test_after_such_a_look_two_good_ones_are_needed():
     ],
 )
 def test_the_score_is_whole_or_by_parts_or_not_known_yet(serving, room, value):
-    assert module.score(serving, room) == value
+    assert module.compute_score(serving, room) == value
 
 
 def test_a_node_that_lacks_one_thing_is_worth_less_than_ready_by_more_than_the_stickiness():
-    assert module.score([True] * 3, True) - module.score([True] * 3, False) > 100
+    assert module.compute_score([True] * 3, True) - module.compute_score([True] * 3, False) > 100
 
 
 @pytest.mark.parametrize(("free", "problem"), [(200, None), (199, "199 MB free in /var/lib/mysql, but 200 are needed")])
@@ -119,10 +119,10 @@ def test_a_database_without_room_is_no_place_for_the_address(monkeypatch, free, 
     disk = SimpleNamespace(f_bavail=free * 1_000_000 // 500, f_frsize=500, f_bfree=10**9)
     monkeypatch.setattr(module.os, "statvfs", {"/var/lib/mysql": disk}.get)
     if problem is None:
-        SCRIPT.room()
+        SCRIPT.check_free_space()
     else:
-        with pytest.raises(module.BrokenError) as broken:
-            SCRIPT.room()
+        with pytest.raises(module.CheckFailedError) as broken:
+            SCRIPT.check_free_space()
         assert str(broken.value) == problem
 
 
@@ -132,7 +132,7 @@ def mariadb(tmp_path, monkeypatch):
 
     def says(body):
         fake_program(tmp_path, "mariadb", f'echo "$*" > {tmp_path}/asked\n{body}')
-        return SCRIPT.database
+        return SCRIPT.check_database
 
     says.asked = lambda: Path(tmp_path / "asked").read_text()
     return says
@@ -161,7 +161,7 @@ def test_a_synced_member_of_the_primary_component_is_well(mariadb):
     ],
 )
 def test_any_other_database_is_broken_and_says_how(mariadb, body, words):
-    with pytest.raises(module.BrokenError) as broken:
+    with pytest.raises(module.CheckFailedError) as broken:
         mariadb(body)()
     assert words in str(broken.value)
 
@@ -176,13 +176,13 @@ def sizes(mariadb, monkeypatch):
 
     def said(nodes, *looks, at):
         mariadb(":")
-        script = module.Looks(module.Values("nodoha", nodes, "/srv", 8081, interval=1, patience=8))
+        script = module.ReadinessChecks(module.Values("nodoha", nodes, "/srv", 8081, interval=1, patience=8))
         for second, body in looks:
             monkeypatch.setattr(module.time, "monotonic", lambda second=second: second)
             mariadb(body)
-            with contextlib.suppress(module.BrokenError):
-                script.database()
-        return script.minority(at)
+            with contextlib.suppress(module.CheckFailedError):
+                script.check_database()
+        return script.describe_galera_minority(at)
 
     return said
 
@@ -205,8 +205,8 @@ def test_one_that_comes_back_and_one_that_does_not_say_are_no_minority_at_once(s
 
 
 def test_a_minority_serves_where_nobody_is_better_and_gives_way_to_the_majority():
-    lonely, without_database = module.score([True] * 3, False), module.score([True, False, True], True)
-    assert without_database < lonely < module.score([True] * 3, True) - 100
+    lonely, without_database = module.compute_score([True] * 3, False), module.compute_score([True, False, True], True)
+    assert without_database < lonely < module.compute_score([True] * 3, True) - 100
 
 
 class EnoughError(BaseException):
@@ -216,7 +216,7 @@ class EnoughError(BaseException):
 @pytest.mark.parametrize(
     ("error", "problem"),
     [
-        (module.BrokenError("not mounted"), "not mounted"),
+        (module.CheckFailedError("not mounted"), "not mounted"),
         (OSError(107, "Transport endpoint is not connected"), "Transport endpoint is not connected"),
         (ValueError("a line without a tab"), "a line without a tab"),
         (TimeoutError(), "TimeoutError"),
@@ -231,5 +231,5 @@ def test_what_a_look_raises_is_its_problem(monkeypatch, error, problem):
 
     seen = SimpleNamespace(begins=lambda _: None, ends=lambda _, problem: ended.append(problem))
     with pytest.raises(EnoughError):
-        module.watch(look, seen, 1)
+        module.run_check_forever(look, seen, 1)
     assert problem in ended[0]

@@ -6,7 +6,7 @@ from threading import Thread
 
 import pytest
 
-from webha_node import ready as module
+from webha_node.failover import ready as module
 
 from ..stubs import ROOT
 from .test_ready import ready
@@ -42,7 +42,7 @@ HEALTH = (ROOT / "templates/apache/health.php.j2").read_bytes()
 
 def test_apache_is_asked_for_a_word_that_only_php_makes_of_the_page():
     with apache(200) as (script, asked):
-        script.web()
+        script.check_web_server()
     assert asked == ["/?alive"]
     assert b"isset($_GET['alive'])" in HEALTH
 
@@ -57,18 +57,18 @@ def test_apache_is_asked_for_a_word_that_only_php_makes_of_the_page():
     ],
 )
 def test_an_apache_whose_page_no_php_has_made_is_broken(page, words):
-    with apache(200, page) as (script, _), pytest.raises(module.BrokenError, match=words):
-        script.web()
+    with apache(200, page) as (script, _), pytest.raises(module.CheckFailedError, match=words):
+        script.check_web_server()
 
 
 @pytest.mark.parametrize("status", [403, 500, 503])
 def test_an_apache_that_answers_with_an_error_is_broken(status):
-    with apache(status) as (script, _), pytest.raises(module.BrokenError, match=f"Apache answers {status}"):
-        script.web()
+    with apache(status) as (script, _), pytest.raises(module.CheckFailedError, match=f"Apache answers {status}"):
+        script.check_web_server()
 
 
 def test_an_apache_that_does_not_listen_is_an_error():
     with apache(200) as (script, _):
         pass
     with pytest.raises(ConnectionRefusedError):
-        script.web()
+        script.check_web_server()

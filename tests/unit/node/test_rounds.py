@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from webha_node import guard, ready
+from webha_node.failover import guard, ready
 
 from ..stubs import fake_program
 
@@ -45,7 +45,7 @@ def guarded(monkeypatch):
                 assert values is VALUES
                 self.heard, self.lost, self.news = clock.now, False, self
 
-            def watch(self):
+            def poll_or_exit(self):
                 pass
 
             def wait(self, seconds):
@@ -56,7 +56,7 @@ def guarded(monkeypatch):
             def clear(self):
                 pass
 
-            def away(self):
+            def get_missing_and_departed_nodes(self):
                 return AWAY
 
         class Detach:
@@ -161,7 +161,7 @@ def published(monkeypatch):
         monkeypatch.setattr(script.time, "monotonic", lambda: clock.now)
         monkeypatch.setattr(script.time, "sleep", clock.passes)
         monkeypatch.setattr(script.readiness, "note", lambda _findings: None)
-        monkeypatch.setattr(script.Looks, "minority", lambda _self, now: minority(now))
+        monkeypatch.setattr(script.Looks, "describe_galera_minority", lambda _self, now: minority(now))
         for name, other in (("Opinion", Opinion), ("publish", publish), ("watch", lambda *_: None)):
             monkeypatch.setattr(script, name, other)
         with pytest.raises((EnoughError, StopIteration)):
@@ -222,10 +222,10 @@ def test_what_is_wrong_with_another_thing_besides_is_said(published, capsys):
 def test_pacemaker_is_told_at_once_and_whether_it_took_it_is_known(tmp_path, monkeypatch, code, told):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(tmp_path, "attrd_updater", f'echo "$*" > {tmp_path}/asked; exit {code}')
-    assert ready.publish(600) is told
+    assert ready.publish_score(600) is told
     assert (tmp_path / "asked").read_text() == "-n webha-ready -U 600 -d 0\n"
 
 
 def test_without_pacemakers_program_nothing_was_told(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert ready.publish(1000) is False
+    assert ready.publish_score(1000) is False

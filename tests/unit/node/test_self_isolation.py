@@ -7,7 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import commands, corosync_log, maintenance, reach, self_isolation
+from webha_node.failover import self_isolation
+from webha_node.system import commands, corosync_log, maintenance, reachability
 
 NODES = {f"nodoha{n}": f"127.0.0.{n}" for n in (1, 2, 3)}
 VALUES = self_isolation.Values("nodoha2", NODES, 10.0)
@@ -17,9 +18,9 @@ VALUES = self_isolation.Values("nodoha2", NODES, 10.0)
 def script(tmp_path, monkeypatch):
     """The script, with the test's programs first in the PATH and its note in a folder of the test's."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(self_isolation, "NOTE", tmp_path / "run/stepped-aside")
-    monkeypatch.setattr(corosync_log, "LOG", tmp_path / "corosync.log")
-    monkeypatch.setattr(maintenance, "CIB", tmp_path / "cib.xml")
+    monkeypatch.setattr(self_isolation, "ISOLATION_MARKER_PATH", tmp_path / "run/stepped-aside")
+    monkeypatch.setattr(corosync_log, "COROSYNC_LOG_PATH", tmp_path / "corosync.log")
+    monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     return self_isolation
 
 
@@ -28,7 +29,7 @@ MEMBERS = {1: "2", 2: "2 3", 3: "1 2 3"}
 
 def formed(*memberships):
     """Let corosync's log tell of memberships: of so many nodes, or of these."""
-    with corosync_log.LOG.open("a") as log:
+    with corosync_log.COROSYNC_LOG_PATH.open("a") as log:
         for one in memberships:
             members = MEMBERS.get(one, one)
             count = len(members.split())
@@ -54,15 +55,15 @@ def test_who_forms_two_memberships_without_a_majority_disturbs(script, counts, u
     for now, count in enumerate(counts):
         formed(count)
         seen.read(float(now))
-    assert seen.unsettled() is unsettled
+    assert seen.is_flapping() is unsettled
 
 
 def test_what_was_in_the_log_before_does_not_count(script):
     formed(1, 1, 1)
     seen = script.Memberships(VALUES)
     seen.read(1.0)
-    assert seen.unsettled() is False
-    assert seen.left(99.0) is False
+    assert seen.is_flapping() is False
+    assert seen.has_recently_lost_majority(99.0) is False
 
 
 @pytest.mark.parametrize(
@@ -83,21 +84,23 @@ def test_who_was_with_the_majority_and_is_not_has_left_it(script, before, counts
     for count in counts:
         formed(count)
         seen.read(5.0)
-    assert seen.left(5.5) is False  # too early to tell
-    assert seen.left(6.0) is left
-    assert seen.left(16.0) is False  # long ago: the last one of three stays where the first of the others boots
+    assert seen.has_recently_lost_majority(5.5) is False  # too early to tell
+    assert seen.has_recently_lost_majority(6.0) is left
+    assert (
+        seen.has_recently_lost_majority(16.0) is False
+    )  # long ago: the last one of three stays where the first of the others boots
 
 
 @pytest.mark.parametrize("own", ["nodoha2", "nodoha3"])
 def test_a_node_that_was_lost_before_is_no_broken_link(script, monkeypatch, own):
     """One is dead for days; the corosync of another is restarted, and its kernel answers."""
     clock = Clock(monkeypatch, script)
-    monkeypatch.setattr(reach, "reached", lambda address: address != NODES["nodoha1"])
+    monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha1"])
     formed(3, "2 3")
     seen = script.Memberships(replace(VALUES, name=own))
     formed(own[-1])
     seen.read(clock.now - 2)
-    assert seen.left(clock.now) is True
+    assert seen.has_recently_lost_majority(clock.now) is True
     assert script.link_broken(seen) is False
 
 
@@ -113,7 +116,7 @@ def test_a_node_that_was_lost_before_is_no_broken_link(script, monkeypatch, own)
 def test_a_node_that_reaches_one_of_the_others_has_a_broken_link(script, monkeypatch, own, gone, then):
     clock = Clock(monkeypatch, script)
     lost = [NODES[name] for name in gone]
-    monkeypatch.setattr(reach, "reached", lambda address: address not in lost)
+    monkeypatch.setattr(reachability, "is_reachable", lambda address: address not in lost)
     formed(3)
     seen = script.Memberships(replace(VALUES, name=own))
     formed(1)
@@ -125,7 +128,7 @@ def test_a_node_that_reaches_one_of_the_others_has_a_broken_link(script, monkeyp
 
 def test_the_earlier_end_stays_where_the_other_one_has_gone_meanwhile(script, monkeypatch):
     clock = Clock(monkeypatch, script)
-    monkeypatch.setattr(reach, "reached", lambda address: address != NODES["nodoha2"])
+    monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
     formed(3)
     seen = script.Memberships(replace(VALUES, name="nodoha1"))
     formed(1)
@@ -140,32 +143,32 @@ def test_memberships_far_apart_are_no_disturbance(script):
     seen.read(0.0)
     formed(1)
     seen.read(11.0)
-    assert seen.unsettled() is False
+    assert seen.is_flapping() is False
 
 
 def test_a_log_that_was_rotated_is_read_from_its_beginning(script):
     formed(3, 3, 3)
     seen = script.Memberships(VALUES)
-    corosync_log.LOG.unlink()
+    corosync_log.COROSYNC_LOG_PATH.unlink()
     seen.read(0.0)
     formed(1, 1)
     seen.read(1.0)
-    assert seen.unsettled() is True
+    assert seen.is_flapping() is True
 
 
 def test_a_refusal_and_a_connection_are_reached_and_silence_is_not(monkeypatch):
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         server.listen()
-        monkeypatch.setattr(reach, "MANAGEMENT", server.getsockname()[1])
-        assert reach.reached("127.0.0.1") is True
-    assert reach.reached("127.0.0.1") is True  # refused now
+        monkeypatch.setattr(reachability, "GLUSTERD_PORT", server.getsockname()[1])
+        assert reachability.is_reachable("127.0.0.1") is True
+    assert reachability.is_reachable("127.0.0.1") is True  # refused now
 
     def silent(*_arguments, **_named):
         raise TimeoutError
 
-    monkeypatch.setattr(reach.socket, "create_connection", silent)
-    assert reach.reached("127.0.0.1") is False
+    monkeypatch.setattr(reachability.socket, "create_connection", silent)
+    assert reachability.is_reachable("127.0.0.1") is False
 
 
 class Clock:
@@ -193,7 +196,7 @@ def noted(script, monkeypatch, state="inactive\ninactive\n"):
 
 def test_it_comes_back_as_soon_as_all_are_reached(script, monkeypatch, capsys):
     clock, done = Clock(monkeypatch, script), noted(script, monkeypatch)
-    monkeypatch.setattr(reach, "reached", lambda address: address != "127.0.0.2" or clock.now > 105)
+    monkeypatch.setattr(reachability, "is_reachable", lambda address: address != "127.0.0.2" or clock.now > 105)
     script.stay_aside(VALUES, 0)
     assert done == [("systemctl", "start", "corosync.service", "pacemaker.service")]
     assert "back after 6 s" in capsys.readouterr().out
@@ -205,7 +208,7 @@ def test_where_a_node_stays_out_of_reach_it_comes_back_after_a_growing_while(
 ):
     Clock(monkeypatch, script)
     noted(script, monkeypatch)
-    monkeypatch.setattr(reach, "reached", lambda _: False)
+    monkeypatch.setattr(reachability, "is_reachable", lambda _: False)
     script.stay_aside(VALUES, times)
     assert f"back after {seconds} s" in capsys.readouterr().out
 
@@ -247,7 +250,7 @@ def rounds(script, monkeypatch, *counts):
     clock.sleep = sleep
     for module in (script, commands):
         monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: clock.now, sleep=sleep))
-    monkeypatch.setattr(reach, "reached", lambda _: True)
+    monkeypatch.setattr(reachability, "is_reachable", lambda _: True)
     with pytest.raises(EndedError):
         script.main(VALUES)
     return [words[1] for words in done if words[1] in ("--no-block", "start", "kill")]
@@ -275,5 +278,5 @@ def test_a_node_with_a_broken_link_stops_and_starts_its_daemons(script, monkeypa
 
 
 def test_in_maintenance_mode_a_node_that_disturbs_does_not_step_aside(script, monkeypatch):
-    monkeypatch.setattr(maintenance, "on", lambda: True)
+    monkeypatch.setattr(maintenance, "is_enabled", lambda: True)
     assert rounds(script, monkeypatch, 1, 1) == []

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from webha_node import self_isolation
+from webha_node.failover import self_isolation
 
 from ..stubs import fake_program
 
@@ -31,7 +31,7 @@ def test_apache_outlives_a_pacemaker_that_does_not_end(tmp_path, monkeypatch, pr
     main, apache = processes
     fake_program(tmp_path, "systemctl", SYSTEMCTL.format(main=main.pid, apache=apache.pid))
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(self_isolation, "STEP", 0.01)
-    self_isolation.step_aside()
+    monkeypatch.setattr(self_isolation, "POLL_SECONDS", 0.01)
+    self_isolation.stop_cluster_daemons()
     assert main.wait(timeout=5) != 0
     assert apache.poll() is None

@@ -2,9 +2,10 @@
 
 import pytest
 
-from webha_node import ready, sql
+from webha_node.failover import ready
 from webha_node.galera import machine
-from webha_node.galera.decisions import state_of
+from webha_node.galera.decisions import derive_database_state
+from webha_node.system import sql
 
 from ..stubs import NAMES, fake_program
 
@@ -35,7 +36,7 @@ def failing(words):
 
 def test_the_client_reads_no_option_file_and_uses_the_socket(here):
     here(root="echo 1")
-    assert sql.ask("SELECT 1").stdout == "1\n"
+    assert sql.run_query("SELECT 1").stdout == "1\n"
     (asked,) = here.asked()
     assert asked.startswith("--no-defaults --protocol=socket --socket=/run/mysqld/mysqld.sock --user=root ")
     assert asked.endswith("-e SELECT 1")
@@ -44,38 +45,38 @@ def test_the_client_reads_no_option_file_and_uses_the_socket(here):
 @pytest.mark.parametrize("code", ["1045 (28000)", "1698 (28000)", "4151 (HY000)", "1862 (HY000)", "1820 (HY000)"])
 def test_where_root_is_not_let_in_the_account_of_the_state_transfer_is_asked(here, code):
     here(root=failing(f"ERROR {code}: No"), mysql="echo 1")
-    assert sql.ask("SELECT 1").stdout == "1\n"
+    assert sql.run_query("SELECT 1").stdout == "1\n"
     assert len(here.asked()) == 2
 
 
 def test_a_database_that_is_away_is_asked_once(here):
     here(root=failing(AWAY), mysql="echo 1")
-    assert sql.ask("SELECT 1").returncode == 1
+    assert sql.run_query("SELECT 1").returncode == 1
     assert len(here.asked()) == 1
-    assert sql.shut_out(AWAY) is None
+    assert sql.find_login_error(AWAY) is None
 
 
 def looks():
-    return ready.Looks(ready.Values(NAMES[0], 3, "/srv", 8081, 1.0, 8.0))
+    return ready.ReadinessChecks(ready.Values(NAMES[0], 3, "/srv", 8081, 1.0, 8.0))
 
 
 def test_a_member_that_does_not_let_root_in_is_ready(here):
     here(root=failing(DENIED), mysql=f"printf '{ROWS}'")
-    looks().database()
+    looks().check_database()
 
 
 def test_one_that_is_out_of_the_component_is_not_ready_whoever_is_asked(here):
     here(root=failing(DENIED), mysql=f"printf '{ROWS.replace('Primary', 'non-Primary')}'")
-    with pytest.raises(ready.BrokenError, match="non-Primary"):
-        looks().database()
+    with pytest.raises(ready.CheckFailedError, match="non-Primary"):
+        looks().check_database()
 
 
 def test_the_address_does_not_move_because_nobody_of_ours_is_let_in(here):
     here(root=failing(DENIED), mysql=failing(DENIED))
-    looks().database()
+    looks().check_database()
     here(root=failing(AWAY), mysql=failing(AWAY))
-    with pytest.raises(ready.BrokenError, match="Can't connect"):
-        looks().database()
+    with pytest.raises(ready.CheckFailedError, match="Can't connect"):
+        looks().check_database()
 
 
 @pytest.mark.parametrize(
@@ -88,5 +89,5 @@ def test_the_address_does_not_move_because_nobody_of_ours_is_let_in(here):
 )
 def test_the_keeper_takes_what_it_cannot_ask_for_unknown_and_never_for_outside(here, mysql, kind):
     here(root=failing(DENIED), mysql=mysql)
-    seen = machine.Machine(NAMES[0], {NAMES[0]: "10.0.0.133"}).look()
-    assert state_of(seen, "", None, False).kind == kind
+    seen = machine.Machine(NAMES[0], {NAMES[0]: "10.0.0.133"}).observe_database()
+    assert derive_database_state(seen, "", None, False).kind == kind

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import sql
-from webha_node.commands import TIMED_OUT
+from webha_node.system import sql
+from webha_node.system.commands import EXIT_TIMED_OUT
 
 from .mariadb import PRESENT, server  # noqa: F401 (a fixture)
 
@@ -15,7 +15,7 @@ pytestmark = [PRESENT, pytest.mark.usefixtures("server")]
 
 @pytest.fixture
 def connection():
-    result = sql.Connection(lifetime=600)
+    result = sql.PersistentConnection(lifetime=600)
     yield result
     result.close()
 
@@ -34,22 +34,22 @@ def test_queries_share_one_connection_until_it_expires(connection, monkeypatch):
 
 def test_a_killed_connection_is_no_failure_of_the_server(connection):
     first = get_id(connection)
-    sql.ask(f"KILL {first}")
+    sql.run_query(f"KILL {first}")
     assert get_id(connection) != first
 
 
 def test_an_error_reads_as_without_a_kept_connection(connection):
     get_id(connection)
     answer = connection.query("SELECT * FROM mysql.missing")
-    assert (answer.returncode, answer.stderr) == (1, sql.ask("SELECT * FROM mysql.missing").stderr)
+    assert (answer.returncode, answer.stderr) == (1, sql.run_query("SELECT * FROM mysql.missing").stderr)
 
 
 def test_a_late_answer_is_a_timeout_and_is_not_taken_for_the_next_one(connection):
-    assert connection.query("SELECT SLEEP(30)", seconds=0.2).returncode == TIMED_OUT
+    assert connection.query("SELECT SLEEP(30)", seconds=0.2).returncode == EXIT_TIMED_OUT
     assert connection.query("SELECT 7").stdout == "7\n"
 
 
 def test_a_missing_socket_is_noticed_at_once(connection, monkeypatch):
     get_id(connection)
-    monkeypatch.setattr(sql, "SOCKET", f"{sql.SOCKET}.gone")
+    monkeypatch.setattr(sql, "SOCKET_PATH", f"{sql.SOCKET_PATH}.gone")
     assert "ERROR 2002" in connection.query("SELECT 1").stderr

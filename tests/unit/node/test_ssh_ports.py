@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha_node.ssh_ports import ports
+from webha_node.system.ssh_ports import parse_ssh_ports
 
 USUAL = ["port 22", "listenaddress [::]:22", "listenaddress 10.0.0.133:22"]
 SOCKET = 'LISTEN 0 128 {}:{} 0.0.0.0:* users:(("{}",pid=62,fd=6),("systemd",pid=1,fd=99))'
@@ -24,9 +24,9 @@ SOCKET = 'LISTEN 0 128 {}:{} 0.0.0.0:* users:(("{}",pid=62,fd=6),("systemd",pid=
     ],
 )
 def test_where_ssh_answers(configured, sockets, found):
-    assert ports(configured, sockets) == found
+    assert parse_ssh_ports(configured, sockets) == found
 
 
 def test_a_forwarded_port_is_no_port_of_sshd():
     forwarded = 'tcp LISTEN 0 128 {}:6010 0.0.0.0:* users:(("sshd",pid=900,fd=7))'
-    assert ports(["port 22"], [forwarded.format("127.0.0.1"), forwarded.format("[::1]")]) == (22,)
+    assert parse_ssh_ports(["port 22"], [forwarded.format("127.0.0.1"), forwarded.format("[::1]")]) == (22,)

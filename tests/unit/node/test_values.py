@@ -7,7 +7,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from webha_node.values import ValuesError, checked, read, section
+from webha_node.values import ValuesError, load_values, read_section, validate_values
 
 ADDRESSES = {"nodoha": "10.0.0.133", "nodoha2": "10.0.0.134"}
 
@@ -26,33 +26,33 @@ GOOD = {"name": "nodoha", "port": 80, "seconds": 1.5, "nodes": ADDRESSES}
 def test_values_are_read_as_their_dataclass(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"": "a note", "some": GOOD, "other": {}}))
-    assert read(Some, "some", path) == Some(**GOOD)
-    assert list(read(Some, "some", path).nodes) == list(ADDRESSES)  # in the inventory's order
-    assert section("other", path) == {}
+    assert load_values(Some, "some", path) == Some(**GOOD)
+    assert list(load_values(Some, "some", path).nodes) == list(ADDRESSES)  # in the inventory's order
+    assert read_section("other", path) == {}
 
 
 def test_what_a_newer_version_added_is_passed_over_in_the_file(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"some": GOOD | {"newer": 1}}))
-    assert read(Some, "some", path) == Some(**GOOD)
+    assert load_values(Some, "some", path) == Some(**GOOD)
 
 
 def test_a_text_is_the_same_in_every_locale(tmp_path, monkeypatch):
     monkeypatch.setenv("LC_ALL", "es_ES.ISO-8859-1")
     path = tmp_path / "node.json"
     path.write_bytes(json.dumps({"some": GOOD | {"name": "año"}}, ensure_ascii=False).encode())
-    assert read(Some, "some", path).name == "año"
+    assert load_values(Some, "some", path).name == "año"
 
 
 def test_a_file_that_is_wrong_says_what_to_do(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"some": {}}))
     with pytest.raises(ValuesError, match=r"lacks name, port, seconds, nodes; deploy again$"):
-        read(Some, "some", path)
+        load_values(Some, "some", path)
 
 
 def test_a_whole_number_is_a_number():
-    assert checked(Some, GOOD | {"seconds": 2}).seconds == 2
+    assert validate_values(Some, GOOD | {"seconds": 2}).seconds == 2
 
 
 @pytest.mark.parametrize(
@@ -73,13 +73,13 @@ def test_a_whole_number_is_a_number():
 )
 def test_what_is_not_as_expected_is_named(changes, words):
     with pytest.raises(ValuesError) as refused:
-        checked(Some, GOOD | changes)
+        validate_values(Some, GOOD | changes)
     assert words in str(refused.value)
 
 
 def test_what_is_missing_is_named():
     with pytest.raises(ValuesError, match="lacks port, nodes and does not know x"):
-        checked(Some, {"name": "a", "seconds": 1, "x": 2})
+        validate_values(Some, {"name": "a", "seconds": 1, "x": 2})
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "null", '{"other": {}}', '{"some": []}', "\x00"])
@@ -87,12 +87,12 @@ def test_a_file_that_is_damaged_or_of_another_kind_is_refused_by_its_name(tmp_pa
     path = tmp_path / "node.json"
     path.write_text(text)
     with pytest.raises(ValuesError, match=r"node\.json"):
-        read(Some, "some", path)
+        load_values(Some, "some", path)
 
 
 def test_a_file_that_is_not_there_is_refused(tmp_path):
     with pytest.raises(ValuesError, match="cannot be read"):
-        read(Some, "some", tmp_path / "gone")
+        load_values(Some, "some", tmp_path / "gone")
 
 
 ANYTHING = st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=5) | st.just(ADDRESSES)
@@ -102,7 +102,7 @@ ANYTHING = st.none() | st.booleans() | st.integers() | st.floats() | st.text(max
 @given(st.dictionaries(st.sampled_from([*GOOD, "x", ""]), ANYTHING | st.lists(ANYTHING, max_size=2)))
 def test_anything_at_all_is_taken_whole_or_refused_in_a_sentence(found):
     try:
-        taken = vars(checked(Some, found))
+        taken = vars(validate_values(Some, found))
         sentence = ""
     except ValuesError as error:
         taken, sentence = found, str(error)

@@ -164,7 +164,7 @@ def _reached(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[Non
         patch.object(prepared, "load_deploy_file", loaded),
         patch.object(util, "stack", _frames),
         patch.object(util, "getframeinfo", lambda frame: frame),
-        patch.dict(cloud._seen, clear=True),
+        patch.dict(cloud._project_cache, clear=True),
         patch.object(prepared, "State", partial(State, check_for_changes=False)),  # as with -y
     ):
         yield

@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from webha.machine.decisions import mixed
+from webha.machine.decisions import find_mixed_release_problems
 
 from ..stubs import NAMES
 from .nodes import answer, refused
@@ -43,5 +43,5 @@ def test_not_in_a_restore(monkeypatch):
 
 
 def test_an_unknown_release_is_no_other_one():
-    assert mixed({"a": 13, "b": None, "c": 13}) == []
-    assert mixed({"a": 12, "b": 12}) == []
+    assert find_mixed_release_problems({"a": 13, "b": None, "c": 13}) == []
+    assert find_mixed_release_problems({"a": 12, "b": 12}) == []

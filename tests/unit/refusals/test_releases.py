@@ -7,7 +7,7 @@ import tarfile
 import pytest
 
 from tests.lab.standin import write
-from webha.machine.operations import SCRATCH, room
+from webha.machine.operations import SCRATCH_DIR, require_free_space
 
 from ..stubs import execute, fake_program
 from .nodes import CONVERGED, answer, everywhere, refused
@@ -56,6 +56,6 @@ def test_a_disk_without_room_is_refused(release, tmp_path):
     """By the command that the step sends before the release, as a node with a full disk runs it."""
     fake_program(tmp_path / "bin", "df", "echo; echo tmpfs 1500 1400 100 94% /")
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
-    done = execute(room({SCRATCH: release.stat().st_size}, "the release"), env={"PATH": path})
+    done = execute(require_free_space({SCRATCH_DIR: release.stat().st_size}, "the release"), env={"PATH": path})
     assert done.returncode == 1
-    assert f"{SCRATCH} has 0 MB free" in tried(release, {"what=$1; shift": f"!{done.stderr}"})
+    assert f"{SCRATCH_DIR} has 0 MB free" in tried(release, {"what=$1; shift": f"!{done.stderr}"})

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from webha_node.backup.repository import BackupError, Point
-from webha_node.backup.restoring import chosen
+from webha_node.backup.repository import BackupError, RestorePoint
+from webha_node.backup.restore import select_restore_point
 
 from ..stubs import NAMES
 from .nodes import CONVERGED, answer, everywhere, refused
@@ -61,7 +61,7 @@ def test_what_a_nodes_program_fails_with_is_said(task, at, do):
 
 def test_a_time_before_all_points():
     with pytest.raises(BackupError) as error:
-        chosen([Point("c1d17da3", "2026-11-29T10:00:00Z", "ha")], "latest", before=1577836800)
+        select_restore_point([RestorePoint("c1d17da3", "2026-11-29T10:00:00Z", "ha")], "latest", before=1577836800)
     programs = {'"do": "restore"': f"!{error.value}", '"do": "make"': "c1d17da3"}
     wish = {"confirm": "hacloud", "part": "database", "until": "2020-01-01 00:00"}
     said = run("restore", at="Restore: data from", programs=programs, **wish)

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from webha.site import fetching
-from webha_node.site import console
+from webha.site.source import download
+from webha_node.site import drush_runner
 from webha_node.site.change import ChangeError
 
 from ..stubs import NAMES, ROOT
@@ -49,7 +49,7 @@ def test_a_docroot_of_ones_own_has_no_newest_release():
 
 
 def test_a_dump_goes_into_an_empty_database_alone(tmp_path, monkeypatch):
-    monkeypatch.setattr(fetching, "CACHE", tmp_path)
+    monkeypatch.setattr(download, "CACHE_DIR", tmp_path)
     told = everywhere(site(tables="node\nstate\nusers"))
     said = refused("tasks/import_site.py", told, suite=CONVERGED, at="Site: import database", database=str(DUMP))
     assert "the database already has 3 tables (a site, or an earlier import), and a dump needs an empty one" in said
@@ -64,7 +64,7 @@ def test_an_export_goes_into_a_new_folder(tmp_path):
 
 def test_a_site_without_drush_is_said_by_the_holder(tmp_path):
     with pytest.raises(ChangeError) as error:
-        console.drush(tmp_path, "10.0.0.250", ["status"])
+        drush_runner.run_drush(tmp_path, "10.0.0.250", ["status"])
     programs = {'"do": "drush"': f"!{error.value}"}
     said = refused(
         "tasks/drush.py", updated("nodoha3"), suite=CONVERGED, at="Site: run drush", programs=programs, run="status"

@@ -26,10 +26,10 @@ def given(tmp_path):
 
 def test_one_of_another_name_key_or_time(given):
     now = datetime.now(UTC)
-    authority = certificates.authority("theirs", now)
-    pair = certificates.issue(authority, [NAME], now)
+    authority = certificates.generate_ca("theirs", now)
+    pair = certificates.issue_certificate(authority, [NAME], now)
     assert f"it is for {NAME}, and server_name is x.org" in given("tasks/apache.py", pair, pair, server_name="x.org")
     chain = pair[pair.index("-----BEGIN CERTIFICATE-----") :]
     assert "the key is not that of its first certificate" in given("tasks/apache.py", authority, chain)
-    old = certificates.issue(authority, [NAME], now - timedelta(days=900))
+    old = certificates.issue_certificate(authority, [NAME], now - timedelta(days=900))
     assert "expired on" in given("tasks/apache.py", old, old)

@@ -50,7 +50,7 @@ def test_a_page_of_another_site_at_the_virtual_ip():
 
 def test_a_certificate_that_ends_soon_differs_or_is_lost():
     now = datetime.now(UTC)
-    old = certificates.issue(certificates.authority("x", now), [NAME], now - timedelta(days=800))
+    old = certificates.issue_certificate(certificates.generate_ca("x", now), [NAME], now - timedelta(days=800))
     held = old[old.index("-----BEGIN CERTIFICATE-----") :]
     told = {"nodoha": [answer("status", CONVERGED, certificate=held)], **of_nodoha2(certificate="")}
     found = said(told)

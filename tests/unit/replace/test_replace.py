@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from webha.cluster.state import CrmNode
-from webha.galera.state import Member
+from webha.galera.state import GaleraNodeState
 from webha.gluster.state import PoolMember
 from webha.ground.inventory import Node
-from webha.replace import look
-from webha.replace.decisions import Place, plan, refusals
+from webha.replace import preflight
+from webha.replace.decisions import Membership, describe_node_changes, find_node_change_problems
 
 from ..cluster.test_other_nodes import configuration
 from ..gluster.test_replacement import A, B, C, member, store
@@ -22,7 +22,7 @@ LEFT = tuple(CrmNode(name, name != B) for name in NAMES)
 
 def whole(name, **changes):
     others = tuple(replace(one, connected=one.hostnames != (B,)) for one in member(name).pool)
-    there = Place(
+    there = Membership(
         galera=replace(MEMBER, status=MEMBER.status | {"wsrep_incoming_addresses": "10.0.0.133,10.0.0.135"}),
         cluster=peer(nodes=LEFT),
         gluster=member(name, pool=others),
@@ -34,8 +34,8 @@ def whole(name, **changes):
     return replace(there, **changes)
 
 
-BARE = Place(
-    galera=Member(False, "inactive"),
+BARE = Membership(
+    galera=GaleraNodeState(False, "inactive"),
     cluster=replace(peer(), corosync="inactive", pacemaker="inactive", status=None),
     gluster=store(installed=False, glusterd="inactive", pool=None, volumes=None, brick="absent"),
 )
@@ -46,11 +46,11 @@ def places(**changes):
 
 
 def said(**changes):
-    return "\n".join(refusals([B], ADDRESSES, places(**changes), "fs_ha"))
+    return "\n".join(find_node_change_problems([B], ADDRESSES, places(**changes), "fs_ha"))
 
 
 def told(nodes=ADDRESSES, new=(B,), **changes):
-    return plan(new, nodes, places(**changes), "fs_ha")
+    return describe_node_changes(new, nodes, places(**changes), "fs_ha")
 
 
 def test_a_bare_machine_among_whole_nodes_is_taken_in():
@@ -131,13 +131,13 @@ def test_what_is_unknown_is_refused(silent):
 
 
 def test_only_a_node_of_the_inventory_is_replaced():
-    assert look.asked(B, NAMES) == B
+    assert preflight.validate_node_name(B, NAMES) == B
     with pytest.raises(ValueError, match="node is 'other', but must be one of nodoha, "):
-        look.asked("other", NAMES)
+        preflight.validate_node_name("other", NAMES)
 
 
 def test_the_plan_is_printed_where_nothing_is_in_the_way(capsys):
-    judge = look.judging([B], ADDRESSES, "fs_ha")
+    judge = preflight.make_node_change_check([B], ADDRESSES, "fs_ha")
     assert judge(places()) == []
     assert "takes its place in the cluster" in capsys.readouterr().err
     assert judge(places(nodoha2=None))
@@ -155,46 +155,53 @@ class TestOtherNodes:
         return {A: whole(A), D: BARE, C: whole(C)} | changes
 
     def test_a_machine_of_another_name_takes_the_brick_of_the_one_that_left(self):
-        assert refusals([D], RENAMED, self.renamed(), "fs_ha") == []
-        first, _, files, last, _ = plan([D], RENAMED, self.renamed(), "fs_ha")
+        assert find_node_change_problems([D], RENAMED, self.renamed(), "fs_ha") == []
+        first, _, files, last, _ = describe_node_changes([D], RENAMED, self.renamed(), "fs_ha")
         assert first.startswith("nodoha4 (10.0.0.136) takes its place in the cluster; nodoha and nodoha3 go on")
         assert "the others fill its brick" in files
         assert last == "nodoha2 (10.0.0.134) leaves the cluster."
 
     def test_a_machine_of_another_address_may_not_meet_the_old_one(self):
         nodes = ADDRESSES | {B: "10.0.0.200"}
-        assert refusals([B], nodes, places(), "fs_ha") == []
+        assert find_node_change_problems([B], nodes, places(), "fs_ha") == []
         online = whole(A, cluster=peer(nodes=ONLINE))
-        assert "the old machine nodoha2 is still on" in refusals([B], nodes, places(nodoha=online), "fs_ha")[0]
+        assert (
+            "the old machine nodoha2 is still on"
+            in find_node_change_problems([B], nodes, places(nodoha=online), "fs_ha")[0]
+        )
 
     def test_a_fourth_and_a_fifth_node_mount_the_volume(self):
         nodes = ADDRESSES | {D: "10.0.0.136", E: "10.0.0.137"}
         there = {name: whole(name, cluster=peer(), debts={}) for name in NAMES} | {D: BARE, E: BARE}
-        assert refusals([D, E], nodes, there, "fs_ha") == []
-        lines = plan([D, E], nodes, there, "fs_ha")
+        assert find_node_change_problems([D, E], nodes, there, "fs_ha") == []
+        lines = describe_node_changes([D, E], nodes, there, "fs_ha")
         assert len(lines) == 6
         assert lines[5].endswith("it mounts the volume, whose copies stay on nodoha, nodoha2, nodoha3")
 
     def test_who_is_on_does_not_leave(self):
         nodes = {A: "10.0.0.133", C: "10.0.0.135", D: "10.0.0.136"}
         there = {A: whole(A, cluster=peer(nodes=ONLINE)), C: whole(C), D: whole(C)}
-        (said,) = refusals([], nodes, there, "fs_ha")
+        (said,) = find_node_change_problems([], nodes, there, "fs_ha")
         assert said.startswith("the old machine nodoha2 is still on (nodoha hears it in Corosync)")
 
     @pytest.mark.parametrize(("name", "address"), [("web2", "10.0.0.134"), (B, "10.0.0.200")])
     def test_a_node_that_runs_keeps_its_name_and_address(self, name, address):
         nodes = {A: "10.0.0.133", name: address, C: "10.0.0.135"}
         there = {one: whole(A, cluster=peer(nodes=ONLINE), debts={}) for one in nodes}
-        (said,) = refusals([], nodes, there, "fs_ha")
+        (said,) = find_node_change_problems([], nodes, there, "fs_ha")
         assert said.startswith(f"{name} ({address}) runs as nodoha2 (10.0.0.134): a node keeps its name")
 
     def test_a_cluster_of_the_inventory_is_left_alone_whatever_its_state(self):
         there = {name: whole(name, debts={A: 5}) for name in NAMES}
-        assert refusals([], ADDRESSES, there, "fs_ha") == plan([], ADDRESSES, there, "fs_ha") == []
+        assert (
+            find_node_change_problems([], ADDRESSES, there, "fs_ha")
+            == describe_node_changes([], ADDRESSES, there, "fs_ha")
+            == []
+        )
 
     def test_new_machines_never_outnumber_the_members_that_are_there(self):
         nodes = RENAMED | {E: "10.0.0.137"}
-        (said,) = refusals([D, E], nodes, self.renamed(nodoha5=BARE), "fs_ha")
+        (said,) = find_node_change_problems([D, E], nodes, self.renamed(nodoha5=BARE), "fs_ha")
         assert said.startswith("2 members are no majority of the inventory's 4 nodes")
 
     def test_a_run_that_was_cut_off_before_the_volume_left_the_lost_node_goes_on(self):
@@ -206,4 +213,4 @@ class TestOtherNodes:
         for name in (A, C):
             cluster = replace(there[name].cluster, running_configuration=ring)
             there[name] = replace(there[name], cluster=cluster)
-        assert refusals([D], RENAMED, there, "fs_ha") == []
+        assert find_node_change_problems([D], RENAMED, there, "fs_ha") == []

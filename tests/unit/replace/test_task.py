@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha.replace import look
+from webha.replace import preflight
 
 from ..prepared import planned, prepare
 
@@ -17,7 +17,7 @@ END = ["Nodes: all files healed", "Nodes: new machines are ready to serve"]
 
 @pytest.mark.parametrize(("task", "data"), [("replace", {"node": "nodoha2"}), ("nodes", {})])
 def test_a_new_machine_gets_all_that_a_deploy_does_and_is_waited_for(monkeypatch, task, data):
-    monkeypatch.setattr(look, "judging", lambda *_: lambda _places: [])
+    monkeypatch.setattr(preflight, "make_node_change_check", lambda *_: lambda _places: [])
     operations = prepare(f"tasks/{task}.py", **data).operations
     assert [one for one in operations if one in OWN] == OWN
     assert [one for one in operations[:-2] if one not in OWN] == planned("deploy.py").operations

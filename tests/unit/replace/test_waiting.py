@@ -7,7 +7,7 @@ from pyinfra.api.command import FunctionCommand
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.replace import operations
-from webha.replace.facts import Health, ReadinessState
+from webha.replace.facts import HealthPage, ReadinessState
 from webha.run.progress import Progress
 
 from ..stubs import perform
@@ -24,15 +24,15 @@ def wait(monkeypatch):
 
         def sleep(seconds):
             clock.now += seconds
-            shown.append(Progress.how_far)
+            shown.append(Progress.detail)
 
         monkeypatch.setattr(operations, "time", SimpleNamespace(monotonic=lambda: clock.now))
         monkeypatch.setattr(operations, "gevent", SimpleNamespace(sleep=sleep))
         monkeypatch.setattr(operations, "inventory", SimpleNamespace(get_host=str))
-        monkeypatch.setattr(operations, "Nodes", lambda: SimpleNamespace(privileges={}))
-        monkeypatch.setattr(operations, "ask", lambda *_, **__: get_state(clock.now))
+        monkeypatch.setattr(operations, "NodeRunner", lambda: SimpleNamespace(privileges={}))
+        monkeypatch.setattr(operations, "query_fact", lambda *_, **__: get_state(clock.now))
         monkeypatch.setattr(operations, "run_or_refuse", lambda work: [FunctionCommand(work, (), {})])
-        (command,) = perform(operations.ready, 8081, facts={Health: ""}).commands
+        (command,) = perform(operations.wait_for_readiness, 8081, facts={HealthPage: ""}).commands
         command.function()
         return shown
 

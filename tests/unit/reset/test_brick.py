@@ -48,7 +48,7 @@ def erase(tmp_path):
         one = store(brick="used", brick_id=ID, known={"fs_ha": ID})
         where = {"brick": str(brick), "root": "/srv/www"}
         (command,) = perform(
-            reset.brick_erased, "fs_ha", ["nodoha"], facts={Gluster: one}, peers={"nodoha": one}, **where
+            reset.erase_brick, "fs_ha", ["nodoha"], facts={Gluster: one}, peers={"nodoha": one}, **where
         ).commands
         text = command.get_raw_value().replace("/var/lib/glusterd", str(tmp_path / "glusterd"))
         environment = {"PATH": f"{tools}:{os.environ['PATH']}", "marks": str(marks)}

@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from webha.cluster.state import Peer
+from webha.cluster.state import ClusterNodeState
 from webha.galera.facts import Galera
 from webha.reset import decisions as reset
 from webha.reset import operations
-from webha.reset.decisions import Belongings
+from webha.reset.decisions import NodeLayers
 
 from ..cluster.test_cluster import configuration
 from ..galera.test_galera import BARE, WAS_MEMBER
@@ -18,9 +18,9 @@ from ..test_others import BRICK, ID, NOTHING, SHOP
 
 
 def belongings(**changes):
-    ours = Belongings(
+    ours = NodeLayers(
         galera=replace(WAS_MEMBER, databases=("drupal",), made=("drupal",)),
-        cluster=Peer(True, "active", "active", configuration=configuration("hacloud")),
+        cluster=ClusterNodeState(True, "active", "active", configuration=configuration("hacloud")),
         gluster=replace(BRICK, brick_holds=("index.php",), brick_site=frozenset({"release", "settings"})),
         drupal=site(tables=70),
     )
@@ -28,14 +28,14 @@ def belongings(**changes):
 
 
 def resets(one, layers=reset.LAYERS):
-    return reset.foreign_data(
+    return reset.find_foreign_data_problems(
         {"nodoha": one}, layers, database="drupal", volume="fs_ha", brick="/gluster", root="/r", cluster_name="hacloud"
     )
 
 
-BARE_BELONGINGS = Belongings(
+BARE_BELONGINGS = NodeLayers(
     BARE,
-    Peer(False, "inactive", "inactive"),
+    ClusterNodeState(False, "inactive", "inactive"),
     NOTHING,
     site(mounted=False, code=None, release=None, database=False, tables=None, settings="absent", made=False),
 )
@@ -78,7 +78,7 @@ def test_what_is_ours_is_reset(one):
         (belongings(drupal=site(release=None)), "drupal", "did not put there"),
         (belongings(drupal=site(settings="foreign")), "drupal", "settings.php is not from pyinfra-webha"),
         (replace(BARE_BELONGINGS, drupal=site(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), "drupal", "was not made by pyinfra-webha"),
-        (belongings(cluster=Peer(True, "active", "active", configuration=configuration("shop"))), "cluster", "'shop', not to 'hacloud'"),
+        (belongings(cluster=ClusterNodeState(True, "active", "active", configuration=configuration("shop"))), "cluster", "'shop', not to 'hacloud'"),
         (belongings(cluster=None), "cluster", "cannot read"),
     ],
 )  # fmt: skip
@@ -102,9 +102,9 @@ Install: htop:amd64 (3.4)
 
 
 def test_apts_history_tells_what_we_installed_and_what_became_of_it():
-    assert reset.ours((), HISTORY) == {"mariadb-server", "php", "apache2"}
-    assert reset.ours((), "") == frozenset()
-    assert reset.ours(("socat", "php"), HISTORY) == {"mariadb-server", "php", "apache2", "socat"}
+    assert reset.find_managed_packages((), HISTORY) == {"mariadb-server", "php", "apache2"}
+    assert reset.find_managed_packages((), "") == frozenset()
+    assert reset.find_managed_packages(("socat", "php"), HISTORY) == {"mariadb-server", "php", "apache2", "socat"}
 
 
 @pytest.mark.parametrize(
@@ -115,17 +115,19 @@ def test_apts_history_tells_what_we_installed_and_what_became_of_it():
     ],
 )
 def test_what_somebody_removed_or_installed_since_is_not_ours(since):
-    assert reset.ours(("apache2",), HISTORY + since) == {"mariadb-server", "php"}
+    assert reset.find_managed_packages(("apache2",), HISTORY + since) == {"mariadb-server", "php"}
 
 
 def test_an_entry_without_a_command_is_nobodys():
-    assert reset.ours((), f"{HISTORY}Start-Date: 2026-11-25\nInstall: nginx:amd64 (1.26)\n") == reset.ours((), HISTORY)
+    assert reset.find_managed_packages(
+        (), f"{HISTORY}Start-Date: 2026-11-25\nInstall: nginx:amd64 (1.26)\n"
+    ) == reset.find_managed_packages((), HISTORY)
 
 
 def test_a_package_that_a_layer_needs_which_stays_is_not_purged():
     lists = {"galera": ["mariadb-server", "socat"], "cluster": ["corosync", "socat"]}
-    assert reset.packages(lists, "galera", ("galera",)) == ("mariadb-server",)
-    assert reset.packages(lists, "galera", reset.LAYERS) == ("mariadb-server", "socat")
+    assert reset.find_removable_packages(lists, "galera", ("galera",)) == ("mariadb-server",)
+    assert reset.find_removable_packages(lists, "galera", reset.LAYERS) == ("mariadb-server", "socat")
 
 
 GONE = replace(BARE, installed=False)
@@ -145,11 +147,11 @@ GONE = replace(BARE, installed=False)
     ],
 )
 def test_of_a_data_directory_goes_what_was_ours(member, what):
-    done = perform(operations.databases_erased, "drupal", facts={Galera: member})
+    done = perform(operations.erase_databases, "drupal", facts={Galera: member})
     assert done.idle if what is None else done.text.endswith(f"webha {what}")
 
 
 def test_a_data_directory_with_somebodys_is_not_erased():
     theirs = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
-    assert "(shop)" in perform(operations.databases_erased, "drupal", facts={Galera: theirs}).refused
-    assert perform(operations.databases_erased, "drupal", facts={Galera: None}).refused
+    assert "(shop)" in perform(operations.erase_databases, "drupal", facts={Galera: theirs}).refused
+    assert perform(operations.erase_databases, "drupal", facts={Galera: None}).refused

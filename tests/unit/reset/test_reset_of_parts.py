@@ -6,16 +6,16 @@ from fnmatch import fnmatch
 import pytest
 from pyinfra.api.command import StringCommand
 
-from webha.galera.facts import Account, Galera
+from webha.galera.facts import AccountGrants, Galera
 from webha.galera.manifest import TRANSFER_ACCOUNT
 from webha.ground import probe
 from webha.reset import operations
-from webha.reset.decisions import OURS, packages
-from webha.reset.facts import Remains
-from webha.reset.manifest import paths
-from webha.site.facts import Drupal
+from webha.reset.decisions import IS_MANAGED_PATH_SCRIPT, find_removable_packages
+from webha.reset.facts import LayerLeftovers
+from webha.reset.manifest import list_managed_paths
+from webha.site.facts import SiteInstallation
 from webha.site.manifest import HEALTH_ACCOUNT
-from webha_node.launcher import COMPILED
+from webha_node.launcher import BYTECODE_CACHE_DIR
 
 from ..galera.test_galera import BARE, stopped, synced
 from ..prepared import prepare
@@ -24,7 +24,9 @@ from ..stubs import ROOT, execute, perform
 
 def account(known, member=None, **named):
     return perform(
-        operations.account_removed, **{**HEALTH_ACCOUNT, **named}, facts={Galera: member or synced(), Account: known}
+        operations.remove_database_account,
+        **{**HEALTH_ACCOUNT, **named},
+        facts={Galera: member or synced(), AccountGrants: known},
     )
 
 
@@ -52,7 +54,7 @@ def test_accounts_are_left_to_data_that_nobody_serves_and_an_unknown_one_is_refu
 
 def test_every_note_in_run_is_some_layers_and_goes_with_it():
     """Each that a line of our code names; the digests of daemons come with their units, and what was compiled goes with the archive."""
-    known = {*paths(13), str(COMPILED)}
+    known = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR)}
     named = set()
     for path in [*(ROOT / "src").rglob("*.py"), *(ROOT / "templates").rglob("*.j2")]:
         named |= set(re.findall(r"/run/webha[-/][a-z][A-Za-z0-9./_-]*[a-z0-9]", path.read_text()))
@@ -62,7 +64,7 @@ def test_every_note_in_run_is_some_layers_and_goes_with_it():
 
 @pytest.mark.parametrize("path", ["/run/webha/stepped-aside", "/run/webha/detached", "/run/webha-install.lock"])
 def test_a_note_is_ours_by_its_place_and_another_file_is_not(path):
-    places = re.search(r"case \$1 in (\S+)\)", OURS)[1].split("|")
+    places = re.search(r"case \$1 in (\S+)\)", IS_MANAGED_PATH_SCRIPT)[1].split("|")
     assert any(fnmatch(path, one) for one in places)
     assert not any(fnmatch("/run/webhard", one) for one in places)
 
@@ -99,7 +101,7 @@ def remains(installed, record, history="", manual=(), superfluous=()):
         for name, lines in frames.items()
         for line in (f"@@webha-begin {name}", *lines, "", f"@@webha-end {name} 0")
     ]
-    return Remains().process(output).packages
+    return LayerLeftovers().process(output).packages
 
 
 def test_curl_that_was_there_before_us_stays_with_apache_gone():
@@ -120,14 +122,14 @@ def test_a_package_of_ours_that_apt_brought_along_for_something_else_stays():
 def test_lists_of_packages_are_asked_by_name_and_never_by_place():
     """A list that begins otherwise, or is somebody's own, leaves no more and no less."""
     lists = {"cluster": ["python3", "crmsh", "corosync"], "apache": ["curl", "apache2", "python3"]}
-    assert packages(lists, "cluster", ("cluster",)) == ("crmsh", "corosync")
-    assert packages(lists, "apache", ("apache", "cluster")) == ("curl", "apache2", "python3")
+    assert find_removable_packages(lists, "cluster", ("cluster",)) == ("crmsh", "corosync")
+    assert find_removable_packages(lists, "apache", ("apache", "cluster")) == ("curl", "apache2", "python3")
 
 
 @pytest.mark.parametrize("left", [".webha-ready.nodoha2", ".webha-new", "lost+found"])
 def test_what_readiness_wrote_while_a_reset_erased_is_no_site_of_somebodys(tmp_path, left):
     (tmp_path / left).write_text("1795600000\n")
-    command = Drupal().command(str(tmp_path), "drupal", "drupal")
+    command = SiteInstallation().command(str(tmp_path), "drupal", "drupal")
     question = probe.find_command(command, "code")
     done = execute_text(question)
     assert done == "none"

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from pyinfra.api.config import Config
 
-from webha.run import across
+from webha.run import remote
 
 from ..stubs import NAMES, execute
 
@@ -24,11 +24,11 @@ def ask(monkeypatch):
             return lambda fact, **arguments: asked.update({name: (fact, arguments)}) or f"{name}'s"
 
         hosts = {name: SimpleNamespace(get_fact=get_fact(name)) for name in NAMES}
-        monkeypatch.setattr(across, "inventory", SimpleNamespace(get_host=hosts.get))
+        monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=hosts.get))
         here = {"current_op_global_arguments": of_the_operation, "current_deploy_kwargs": of_the_deploy, "data": own}
-        monkeypatch.setattr(across, "host", SimpleNamespace(**here))
-        monkeypatch.setattr(across, "state", SimpleNamespace(config=Config()))
-        found = across.facts_of_all("Fact", NAMES, brick="/gluster")
+        monkeypatch.setattr(remote, "host", SimpleNamespace(**here))
+        monkeypatch.setattr(remote, "state", SimpleNamespace(config=Config()))
+        found = remote.get_fact_from_hosts("Fact", NAMES, brick="/gluster")
         assert found == {name: f"{name}'s" for name in NAMES}
         assert {fact for fact, _ in asked.values()} == {"Fact"}
         (arguments,) = {tuple(sorted(arguments.items())) for _, arguments in asked.values()}
@@ -64,8 +64,8 @@ def test_a_program_that_is_only_begun_goes_on_after_its_command(tmp_path, monkey
     """It waits at a pipe that is read only after the command has ended."""
     os.mkfifo(pipe := tmp_path / "pipe")
     (tmp_path / "node.py").write_text(f"import sys\nopen({str(pipe)!r}, 'w').write(sys.stdin.read())\n")
-    monkeypatch.setattr(across, "ARCHIVE", tmp_path / "node.py")
+    monkeypatch.setattr(remote, "NODE_ARCHIVE", tmp_path / "node.py")
     asked = {"do": "spread", "release": "it's $(one)"}
-    done = execute(across.program_begun("site", asked))
+    done = execute(remote.build_background_program_call("site", asked))
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
     assert json.loads(subprocess.run(["cat", pipe], capture_output=True, check=True, timeout=60).stdout) == asked

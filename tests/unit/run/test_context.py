@@ -31,7 +31,7 @@ def of(monkeypatch):
 )
 def test_the_nodes_are_a_groups_whose_name_is_a_datum(of, groups, data):
     assert [one.name for one in of(groups, **data).members()] == list(NAMES)
-    assert (context.on_first(), context.on_second()) == (False, True)
+    assert (context.is_first_node(), context.is_second_node()) == (False, True)
 
 
 @pytest.mark.parametrize("data", [{}, {"nodes_group": "web"}])
@@ -54,7 +54,7 @@ def test_a_node_that_fails_stops_the_run_and_another_machine_does_not(monkeypatc
     monkeypatch.setattr(context, "state", state)
     nodes = [Hashable(name) for name in NAMES]
     for _ in range(3):  # once a run, whichever host comes
-        context._stop_for_a_failed_node(nodes)
+        context._abort_run_on_node_failure(nodes)
     state.fail_hosts({one for one in [*nodes, Hashable("other")] if one.name in failed})
     assert seen == [(len(failed), percent)]
 

@@ -7,23 +7,23 @@ import pytest
 from pyinfra.api.exceptions import FactProcessError, PyinfraError
 
 from webha.ground import probe
-from webha.run import across, context
-from webha.run.distribution import Distribution, System
+from webha.run import context, remote
+from webha.run.distribution import Distribution, OsRelease
 
-BANNER = ["Authorised users only", "---", f"{probe.CLOSING} nothing 0"]
+BANNER = ["Authorised users only", "---", f"{probe.END_MARKER} nothing 0"]
 
 
 def framed(question, words, status=0):
-    return [f"{probe.OPENING} {question}", *words, "", f"{probe.CLOSING} {question} {status}"]
+    return [f"{probe.BEGIN_MARKER} {question}", *words, "", f"{probe.END_MARKER} {question} {status}"]
 
 
 @pytest.mark.parametrize(
     ("said", "system"),
     [
-        ("debian 13 trixie", System("debian", 13, "trixie")),
-        ("debian - forky", System("debian", None, "forky")),
-        ("ubuntu 24.04 noble", System("ubuntu", None, "noble")),
-        ("alpine - ", System("alpine", None, "")),
+        ("debian 13 trixie", OsRelease("debian", 13, "trixie")),
+        ("debian - forky", OsRelease("debian", None, "forky")),
+        ("ubuntu 24.04 noble", OsRelease("ubuntu", None, "noble")),
+        ("alpine - ", OsRelease("alpine", None, "")),
     ],
 )
 def test_what_a_login_prints_is_not_taken_for_the_distribution(said, system):
@@ -50,22 +50,22 @@ def on(monkeypatch):
 
 
 def test_only_the_debians_that_it_was_built_for_are_taken(on):
-    on(System("debian", 12, "bookworm"))
-    assert (context.debian(), context.codename()) == (12, "bookworm")
+    on(OsRelease("debian", 12, "bookworm"))
+    assert (context.get_debian_release(), context.get_debian_codename()) == (12, "bookworm")
     for system, words in (
-        (System("debian", 11, "bullseye"), "nodoha2 runs debian 11, not Debian 12 or 13"),
-        (System("ubuntu", None, "noble"), "nodoha2 runs ubuntu, not"),
+        (OsRelease("debian", 11, "bullseye"), "nodoha2 runs debian 11, not Debian 12 or 13"),
+        (OsRelease("ubuntu", None, "noble"), "nodoha2 runs ubuntu, not"),
         (None, "nodoha2 runs an unknown system, not"),
     ):
         on(system)
         with pytest.raises(PyinfraError, match=words):
-            context.debian()
+            context.get_debian_release()
 
 
 def test_a_release_without_a_name_fits_no_repository(on):
-    on(System("debian", None, ""))
+    on(OsRelease("debian", None, ""))
     with pytest.raises(PyinfraError, match="nodoha2: /etc/os-release has no VERSION_CODENAME"):
-        context.codename()
+        context.get_debian_codename()
 
 
 class TestASecretOfAnotherHost:
@@ -74,11 +74,11 @@ class TestASecretOfAnotherHost:
         def run(lines, errors=""):
             output = SimpleNamespace(stdout_lines=lines, stderr=errors)
             other = SimpleNamespace(run_shell_command=lambda *_words, **_arguments: (not errors, output))
-            monkeypatch.setattr(across, "inventory", SimpleNamespace(get_host=lambda _name: other))
-            monkeypatch.setattr(across, "pop_global_arguments", lambda *_: ({}, None))
-            monkeypatch.setattr(across, "operation_privileges", dict)
-            monkeypatch.setattr(across, "state", None)
-            return across.read_secret("nodoha", "/etc/corosync/authkey")
+            monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda _name: other))
+            monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({}, None))
+            monkeypatch.setattr(remote, "get_operation_privileges", dict)
+            monkeypatch.setattr(remote, "state", None)
+            return remote.read_secret_file("nodoha", "/etc/corosync/authkey")
 
         return run
 

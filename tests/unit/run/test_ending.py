@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 from pyinfra.api.state import StateStage
 
-from webha.run import ending
+from webha.run import summary
 from webha.secrets import credentials
 
 
@@ -13,19 +13,19 @@ from webha.secrets import credentials
 def end(monkeypatch):
     """A run that has said nothing yet; what it registered for its end."""
     registered = []
-    monkeypatch.setattr(ending, "_said", [])
-    monkeypatch.setattr(ending, "_rows", {})
-    monkeypatch.setattr(ending, "state", SimpleNamespace(current_stage=StateStage.Execute))
-    monkeypatch.setattr(ending.atexit, "register", registered.append)
+    monkeypatch.setattr(summary, "_notes", [])
+    monkeypatch.setattr(summary, "_rows", {})
+    monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Execute))
+    monkeypatch.setattr(summary.atexit, "register", registered.append)
     return registered
 
 
 def test_one_block_with_who_holds_the_address_first(end, capsys):
-    ending.close_with(at_risk="two owners")
-    ending.close_with(page="http://10.0.0.250/", log_in="as admin", status="as webha", next="tasks/status.py")
-    ending.served("10.0.0.250", "nodoha2")
-    ending.say_at_end("the cloud step is skipped")
-    ending.say_at_end("the cloud step is skipped")
+    summary.set_summary_rows(at_risk="two owners")
+    summary.set_summary_rows(page="http://10.0.0.250/", log_in="as admin", status="as webha", next="tasks/status.py")
+    summary.report_page_served("10.0.0.250", "nodoha2")
+    summary.add_final_note("the cloud step is skipped")
+    summary.add_final_note("the cloud step is skipped")
     (say,) = end
     say()
     assert capsys.readouterr().err == (
@@ -41,15 +41,15 @@ def test_one_block_with_who_holds_the_address_first(end, capsys):
 
 
 def test_what_was_served_before_a_run_that_fails_is_not_said(monkeypatch):
-    monkeypatch.setattr(ending, "state", SimpleNamespace(current_stage=StateStage.Prepare))
-    ending.close_with(page="http://10.0.0.250/")
-    ending.served("10.0.0.250", "nodoha2")
-    assert ending.text() == ""
+    monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Prepare))
+    summary.set_summary_rows(page="http://10.0.0.250/")
+    summary.report_page_served("10.0.0.250", "nodoha2")
+    assert summary.format_summary() == ""
 
 
 def test_a_run_that_did_not_see_the_page_shows_no_address():
-    ending.close_with(at_risk="two owners", page="http://10.0.0.250/", log_in="as admin", next="more")
-    assert ending.text() == "\nat risk     two owners"
+    summary.set_summary_rows(at_risk="two owners", page="http://10.0.0.250/", log_in="as admin", next="more")
+    assert summary.format_summary() == "\nat risk     two owners"
 
 
 @pytest.mark.parametrize("given", [None, "hidden"])
@@ -58,7 +58,7 @@ def test_where_a_secret_is_said_and_not_the_secret(monkeypatch, given):
         monkeypatch.setenv("WEBHA_DRUPAL_ADMIN_PASSWORD", given)
     else:
         monkeypatch.delenv("WEBHA_DRUPAL_ADMIN_PASSWORD", raising=False)
-    said = credentials.where("drupal_admin_password")
+    said = credentials.describe_password_location("drupal_admin_password")
     assert said == (
         "with the password of WEBHA_DRUPAL_ADMIN_PASSWORD"
         if given

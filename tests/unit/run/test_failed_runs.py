@@ -5,7 +5,7 @@ import pytest
 from ..lock.control import Control
 
 SUMMARY = """
-from webha.run import ending
+from webha.run import summary as ending
 
 
 @operation()

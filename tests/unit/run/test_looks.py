@@ -7,12 +7,12 @@ from collections import Counter
 import pytest
 from pyinfra.api import util
 
-from webha.cluster.facts import CONFIGURATION
-from webha.cluster.manifest import ASIDE_UNIT, COROSYNC_DROP_IN
+from webha.cluster.facts import COROSYNC_CONF_PATH
+from webha.cluster.manifest import COROSYNC_DROP_IN, SELF_ISOLATION_UNIT
 from webha.galera.manifest import KEEPER_UNIT
 from webha.gluster.manifest import GLUSTERD_DROP_IN
 from webha.ground import probe
-from webha.ground.manifest import UNITS
+from webha.ground.manifest import UNIT_DIR
 from webha.machine.facts import Packages
 from webha.run import introspection
 
@@ -71,10 +71,10 @@ def test_what_one_node_needs_is_done_there_and_nowhere_else(converged):
 
 DEFECTS = [
     ("missing", "corosync"),
-    ("absent", CONFIGURATION),
+    ("absent", COROSYNC_CONF_PATH),
     ("absent", COROSYNC_DROP_IN),
-    ("absent", f"{UNITS}/{ASIDE_UNIT}"),
-    ("absent", f"{UNITS}/{KEEPER_UNIT}"),
+    ("absent", f"{UNIT_DIR}/{SELF_ISOLATION_UNIT}"),
+    ("absent", f"{UNIT_DIR}/{KEEPER_UNIT}"),
 ]
 
 
@@ -121,14 +121,16 @@ def test_after_a_change_everything_is_asked_again(converged):
 
 def test_many_probes_come_back_each_by_itself_and_one_that_hangs_harms_none():
     asked = [
-        probe.script({"word": "echo it\\'s; echo; printf '%s\\n' \"$((1 + 1))\""}),
+        probe.build_script({"word": "echo it\\'s; echo; printf '%s\\n' \"$((1 + 1))\""}),
         "sleep 9",
         Packages().command("x"),
     ]
-    done = subprocess.run(["sh", "-s"], input=probe.many(asked, 1), capture_output=True, text=True, check=True)
-    said = probe.each(done.stdout.splitlines())
+    done = subprocess.run(
+        ["sh", "-s"], input=probe.build_batch_script(asked, 1), capture_output=True, text=True, check=True
+    )
+    said = probe.split_batch_output(done.stdout.splitlines())
     assert sorted(said) == [0, 2]
-    assert probe.read(said[0])["word"].text == "it's\n\n2"
+    assert probe.parse_answers(said[0])["word"].text == "it's\n\n2"
 
 
 def test_pyinfra_tells_operations_apart_by_the_same_lines_as_ever(monkeypatch):
@@ -144,8 +146,8 @@ def test_pyinfra_tells_operations_apart_by_the_same_lines_as_ever(monkeypatch):
     found = []
     for short in (False, True):
         if short:
-            monkeypatch.setattr(util, "stack", introspection.stack)
-            monkeypatch.setattr(util, "getframeinfo", introspection.place)
+            monkeypatch.setattr(util, "stack", introspection.get_stack)
+            monkeypatch.setattr(util, "getframeinfo", introspection.get_frame_location)
         found.append(lines())
     assert found[0] == found[1]
     assert len(found[0][0]) > 1

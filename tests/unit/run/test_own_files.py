@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from webha.run.own_files import unreadable
+from webha.run.user_files import describe_file_problem
 
 from ..stubs import ROOT
 from .test_real_command_line import pyinfra
@@ -28,7 +28,7 @@ GOOD = 'nodes = [("@fake/one", {})]\ntitle = "Año"\n'
 )
 def test_a_file_that_python_cannot_read_is_said_with_its_line(tmp_path, raw, words):
     (tmp_path / "all.py").write_bytes(raw)
-    said = unreadable(tmp_path / "all.py")
+    said = describe_file_problem(tmp_path / "all.py")
     assert said.startswith(f"{tmp_path}/all.py, {words}") if words else said == ""
 
 

@@ -33,26 +33,28 @@ def lasting(monkeypatch):
 
 
 def test_a_line_comes_after_five_seconds_and_then_ever_more_seldom(lasting):
-    said = [second for second in range(130) if lasting.line(100.0 + second)]
+    said = [second for second in range(130) if lasting.format_line_if_due(100.0 + second)]
     assert said == [5, 10, 20, 40, 70, 100]
 
 
 def test_it_names_the_operation_and_who_is_at_work(lasting):
-    assert lasting.line(106.2) == "    6 s: tasks/galera.py | Galera: packages (nodoha, nodoha3)"
+    assert lasting.format_line_if_due(106.2) == "    6 s: tasks/galera.py | Galera: packages (nodoha, nodoha3)"
     lasting.operation_host_success(STATE, NODES["nodoha"], "x")
-    assert lasting.line(111.0) == "    11 s: tasks/galera.py | Galera: packages (nodoha3)"
+    assert lasting.format_line_if_due(111.0) == "    11 s: tasks/galera.py | Galera: packages (nodoha3)"
     lasting.operation_host_error(STATE, NODES["nodoha3"], "x", 0, 0)
-    assert lasting.line(200.0) is None
+    assert lasting.format_line_if_due(200.0) is None
 
 
 def test_between_operations_nothing_is_said(lasting):
     lasting.operation_end(STATE, "x")
-    assert lasting.line(10**9) is None
-    assert Progress().line(10**9) is None
+    assert lasting.format_line_if_due(10**9) is None
+    assert Progress().format_line_if_due(10**9) is None
 
 
 def test_it_says_how_far_the_operation_is_where_that_is_known(lasting):
-    Progress.how_far = "34 % sent"
-    assert lasting.line(106.0) == "    6 s: tasks/galera.py | Galera: packages (nodoha, nodoha3), 34 % sent"
+    Progress.detail = "34 % sent"
+    assert (
+        lasting.format_line_if_due(106.0) == "    6 s: tasks/galera.py | Galera: packages (nodoha, nodoha3), 34 % sent"
+    )
     lasting.operation_start(STATE, "x")
-    assert Progress.how_far == ""
+    assert Progress.detail == ""

@@ -7,7 +7,7 @@ import pytest
 from pyinfra_cli.util import parse_cli_arg
 
 from webha.run import command_line
-from webha.settings.schema import Settings, unfit
+from webha.settings.schema import Settings, find_invalid_value_problems
 
 from ..lock.control import Ended, Run, ended
 
@@ -45,7 +45,7 @@ from pyinfra.operations import python
 python.call(name="changes", function=lambda: Path("changed").touch())
 """
 HEALTHY = """
-from webha.status.screen import show
+from webha.status.screen import print_report_and_exit as show
 from webha.status.state import Report
 show(Report(layers={}), None)
 """
@@ -80,15 +80,15 @@ def test_the_status_beside_a_deploy_is_refused_and_alone_it_is_shown(tmp_path, f
 def test_a_name_is_taken_as_it_is_typed_whatever_pyinfra_makes_of_it(monkeypatch, key, text):
     monkeypatch.setattr(sys, "argv", ["pyinfra", "-y", "--data", f"{key}={text}", "inventory.py", "tasks/restore.py"])
     data = {key: parse_cli_arg(text)}
-    assert unfit(data, command_line.typed()) == []
-    assert getattr(Settings(data, command_line.typed()), key) == text
+    assert find_invalid_value_problems(data, command_line.get_raw_cli_data()) == []
+    assert getattr(Settings(data, command_line.get_raw_cli_data()), key) == text
 
 
 def test_what_is_a_number_or_in_quotes_stays_that(monkeypatch):
     words = ("site_keep=3", "drupal_install=False", 'point="01234567"', "floating_ip=null")
     monkeypatch.setattr(sys, "argv", ["pyinfra", *(one for word in words for one in ("--data", word)), "a", "b.py"])
     data = {key: parse_cli_arg(text) for key, _, text in (one.partition("=") for one in words)}
-    found = Settings(data, command_line.typed())
+    found = Settings(data, command_line.get_raw_cli_data())
     assert (found.site_keep, found.drupal_install, found.point, found.floating_ip) == (3, False, "01234567", None)
 
 
@@ -103,4 +103,4 @@ def test_what_is_a_number_or_in_quotes_stays_that(monkeypatch):
 )
 def test_only_the_status_goes_on_without_a_node_unasked(monkeypatch, words, looks):
     monkeypatch.setattr(sys, "argv", ["pyinfra", *words])
-    assert (command_line.deploy_files() == [command_line.STATUS]) == looks
+    assert (command_line.get_deploy_files() == [command_line.STATUS_TASK_FILE]) == looks

@@ -9,17 +9,17 @@ import pytest
 from paramiko import SSHException
 from pyinfra.api.exceptions import ConnectError, FactProcessError, PyinfraError
 
-from lab.patience import patient
+from lab.patience import scale_timeout
 from webha.ground import probe
 from webha.ground.fact import Probe
-from webha.run import across, survey
+from webha.run import remote, survey
 from webha.status import screen
-from webha.status.state import Layer, Report
+from webha.status.state import LayerStatus, Report
 
 from ..stubs import NAMES
 
 CONTROL = "@local"
-FRAMES = [f"{probe.OPENING} word", "hello", f"{probe.CLOSING} word 0"]
+FRAMES = [f"{probe.BEGIN_MARKER} word", "hello", f"{probe.END_MARKER} word 0"]
 
 
 class Word(Probe[str]):
@@ -58,14 +58,14 @@ def look(monkeypatch):
             get_active_hosts=lambda: [hosts[name] for name in active],
         )
         monkeypatch.setattr(survey, "inventory", inventory)
-        monkeypatch.setattr(survey, "members", lambda: [hosts[name] for name in NAMES])
+        monkeypatch.setattr(survey, "get_cluster_hosts", lambda: [hosts[name] for name in NAMES])
         monkeypatch.setattr(survey, "state", SimpleNamespace(is_host_in_limit=lambda one: one.name in limit))
-        monkeypatch.setattr(across, "pop_global_arguments", lambda *_: ({"_sudo": True, "name": "x"}, []))
-        monkeypatch.setattr(survey, "_seen", {})
+        monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({"_sudo": True, "name": "x"}, []))
+        monkeypatch.setattr(survey, "_collected_answers", {})
 
         def from_host(name, seconds=5):
             monkeypatch.setattr(survey, "host", hosts[name])
-            return survey.look(Word(), seconds, prefix="it")
+            return survey.collect_from_nodes(Word(), seconds, prefix="it")
 
         return from_host
 
@@ -112,10 +112,10 @@ def test_with_no_node_connected_the_control_machine_learns_that_none_answered(lo
 
 
 def test_a_node_that_hangs_is_none_within_the_limit(look):
-    from_host = look({NAMES[0]: lambda: gevent.sleep(patient(20))}, active=NAMES[:2])
+    from_host = look({NAMES[0]: lambda: gevent.sleep(scale_timeout(20))}, active=NAMES[:2])
     start = time.monotonic()
     assert from_host(NAMES[0], 0.3) is None
-    assert time.monotonic() - start < patient(3)
+    assert time.monotonic() - start < scale_timeout(3)
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
 
 
@@ -126,8 +126,8 @@ def test_a_node_is_waited_for_while_its_login_session_opens(look, monkeypatch, s
         return FRAMES
 
     transport = SimpleNamespace(global_request=answer_late, is_active=lambda: True)
-    monkeypatch.setattr(survey, "transport_of", lambda _: transport)
-    monkeypatch.setattr(survey, "_SESSION_TIMEOUT", session_timeout)
+    monkeypatch.setattr(survey, "get_ssh_transport", lambda _: transport)
+    monkeypatch.setattr(survey, "_SESSION_TIMEOUT_SECONDS", session_timeout)
     assert look({NAMES[0]: answer_late}, active=NAMES[:1])(NAMES[0], 0.6)[NAMES[0]] == answer
 
 
@@ -154,20 +154,20 @@ def test_a_node_whose_connection_breaks_or_that_says_nonsense_is_none_and_stops_
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
 
 
-HEALTHY = Report({"hosts": Layer("fine"), "vip": Layer("here")})
-BROKEN = Report({"hosts": Layer("fine"), "vip": Layer("", ("nobody holds it",))})
+HEALTHY = Report({"hosts": LayerStatus("fine"), "vip": LayerStatus("here")})
+BROKEN = Report({"hosts": LayerStatus("fine"), "vip": LayerStatus("", ("nobody holds it",))})
 
 
 def test_a_healthy_report_is_shown_and_written_and_ends_the_run_well(capsys, tmp_path):
     with pytest.raises(SystemExit, match=r"^0$"):
-        screen.show(HEALTHY, str(tmp_path / "report.json"))
-    assert capsys.readouterr().out == HEALTHY.screen(0) + "\n"
+        screen.print_report_and_exit(HEALTHY, str(tmp_path / "report.json"))
+    assert capsys.readouterr().out == HEALTHY.format_text(0) + "\n"
     assert json.loads((tmp_path / "report.json").read_text()) == HEALTHY.to_json()
 
 
 def test_a_report_with_problems_is_shown_and_written_before_it_ends_the_run(capsys, tmp_path):
     with pytest.raises(PyinfraError, match=r"^not healthy: vip\. What to do: docs/troubleshooting\.md$"):
-        screen.show(BROKEN, str(tmp_path / "report.json"))
+        screen.print_report_and_exit(BROKEN, str(tmp_path / "report.json"))
     assert "- nobody holds it" in capsys.readouterr().out
     assert json.loads((tmp_path / "report.json").read_text())["healthy"] is False
 
@@ -175,7 +175,7 @@ def test_a_report_with_problems_is_shown_and_written_before_it_ends_the_run(caps
 def test_without_a_file_nothing_is_written(capsys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(SystemExit):
-        screen.show(HEALTHY, None)
+        screen.print_report_and_exit(HEALTHY, None)
     assert capsys.readouterr().out
     assert list(tmp_path.iterdir()) == []
 
@@ -183,7 +183,7 @@ def test_without_a_file_nothing_is_written(capsys, tmp_path, monkeypatch):
 def test_a_node_whose_sshd_answers_is_slow_and_not_lost(look, monkeypatch):
     """Even a command that does nothing takes this node longer than the limit, as it does through sudo on a busy VM."""
     transport = SimpleNamespace(global_request=lambda *_, **__: None, is_active=lambda: True)
-    monkeypatch.setattr(survey, "transport_of", lambda _: transport)
+    monkeypatch.setattr(survey, "get_ssh_transport", lambda _: transport)
     from_host = look({NAMES[0]: lambda: gevent.sleep(1.5) or FRAMES}, active=NAMES[:2])
     from_host(NAMES[0], 0.6)
     assert from_host(NAMES[1])[NAMES[0]] == "hello"

@@ -17,14 +17,19 @@ from cryptography.x509.verification import PolicyBuilder, Store
 from hypothesis import given
 from hypothesis import strategies as st
 
-from webha.secrets.certificates import authority, due, issue, read
-from webha.secrets.decisions import ending, on_the_nodes, unfit, whole
+from webha.secrets.certificates import describe_renewal_reason, generate_ca, issue_certificate, parse_pem_certificates
+from webha.secrets.decisions import (
+    build_pem_bundle,
+    describe_expiry,
+    find_certificate_problems,
+    find_site_certificate_problems,
+)
 
 NOW = datetime(2026, 11, 28, 12, tzinfo=UTC)
 AT = NOW.timestamp()
-CA = authority("hacloud", NOW)
+CA = generate_ca("hacloud", NOW)
 NAMES = ["www.example.org", "10.0.0.250"]
-PAIR = issue(CA, NAMES, NOW)
+PAIR = issue_certificate(CA, NAMES, NOW)
 KEY, CHAIN = PAIR.split("-----BEGIN CERTIFICATE-----")
 CHAIN = "-----BEGIN CERTIFICATE-----" + CHAIN
 
@@ -42,8 +47,8 @@ def test_what_the_authority_signs_is_what_a_browser_takes() -> None:
 
 
 def test_a_pair_holds_the_key_of_its_certificate() -> None:
-    assert unfit(CHAIN, KEY, "www.example.org", AT) == []
-    assert read(PAIR)[0].names == set(NAMES)
+    assert find_certificate_problems(CHAIN, KEY, "www.example.org", AT) == []
+    assert parse_pem_certificates(PAIR)[0].names == set(NAMES)
 
 
 @pytest.mark.parametrize(
@@ -54,14 +59,14 @@ def test_a_pair_holds_the_key_of_its_certificate() -> None:
         (PAIR, CA, NAMES, later(825 - 89), "it ends soon"),
         (PAIR, CA, ["WWW.example.org", "10.0.0.250"], NOW, ""),
         (PAIR, CA, [*NAMES, "172.22.206.1"], NOW, "it is for other names"),
-        (PAIR, authority("hacloud", NOW), NAMES, NOW, "it is not of this authority"),
+        (PAIR, generate_ca("hacloud", NOW), NAMES, NOW, "it is not of this authority"),
         ("no PEM at all", CA, NAMES, NOW, "it is not of this authority"),
     ],
 )
 def test_a_pair_is_made_anew_only_where_it_has_to_be(
     pair: str, ca: str, names: list[str], now: datetime, why: str
 ) -> None:
-    assert due(pair, ca, names, now) == why
+    assert describe_renewal_reason(pair, ca, names, now) == why
 
 
 def pem(key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey, password: bytes | None = None) -> str:
@@ -75,7 +80,7 @@ def of(text: str) -> ec.EllipticCurvePrivateKey:
     return key
 
 
-FORGED = "-----BEGIN CERTIFICATE-----" + authority("hacloud", NOW).split("-----BEGIN CERTIFICATE-----")[1]
+FORGED = "-----BEGIN CERTIFICATE-----" + generate_ca("hacloud", NOW).split("-----BEGIN CERTIFICATE-----")[1]
 SHORT = pem(rsa.generate_private_key(65537, 1024))  # noqa: S505 (one that is refused)
 CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICATE-----")[1]
 
@@ -100,38 +105,38 @@ CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICAT
     ],
 )
 def test_somebodys_certificate_is_judged(chain: str, key: str, name: str, now: float, words: str | None) -> None:
-    said = "; ".join(unfit(chain, key, name, now))
+    said = "; ".join(find_certificate_problems(chain, key, name, now))
     assert said == "" if words is None else words in said
 
 
 @given(st.text(), st.text(), st.text())
 def test_whatever_they_are_it_is_a_sentence(chain: str, key: str, name: str) -> None:
-    assert all(isinstance(one, str) and one for one in unfit(chain, key, name, AT))
-    assert all(isinstance(one, str) and one for one in unfit(CHAIN, key, name, AT))
+    assert all(isinstance(one, str) and one for one in find_certificate_problems(chain, key, name, AT))
+    assert all(isinstance(one, str) and one for one in find_certificate_problems(CHAIN, key, name, AT))
 
 
 def test_a_wildcard_stands_for_one_label() -> None:
-    one = read(issue(CA, ["*.example.org"], NOW))[0]
-    assert one.covers("www.example.org")
-    assert one.covers("WWW.EXAMPLE.ORG")
-    assert not one.covers("example.org")
-    assert not one.covers("a.www.example.org")
-    assert not one.covers("10.example.org.1")
-    assert one.patterns == (r"[a-z0-9_-]+\.example\.org",)
-    assert replace(one, names=frozenset({'a"b.org', "a\nb", "a b", "b.org", "10.0.0.250", "::1"})).patterns == (
-        r"b\.org",
-    )
+    one = parse_pem_certificates(issue_certificate(CA, ["*.example.org"], NOW))[0]
+    assert one.is_valid_for_host("www.example.org")
+    assert one.is_valid_for_host("WWW.EXAMPLE.ORG")
+    assert not one.is_valid_for_host("example.org")
+    assert not one.is_valid_for_host("a.www.example.org")
+    assert not one.is_valid_for_host("10.example.org.1")
+    assert one.host_name_patterns == (r"[a-z0-9_-]+\.example\.org",)
+    assert replace(
+        one, names=frozenset({'a"b.org', "a\nb", "a b", "b.org", "10.0.0.250", "::1"})
+    ).host_name_patterns == (r"b\.org",)
 
 
 class TestOnTheNodes:
-    MINE = tuple(read(PAIR))
-    OTHER = tuple(read(issue(CA, NAMES, NOW)))
+    MINE = tuple(parse_pem_certificates(PAIR))
+    OTHER = tuple(parse_pem_certificates(issue_certificate(CA, NAMES, NOW)))
 
     def test_nothing_is_said_of_one_that_all_have(self) -> None:
-        assert on_the_nodes(dict.fromkeys(("one", "two", "three"), self.MINE), AT) == []
+        assert find_site_certificate_problems(dict.fromkeys(("one", "two", "three"), self.MINE), AT) == []
 
     def test_unknown_is_not_absent_is_not_another(self) -> None:
-        assert on_the_nodes(
+        assert find_site_certificate_problems(
             {"one": None, "two": (), "three": self.MINE, "four": self.MINE, "five": self.OTHER}, AT
         ) == [
             "one: unknown, cannot read the site's certificate",
@@ -141,17 +146,17 @@ class TestOnTheNodes:
 
     def test_an_end_within_thirty_days_is_said_once(self) -> None:
         held = dict.fromkeys(("one", "two"), self.MINE)
-        assert on_the_nodes(held, later(825 - 31).timestamp()) == []
-        assert on_the_nodes(held, later(825 - 29.5).timestamp()) == [
+        assert find_site_certificate_problems(held, later(825 - 31).timestamp()) == []
+        assert find_site_certificate_problems(held, later(825 - 29.5).timestamp()) == [
             "the certificate 'www.example.org' expires in 29 days, on 2029-03-02: run tasks/apache.py, with a new one where https is 'files'"
         ]
-        assert "expired on 2029-03-02" in ending(self.MINE, later(825).timestamp())
+        assert "expired on 2029-03-02" in describe_expiry(self.MINE, later(825).timestamp())
 
 
 def test_what_lands_is_the_key_and_each_certificate_once_and_nothing_else() -> None:
-    text = whole(f"words\n{PAIR}more{CHAIN}{CA_CERTIFICATE}", f"{CHAIN}{KEY}")
+    text = build_pem_bundle(f"words\n{PAIR}more{CHAIN}{CA_CERTIFICATE}", f"{CHAIN}{KEY}")
     assert text == f"{KEY}{CHAIN}{CA_CERTIFICATE}"
-    assert whole(text, text) == text
+    assert build_pem_bundle(text, text) == text
 
 
 @pytest.mark.parametrize(
@@ -159,20 +164,20 @@ def test_what_lands_is_the_key_and_each_certificate_once_and_nothing_else() -> N
     [
         (KEY + CA_CERTIFICATE, "its key is not that of its certificate"),
         (pem(rsa.generate_private_key(65537, 2048)) + CA_CERTIFICATE, "its key is of another kind"),
-        (authority("old", later(-3600)), "it ends on 2027-01-17, too soon"),
+        (generate_ca("old", later(-3600)), "it ends on 2027-01-17, too soon"),
     ],
 )
 def test_an_authority_that_cannot_sign_says_why(ca: str, words: str) -> None:
     with pytest.raises(ValueError, match=words):
-        issue(ca, NAMES, NOW)
+        issue_certificate(ca, NAMES, NOW)
 
 
 def test_nothing_outlives_its_authority() -> None:
-    old = authority("old", later(-3400))
-    assert read(issue(old, NAMES, NOW))[0].ends == read(old)[0].ends
+    old = generate_ca("old", later(-3400))
+    assert parse_pem_certificates(issue_certificate(old, NAMES, NOW))[0].ends == parse_pem_certificates(old)[0].ends
 
 
 def test_of_a_certificate_for_a_short_time_the_last_quarter_is_said() -> None:
-    short = replace(read(PAIR)[0], begins=AT, ends=AT + 40 * 86400)
-    assert ending([short], AT + 29 * 86400) == ""
-    assert "expires in 9 days" in ending([short], AT + 30.5 * 86400)
+    short = replace(parse_pem_certificates(PAIR)[0], begins=AT, ends=AT + 40 * 86400)
+    assert describe_expiry([short], AT + 29 * 86400) == ""
+    assert "expires in 9 days" in describe_expiry([short], AT + 30.5 * 86400)

@@ -18,13 +18,13 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def ours(names: list[str] = NAMES) -> str:
-    found = keys.site("self-signed", "hacloud", names, None, None)
+    found = keys.build_site_pem("self-signed", "hacloud", names, None, None)
     assert found is not None
     return found
 
 
 def test_off_makes_nothing(folder: Path) -> None:
-    assert keys.site("off", "hacloud", NAMES, None, None) is None
+    assert keys.build_site_pem("off", "hacloud", NAMES, None, None) is None
     assert not (folder / "secrets").exists()
 
 
@@ -40,15 +40,18 @@ def test_it_is_made_once_and_nobody_else_reads_it(folder: Path) -> None:
     assert found == {"ca.pem": 0o600, "ca.crt": 0o600, "site.pem": 0o600}
     assert (folder / "secrets").stat().st_mode & 0o777 == 0o700
     assert "PRIVATE KEY" not in (folder / "secrets/ca.crt").read_text()
-    assert certificates.due(first, (folder / "secrets/ca.pem").read_text(), NAMES, datetime.now(UTC)) == ""
+    assert (
+        certificates.describe_renewal_reason(first, (folder / "secrets/ca.pem").read_text(), NAMES, datetime.now(UTC))
+        == ""
+    )
 
 
 def test_other_names_and_a_near_end_make_it_anew_and_the_authority_stays(folder: Path) -> None:
     first, authority = ours(), (folder / "secrets/ca.pem").read_text()
     second = ours(["www.example.com"])
     assert second != first
-    assert certificates.read(second)[0].names == {"www.example.com"}
-    old = certificates.issue(authority, NAMES, datetime.now(UTC) - timedelta(days=800))
+    assert certificates.parse_pem_certificates(second)[0].names == {"www.example.com"}
+    old = certificates.issue_certificate(authority, NAMES, datetime.now(UTC) - timedelta(days=800))
     (folder / "secrets/site.pem").write_text(old)
     assert old not in ours()
     assert (folder / "secrets/site.pem").stat().st_mode & 0o777 == 0o600
@@ -74,7 +77,9 @@ def test_what_is_given_away_holds_no_key_whatever_the_order(folder: Path) -> Non
 
 def test_a_pair_of_somebodys_is_not_written_over(folder: Path) -> None:
     ours()
-    theirs = certificates.issue(certificates.authority("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC))
+    theirs = certificates.issue_certificate(
+        certificates.generate_ca("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC)
+    )
     (folder / "secrets/site.pem").write_text(theirs)
     with pytest.raises(ValueError, match=r"secrets/site.pem is signed by .*theirs.*https = 'files'"):
         ours()
@@ -82,11 +87,13 @@ def test_a_pair_of_somebodys_is_not_written_over(folder: Path) -> None:
 
 
 def test_somebodys_files_become_one_with_the_key_first(folder: Path) -> None:
-    pair = certificates.issue(certificates.authority("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC))
+    pair = certificates.issue_certificate(
+        certificates.generate_ca("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC)
+    )
     key, begin, chain = pair.partition("-----BEGIN CERTIFICATE-----")
     (folder / "key.pem").write_text(key)
     (folder / "chain.pem").write_text(f"some words\n{begin}{chain}")
-    found = keys.site("files", "hacloud", NAMES, "chain.pem", "key.pem")
+    found = keys.build_site_pem("files", "hacloud", NAMES, "chain.pem", "key.pem")
     assert found is not None
     assert found.partition("\n")[2] == pair
     assert not (folder / "secrets").exists()
@@ -103,11 +110,11 @@ def test_somebodys_files_become_one_with_the_key_first(folder: Path) -> None:
 def test_what_cannot_be_the_sites_is_refused(folder: Path, chain: str | None, key: str, words: str) -> None:
     (folder / "bad.pem").write_text("bad")
     with pytest.raises(ValueError, match=words):
-        keys.site("files", "hacloud", NAMES, chain, key)
+        keys.build_site_pem("files", "hacloud", NAMES, chain, key)
 
 
 def test_browsers_are_bound_to_https_by_a_certificate_that_they_know_alone() -> None:
-    assert keys.lasting("files", 300) == 300
-    assert keys.lasting("self-signed", None) is None
+    assert keys.validate_hsts("files", 300) == 300
+    assert keys.validate_hsts("self-signed", None) is None
     with pytest.raises(ValueError, match="Use https_hsts only with https = 'files'"):
-        keys.lasting("self-signed", 300)
+        keys.validate_hsts("self-signed", 300)

@@ -23,13 +23,13 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from webha.secrets import certificates, credentials, keys
-from webha.secrets.decisions import without_signer
+from webha.secrets.decisions import describe_missing_issuer
 
 NOW = datetime.now(UTC)
 NAME = "www.example.org"
-PAIR = certificates.issue(authority := certificates.authority("theirs", NOW), [NAME], NOW)
+PAIR = certificates.issue_certificate(authority := certificates.generate_ca("theirs", NOW), [NAME], NOW)
 KEY, MARK, REST = PAIR.partition("-----BEGIN CERTIFICATE-----")
-LEAF, ROOT = MARK + REST, certificates.public(authority)
+LEAF, ROOT = MARK + REST, certificates.extract_ca_certificate(authority)
 CHAIN = x509.load_pem_x509_certificates((LEAF + ROOT).encode())
 PRIVATE = load_pem_private_key(KEY.encode(), None)
 PFX = pkcs12.serialize_key_and_certificates(b"site", PRIVATE, CHAIN[0], CHAIN[1:], BestAvailableEncryption(b"secret"))  # type: ignore[arg-type]
@@ -45,7 +45,7 @@ def taken(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Taken:
     def read(chain: bytes | str, key: bytes | str) -> str:
         for name, content in (("chain", chain), ("key", key)):
             (tmp_path / name).write_bytes(content.encode() if isinstance(content, str) else content)
-        found = keys.site("files", "hacloud", [NAME], "~/chain", "~/key")
+        found = keys.build_site_pem("files", "hacloud", [NAME], "~/chain", "~/key")
         assert found is not None
         return found.partition("\n")[2]
 
@@ -66,7 +66,7 @@ def taken(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Taken:
         (pkcs7.serialize_certificates(CHAIN, Encoding.PEM), KEY),
         (LEAF + ROOT, PRIVATE.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())),
         (LEAF + ROOT, "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n" + KEY),
-        (LEAF + ROOT + certificates.public(certificates.authority("other", NOW)), KEY),
+        (LEAF + ROOT + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)), KEY),
     ],
 )
 def test_whatever_their_form_apache_gets_the_same(taken: Taken, chain: bytes | str, key: bytes | str) -> None:
@@ -90,8 +90,12 @@ def test_a_binary_certificate_is_taken(taken: Taken) -> None:
             "key has a password",
         ),
         (LEAF, "-----BEGIN PUBLIC KEY-----\nMA==\n-----END PUBLIC KEY-----\n", "no private key, but a public key"),
-        (LEAF + certificates.public(certificates.authority("other", NOW)), KEY, "the chain is out of order"),
-        (LEAF, certificates.issue(authority, [NAME], NOW), "the key is not that of its first certificate"),
+        (
+            LEAF + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)),
+            KEY,
+            "the chain is out of order",
+        ),
+        (LEAF, certificates.issue_certificate(authority, [NAME], NOW), "the key is not that of its first certificate"),
         (PFX, KEY, r"chain is a PKCS#12 file"),
         (LEAF, PFX, r"key is a PKCS#12 file"),
     ],
@@ -122,12 +126,12 @@ def test_the_commands_that_are_named_make_files_that_are_taken(taken: Taken, tmp
 
 
 def test_a_certificate_without_the_one_that_signed_it_is_said() -> None:
-    said = without_signer(certificates.read(LEAF))
+    said = describe_missing_issuer(certificates.parse_pem_certificates(LEAF))
     assert 'is signed by "theirs: pyinfra-webha\'s authority", which is not in the file' in said
     assert "name fullchain.pem instead of cert.pem" in said
-    assert without_signer(certificates.read(LEAF + ROOT)) == ""
-    assert without_signer(certificates.read(ROOT)) == "", "it signed itself"
-    assert without_signer([]) == ""
+    assert describe_missing_issuer(certificates.parse_pem_certificates(LEAF + ROOT)) == ""
+    assert describe_missing_issuer(certificates.parse_pem_certificates(ROOT)) == "", "it signed itself"
+    assert describe_missing_issuer([]) == ""
 
 
 def test_an_rsa_key_of_the_older_form_is_taken(taken: Taken) -> None:
@@ -150,11 +154,13 @@ def test_a_certificate_that_names_public_logs_is_of_an_authority_that_browsers_k
     logs = x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.11129.2.4.2"), b"\x04\x02\x00\x00")
     name, start, end = CHAIN[0].subject, CHAIN[0].not_valid_before_utc, CHAIN[0].not_valid_after_utc
     one = x509.CertificateBuilder(name, name, PRIVATE.public_key(), 1, start, end).add_extension(logs, critical=False)  # type: ignore[arg-type]
-    assert certificates.read(one.sign(PRIVATE, SHA256()).public_bytes(Encoding.PEM).decode())[0].public  # type: ignore[arg-type]
-    assert not certificates.read(LEAF)[0].public
+    assert certificates.parse_pem_certificates(one.sign(PRIVATE, SHA256()).public_bytes(Encoding.PEM).decode())[
+        0
+    ].public  # type: ignore[arg-type]
+    assert not certificates.parse_pem_certificates(LEAF)[0].public
 
 
 def test_a_secret_that_powershell_wrote_is_named(tmp_path: Path) -> None:
     (tmp_path / "backup_s3_id").write_bytes("key\r\n".encode("utf-16"))
     with pytest.raises(ValueError, match=r"backup_s3_id is not written in UTF-8, but as PowerShell"):
-        credentials.secret("backup_s3_id", tmp_path)
+        credentials.get_or_create_secret("backup_s3_id", tmp_path)

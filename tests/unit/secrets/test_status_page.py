@@ -14,13 +14,13 @@ PASSWORD = "WEBHA_STATUS_PAGE_PASSWORD"
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(keys, "SECRETS", tmp_path / "secrets")
+    monkeypatch.setattr(keys, "SECRETS_DIR", tmp_path / "secrets")
     monkeypatch.delenv(PASSWORD, raising=False)
     return tmp_path / "secrets"
 
 
 def hashed() -> bytes:
-    comment, line = status_page.htpasswd("self-signed").splitlines()
+    comment, line = status_page.build_htpasswd("self-signed").splitlines()
     assert comment.startswith("# ")
     user, _, found = line.partition(":")
     assert user == status_page.USER
@@ -30,7 +30,7 @@ def hashed() -> bytes:
 def test_a_password_is_made_once_and_its_hash_stays(folder: Path) -> None:
     first = hashed()
     assert hashed() == first
-    password = (folder / status_page.NAME).read_text().strip()
+    password = (folder / status_page.PASSWORD_NAME).read_text().strip()
     assert bcrypt.checkpw(password.encode(), first)
     assert {one.stat().st_mode & 0o777 for one in folder.iterdir()} == {0o600}
 
@@ -50,10 +50,10 @@ def test_a_kept_text_that_is_no_hash_is_replaced(folder: Path) -> None:
 
 def test_no_password_travels_in_clear_or_is_cut_short(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ValueError, match="https is 'off'"):
-        status_page.htpasswd("off")
+        status_page.build_htpasswd("off")
     monkeypatch.setenv(PASSWORD, "ñ" * 40)
     with pytest.raises(ValueError, match="80 bytes: 72 at most"):
-        status_page.htpasswd("files")
+        status_page.build_htpasswd("files")
 
 
 def test_a_run_without_https_is_refused_before_any_change() -> None:

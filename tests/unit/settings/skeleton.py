@@ -5,7 +5,7 @@ import re
 from configparser import RawConfigParser
 from xml.etree import ElementTree as ET
 
-from webha.cluster.corosync_conf import flatten
+from webha.cluster.corosync_conf import parse_dotted_keys
 
 _OPENING = re.compile(
     r"(?:(ip saddr \{ [0-9./, ]+ \}|ip6 saddr \{ [0-9a-f:./, ]+ \}) )?(ip daddr [0-9.]+ )?(tcp|udp) dport \d+(-\d+)? accept"
@@ -80,7 +80,7 @@ def _corosync(text: str) -> list[str]:
     for line in text.splitlines():
         if not re.fullmatch(r"\s*(#.*|[a-z_]+ \{|\}|[a-z_0-9]+: \S+)?", line):
             raise BrokenError(line)
-    return [key for key in flatten(text) if key != "totem.token_coefficient"]
+    return [key for key in parse_dotted_keys(text) if key != "totem.token_coefficient"]
 
 
 def _tmpfiles(text: str) -> list[str]:

@@ -10,7 +10,13 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.settings import failover
 from webha.settings.failover import Timers
-from webha.settings.schema import VALIDATORS, VERBS, Settings, unfit, unknown
+from webha.settings.schema import (
+    TASK_OPTION_NAMES,
+    VALIDATORS,
+    Settings,
+    find_invalid_value_problems,
+    find_unknown_key_problems,
+)
 
 from ..prepared import prepare
 from ..stubs import ROOT
@@ -20,7 +26,7 @@ DEFAULTS = {key: value for key, value in runpy.run_path(str(ROOT / "group_data/a
 
 def test_every_datum_has_a_kind_and_its_default_is_of_that():
     assert set(VALIDATORS) == set(DEFAULTS)
-    assert unfit(DEFAULTS) == []
+    assert find_invalid_value_problems(DEFAULTS) == []
 
 
 @pytest.mark.parametrize(
@@ -57,7 +63,7 @@ def test_every_datum_has_a_kind_and_its_default_is_of_that():
     ],
 )
 def test_a_datum_of_another_type_or_range_is_said_with_what_is_allowed(key, value, allowed):
-    (said,) = unfit(DEFAULTS | {key: value})
+    (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
     assert said.startswith(f"{key} is {value!r}: allowed is ")
     assert allowed in said
 
@@ -81,7 +87,7 @@ def test_a_datum_of_another_type_or_range_is_said_with_what_is_allowed(key, valu
     ],
 )
 def test_what_an_operator_may_write_is_taken(key, value):
-    assert unfit(DEFAULTS | {key: value}) == []
+    assert find_invalid_value_problems(DEFAULTS | {key: value}) == []
 
 
 @pytest.mark.parametrize(
@@ -102,13 +108,13 @@ def test_what_an_operator_may_write_is_taken(key, value):
     ],
 )
 def test_a_value_in_another_usual_form_is_read(key, value, read):
-    assert unfit({key: value}) == []
+    assert find_invalid_value_problems({key: value}) == []
     assert getattr(Settings({key: value}), key) == read
 
 
 def test_phps_settings_are_merged_key_by_key_over_the_default_and_other_tables_are_not():
     own = {"php_settings": {"memory_limit": "1G", "upload_max_filesize": None, "x": True}, "backup_keep": {"daily": 1}}
-    assert unfit({"php_settings": own["php_settings"]}) == []
+    assert find_invalid_value_problems({"php_settings": own["php_settings"]}) == []
     found = Settings(own)
     without = {key: value for key, value in DEFAULTS["php_settings"].items() if key != "upload_max_filesize"}
     assert found.php_settings == without | {"memory_limit": "1G", "x": True}
@@ -123,8 +129,8 @@ def test_a_setting_that_is_not_there_has_its_default_and_none_is_changed():
 
 @pytest.mark.parametrize("value", ["yes", 1, "False", None])
 def test_takeover_is_true_or_false(value):
-    assert unfit({"takeover": value}) == [f"takeover is {value!r}: allowed is True or False"]
-    assert unfit({"takeover": True}) == unfit({"takeover": False}) == []
+    assert find_invalid_value_problems({"takeover": value}) == [f"takeover is {value!r}: allowed is True or False"]
+    assert find_invalid_value_problems({"takeover": True}) == find_invalid_value_problems({"takeover": False}) == []
 
 
 @pytest.mark.parametrize(
@@ -138,12 +144,12 @@ def test_takeover_is_true_or_false(value):
     ],
 )
 def test_a_column_of_timers_that_does_not_fit_is_said(changes):
-    (said,) = unfit({"failovers": {"mine": DEFAULTS["failovers"]["fast"] | changes}})
+    (said,) = find_invalid_value_problems({"failovers": {"mine": DEFAULTS["failovers"]["fast"] | changes}})
     assert "allowed is columns, each with corosync_token" in said
 
 
 def test_a_column_with_one_timer_is_none():
-    assert unfit({"failovers": {"mine": {"corosync_token": 1000}}}) != []
+    assert find_invalid_value_problems({"failovers": {"mine": {"corosync_token": 1000}}}) != []
 
 
 @pytest.mark.parametrize(
@@ -151,27 +157,27 @@ def test_a_column_with_one_timer_is_none():
     [("failver", "failover"), ("vipp", "vip"), ("wsrep_slave_thread", "wsrep_slave_threads"), ("comfirm", "confirm")],
 )
 def test_a_key_of_the_command_line_that_nobody_knows_is_refused_with_the_nearest(key, near):
-    assert unknown([key]) == [f"{key}: no such setting, did you mean {near}?"]
+    assert find_unknown_key_problems([key]) == [f"{key}: no such setting, did you mean {near}?"]
 
 
 def test_a_key_that_is_like_none_is_refused_too():
-    assert unknown(["zzz"]) == ["zzz: no such setting; docs/data.md names them all"]
+    assert find_unknown_key_problems(["zzz"]) == ["zzz: no such setting; docs/data.md names them all"]
 
 
 def test_a_persons_own_data_stay_theirs_unless_they_are_almost_one_of_ours_that_is_not_there():
-    assert unknown([], ["backup_host", "mail_relay", "_sudo", "ssh_user", *VALIDATORS]) == []
-    assert unknown([], ["vip", "vip2", "vips", "floating_ip", "floating_ip6"]) == []
-    assert unknown([], ["drupal_dbb"]) == ["drupal_dbb: no such setting, did you mean drupal_db?"]
+    assert find_unknown_key_problems([], ["backup_host", "mail_relay", "_sudo", "ssh_user", *VALIDATORS]) == []
+    assert find_unknown_key_problems([], ["vip", "vip2", "vips", "floating_ip", "floating_ip6"]) == []
+    assert find_unknown_key_problems([], ["drupal_dbb"]) == ["drupal_dbb: no such setting, did you mean drupal_db?"]
 
 
 def test_a_key_of_a_persons_own_may_be_set_on_the_command_line():
-    assert unknown(["backup_host", "address"], ["backup_host"]) == []
-    assert unknown(["backup_host"]) != []
+    assert find_unknown_key_problems(["backup_host", "address"], ["backup_host"]) == []
+    assert find_unknown_key_problems(["backup_host"]) != []
 
 
-@pytest.mark.parametrize("key", [*VERBS, *VALIDATORS, "_sudo", "ssh_user"])
+@pytest.mark.parametrize("key", [*TASK_OPTION_NAMES, *VALIDATORS, "_sudo", "ssh_user"])
 def test_what_is_known_is_known(key):
-    assert unknown([key]) == []
+    assert find_unknown_key_problems([key]) == []
 
 
 # Each runs through everything that prepares, too: what the kinds let pass must not end in a traceback.
@@ -182,7 +188,7 @@ ANYTHING |= st.lists(ANYTHING, max_size=2) | st.dictionaries(st.text(max_size=3)
 @given(st.sampled_from(sorted(VALIDATORS)), ANYTHING)
 def test_anything_at_all_fits_or_is_said(key, value):
     """Whatever it is: never a traceback, and what is said names the key and what is allowed."""
-    said = unfit({key: value})
+    said = find_invalid_value_problems({key: value})
     assert (
         said == []
         if VALIDATORS[key].fits(value)
@@ -206,17 +212,20 @@ def test_anything_at_all_fits_or_is_said(key, value):
     ],
 )
 def test_what_is_huge_is_refused_in_a_sentence_that_is_not(key, value, words):
-    (said,) = unfit(DEFAULTS | {key: value})
+    (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
     assert said.startswith(f"{key} holds {words}")
     assert len(said) < 100
 
 
 def test_what_is_as_long_as_it_may_be_is_taken():
-    assert unfit(DEFAULTS | {"drupal_site_name": "x" * 4096, "ssh_sources": ["10.0.0.1"] * 1000}) == []
+    assert (
+        find_invalid_value_problems(DEFAULTS | {"drupal_site_name": "x" * 4096, "ssh_sources": ["10.0.0.1"] * 1000})
+        == []
+    )
 
 
 def test_a_long_command_for_drush_and_a_persons_own_list_are_taken():
-    assert unfit({"run": "php:eval " + "x" * 5000, "files": ["/srv/a"] * 2000}) == []
+    assert find_invalid_value_problems({"run": "php:eval " + "x" * 5000, "files": ["/srv/a"] * 2000}) == []
 
 
 COLUMN = DEFAULTS["failovers"]["fast"]
@@ -225,8 +234,8 @@ COLUMN = DEFAULTS["failovers"]["fast"]
 @given(st.sampled_from(sorted(COLUMN)), ANYTHING)
 def test_a_column_that_is_let_pass_makes_timers(key, value):
     table = {"mine": COLUMN | {key: value}}
-    if unfit({"failovers": table}) == []:
-        found = failover.matched(failover.timers("mine", table, {}, {}), 3)
+    if find_invalid_value_problems({"failovers": table}) == []:
+        found = failover.adjust_timers_to_token(failover.resolve_profile("mine", table, {}, {}), 3)
         assert Timers(**found).detection > 0
 
 
@@ -265,6 +274,6 @@ def test_the_status_looks_whatever_the_data_are():
 
 
 def test_what_is_pyinfras_own_is_known_and_what_only_looks_like_it_is_not():
-    assert unknown(["ssh_port", "ssh_connect_retries", "_sudo"]) == []
-    assert unknown(["ssh_source"]) == ["ssh_source: no such setting, did you mean ssh_sources?"]
-    assert unknown(["ssh_prot"]) == ["ssh_prot: no such setting; docs/data.md names them all"]
+    assert find_unknown_key_problems(["ssh_port", "ssh_connect_retries", "_sudo"]) == []
+    assert find_unknown_key_problems(["ssh_source"]) == ["ssh_source: no such setting, did you mean ssh_sources?"]
+    assert find_unknown_key_problems(["ssh_prot"]) == ["ssh_prot: no such setting; docs/data.md names them all"]

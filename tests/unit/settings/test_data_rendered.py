@@ -6,16 +6,16 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from webha.apache.state import mail
-from webha.cluster.cib import Wanted, merged
-from webha.cluster.references import identities
-from webha.firewall.decisions import openings, ssh
+from webha.apache.state import build_sendmail_setting
+from webha.cluster.cib import DesiredCib, merge_desired_objects
+from webha.cluster.references import collect_object_ids
+from webha.firewall.decisions import build_allow_rules, build_ssh_rules
 from webha.ground import ports
-from webha.ground.inventory import Node, problems
+from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.render import render
 from webha.settings import failover
-from webha.settings.schema import HIDDEN, VALIDATORS, unfit
-from webha.site.decisions import trusted_hosts
+from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, find_invalid_value_problems
+from webha.site.decisions import build_trusted_host_patterns
 
 from ..cluster.test_cib import EMPTY, element
 from ..prepared import planned, prepare
@@ -43,7 +43,7 @@ def default():
 def php_settings(template, data):
     """What PHP is told in a file: the mail's way out in both, ``php_settings`` in that of the pages alone."""
     try:
-        found = mail(data["site_mail_relay"], data["drupal_admin_mail"])
+        found = build_sendmail_setting(data["site_mail_relay"], data["drupal_admin_mail"])
     except ValueError:  # A sender that a shell would read otherwise; the run stops.
         found = {}
     return found if "commands.ini" in template else found | data["php_settings"]
@@ -51,7 +51,7 @@ def php_settings(template, data):
 
 def fresh(data):
     """What the tasks take from ``data`` for all templates, by the value's name."""
-    found = failover.timers(
+    found = failover.resolve_profile(
         data["failover"] if data["failover"] in data["failovers"] else "document",
         data["failovers"] if "document" in data["failovers"] else DEFAULTS["failovers"],
         {},
@@ -78,18 +78,18 @@ def fresh(data):
         "database": data["drupal_db"],
         "user": data["drupal_db_user"],
         "openings": (
-            *ssh((22,), data["ssh_sources"]),
-            *openings(
-                ports.table(data["corosync_port"], data["https"]),
+            *build_ssh_rules((22,), data["ssh_sources"]),
+            *build_allow_rules(
+                ports.list_stack_ports(data["corosync_port"], data["https"]),
                 [Node("a", "10.0.0.133", "a.example.org")],
                 data["vip"],
                 web_sources=data["web_sources"],
                 database_sources=data["database_sources"],
-                further=data["firewall_open"],
+                extra_rules=data["firewall_open"],
             ),
         ),
         "trusted_proxies": data["trusted_proxies"],
-        "trusted_hosts": trusted_hosts([data["vip"], data["server_name"]], data["drupal_trusted_hosts"]),
+        "trusted_hosts": build_trusted_host_patterns([data["vip"], data["server_name"]], data["drupal_trusted_hosts"]),
     }
 
 
@@ -116,7 +116,7 @@ def alike(template, text, before, given_):
 @settings(modest, max_examples=25)  # each draws all data anew
 @given(taken())
 def test_what_is_taken_changes_no_template_but_in_its_values(default, data):
-    assert unfit(data) == []
+    assert find_invalid_value_problems(data) == []
     shared = fresh(data)
     for template, before in default.items():
         given_ = values(template, before, data, shared)
@@ -144,7 +144,7 @@ HOSTILE = {
 
 @pytest.mark.parametrize("task", ["galera", "apache", "gluster", "drupal"])
 def test_a_whole_step_takes_what_it_is_given(task):
-    assert unfit(DEFAULTS | HOSTILE) == []
+    assert find_invalid_value_problems(DEFAULTS | HOSTILE) == []
     before, after = planned(f"tasks/{task}.py").rendered, prepare(f"tasks/{task}.py", **HOSTILE).rendered
     for (_, template, _, old), (_, _, given_, text) in zip(before, after, strict=True):
         assert alike(template, text, old, given_), f"{template}\n{text}"
@@ -163,10 +163,10 @@ def test_a_whole_step_takes_what_it_is_given(task):
 @example(("drupal_site_name", "\udcff"))
 def test_what_is_refused_is_refused_by_key_and_value(given_):
     key, value = given_
-    said = unfit(DEFAULTS | {key: value})
+    said = find_invalid_value_problems(DEFAULTS | {key: value})
     if not VALIDATORS[key].fits(value):
         much = isinstance(value, int) and abs(value) >= 10**18
-        shown = "not shown here" if key in HIDDEN and isinstance(value, str) else repr(value)
+        shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
         words = "holds a number of more than 18 digits" if much else f"is {shown}: allowed is {VALIDATORS[key].allowed}"
         assert said[0].startswith(f"{key} {words}")
         said[0].encode()
@@ -198,7 +198,7 @@ REFUSED = {
 
 @pytest.mark.parametrize(("key", "value"), REFUSED.values(), ids=REFUSED)
 def test_what_would_be_more_than_a_value_is_refused(key, value):
-    (said,) = unfit(DEFAULTS | {key: value})
+    (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
     assert said.startswith(f"{key} is {value!r}: allowed is ")
 
 
@@ -216,17 +216,17 @@ def test_what_would_be_more_than_a_value_is_refused(key, value):
     ],
 )
 def test_php_reads_a_value_and_nothing_else(value, line):
-    assert unfit(DEFAULTS | {"php_settings": {"x": value}}) == []
+    assert find_invalid_value_problems(DEFAULTS | {"php_settings": {"x": value}}) == []
     assert line in render("apache/php.ini.j2", settings={"x": value}).splitlines()
 
 
 @modest
 @given(taken(("resource_defaults", "cluster_properties")))
 def test_what_goes_into_the_cib_is_xml_with_names_that_are_ids(data):
-    text, _ = merged(EMPTY, Wanted(data["cluster_properties"], data["resource_defaults"]))
+    text, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     root = element(text)
     skeleton.xml_text(root)
-    assert all(re.fullmatch(r"[A-Za-z_][\w.-]*", one) for one in identities(root))
+    assert all(re.fullmatch(r"[A-Za-z_][\w.-]*", one) for one in collect_object_ids(root))
     pairs = {one.get("name"): one.get("value") for one in root.iter("nvpair")}
     assert pairs == {**data["cluster_properties"], **data["resource_defaults"]}
 
@@ -244,7 +244,7 @@ ADDRESS = st.sampled_from(
 def test_an_inventory_is_a_cluster_or_what_is_wrong_is_said(default, others, vip):
     nodes = (Node("web8", "10.0.0.8", "web8.org"), Node("web9", "10.0.0.9", "web9.org"))
     nodes += tuple(Node(name, address, f"{name}.org") for name, address in others)
-    said = problems(nodes, vip, 24)
+    said = find_inventory_problems(nodes, vip, 24)
     if said:
         assert all(isinstance(line, str) and line for line in said)
         return

@@ -5,8 +5,8 @@ import runpy
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.cluster.corosync_conf import flatten
-from webha.settings.failover import matched, timers
+from webha.cluster.corosync_conf import parse_dotted_keys
+from webha.settings.failover import adjust_timers_to_token, resolve_profile
 
 from ..prepared import prepare
 from ..stubs import NAMES, ROOT
@@ -20,36 +20,40 @@ in_both_columns = pytest.mark.parametrize("name", COLUMNS)
 
 
 def detected(name):
-    return matched(TABLE[name], len(NAMES))["detection"]
+    return adjust_timers_to_token(TABLE[name], len(NAMES))["detection"]
 
 
 def test_the_named_column_is_in_force():
-    assert timers("slow", SMALL, {}, {}) == SMALL["slow"]
-    assert timers("fast", SMALL, {}, {}) == SMALL["fast"]
+    assert resolve_profile("slow", SMALL, {}, {}) == SMALL["slow"]
+    assert resolve_profile("fast", SMALL, {}, {}) == SMALL["fast"]
 
 
 @pytest.mark.parametrize("value", [0, 7, False, ""])
 def test_a_datum_that_is_set_wins(value):
-    assert timers("slow", SMALL, {"token": value, "coefficient": None}, {})["token"] == value
+    assert resolve_profile("slow", SMALL, {"token": value, "coefficient": None}, {})["token"] == value
 
 
 def test_a_datum_that_is_none_leaves_the_columns_value():
-    assert timers("slow", SMALL, {"token": None}, {})["token"] == 9
+    assert resolve_profile("slow", SMALL, {"token": None}, {})["token"] == 9
 
 
 def test_options_are_set_beside_those_of_the_column_and_win_one_by_one():
-    assert timers("slow", SMALL, {}, {"options": {"b": "3", "c": "4"}})["options"] == {"a": "1", "b": "3", "c": "4"}
+    assert resolve_profile("slow", SMALL, {}, {"options": {"b": "3", "c": "4"}})["options"] == {
+        "a": "1",
+        "b": "3",
+        "c": "4",
+    }
 
 
 def test_the_table_itself_is_not_changed():
-    timers("slow", SMALL, {"token": 7}, {"options": {"b": "3"}})
+    resolve_profile("slow", SMALL, {"token": 7}, {"options": {"b": "3"}})
     assert SMALL["slow"] == {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}
 
 
 @pytest.mark.parametrize("name", ["faster", "", None, "Document"])
 def test_an_unknown_name_is_refused_in_a_sentence_with_those_that_are_known(name):
     with pytest.raises(ValueError, match="must be one of fast, slow") as refused:
-        timers(name, SMALL, {}, {})
+        resolve_profile(name, SMALL, {}, {})
     assert f"failover is {name!r}" in str(refused.value)
 
 
@@ -68,7 +72,7 @@ def test_an_unknown_name_is_refused_in_a_sentence_with_those_that_are_known(name
 )
 def test_a_lost_node_is_known_after_token_and_consensus(token, coefficient, nodes, seconds):
     column = {**TABLE["document"], "corosync_token": token, "corosync_token_coefficient": coefficient}
-    assert matched(column, nodes)["detection"] == pytest.approx(seconds)
+    assert adjust_timers_to_token(column, nodes)["detection"] == pytest.approx(seconds)
 
 
 def test_the_documents_timers_take_8_seconds_and_the_fast_ones_2():
@@ -92,7 +96,10 @@ def test_no_default_beside_the_table_hides_it():
     beside = {key: DATA[key] for key in TABLE["fast"] if key in DATA}
     assert beside.keys() >= {"corosync_token", "corosync_token_coefficient", GALERA, GLUSTER}
     for name, column in TABLE.items():
-        assert timers(name, TABLE, beside, {}) | {GALERA: {}, GLUSTER: {}} == column | {GALERA: {}, GLUSTER: {}}
+        assert resolve_profile(name, TABLE, beside, {}) | {GALERA: {}, GLUSTER: {}} == column | {
+            GALERA: {},
+            GLUSTER: {},
+        }
         assert not beside[GALERA].keys() & column[GALERA].keys()
         assert not beside[GLUSTER].keys() & column[GLUSTER].keys()
 
@@ -168,14 +175,14 @@ def test_an_option_of_galera_is_set_beside_those_of_the_column():
 @in_both_columns
 def test_corosync_conf_has_the_columns_token(name):
     for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover=name):
-        values = flatten(text)
+        values = parse_dotted_keys(text)
         assert values["totem.token"] == str(TABLE[name]["corosync_token"])
         assert values.get("totem.token_coefficient") == (None if name == "document" else "0")
 
 
 def test_a_token_of_the_data_wins_in_corosync_conf():
     for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover="fast", corosync_token=1500):
-        assert flatten(text)["totem.token"] == "1500"
+        assert parse_dotted_keys(text)["totem.token"] == "1500"
 
 
 @in_both_columns
@@ -198,14 +205,14 @@ def test_every_task_refuses_a_failover_that_is_not_known(task):
 
 @in_both_columns
 def test_a_column_of_the_table_fits_its_own_token(name):
-    assert matched(TABLE[name], 3) == {**TABLE[name], "detection": detected(name)}
+    assert adjust_timers_to_token(TABLE[name], 3) == {**TABLE[name], "detection": detected(name)}
 
 
 def test_the_guard_and_readiness_follow_a_token_of_ones_own():
-    short = matched(timers("document", TABLE, {"corosync_token": 1000}, {}), 3)
+    short = adjust_timers_to_token(resolve_profile("document", TABLE, {"corosync_token": 1000}, {}), 3)
     assert short["guard_patience"] == pytest.approx(0.75 * 3.63, abs=0.01)
     assert short["ready_patience"] == 20
-    long = matched(timers("fast", TABLE, {"corosync_token": 10000}, {}), 3)
+    long = adjust_timers_to_token(resolve_profile("fast", TABLE, {"corosync_token": 10000}, {}), 3)
     assert long["guard_patience"] == 1.5
     assert long["ready_patience"] == 44
     assert (short["knet_ping_timeout"], long["knet_ping_timeout"]) == (10000, 20000)

@@ -17,14 +17,14 @@ from ..stubs import ROOT
 
 @pytest.fixture
 def own(tmp_path):
-    folder.make(tmp_path / "own")
+    folder.create_project_folder(tmp_path / "own")
     return tmp_path / "own"
 
 
 def test_a_folder_has_the_data_that_only_its_owner_can_decide(own):
     data = runpy.run_path(str(own / "group_data/all.py"))
-    assert {key for key in data if not key.startswith("_")} == set(folder.DECIDE)
-    assert all(data[key] == getattr(Settings, key) for key in folder.DECIDE)
+    assert {key for key in data if not key.startswith("_")} == set(folder.INITIAL_SETTINGS)
+    assert all(data[key] == getattr(Settings, key) for key in folder.INITIAL_SETTINGS)
     assert "/secrets/" in (own / ".gitignore").read_text()
 
 
@@ -74,7 +74,7 @@ def test_an_operation_of_ones_own_reads_a_default_in_the_hosts_data(own):
 def test_a_folder_that_is_there_is_not_written_over(own):
     (own / "inventory.py").write_text("mine")
     with pytest.raises(FileExistsError, match=r"has inventory\.py, .* nothing was written"):
-        folder.make(own)
+        folder.create_project_folder(own)
     assert (own / "inventory.py").read_text() == "mine"
 
 

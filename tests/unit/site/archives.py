@@ -37,9 +37,9 @@ def below(folder, files):
 
 def unpacked(path: Path) -> dict[str, str]:
     """Return what the nodes make of an archive, by their own program: each file with its text."""
-    from webha_node.site import placing  # noqa: PLC0415 (a node's)
+    from webha_node.site import release_store  # noqa: PLC0415 (a node's)
 
     into = path.with_name(f"{path.name}.unpacked")
     into.mkdir()
-    placing.unpack(path, into)
+    release_store.unpack_archive(path, into)
     return {str(one.relative_to(into)): one.read_text() for one in sorted(into.rglob("*")) if one.is_file()}

@@ -11,17 +11,17 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from webha.ground import probe
-from webha.site import fetching
 from webha.site import settings_files as written
-from webha.site.archive import Packaged, ReleaseError, verified
-from webha.site.decisions import foreign_data, problems
-from webha.site.facts import Drupal
-from webha.site.feed import Wish
-from webha.site.fetching import chosen
-from webha.site.project import packed
-from webha.site.release import wanted
-from webha_node.site.apps import APPS, DRUPAL, PHP, WORDPRESS, recognised
-from webha_node.site.apps import of as known_of
+from webha.site.decisions import find_data_conflicts, find_site_problems
+from webha.site.facts import SiteInstallation
+from webha.site.source import download
+from webha.site.source.archive import PackageCandidate, ReleaseError, verify_archive
+from webha.site.source.composer import pack_project
+from webha.site.source.download import choose_release
+from webha.site.source.feed import ReleaseSettings
+from webha.site.source.requested import resolve_release
+from webha_node.site.apps import APPS, DRUPAL, PHP, WORDPRESS, detect_app_from_paths
+from webha_node.site.apps import detect_app_in_directory as known_of
 
 from ..captured_facts import CONVERGED, text
 from ..prepared import prepare
@@ -46,15 +46,15 @@ def test_closed_settings_are_known_from_open_ones(app, tmp_path):
     }
     path = tmp_path / app.settings
     path.parent.mkdir(parents=True)
-    script = Drupal().command(str(tmp_path), "drupal", "drupal")
+    script = SiteInstallation().command(str(tmp_path), "drupal", "drupal")
     for closed in (True, False):
-        path.write_text(written.settings(app, str(tmp_path), values, closed=closed).raw.decode())
+        path.write_text(written.render_site_settings(app, str(tmp_path), values, closed=closed).raw.decode())
         done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=False)
-        said = probe.read(done.stdout.splitlines())["settings"].lines
+        said = probe.parse_answers(done.stdout.splitlines())["settings"].lines
         assert said == ["ours", *(["closed"] if closed and app.tables else []), f"app {app.name}"]
 
 
-WISH = Wish(None, None, None, False, ("https://example.org/d.tar.gz", "sha256:" + "0" * 64), WORDPRESS)
+WISH = ReleaseSettings(None, None, None, False, ("https://example.org/d.tar.gz", "sha256:" + "0" * 64), WORDPRESS)
 
 
 def made(path, *names, top="site"):
@@ -69,39 +69,39 @@ WORDPRESS_FILES = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-inc
 
 def test_an_archive_of_another_application_is_refused_by_its_name(tmp_path):
     path = made(tmp_path / "w.tar", *WORDPRESS_FILES)
-    verified(path, None, WORDPRESS)
+    verify_archive(path, None, WORDPRESS)
     with pytest.raises(ReleaseError, match=r"is WordPress, but the setting app is 'php'"):
-        verified(path, None, PHP)
+        verify_archive(path, None, PHP)
     with pytest.raises(ReleaseError, match=r"has no site/core, site/vendor: not a complete Drupal"):
-        verified(path, None)
-    verified(made(tmp_path / "p.tar", "public/index.php", "src/Kernel.php"), None, PHP)
+        verify_archive(path, None)
+    verify_archive(made(tmp_path / "p.tar", "public/index.php", "src/Kernel.php"), None, PHP)
 
 
 def test_debians_package_is_the_release_where_none_is_named(tmp_path):
-    release = chosen(WISH, 13, None, False, Packaged("6.8.3+dfsg1-0+deb13u1", fresh=True))
-    assert release.packaged == "6.8.3+dfsg1-0+deb13u1"
-    assert wanted(release, False).name.startswith("6.8.3+dfsg1-0+deb13u1-")
-    assert wanted(release, True).name.endswith("-local")
-    assert chosen(WISH, 13, None, True) is None
+    release = choose_release(WISH, 13, None, False, PackageCandidate("6.8.3+dfsg1-0+deb13u1", fresh=True))
+    assert release.package_version == "6.8.3+dfsg1-0+deb13u1"
+    assert resolve_release(release, False).name.startswith("6.8.3+dfsg1-0+deb13u1-")
+    assert resolve_release(release, True).name.endswith("-local")
+    assert choose_release(WISH, 13, None, True) is None
     for unknown, words in (
         (None, "wordpress: check"),
-        (Packaged(None, fresh=False), "could not be updated: check"),
+        (PackageCandidate(None, fresh=False), "could not be updated: check"),
     ):
         with pytest.raises(ReleaseError, match=f"apt on the first node has no package .*{words}"):
-            chosen(WISH, 13, None, False, unknown)
+            choose_release(WISH, 13, None, False, unknown)
     path = made(tmp_path / "w.tar", *WORDPRESS_FILES)
-    assert chosen(replace(WISH, archive=str(path)), 13, None, False, None).packaged is None
+    assert choose_release(replace(WISH, archive=str(path)), 13, None, False, None).package_version is None
 
 
 def test_a_docroot_of_ones_own_begins_with_a_page_that_says_so(tmp_path, monkeypatch):
-    monkeypatch.setattr(fetching, "CACHE", tmp_path)
-    release = chosen(replace(WISH, app=PHP), 13, None, False)
-    verified(Path(release.archive), None, PHP)
-    first = wanted(release, False)
+    monkeypatch.setattr(download, "CACHE_DIR", tmp_path)
+    release = choose_release(replace(WISH, app=PHP), 13, None, False)
+    verify_archive(Path(release.archive), None, PHP)
+    first = resolve_release(release, False)
     assert first.name.startswith("site-")
-    assert wanted(chosen(replace(WISH, app=PHP), 13, None, False), False) == first
+    assert resolve_release(choose_release(replace(WISH, app=PHP), 13, None, False), False) == first
     with pytest.raises(ReleaseError, match="your own application has no default release: name yours"):
-        chosen(replace(WISH, app=PHP), 13, None, None)
+        choose_release(replace(WISH, app=PHP), 13, None, None)
 
 
 def test_a_project_goes_without_its_uploads_and_needs_vendor_only_where_composer_builds_it(tmp_path):
@@ -109,37 +109,39 @@ def test_a_project_goes_without_its_uploads_and_needs_vendor_only_where_composer
     for name in (*WORDPRESS_FILES, *own):
         (tmp_path / "project" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "project" / name).write_text("")
-    path = packed(tmp_path / "project", tmp_path / "cache", WORDPRESS)
+    path = pack_project(tmp_path / "project", tmp_path / "cache", WORDPRESS)
     with tarfile.open(path) as archive:
         names = archive.getnames()
     assert "project/wp-content/themes/x/style.css" in names
     assert [name for name in names if "uploads" in name or "config" in name] == ["project/wp-config.local.php"]
     with pytest.raises(ReleaseError, match="composer install"):
-        packed(tmp_path / "project", tmp_path / "cache")
+        pack_project(tmp_path / "project", tmp_path / "cache")
 
 
 def test_one_application_does_not_become_the_other():
-    (said,) = foreign_data({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
+    (said,) = find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
     assert "the volume has a WordPress site, but the setting app is 'drupal'" in said
-    assert foreign_data({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "wordpress") == []
-    assert foreign_data({"a": site(tables=12, app="wordpress", mounted=False)}, "/srv/www", None, "drupal") == []
+    assert find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "wordpress") == []
+    assert find_data_conflicts({"a": site(tables=12, app="wordpress", mounted=False)}, "/srv/www", None, "drupal") == []
 
 
 @pytest.mark.parametrize("app", ["wordpress", "php"])
 def test_what_somebody_unpacked_by_hand_is_no_release(app):
-    (said,) = foreign_data({"a": site(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app)
+    (said,) = find_data_conflicts(
+        {"a": site(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app
+    )
     assert "has code that pyinfra-webha did not put there: move it away and set site_source to it" in said
-    (said,) = foreign_data({"a": site(tables=0, settings="foreign", app=app)}, "/srv/www", None, app)
+    (said,) = find_data_conflicts({"a": site(tables=0, settings="foreign", app=app)}, "/srv/www", None, app)
     assert f"/srv/www/{APPS[app].settings} was replaced or has lost its first lines" in said
-    assert foreign_data({"a": site(tables=0, release=None, unmarked=True, app=app)}, "/srv/www", None, app) == []
+    assert find_data_conflicts({"a": site(tables=0, release=None, unmarked=True, app=app)}, "/srv/www", None, app) == []
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_a_release_of_before_there_was_another_application_is_drupals(suite):
     whole = text(suite, "drupal").replace("app drupal\n", "")
-    assert Drupal().process(whole.splitlines()).app == "drupal"
+    assert SiteInstallation().process(whole.splitlines()).app == "drupal"
     named = whole.replace('"checksum"', '"app": "wordpress", "checksum"', 1)
-    assert Drupal().process(named.splitlines()).app == "wordpress"
+    assert SiteInstallation().process(named.splitlines()).app == "wordpress"
 
 
 @pytest.mark.parametrize("app", APPS)
@@ -159,10 +161,10 @@ def test_apaches_files_are_whole_for_each(app, proxies):
 def test_a_docroot_of_ones_own_is_there_without_tables():
     one = site(tables=0, app="php")
     assert one.installed
-    assert not one.emptied
-    assert problems(one, "/srv/www") == []
-    assert problems(site(tables=0, app="wordpress"), "/srv/www") != []
-    (said,) = problems(site(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
+    assert not one.has_lost_tables
+    assert find_site_problems(one, "/srv/www") == []
+    assert find_site_problems(site(tables=0, app="wordpress"), "/srv/www") != []
+    (said,) = find_site_problems(site(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
     assert "-path /srv/www/.webha-site -prune" in said
 
 
@@ -178,7 +180,7 @@ def test_a_docroot_of_ones_own_is_there_without_tables():
     ],
 )
 def test_code_is_known_by_what_lies_in_it(files, app, docroot, tmp_path):
-    assert recognised(files) == (app, docroot)
+    assert detect_app_from_paths(files) == (app, docroot)
     for name in files:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("")
@@ -186,7 +188,7 @@ def test_code_is_known_by_what_lies_in_it(files, app, docroot, tmp_path):
 
 
 def test_what_has_no_index_is_nothing(tmp_path):
-    assert recognised(("core/lib/Drupal.php", "readme.txt")) is None
+    assert detect_app_from_paths(("core/lib/Drupal.php", "readme.txt")) is None
     assert known_of(tmp_path) is None
 
 
@@ -205,6 +207,6 @@ def test_nothing_of_a_secret_ends_the_string_that_it_stands_in(app, password, sa
         "server_name": "www.example.org",
         "certified": False,
     }
-    text = written.settings(APPS[app], "/srv/www", known).raw.decode()
+    text = written.render_site_settings(APPS[app], "/srv/www", known).raw.decode()
     escaped = password.replace("\\", "\\\\").replace("'", "\\'")
     assert f"'{escaped}'" in text

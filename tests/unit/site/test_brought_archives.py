@@ -8,9 +8,9 @@ import zipfile
 
 import pytest
 
-from webha.site import repacking
-from webha.site.archive import ReleaseError, arranged, uploads, version_of
-from webha.site.project import packed
+from webha.formats import normalized_tar
+from webha.site.source.archive import ReleaseError, find_application_root, find_upload_links, read_archive_version
+from webha.site.source.composer import pack_project
 from webha_node.site.apps import DRUPAL as APP
 from webha_node.site.apps import PHP, WORDPRESS
 
@@ -18,8 +18,8 @@ from .archives import DRUPAL, below, tar, unpacked
 
 
 def sent(path, app=APP):
-    held = arranged(path, app)
-    return repacking.repacked(held, path.parent / "cache", "sent.tar", uploads(held, app))
+    held = find_application_root(path, app)
+    return normalized_tar.normalize_archive(held, path.parent / "cache", "sent.tar", find_upload_links(held, app))
 
 
 def zipped(path, files, separator="/", mode=0o644):
@@ -36,7 +36,7 @@ def zipped(path, files, separator="/", mode=0o644):
 @pytest.mark.parametrize("folder", ["mysite/", "./mysite/", "/var/www/mysite/", "var/www/mysite/", "./", "", "web/"])
 def test_the_folders_around_a_site_do_not_matter(tmp_path, folder):
     path = tar(tmp_path / "site.gz", below(folder, DRUPAL))
-    assert version_of(path) == "11.1.9"
+    assert read_archive_version(path) == "11.1.9"
     assert unpacked(sent(path)) == DRUPAL
 
 
@@ -49,7 +49,7 @@ def test_an_archive_that_the_nodes_can_read_is_sent_as_it_is(tmp_path, suffix):
 def test_a_zip_is_taken_also_one_of_windows(tmp_path):
     for number, separator in enumerate("/\\"):
         path = zipped(tmp_path / f"site{number}.zip", below("mysite/", DRUPAL), separator)
-        assert version_of(path) == "11.1.9"
+        assert read_archive_version(path) == "11.1.9"
         assert unpacked(sent(path)) == DRUPAL
         (tmp_path / "cache" / "sent.tar.unpacked").rename(tmp_path / f"before{number}")
 
@@ -137,10 +137,10 @@ def test_a_folder_with_such_links_is_packed_or_refused_alike(tmp_path):
         (folder / name).write_text(text)
     (folder / "web/sites/default/files").symlink_to("/nowhere/files")
     (folder / "web/sites/default/private").symlink_to("/nowhere/private")
-    assert unpacked(sent(packed(folder, tmp_path / "cache"))) == DRUPAL
+    assert unpacked(sent(pack_project(folder, tmp_path / "cache"))) == DRUPAL
     (folder / "web/libraries").symlink_to("/nowhere/libraries")
     with pytest.raises(ReleaseError, match="web/libraries is a link that leads out of the site, to /nowhere/libraries"):
-        packed(folder, tmp_path / "cache")
+        pack_project(folder, tmp_path / "cache")
 
 
 @pytest.mark.parametrize(
@@ -162,19 +162,19 @@ def test_a_folder_with_such_links_is_packed_or_refused_alike(tmp_path):
 def test_what_is_no_archive_is_named(tmp_path, content, words):
     (tmp_path / "brought").write_bytes(content)
     with pytest.raises(ReleaseError, match=words):
-        arranged(tmp_path / "brought")
+        find_application_root(tmp_path / "brought")
 
 
 def test_a_zip_that_cannot_be_read_says_why(tmp_path):
     path = zipped(tmp_path / "site.zip", below("mysite/", DRUPAL))
     (tmp_path / "cut.zip").write_bytes(path.read_bytes()[:-40])
     with pytest.raises(ReleaseError, match="damaged or not complete"):
-        arranged(tmp_path / "cut.zip")
+        find_application_root(tmp_path / "cut.zip")
     locked = bytearray(path.read_bytes())
     locked[locked.index(b"PK\x01\x02") + 8] |= 1  # the flag of a password in the list at the end
     (tmp_path / "locked.zip").write_bytes(locked)
     with pytest.raises(ReleaseError, match="has a password"):
-        arranged(tmp_path / "locked.zip")
+        find_application_root(tmp_path / "locked.zip")
 
 
 def test_a_tar_that_lost_its_end_or_a_header_is_not_taken_for_a_shorter_one(tmp_path):
@@ -182,7 +182,7 @@ def test_a_tar_that_lost_its_end_or_a_header_is_not_taken_for_a_shorter_one(tmp_
     for number, content in enumerate((whole[: 512 * 8], whole[: 512 * 8] + b"\xff" * 512 + whole[512 * 9 :])):
         (tmp_path / str(number)).write_bytes(content)
         with pytest.raises(ReleaseError, match="damaged or not complete"):
-            arranged(tmp_path / str(number))
+            find_application_root(tmp_path / str(number))
 
 
 @pytest.mark.parametrize(
@@ -204,4 +204,4 @@ def test_other_applications_are_found_alike(tmp_path, app, files):
     path = tar(tmp_path / "site.gz", below("./public_html/", files))
     assert unpacked(sent(path, app)) == files
     with pytest.raises(ReleaseError, match=r"is (PHP|WordPress)|has no"):
-        arranged(path)
+        find_application_root(path)

@@ -4,21 +4,30 @@ from dataclasses import replace
 
 import pytest
 
-from webha.site.releases import problems, release_name, shown, to_begin, to_change, to_place, to_remove, to_return
-from webha.site.state import Site, Volume
+from webha.site.release_decisions import (
+    build_release_name,
+    decide_activation,
+    decide_rollback,
+    decide_unpack_first_release,
+    decide_unpack_update,
+    find_release_problems,
+    format_active_releases,
+    select_releases_to_prune,
+)
+from webha.site.state import ReleaseState, SiteState
 
 from .test_drupal import site as drupal
 
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
 SITE = drupal(tables=70, settings="ours", release="sha256:aaaaaaaa", version="11.1.9")
-FLAT = Volume(
+FLAT = ReleaseState(
     mounted=True, flat=True, running=None, placed=(), dumped=(), before=None, schema=False, unfinished=False, holds=False, told=None
 )  # fmt: skip
 RUNS = replace(FLAT, flat=False, running=NEW, placed=(NEW, OLD), dumped=(OLD,), before=OLD, told=NEW)
 DISK = replace(RUNS, running=f"{NEW}-local", told=f"{NEW}-local", here=(f"{NEW}-local",))
 
 
-def of(one: Volume, **first):
+def of(one: ReleaseState, **first):
     """Three nodes that see the same; the first holds the virtual IP."""
     return {"nodoha": replace(one, holds=True, **first), "nodoha2": one, "nodoha3": one}
 
@@ -28,8 +37,8 @@ def of(one: Volume, **first):
     [("11.2.10", "sha256:bbbbbbbb12", NEW), (None, "md5:0123456789", "site-01234567")],
 )
 def test_a_release_has_a_name_that_says_where_it_lies(version, checksum, name):
-    assert release_name(version, checksum) == name
-    assert release_name(version, checksum, local=True) == f"{name}-local"
+    assert build_release_name(version, checksum) == name
+    assert build_release_name(version, checksum, local=True) == f"{name}-local"
 
 
 @pytest.mark.parametrize(
@@ -44,7 +53,7 @@ def test_a_release_has_a_name_that_says_where_it_lies(version, checksum, name):
     ],
 )
 def test_the_first_release_is_for_a_volume_that_holds_none(volume, site, action):
-    assert to_begin(volume, site, "another").action == action
+    assert decide_unpack_first_release(volume, site, "another").action == action
 
 
 @pytest.mark.parametrize(
@@ -65,13 +74,13 @@ def test_the_first_release_is_for_a_volume_that_holds_none(volume, site, action)
         (FLAT, replace(SITE, settings="foreign", included=True), "place"),
     ],
 )
-def test_a_release_is_placed_beside_a_site_of_ours(volume: Volume, site: Site, action: str):
-    assert to_place(volume, site, NEW, "sha256:bbbbbbbb").action == action
+def test_a_release_is_placed_beside_a_site_of_ours(volume: ReleaseState, site: SiteState, action: str):
+    assert decide_unpack_update(volume, site, NEW, "sha256:bbbbbbbb").action == action
 
 
 def test_the_release_at_the_volumes_top_is_not_placed_again():
-    assert to_place(FLAT, SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
-    assert to_change(of(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
+    assert decide_unpack_update(FLAT, SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
+    assert decide_activation(of(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
 
 
 @pytest.mark.parametrize(
@@ -95,7 +104,7 @@ def test_the_release_at_the_volumes_top_is_not_placed_again():
 )
 def test_a_release_runs_on_all_nodes(volumes, action, words):
     local = any(one is not None and one.running == DISK.running for one in volumes.values())
-    verdict = to_change(volumes, SITE, DISK.running if local else NEW, "sha256:bbbbbbbb")
+    verdict = decide_activation(volumes, SITE, DISK.running if local else NEW, "sha256:bbbbbbbb")
     assert verdict.action == action
     assert words in verdict.reason
 
@@ -118,7 +127,7 @@ def test_a_release_runs_on_all_nodes(volumes, action, words):
     ],
 )
 def test_the_way_back(one, release, confirmed, action, words):
-    verdict = to_return(of(one), SITE, release, confirmed)
+    verdict = decide_rollback(of(one), SITE, release, confirmed)
     assert verdict.action == action
     assert words in verdict.reason
 
@@ -129,9 +138,9 @@ def test_the_way_back(one, release, confirmed, action, words):
 )
 def test_releases_of_before_go_but_for_the_newest_and_the_one_that_was_left(keep, before, gone):
     volume = replace(RUNS, placed=(NEW, "a", "b", "c", "d"), before=before)
-    assert to_remove(volume, keep) == gone
-    assert to_remove(replace(volume, unfinished=True), keep) == ()
-    assert to_remove(None, keep) == ()
+    assert select_releases_to_prune(volume, keep) == gone
+    assert select_releases_to_prune(replace(volume, unfinished=True), keep) == ()
+    assert select_releases_to_prune(None, keep) == ()
 
 
 @pytest.mark.parametrize(
@@ -148,11 +157,11 @@ def test_releases_of_before_go_but_for_the_newest_and_the_one_that_was_left(keep
     ],
 )
 def test_what_is_wrong_with_the_release_is_said(volumes, words):
-    found = problems(volumes)
+    found = find_release_problems(volumes)
     assert len(found) == len(words)
     assert all(one.startswith(word) for one, word in zip(found, words, strict=True)), found
 
 
 def test_the_status_shows_the_release():
-    assert shown(of(RUNS).values()) == NEW
-    assert shown([FLAT, None]) == ""
+    assert format_active_releases(of(RUNS).values()) == NEW
+    assert format_active_releases([FLAT, None]) == ""

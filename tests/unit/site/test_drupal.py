@@ -3,9 +3,9 @@ from dataclasses import replace
 
 import pytest
 
-from webha.site.decisions import foreign_data, to_install, to_unpack, trusted_hosts
-from webha.site.state import Site
-from webha_node.sql import native_password
+from webha.site.decisions import build_trusted_host_patterns, decide_install, decide_unpack, find_data_conflicts
+from webha.site.state import SiteState
+from webha_node.system.sql import hash_native_password
 
 
 @pytest.mark.parametrize(
@@ -18,7 +18,7 @@ from webha_node.sql import native_password
     ],
 )
 def test_a_password_has_mysqls_hash(password, hashed):
-    assert native_password(password) == hashed
+    assert hash_native_password(password) == hashed
 
 
 def site(**changes):
@@ -35,7 +35,7 @@ def site(**changes):
         "settings": "ours",
         "made": True,
     }
-    return Site(**values | changes)
+    return SiteState(**values | changes)
 
 
 @pytest.mark.parametrize(
@@ -55,11 +55,11 @@ def site(**changes):
     ],
 )
 def test_the_release_is_unpacked_once_onto_a_volume_that_holds_nothing_else(one, action):
-    assert to_unpack(one, "sha256:1").action == action
+    assert decide_unpack(one, "sha256:1").action == action
 
 
 def test_the_reason_names_both_releases():
-    reason = to_unpack(site(release="sha256:2"), "sha256:1").reason
+    reason = decide_unpack(site(release="sha256:2"), "sha256:1").reason
     assert "sha256:2" in reason
     assert "sha256:1" in reason
 
@@ -75,7 +75,7 @@ def test_the_reason_names_both_releases():
     ],
 )
 def test_another_version_on_the_volume_is_seen_where_it_is_known(there, checksum, version, action):
-    verdict = to_unpack(site(version=there), checksum, version)
+    verdict = decide_unpack(site(version=there), checksum, version)
     assert verdict.action == action
     assert action == "nothing" or "has Drupal 11.4.4, but drupal_version is 11.4.7" in verdict.reason
 
@@ -100,19 +100,19 @@ def test_another_version_on_the_volume_is_seen_where_it_is_known(there, checksum
     ],
 )
 def test_a_site_is_installed_only_into_a_database_that_is_known_to_be_empty(one, action):
-    assert to_install(one).action == action
+    assert decide_install(one).action == action
 
 
 LOST = site()  # settings and release on the volume, and no table
 
 
 def test_a_site_whose_database_is_gone_is_not_installed_anew_without_a_word():
-    verdict = to_install(LOST, "hacloud")
+    verdict = decide_install(LOST, "hacloud")
     assert verdict.action == "refuse"
     assert "import its dump; or, also if it was never installed, repeat with --data confirm=hacloud" in verdict.reason
-    assert foreign_data({"a": None, "b": LOST}, "/r", "hacloud")[-1] == verdict.reason
-    assert to_install(LOST, None).action == "install"
-    assert foreign_data({"b": LOST}, "/r", None) == []
+    assert find_data_conflicts({"a": None, "b": LOST}, "/r", "hacloud")[-1] == verdict.reason
+    assert decide_install(LOST, None).action == "install"
+    assert find_data_conflicts({"b": LOST}, "/r", None) == []
 
 
 @pytest.mark.parametrize(
@@ -129,8 +129,8 @@ def test_a_site_whose_database_is_gone_is_not_installed_anew_without_a_word():
 )
 def test_a_deploy_that_was_cut_off_goes_on_without_a_confirmation(changes, action):
     one = replace(LOST, **changes)
-    assert to_install(one, "hacloud").action == action
-    assert foreign_data({"a": one}, "/r", "hacloud") == []
+    assert decide_install(one, "hacloud").action == action
+    assert find_data_conflicts({"a": one}, "/r", "hacloud") == []
 
 
 @pytest.mark.parametrize(
@@ -141,10 +141,10 @@ def test_a_deploy_that_was_cut_off_goes_on_without_a_confirmation(changes, actio
     ],
 )
 def test_a_trusted_host_matches_itself_alone(name, others):
-    (pattern,) = trusted_hosts([name], [])
+    (pattern,) = build_trusted_host_patterns([name], [])
     assert re.search(pattern, name)
     assert not any(re.search(pattern, other) for other in others)
 
 
 def test_trusted_hosts_are_listed_once_without_empty_ones_and_patterns_stay_as_they_are():
-    assert trusted_hosts(["a", "", "b", "a"], [r".*\.x$"]) == ["^a$", "^b$", r".*\.x$"]
+    assert build_trusted_host_patterns(["a", "", "b", "a"], [r".*\.x$"]) == ["^a$", "^b$", r".*\.x$"]

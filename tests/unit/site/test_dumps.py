@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from webha.site import dumps
-from webha.site.archive import ReleaseError, digest
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.transfer import dumps
 
 from . import written
 from .written import mysqldump, table, uncommented
@@ -50,7 +50,7 @@ TAKEN = {
 
 @pytest.fixture(autouse=True)
 def _another_run():
-    dumps.read.cache_clear()
+    dumps.convert_dump.cache_clear()
 
 
 def zipped(**files: bytes) -> bytes:
@@ -63,8 +63,8 @@ def zipped(**files: bytes) -> bytes:
 
 def sent(tmp_path: Path, content: bytes, name: str = "d.sql") -> str:
     (tmp_path / name).write_bytes(content)
-    found = dumps.dump(tmp_path / name, tmp_path / "cache")
-    assert found.checksum == digest(tmp_path / name)
+    found = dumps.prepare_dump(tmp_path / name, tmp_path / "cache")
+    assert found.checksum == compute_file_checksum(tmp_path / name)
     assert found.path.stat().st_mode & 0o777 == 0o600
     assert [one.name for one in (tmp_path / "cache").iterdir()] == [found.path.name]
     return gzip.decompress(found.path.read_bytes()).decode()
@@ -75,7 +75,7 @@ def refused(tmp_path: Path, content: bytes | Path) -> str:
     if isinstance(content, bytes):
         path.write_bytes(content)
     with pytest.raises(ReleaseError) as found:
-        dumps.dump(path, tmp_path / "cache")
+        dumps.prepare_dump(path, tmp_path / "cache")
     assert not (tmp_path / "cache").exists() or list((tmp_path / "cache").iterdir()) == []
     assert str(path) in str(found.value)
     return str(found.value)
@@ -116,10 +116,12 @@ def test_a_dump_that_an_editor_saved_in_another_code_page_is_refused(tmp_path):
 def test_a_dump_that_says_its_character_set_and_one_with_binary_values_are_taken(tmp_path):
     latin = PLAIN.replace("NAMES utf8mb4", "NAMES latin1").encode("latin1")
     (tmp_path / "l.sql").write_bytes(latin)
-    assert dumps.dump(tmp_path / "l.sql", tmp_path / "cache")
+    assert dumps.prepare_dump(tmp_path / "l.sql", tmp_path / "cache")
     binary = PLAIN.encode().replace("'Peña año'".encode(), b"_binary 'Pe\xf1a \xff\xfe'")
     (tmp_path / "b.sql").write_bytes(binary)
-    assert b"Pe\xf1a \xff\xfe" in gzip.decompress(dumps.dump(tmp_path / "b.sql", tmp_path / "cache").path.read_bytes())
+    assert b"Pe\xf1a \xff\xfe" in gzip.decompress(
+        dumps.prepare_dump(tmp_path / "b.sql", tmp_path / "cache").path.read_bytes()
+    )
 
 
 @pytest.mark.parametrize("form", [one for one in TAKEN if one != "--compact"])
@@ -259,6 +261,6 @@ def test_a_file_that_is_not_there_is_said(tmp_path):
 
 def test_a_dump_is_read_once_for_all_nodes(tmp_path, monkeypatch):
     (tmp_path / "d.sql").write_text(PLAIN)
-    found = dumps.dump(tmp_path / "d.sql", tmp_path / "cache")
-    monkeypatch.setattr(dumps, "unpacked", None)
-    assert dumps.dump(tmp_path / "d.sql", tmp_path / "cache") is found
+    found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
+    monkeypatch.setattr(dumps, "open_decompressed", None)
+    assert dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache") is found

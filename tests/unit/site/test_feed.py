@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from webha.site import feed
-from webha.site.archive import Release, ReleaseError
+from webha.site.source import feed
+from webha.site.source.archive import Release, ReleaseError
 
 LIST = (Path(__file__).parent / "current.xml").read_bytes()
 DEFAULT = ("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", "sha512:" + "1" * 128, "2026-07-15")
@@ -18,7 +18,7 @@ MOST = 40  # releases of a drawn list
 
 
 def wish(version=None, checksum=None, insecure=False, default=DEFAULT):
-    return feed.Wish(None, checksum, version, insecure, default)
+    return feed.ReleaseSettings(None, checksum, version, insecure, default)
 
 
 def listed(*changes):
@@ -26,11 +26,11 @@ def listed(*changes):
     for old, new in changes:
         assert old in text
         text = text.replace(old, new)
-    return feed.parse(text.encode())
+    return feed.parse_feed(text.encode())
 
 
 def chosen(debian, *changes, **asked):
-    release, notes = feed.choose(listed(*changes), wish(**asked), debian)
+    release, notes = feed.choose_from_feed(listed(*changes), wish(**asked), debian)
     return release.archive.rpartition("/")[2], notes
 
 
@@ -40,10 +40,10 @@ def test_the_newest_supported_release_that_the_php_runs_is_taken(debian, archive
 
 
 def test_it_comes_with_the_lists_checksum():
-    release, _ = feed.choose(listed(), wish(), 13)
+    release, _ = feed.choose_from_feed(listed(), wish(), 13)
     assert release.is_url
     assert release.checksum.startswith("md5:")
-    assert feed.choose(listed(), wish("11.4.7", SUM), 13)[0].checksum == SUM
+    assert feed.choose_from_feed(listed(), wish("11.4.7", SUM), 13)[0].checksum == SUM
 
 
 def test_a_release_that_turns_out_insecure_is_passed_over():
@@ -114,7 +114,7 @@ def test_a_release_without_a_checksum_is_refused():
     end = text.index("</release>", begin)
     without = text[:begin] + text[begin:end].replace("mdhash>", "x>").replace("md5>", "x>") + text[end:]
     with pytest.raises(ReleaseError, match=r"names no checksum of Drupal 11\.4\.7: set drupal_checksum"):
-        feed.choose(feed.parse(without.encode()), wish(), 13)
+        feed.choose_from_feed(feed.parse_feed(without.encode()), wish(), 13)
 
 
 @pytest.mark.parametrize(
@@ -130,36 +130,36 @@ def test_a_release_without_a_checksum_is_refused():
 )
 def test_what_is_no_list_is_an_error(text):
     with pytest.raises(ReleaseError, match="did not answer with a list"):
-        feed.parse(text)
+        feed.parse_feed(text)
 
 
 def test_where_the_list_cannot_be_asked_the_default_is_taken_and_its_age_told():
-    release, notes = feed.fall_back(wish(), "updates.drupal.org could not be asked (timed out)", TODAY)
+    release, notes = feed.choose_fallback_release(wish(), "updates.drupal.org could not be asked (timed out)", TODAY)
     assert release == Release(*DEFAULT[:2])
     assert notes == [
         "updates.drupal.org could not be asked (timed out): this pyinfra-webha knows Drupal 11.4.14, the newest on 2026-07-15, "
         "136 days ago; a newer one may be out"
     ]
-    assert feed.fall_back(wish("11.4.14"), "no", TODAY)[0] == Release(*DEFAULT[:2])
+    assert feed.choose_fallback_release(wish("11.4.14"), "no", TODAY)[0] == Release(*DEFAULT[:2])
 
 
 def test_a_default_of_ones_own_needs_no_day():
-    release, notes = feed.fall_back(wish(default=("/srv/site.tar", SUM)), "no", TODAY)
+    release, notes = feed.choose_fallback_release(wish(default=("/srv/site.tar", SUM)), "no", TODAY)
     assert release == Release("/srv/site.tar", SUM)
     assert notes == ["no: this pyinfra-webha knows Drupal /srv/site.tar; a newer one may be out"]
 
 
 def test_where_the_list_cannot_be_asked_a_version_needs_its_checksum():
     with pytest.raises(ReleaseError, match=r"no, so cannot check Drupal 11\.4\.16: set drupal_checksum"):
-        feed.fall_back(wish("11.4.16"), "no", TODAY)
-    release, notes = feed.fall_back(wish("11.4.16", SUM), "no", TODAY)
+        feed.choose_fallback_release(wish("11.4.16"), "no", TODAY)
+    release, notes = feed.choose_fallback_release(wish("11.4.16", SUM), "no", TODAY)
     assert release == Release("https://ftp.drupal.org/files/projects/drupal-11.4.16.tar.gz", SUM)
     assert notes == ["no, so cannot tell whether Drupal 11.4.16 is insecure"]
 
 
 _NUMBERS = st.builds(feed.Version, st.sampled_from([7, 10, 11, 12, 13]), st.integers(0, 9), st.integers(0, 30))
 _RELEASES = st.lists(
-    st.builds(feed.Published, _NUMBERS, st.just("https://d.org/x.tar.gz"), st.just("0" * 32), st.booleans()),
+    st.builds(feed.PublishedRelease, _NUMBERS, st.just("https://d.org/x.tar.gz"), st.just("0" * 32), st.booleans()),
     max_size=MOST,
     unique_by=lambda one: one.version,
 )
@@ -170,14 +170,18 @@ _FEEDS = st.builds(
 
 @given(_FEEDS, st.sampled_from([12, 13]))
 def test_without_a_version_nothing_insecure_or_too_new_is_ever_taken(listed, debian):
-    runs = [one for one in listed.releases if feed.NEEDS.get(one.version.major, (9, 9)) <= feed.PHP[debian]]
-    fit = [one.version for one in runs if listed.supports(one) and not one.insecure]
-    best = feed.newest(listed, debian)
+    runs = [
+        one
+        for one in listed.releases
+        if feed.MIN_PHP_BY_DRUPAL.get(one.version.major, (9, 9)) <= feed.PHP_BY_DEBIAN[debian]
+    ]
+    fit = [one.version for one in runs if listed.is_supported(one) and not one.insecure]
+    best = feed.find_newest_supported_release(listed, debian)
     assert (best.version if best else None) == max(fit, default=None)
     if all(one.insecure for one in runs):
         with pytest.raises(ReleaseError, match="not insecure"):
-            feed.choose(listed, wish(), debian)
+            feed.choose_from_feed(listed, wish(), debian)
     else:
-        release, notes = feed.choose(listed, wish(), debian)
+        release, notes = feed.choose_from_feed(listed, wish(), debian)
         assert release.checksum
         assert bool(notes) == (best is None)

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from tests.lab.standin import write
-from webha.site import feed, fetching
-from webha.site.archive import Release, ReleaseError, digest, verified
+from webha.site.source import download, feed
+from webha.site.source.archive import Release, ReleaseError, compute_file_checksum, verify_archive
 
 
 class _Quiet(SimpleHTTPRequestHandler):
@@ -27,7 +27,7 @@ class _Quiet(SimpleHTTPRequestHandler):
 def url(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
     (tmp_path / "www").mkdir()
     write(tmp_path / "www" / "release.tar")
-    monkeypatch.setattr(fetching, "CACHE", tmp_path / "cache")
+    monkeypatch.setattr(download, "CACHE_DIR", tmp_path / "cache")
     _Quiet.asked = 0
     server = ThreadingHTTPServer(("127.0.0.1", 0), partial(_Quiet, directory=str(tmp_path / "www")))
     threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -37,55 +37,57 @@ def url(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
 
 
 def checksum_of(tmp_path: Path) -> str:
-    return digest(tmp_path / "www" / "release.tar", "sha512")
+    return compute_file_checksum(tmp_path / "www" / "release.tar", "sha512")
 
 
 def test_is_fetched_once_and_then_taken_from_the_cache(url: str, tmp_path: Path) -> None:
     release = Release(url, checksum_of(tmp_path))
-    first = fetching.fetched(release)
-    assert verified(first, release.checksum) == release.checksum
-    assert fetching.fetched(release) == first
+    first = download.download_release(release)
+    assert verify_archive(first, release.checksum) == release.checksum
+    assert download.download_release(release) == first
     assert _Quiet.asked == 1
 
 
 def test_is_not_kept_when_it_is_another_one(url: str, tmp_path: Path) -> None:
     with pytest.raises(ReleaseError, match="has the checksum"):
-        fetching.fetched(Release(url, "sha512:" + "0" * 128))
+        download.download_release(Release(url, "sha512:" + "0" * 128))
     assert list((tmp_path / "cache").iterdir()) == []
 
 
 def test_that_is_not_there_is_an_error_that_says_what_to_do(url: str, tmp_path: Path) -> None:
     with pytest.raises(ReleaseError, match="download it and set drupal_archive to the file"):
-        fetching.fetched(Release(url + ".no", checksum_of(tmp_path)))
+        download.download_release(Release(url + ".no", checksum_of(tmp_path)))
 
 
 LIST = (Path(__file__).parent / "current.xml").read_bytes()
 SUM = "sha512:" + "1" * 128
-WISH = feed.Wish(None, None, None, insecure=False, default=("https://d.org/drupal-11.4.4.tar.gz", SUM, "2026-07-15"))
+WISH = feed.ReleaseSettings(
+    None, None, None, insecure=False, default=("https://d.org/drupal-11.4.4.tar.gz", SUM, "2026-07-15")
+)
 ASKED = "https://updates.drupal.org/release-history/drupal/current"
 
 
 @pytest.fixture
 def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     notes: list[str] = []
-    monkeypatch.setattr(fetching, "say_at_end", notes.append)
+    monkeypatch.setattr(download, "add_final_note", notes.append)
     return notes
 
 
 def answers(monkeypatch: pytest.MonkeyPatch, answer: bytes | Exception) -> None:
     def urlopen(url: str, timeout: float) -> io.BytesIO:
-        assert (url, timeout) == (ASKED, fetching.PATIENCE)
+        assert (url, timeout) == (ASKED, download.FEED_TIMEOUT_SECONDS)
         if isinstance(answer, Exception):
             raise answer
         return io.BytesIO(answer)
 
-    monkeypatch.setattr(fetching.urllib.request, "urlopen", urlopen)
-    fetching._listed.cache_clear()
+    monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
+    download._fetch_feed.cache_clear()
 
 
 def test_the_release_is_the_lists(monkeypatch: pytest.MonkeyPatch, said: list[str]) -> None:
     answers(monkeypatch, LIST)
-    release = fetching.chosen(WISH, 13, ASKED, there=False)
+    release = download.choose_release(WISH, 13, ASKED, has_release=False)
     assert release is not None
     assert release.archive.endswith("drupal-11.4.7.tar.gz")
     assert said == []
@@ -103,21 +105,25 @@ def test_without_the_list_the_default_is_taken_and_said(
     monkeypatch: pytest.MonkeyPatch, said: list[str], answer: bytes | Exception, why: str
 ) -> None:
     answers(monkeypatch, answer)
-    assert fetching.chosen(WISH, 13, ASKED, there=False) == Release("https://d.org/drupal-11.4.4.tar.gz", SUM)
+    assert download.choose_release(WISH, 13, ASKED, has_release=False) == Release(
+        "https://d.org/drupal-11.4.4.tar.gz", SUM
+    )
     assert why in said[0]
     assert "the newest on 2026-07-15" in said[0]
 
 
 def test_the_list_is_not_asked_without_need(monkeypatch: pytest.MonkeyPatch, said: list[str]) -> None:
     answers(monkeypatch, AssertionError("asked"))
-    assert fetching.chosen(WISH, 13, ASKED, there=True) is None
-    assert fetching.chosen(replace(WISH, archive="/d.tar"), 13, ASKED, there=False) == Release("/d.tar", None)
+    assert download.choose_release(WISH, 13, ASKED, has_release=True) is None
+    assert download.choose_release(replace(WISH, archive="/d.tar"), 13, ASKED, has_release=False) == Release(
+        "/d.tar", None
+    )
     assert said == []
-    assert fetching.chosen(WISH, 13, None, there=False) is not None
+    assert download.choose_release(WISH, 13, None, has_release=False) is not None
     assert "drupal_feed is not set" in said[0]
 
 
 def test_two_names_for_the_release_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     answers(monkeypatch, AssertionError("asked"))
     with pytest.raises(ReleaseError, match="both say which release"):
-        fetching.chosen(replace(WISH, archive="/d.tar", version="11.4.7"), 13, ASKED, there=False)
+        download.choose_release(replace(WISH, archive="/d.tar", version="11.4.7"), 13, ASKED, has_release=False)

@@ -9,8 +9,8 @@ import gevent
 import pytest
 
 from webha.run.progress import Progress
-from webha.site import imported
-from webha_node.site import placing, progress
+from webha.site.transfer import report
+from webha_node.site import progress, release_store
 
 from .archives import tar
 
@@ -18,17 +18,17 @@ from .archives import tar
 @pytest.fixture
 def seen(monkeypatch):
     """Really run what the node is asked, here; return what was shown."""
-    monkeypatch.setattr(imported, "_EVERY", 0.01)
-    monkeypatch.setattr(Progress, "how_far", "")
+    monkeypatch.setattr(report, "_POLL_INTERVAL_SECONDS", 0.01)
+    monkeypatch.setattr(Progress, "detail", "")
 
     def run(_name: str, command: object, _seconds: float) -> str:
         return subprocess.run(["sh", "-c", command.get_raw_value()], capture_output=True, text=True, check=True).stdout
 
     def shown(path: Path, size: int) -> str:
-        with imported.shown(SimpleNamespace(run=run), "nodoha", str(path), size):
-            while not Progress.how_far:
+        with report.show_import_progress(SimpleNamespace(run=run), "nodoha", str(path), size):
+            while not Progress.detail:
                 gevent.sleep(0.01)
-        return Progress.how_far
+        return Progress.detail
 
     return shown
 
@@ -42,7 +42,7 @@ def test_a_dump_that_is_read_notes_how_much_of_it(seen, tmp_path):
     path = tmp_path / "dump"
     path.write_bytes(gzip.compress(b"x\n"))
     with path.open("rb") as packed, gzip.open(packed) as lines:
-        read = progress.noted(lines, packed, path)
+        read = progress.track_read_progress(lines, packed, path)
         assert next(read) == b"x\n"
         assert seen(path, 1).endswith(" % imported")
         assert list(read) == []
@@ -53,15 +53,15 @@ def test_uploads_that_are_unpacked_note_how_much_of_them(seen, tmp_path):
     path = tar(tmp_path / "files.gz", {f"files/{number}": "x" for number in range(3)})
     (tmp_path / "into").mkdir()
     shown = []
-    write = placing._write
+    write = release_store._write_file
 
     def watching(*words: object) -> None:
         shown.append(seen(path, 1))
         write(*words)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(placing, "_LARGE", 0)  # written as it is read
-        patched.setattr(placing, "_write", watching)
-        placing.unpack(path, tmp_path / "into")
+        patched.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 0)  # written as it is read
+        patched.setattr(release_store, "_write_file", watching)
+        release_store.unpack_archive(path, tmp_path / "into")
     assert [one.endswith(" % imported") for one in shown] == [True] * 3
     assert sorted(one.name for one in tmp_path.iterdir()) == ["files.gz", "into"]

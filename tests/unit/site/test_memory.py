@@ -11,9 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from webha.site import dumps, repacking
-from webha.site.uploads import notes, uploads
-from webha_node.site import placing
+from webha.formats import normalized_tar
+from webha.site.transfer import dumps
+from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
+from webha_node.site import release_store
 
 from .written import mysqldump, table
 
@@ -33,21 +34,21 @@ def archive(folder: Path, count: int) -> Path:
 
 
 def look(folder: Path, path: Path) -> None:
-    found = uploads(path)
-    assert found.files * repacking.BLOCK * 2 == found.size
-    assert notes(found.held) == []
-    with found.sent(folder) as sent:
+    found = read_uploads_archive(path)
+    assert found.file_count * normalized_tar.BLOCK_BYTES * 2 == found.unpacked_bytes
+    assert describe_filename_problems(found.held) == []
+    with found.prepare_for_transfer(folder) as sent:
         assert sent == path
 
 
 def repack(folder: Path, path: Path) -> None:
-    repacking.repacked(uploads(path).held, folder / "cache", path.name, without=["none"])
+    normalized_tar.normalize_archive(read_uploads_archive(path).held, folder / "cache", path.name, without=["none"])
 
 
 def unpack(folder: Path, path: Path) -> None:
     into = folder / f"{path.name}.unpacked"
     into.mkdir()
-    placing.unpack(path, into, links=False)
+    release_store.unpack_archive(path, into, links=False)
 
 
 def peak(work: partial[None]) -> int:
@@ -67,7 +68,9 @@ def least(work: Callable[[Path, Path], None], top: Path, count: int) -> int:
 
 @pytest.mark.parametrize("work", [look, repack, unpack])
 def test_an_archive_of_more_files_needs_no_more_memory(tmp_path, monkeypatch, work):
-    monkeypatch.setattr(placing, "_MOST", 5)  # how many of them wait for a writer is chance, and 3 KB each
+    monkeypatch.setattr(
+        release_store, "_MAX_BUFFERED_FILES", 5
+    )  # how many of them wait for a writer is chance, and 3 KB each
     few, many = (least(work, tmp_path, count) for count in (FEW, MANY))
     assert many - few < OF_ONE * (MANY - FEW)
 
@@ -78,5 +81,5 @@ def test_a_longer_dump_needs_no_more_memory(tmp_path):
     for count in (FEW, MANY):
         path = tmp_path / f"{count}.sql.gz"
         path.write_bytes(gzip.compress(mysqldump(table() + row * count).encode(), 1))
-        peaks.append(peak(partial(dumps.dump, path, tmp_path / "cache")))
+        peaks.append(peak(partial(dumps.prepare_dump, path, tmp_path / "cache")))
     assert peaks[1] - peaks[0] < OF_ONE * (MANY - FEW)

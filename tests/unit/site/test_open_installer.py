@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha.site.decisions import open_installer
+from webha.site.decisions import describe_exposed_installer
 
 from .test_drupal import site
 
@@ -19,4 +19,4 @@ from .test_drupal import site
     ],
 )
 def test_the_owner_is_told_to_shut_it(one, shut, said):
-    assert bool(open_installer(one, shut)) == said
+    assert bool(describe_exposed_installer(one, shut)) == said

@@ -6,37 +6,37 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-
 from webha.drupal import operations as former
+
 from webha.machine.facts import Files
-from webha.run import across
+from webha.run import remote
 from webha.site import operations as site
-from webha.site.archive import Release, digest
-from webha.site.decisions import to_unpack
-from webha.site.facts import Drupal, Releases
-from webha.site.release import Wanted, wanted
-from webha.site.state import Where
+from webha.site.decisions import decide_unpack
+from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.source.archive import Release, compute_file_checksum
+from webha.site.source.requested import RequestedRelease, resolve_release
+from webha.site.state import SiteLocation
 
 from ..stubs import NAMES, execute, given, perform
 from .test_decisions import FLAT, NEW, OLD, RUNS, SITE, of
 from .test_drupal import site as drupal
 from .test_release import release as archive
 
-WHERE = Where("/srv/www", "10.0.0.250", "drupal", "drupal")
-WANTED = Wanted(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")
+WHERE = SiteLocation("/srv/www", "10.0.0.250", "drupal", "drupal")
+WANTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")
 
 
-def placed(volume, one: Wanted):
-    return perform(site.placed, one, WHERE, facts={Releases: volume, Drupal: SITE})
+def placed(volume, one: RequestedRelease):
+    return perform(site.unpack_release, one, WHERE, facts={SiteReleases: volume, SiteInstallation: SITE})
 
 
 def test_a_release_is_sent_and_unpacked_once(tmp_path: Path):
     path = archive(tmp_path / "drupal-11.2.10.tar.gz")
-    one = wanted(Release(str(path), None), local=False)
-    assert one.name == f"site-{digest(path).partition(':')[2][:8]}"
+    one = resolve_release(Release(str(path), None), local=False)
+    assert one.name == f"site-{compute_file_checksum(path).partition(':')[2][:8]}"
     done = placed(FLAT, one)
     said = json.loads(given(done.commands[-1]))
-    assert (said["do"], said["release"], said["what"]["checksum"]) == ("place", one.name, digest(path))
+    assert (said["do"], said["release"], said["what"]["checksum"]) == ("place", one.name, compute_file_checksum(path))
     assert given(done.commands[-2])
     assert placed(replace(FLAT, placed=(one.name,)), one).idle
     assert placed(None, one).refused
@@ -44,7 +44,7 @@ def test_a_release_is_sent_and_unpacked_once(tmp_path: Path):
 
 def test_another_archive_than_the_one_that_was_meant_reaches_no_node(tmp_path: Path):
     path = archive(tmp_path / "d.tar.gz")
-    done = placed(FLAT, Wanted(Release(str(path), "sha256:" + "0" * 64), NEW, None))
+    done = placed(FLAT, RequestedRelease(Release(str(path), "sha256:" + "0" * 64), NEW, None))
     assert "has the checksum" in done.texts[-1]
     assert len(done.commands) == 2
 
@@ -57,11 +57,11 @@ def test_another_archive_than_the_one_that_was_meant_reaches_no_node(tmp_path: P
     ],
 )
 def test_a_release_is_named_before_it_is_fetched(url, checksum, name):
-    assert wanted(Release(url, checksum), local=False).name == name
-    assert wanted(Release(url, checksum), local=True).name == f"{name}-local"
+    assert resolve_release(Release(url, checksum), local=False).name == name
+    assert resolve_release(Release(url, checksum), local=True).name == f"{name}-local"
 
 
-SITES = {Drupal: SITE}
+SITES = {SiteInstallation: SITE}
 
 
 class Cluster:
@@ -70,10 +70,10 @@ class Cluster:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, told: dict[str, str]) -> None:
         self.asked: list[tuple[str, dict[str, object]]] = []
         self.told = told
-        monkeypatch.setattr(across, "inventory", SimpleNamespace(get_host=lambda name: name))
-        monkeypatch.setattr(across, "operation_privileges", dict)
-        monkeypatch.setattr(across, "run_or_raise", self.done)
-        monkeypatch.setattr(site, "say_at_end", lambda _: None)
+        monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda name: name))
+        monkeypatch.setattr(remote, "get_operation_privileges", dict)
+        monkeypatch.setattr(remote, "run_or_raise", self.done)
+        monkeypatch.setattr(site, "add_final_note", lambda _: None)
 
     def done(self, name, command, _seconds, _more):
         what = json.loads(given(command))
@@ -85,7 +85,7 @@ def run(operation, volumes, *arguments, **named):
     """Perform it as pyinfra does: what is a function is called before the next one is asked for."""
     outcome = []
     peers = dict(zip(NAMES, volumes.values(), strict=True))
-    facts = {Releases: next(iter(volumes.values()))} | SITES
+    facts = {SiteReleases: next(iter(volumes.values()))} | SITES
 
     class Called(list):
         def __init__(self, commands):
@@ -102,7 +102,7 @@ def run(operation, volumes, *arguments, **named):
 
 def test_the_holder_changes_and_the_others_follow(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {"running": NEW, "before": OLD, "why": ""})
-    (command,) = run(site.changed, of(FLAT), WANTED, NAMES, WHERE)
+    (command,) = run(site.activate_release, of(FLAT), WANTED, NAMES, WHERE)
     assert hasattr(command, "function")
     assert cluster.asked[0] == ("nodoha", {"do": "update", "release": NEW, "before": "11.1.9-aaaaaaaa"})
     assert sorted(cluster.asked[1:]) == [(name, {"do": "follow"}) for name in NAMES]
@@ -110,17 +110,17 @@ def test_the_holder_changes_and_the_others_follow(monkeypatch: pytest.MonkeyPatc
 
 def test_a_change_that_went_back_fails_the_run_after_all_nodes_followed(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {"running": OLD, "before": NEW, "why": "update 3 failed"})
-    _, refusal = run(site.changed, of(FLAT), WANTED, NAMES, WHERE)
+    _, refusal = run(site.activate_release, of(FLAT), WANTED, NAMES, WHERE)
     assert f"the site is unchanged and runs the release {OLD}: update 3 failed" in refusal.get_raw_value()
     assert len(cluster.asked) == 1 + len(NAMES)
 
 
 def test_where_the_release_runs_only_those_are_told_that_know_another(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {})
-    run(site.changed, of(RUNS, told=OLD), WANTED, NAMES, WHERE)
+    run(site.activate_release, of(RUNS, told=OLD), WANTED, NAMES, WHERE)
     assert sorted(cluster.asked) == [(name, {"do": "follow"}) for name in NAMES]
     cluster.asked.clear()
-    assert run(site.changed, of(RUNS), WANTED, NAMES, WHERE) == []
+    assert run(site.activate_release, of(RUNS), WANTED, NAMES, WHERE) == []
     assert cluster.asked == []
 
 
@@ -134,81 +134,91 @@ def test_where_the_release_runs_only_those_are_told_that_know_another(monkeypatc
 )
 def test_the_way_back_is_the_holders(monkeypatch: pytest.MonkeyPatch, volume, confirmed, asked):
     cluster = Cluster(monkeypatch, {"running": OLD, "before": NEW, "why": ""})
-    run(site.returned, of(volume), None, NAMES, WHERE, confirmed=confirmed)
+    run(site.rollback, of(volume), None, NAMES, WHERE, confirmed=confirmed)
     assert cluster.asked[0] == ("nodoha", asked)
 
 
 def test_releases_that_are_too_many_go(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(across, "operation_privileges", dict)
+    monkeypatch.setattr(remote, "get_operation_privileges", dict)
     volume = replace(RUNS, placed=(NEW, OLD, "a", "b"))
     peers = dict.fromkeys(NAMES, volume)
-    done = perform(site.kept, 2, NAMES, WHERE, peers=peers)
+    done = perform(site.prune_releases, 2, NAMES, WHERE, peers=peers)
     assert json.loads(done.stdin) == {"do": "remove", "releases": ["b"]}
-    assert perform(site.kept, 3, NAMES, WHERE, peers=peers).idle
-    assert perform(site.kept, 2, NAMES, WHERE, peers=peers | {NAMES[0]: None}).idle
+    assert perform(site.prune_releases, 3, NAMES, WHERE, peers=peers).idle
+    assert perform(site.prune_releases, 2, NAMES, WHERE, peers=peers | {NAMES[0]: None}).idle
 
 
 def test_each_node_removes_what_lies_on_its_own_disk(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {})
     volume = replace(RUNS, placed=(NEW, OLD, "a", "b-local"), here=("b-local",))
-    commands = run(site.kept, of(volume), 2, NAMES, WHERE)
+    commands = run(site.prune_releases, of(volume), 2, NAMES, WHERE)
     assert json.loads(given(commands[0])) == {"do": "remove", "releases": ["b-local"]}
     assert cluster.asked == [(name, {"do": "remove", "releases": ["b-local"]}) for name in NAMES[1:]]
 
 
 def test_a_release_of_the_nodes_disks_is_on_all_of_them_before_one_runs_it(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {"running": f"{NEW}-local", "before": OLD, "why": ""})
-    local = Wanted(WANTED.release, f"{NEW}-local", None)
-    run(site.changed, of(RUNS), local, NAMES, WHERE)
+    local = RequestedRelease(WANTED.release, f"{NEW}-local", None)
+    run(site.activate_release, of(RUNS), local, NAMES, WHERE)
     assert sorted(cluster.asked[:3]) == [(name, {"do": "spread", "release": f"{NEW}-local"}) for name in NAMES]
     assert cluster.asked[3][1]["do"] == "update"
 
 
 def test_the_first_release_of_the_nodes_disks(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {})
-    local = Wanted(WANTED.release, f"{NEW}-local", None)
-    monkeypatch.setitem(SITES, Drupal, drupal(code="none"))
-    run(site.begun, of(FLAT), local, NAMES, WHERE)
+    local = RequestedRelease(WANTED.release, f"{NEW}-local", None)
+    monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
+    run(site.activate_first_release, of(FLAT), local, NAMES, WHERE)
     assert sorted(cluster.asked[:3]) == [(name, {"do": "spread", "release": f"{NEW}-local"}) for name in NAMES]
     assert cluster.asked[3] == ("nodoha", {"do": "begin", "release": f"{NEW}-local"})
     assert sorted(cluster.asked[4:]) == [(name, {"do": "follow"}) for name in NAMES]
-    monkeypatch.setitem(SITES, Drupal, SITE)
-    assert run(site.begun, of(RUNS), local, NAMES, WHERE) == []
-    assert run(site.begun, of(FLAT), None, NAMES, WHERE) == []
+    monkeypatch.setitem(SITES, SiteInstallation, SITE)
+    assert run(site.activate_first_release, of(RUNS), local, NAMES, WHERE) == []
+    assert run(site.activate_first_release, of(FLAT), None, NAMES, WHERE) == []
 
 
 @pytest.mark.parametrize("release", [NEW, f"{NEW}-local"])
 def test_the_others_follow_the_first_release_later_where_it_does_not_wait(monkeypatch: pytest.MonkeyPatch, release):
     cluster = Cluster(monkeypatch, {})
-    one = Wanted(WANTED.release, release, None)
-    monkeypatch.setitem(SITES, Drupal, drupal(code="none"))
-    run(site.begun, of(FLAT), one, NAMES, WHERE, wait=False)
+    one = RequestedRelease(WANTED.release, release, None)
+    monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
+    run(site.activate_first_release, of(FLAT), one, NAMES, WHERE, wait=False)
     done = [(name, what["do"]) for name, what in cluster.asked]
     unpacked = [("nodoha", "spread"), ("nodoha", "begin"), ("nodoha2", "spread"), ("nodoha3", "spread")]
-    assert done == (unpacked if one.local else [("nodoha", "begin")])
+    assert done == (unpacked if one.is_local else [("nodoha", "begin")])
     cluster.asked.clear()
-    run(site.followed, of(RUNS), one, NAMES)
+    run(site.sync_release, of(RUNS), one, NAMES)
     assert sorted(cluster.asked) == [(name, {"do": "follow"}) for name in NAMES]
-    assert run(site.followed, of(RUNS), None, NAMES) == []
+    assert run(site.sync_release, of(RUNS), None, NAMES) == []
 
 
 def begun(one, wanted=WANTED, **named):
-    return perform(site.begun, wanted, NAMES, WHERE, facts={Drupal: one}, peers=dict.fromkeys(NAMES, FLAT), **named)
+    return perform(
+        site.activate_first_release,
+        wanted,
+        NAMES,
+        WHERE,
+        facts={SiteInstallation: one},
+        peers=dict.fromkeys(NAMES, FLAT),
+        **named,
+    )
 
 
 def test_a_mark_that_was_taken_away_is_written_again_and_only_of_our_own_site(tmp_path: Path):
     lost = drupal(release=None, unmarked=True, settings="ours", made=True)
-    assert to_unpack(lost, "sha256:1").action == "mark"
+    assert decide_unpack(lost, "sha256:1").action == "mark"
     for one in (replace(lost, made=False), replace(lost, settings="foreign"), replace(lost, unmarked=False)):
-        assert to_unpack(one, "sha256:1").action == "nothing"
-    done = perform(site.begun, None, NAMES, replace(WHERE, root=str(tmp_path)), facts={Drupal: lost})
+        assert decide_unpack(one, "sha256:1").action == "nothing"
+    done = perform(
+        site.activate_first_release, None, NAMES, replace(WHERE, root=str(tmp_path)), facts={SiteInstallation: lost}
+    )
     assert execute(*done.commands).returncode == 0
     assert '"checksum": "unknown"' in (tmp_path / ".webha-release").read_text()
 
 
 def test_another_release_than_the_one_that_runs_is_said_and_left_to_the_update(monkeypatch: pytest.MonkeyPatch):
     said: list[str] = []
-    monkeypatch.setattr(site, "say_at_end", said.append)
+    monkeypatch.setattr(site, "add_final_note", said.append)
     assert begun(drupal(release="sha256:old"), None, named=Release("/srv/new.tar", "sha256:new")).idle
     assert begun(drupal(version="11.1.9"), None, version="11.2.10").idle
     assert all("to update, run tasks/site.py" in one for one in said)
@@ -231,15 +241,15 @@ def test_by_its_former_name_a_first_release_runs_on_the_volume(monkeypatch: pyte
             settings=lambda: SimpleNamespace(vip="10.0.0.250"),
         ),
     )
-    monkeypatch.setattr(former, "files", lambda _: [])
-    monkeypatch.setattr(site, "facts_of_all", lambda _fact, names, **_: dict.fromkeys(names, FLAT))
-    monkeypatch.setattr(across, "operation_privileges", dict)
+    monkeypatch.setattr(former, "build_program_files", lambda _: [])
+    monkeypatch.setattr(site, "get_fact_from_hosts", lambda _fact, names, **_: dict.fromkeys(names, FLAT))
+    monkeypatch.setattr(remote, "get_operation_privileges", dict)
     monkeypatch.setattr(former, "host", SimpleNamespace(noop=str))
     release = Release(str(archive(tmp_path / "drupal-11.2.10.tar.gz")), None)
     named = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
-    facts = {Drupal: drupal(code="none"), Releases: FLAT, Files: {}}
+    facts = {SiteInstallation: drupal(code="none"), SiteReleases: FLAT, Files: {}}
     done = perform(former.release, release, facts=facts, **named)
     assert json.loads(given(done.commands[-2]))["do"] == "place"
     assert hasattr(done.commands[-1], "function")
-    assert perform(former.release, release, facts={Drupal: drupal()}, **named).idle
-    assert perform(former.release, None, facts={Drupal: drupal()}, by_links=True, **named).commands == []
+    assert perform(former.release, release, facts={SiteInstallation: drupal()}, **named).idle
+    assert perform(former.release, None, facts={SiteInstallation: drupal()}, by_links=True, **named).commands == []

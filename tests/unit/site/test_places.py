@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from webha.site import places
+from webha.site import local_files
 
 
 @pytest.fixture
@@ -16,9 +16,9 @@ def site(tmp_path):
     (served / "sites").symlink_to(root / "sites")
 
     def look():
-        command = places.question(str(root), str(served))
+        command = local_files.build_local_paths_script(str(root), str(served))
         done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, timeout=20, check=True)
-        return places.astray(done.stdout)
+        return local_files.parse_local_paths(done.stdout)
 
     look.root, look.served, look.disk, look.default = root, served, disk, root / "sites/default"
     return look
@@ -41,7 +41,7 @@ def test_a_link_to_a_larger_disk_is_named_with_what_brings_the_files_back(site):
     (found,) = site()
     assert (found.kind, found.where, found.leads) == ("link", "sites/default/files", str(site.disk))
     (site.disk / "a.jpg").write_text("x")
-    (line,) = places.sentences((found,), str(site.root))
+    (line,) = local_files.describe_local_paths((found,), str(site.root))
     subprocess.run(["sh", "-euc", line.rpartition(", ")[2]], check=True)
     assert site() == ()
     assert (site.default / "files/a.jpg").read_text() == "x"
@@ -56,5 +56,5 @@ def test_private_files_outside_of_the_docroot_are_named(site, tmp_path, path, le
     )
     (found,) = site()
     assert (found.kind, found.leads) == ("file_private_path", str(tmp_path / leads))
-    (line,) = places.sentences((found,), str(site.root))
+    (line,) = local_files.describe_local_paths((found,), str(site.root))
     assert "'sites/default/private' in" in line

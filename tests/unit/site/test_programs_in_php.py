@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from webha.site import settings_files as written
-from webha_node.site import console
+from webha_node.site import drush_runner
 from webha_node.site.apps import DRUPAL, WORDPRESS
 
 from ..prepared import prepare
@@ -18,7 +18,7 @@ URL = "https://www.example.org/"
 
 
 def text(app, name, root="/srv"):
-    files = written.programs(app, str(root), "10.0.0.250", 15, URL)
+    files = written.render_app_scripts(app, str(root), "10.0.0.250", 15, URL)
     return next(one.raw.decode() for one in files if one.path.endswith(name))
 
 
@@ -93,12 +93,12 @@ def test_wordpress_plugins_see_cron_while_they_load_and_a_closed_site_has_none(t
 
 @pytest.mark.parametrize(("https", "url"), [("files", URL), ("self-signed", URL.replace("https", "http"))])
 def test_the_sites_address_is_the_one_that_visitors_can_open(https, url):
-    assert written.site_url("www.example.org", https) == url
+    assert written.build_site_url("www.example.org", https) == url
 
 
 def test_drush_makes_links_to_the_sites_name_or_to_what_is_said():
     def uris(*words):
-        line = console.command(Path("/d"), Path("/srv"), "10.0.0.250", words)
+        line = drush_runner.build_drush_command(Path("/d"), Path("/srv"), "10.0.0.250", words)
         return [one for one in line if one.startswith("--uri")]
 
     assert uris("--uri=https://www.example.org/", "user:login") == ["--uri=https://www.example.org/"]

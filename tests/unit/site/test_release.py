@@ -10,7 +10,14 @@ from random import Random
 
 import pytest
 
-from webha.site.archive import Release, ReleaseError, digest, given, verified, version_of
+from webha.site.source.archive import (
+    Release,
+    ReleaseError,
+    build_configured_release,
+    compute_file_checksum,
+    read_archive_version,
+    verify_archive,
+)
 
 COMPLETE = ("index.php", "core/", "core/install.php", "core/lib/Drupal.php", "vendor/", "vendor/autoload.php")
 
@@ -19,13 +26,13 @@ COMPLETE = ("index.php", "core/", "core/install.php", "core/lib/Drupal.php", "ve
     ("archive", "checksum"), [("/root/d.tar.gz", None), ("/root/d.tar.gz", "sha256:1"), ("https://x/d.tgz", "sha256:1")]
 )
 def test_somebodys_release_is_taken(archive, checksum):
-    assert given(archive, checksum) == Release(archive, checksum)
+    assert build_configured_release(archive, checksum) == Release(archive, checksum)
 
 
 @pytest.mark.parametrize("archive", ["https://x/d.tar.gz", "http://x/d.tar.gz"])
 def test_a_url_needs_a_checksum(archive):
     with pytest.raises(ReleaseError, match="set drupal_checksum"):
-        given(archive, None)
+        build_configured_release(archive, None)
 
 
 @pytest.mark.parametrize(
@@ -59,32 +66,32 @@ def release(path, mode="w:gz"):
 def test_the_right_archive_is_taken_by_its_checksum(tmp_path, mode, algorithm):
     path = release(tmp_path / "d.tar", mode)
     checksum = f"{algorithm}:{hashlib.new(algorithm, path.read_bytes()).hexdigest()}"
-    assert verified(path, checksum) == checksum
-    assert verified(path, f"{algorithm}:{checksum.split(':')[1].upper()}") == checksum
-    assert digest(path, algorithm) == checksum
+    assert verify_archive(path, checksum) == checksum
+    assert verify_archive(path, f"{algorithm}:{checksum.split(':')[1].upper()}") == checksum
+    assert compute_file_checksum(path, algorithm) == checksum
 
 
 def test_an_archive_without_a_checksum_is_named_by_its_sha256(tmp_path):
     path = release(tmp_path / "d.tar.gz")
-    assert verified(path, None) == digest(path, "sha256")
+    assert verify_archive(path, None) == compute_file_checksum(path, "sha256")
 
 
 @pytest.mark.parametrize("checksum", ["sha256:" + "0" * 64, "sha512:" + "0" * 128, "sha256:", "sha256"])
 def test_another_checksum_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="has the checksum sha"):
-        verified(release(tmp_path / "d.tar.gz"), checksum)
+        verify_archive(release(tmp_path / "d.tar.gz"), checksum)
 
 
 @pytest.mark.parametrize("checksum", ["md4:00", "00", "", ":00"])
 def test_an_unknown_kind_of_checksum_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="expected sha256"):
-        verified(release(tmp_path / "d.tar.gz"), checksum or "none")
+        verify_archive(release(tmp_path / "d.tar.gz"), checksum or "none")
 
 
 @pytest.mark.parametrize("name", ["missing.tar.gz", "."])
 def test_a_missing_file_is_refused(tmp_path, name):
     with pytest.raises(ReleaseError, match="no such file"):
-        verified(tmp_path / name, None)
+        verify_archive(tmp_path / name, None)
 
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
@@ -94,7 +101,7 @@ def test_a_truncated_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
         path = tmp_path / "cut"
         path.write_bytes(whole[: int(len(whole) * part)])
         with pytest.raises(ReleaseError):
-            verified(path, None)
+            verify_archive(path, None)
 
 
 @pytest.mark.parametrize("packed", [gzip.compress, lzma.compress, bz2.compress], ids=["gz", "xz", "bz2"])
@@ -110,7 +117,7 @@ def test_an_archive_damaged_anywhere_is_refused(tmp_path, packed):
     for start in range(100, len(whole) - 600, len(whole) // 60):
         path.write_bytes(whole[:start] + b"\xff\x00\x13" * 200 + whole[start + 600 :])
         with pytest.raises(ReleaseError):
-            verified(path, None)
+            verify_archive(path, None)
 
 
 @pytest.mark.parametrize(
@@ -128,12 +135,12 @@ def test_an_archive_damaged_anywhere_is_refused(tmp_path, packed):
 )
 def test_what_is_no_complete_release_in_one_folder_is_refused(tmp_path, names, words):
     with pytest.raises(ReleaseError, match=words):
-        verified(archive(tmp_path / "d.tar.gz", names), None)
+        verify_archive(archive(tmp_path / "d.tar.gz", names), None)
 
 
 def test_names_that_only_look_like_a_way_out_are_taken(tmp_path):
     names = ["drupal/", *(f"drupal/{name}" for name in COMPLETE), "drupal/core/a..b", "drupal/core/..."]
-    assert verified(archive(tmp_path / "d.tar.gz", names), None).startswith("sha256:")
+    assert verify_archive(archive(tmp_path / "d.tar.gz", names), None).startswith("sha256:")
 
 
 @pytest.mark.parametrize(
@@ -149,7 +156,7 @@ def test_the_version_is_what_the_archives_code_says(tmp_path, content, version):
                 member = tarfile.TarInfo(name)
                 member.size = len(text)
                 tar.addfile(member, io.BytesIO(text))
-    assert version_of(path) == version
+    assert read_archive_version(path) == version
 
 
 @pytest.mark.parametrize("version", ["../../x", "/etc/x", "11.2.10 x", ""])
@@ -160,7 +167,7 @@ def test_a_version_that_is_none_names_no_release(tmp_path, version):
         info = tarfile.TarInfo("d/core/lib/Drupal.php")
         info.size = len(text)
         tar.addfile(info, io.BytesIO(text))
-    assert version_of(path) is None
+    assert read_archive_version(path) is None
 
 
 def test_an_archive_that_ends_within_the_file_of_its_version_is_called_broken(tmp_path):
@@ -171,16 +178,16 @@ def test_an_archive_that_ends_within_the_file_of_its_version_is_called_broken(tm
         tar.addfile(info, io.BytesIO(bytes(info.size)))
     path.write_bytes(path.read_bytes()[:30_000])
     with pytest.raises(ReleaseError, match="is a broken archive"):
-        verified(path, None)
+        verify_archive(path, None)
 
 
 def test_a_broken_archive_is_judged_where_it_is_verified(tmp_path):
     (tmp_path / "d.tar.gz").write_bytes(b"\x1f\x8b\x08" + bytes(4000))
-    assert version_of(tmp_path / "d.tar.gz") is None
+    assert read_archive_version(tmp_path / "d.tar.gz") is None
 
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
 def test_a_project_that_composer_has_built_is_a_release(tmp_path, docroot):
     names = [f"p/{one}" if one.startswith("vendor") else f"p/{docroot}/{one}" for one in COMPLETE]
     path = archive(tmp_path / "p.tar.gz", names)
-    assert verified(path, None) == digest(path)
+    assert verify_archive(path, None) == compute_file_checksum(path)

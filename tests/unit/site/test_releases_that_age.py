@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.site import feed
-from webha.site.archive import Release, ReleaseError
+from webha.site.source import feed
+from webha.site.source.archive import Release, ReleaseError
 
 from ..prepared import prepare
 from ..settings.drawn_data import DEFAULTS
@@ -29,7 +29,7 @@ def outdated(releases: dict[str, Any] | None, today: date) -> list[str]:
         for archive, _, *day in (releases or {}).values()
         if not day
         or date.fromisoformat(day[0]) < today - timedelta(days=92)
-        or feed.holed(feed._version_in(archive))
+        or feed.is_known_insecure(feed._parse_version_from_filename(archive))
     ]  # fmt: skip
 
 
@@ -48,22 +48,22 @@ def test_no_default_is_three_months_older_than_the_project():
     ],
 )
 def test_the_hole_of_november_2026_is_known_without_the_list(number, is_holed):
-    assert feed.holed(number) == is_holed
+    assert feed.is_known_insecure(number) == is_holed
 
 
-def wish(**changes: Any) -> feed.Wish:
-    return feed.Wish(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip
+def wish(**changes: Any) -> feed.ReleaseSettings:
+    return feed.ReleaseSettings(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip
 
 
 def test_without_the_list_and_a_default_the_run_says_what_to_set():
     with pytest.raises(ReleaseError, match="fetch a release and set drupal_archive"):
-        feed.fall_back(wish(), "no", TODAY)
-    named = feed.fall_back(wish(version="11.4.14", checksum=SUM), "no", TODAY)
+        feed.choose_fallback_release(wish(), "no", TODAY)
+    named = feed.choose_fallback_release(wish(version="11.4.14", checksum=SUM), "no", TODAY)
     assert named[0] == Release("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", SUM)
 
 
 def test_a_default_that_somebody_keeps_is_taken_and_its_hole_said():
-    release, notes = feed.fall_back(wish(default=OF_BEFORE["13"]), "no", TODAY)
+    release, notes = feed.choose_fallback_release(wish(default=OF_BEFORE["13"]), "no", TODAY)
     assert release == Release(*OF_BEFORE["13"][:2])
     assert "Drupal 11.4.4 is INSECURE" in notes[-1]
 
@@ -83,5 +83,5 @@ def test_a_restore_needs_no_release_for_the_site_brings_its_own():
 def test_the_archives_sum_is_read_where_the_list_has_it(left_out):
     text = (ROOT / "tests/unit/site/current.xml").read_text()
     without = text.replace(f"<{left_out}>", "<other>").replace(f"</{left_out}>", "</other>")
-    release, _ = feed.choose(feed.parse(without.encode()), wish(), 13)
-    assert release.checksum == feed.choose(feed.parse(text.encode()), wish(), 13)[0].checksum
+    release, _ = feed.choose_from_feed(feed.parse_feed(without.encode()), wish(), 13)
+    assert release.checksum == feed.choose_from_feed(feed.parse_feed(text.encode()), wish(), 13)[0].checksum

@@ -15,7 +15,7 @@ from .test_site_operations import ABSENT, DONE, SETTINGS, VALUES, database, inst
 @pytest.fixture
 def said(monkeypatch):
     sentences = []
-    monkeypatch.setattr(drupal, "say_at_end", sentences.append)
+    monkeypatch.setattr(drupal, "add_final_note", sentences.append)
     return sentences
 
 

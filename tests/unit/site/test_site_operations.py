@@ -14,11 +14,11 @@ from webha.galera.facts import Galera
 from webha.machine.facts import Directories, Files, FileState
 from webha.machine.operations import File
 from webha.reset import operations as reset
-from webha.site import fetching
 from webha.site import installation as drupal
-from webha.site.archive import Release, ReleaseError
-from webha.site.facts import Drupal
-from webha_node.sql import native_password
+from webha.site.facts import SiteInstallation
+from webha.site.source import download
+from webha.site.source.archive import Release, ReleaseError
+from webha_node.system.sql import hash_native_password
 
 from ..galera.test_galera import BARE, stopped, synced
 from ..stubs import NAMES, execute, fake_program, perform
@@ -27,12 +27,12 @@ from .test_release import release as archive
 
 PASSWORD = "hunter2-very-secret"
 NAMED = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
-HASH = native_password(PASSWORD)
+HASH = hash_native_password(PASSWORD)
 DONE = site(password_hash=HASH)
 
 
 def database(one, **named):
-    return perform(drupal.database, facts={Drupal: one}, password=PASSWORD, **NAMED | named)
+    return perform(drupal.database, facts={SiteInstallation: one}, password=PASSWORD, **NAMED | named)
 
 
 def test_a_database_with_its_user_is_left_alone():
@@ -87,14 +87,14 @@ def test_a_release_is_fetched_once_and_kept_only_when_it_is_the_right_one(local,
         fetches.append(url)
         return io.BytesIO(content)
 
-    monkeypatch.setattr(fetching.urllib.request, "urlopen", urlopen)
-    monkeypatch.setattr(fetching, "CACHE", tmp_path / "cache")
+    monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
+    monkeypatch.setattr(download, "CACHE_DIR", tmp_path / "cache")
     good = Release("https://d.org/drupal.tar.gz", "sha256:" + hashlib.sha256(content).hexdigest())
-    assert fetching.fetched(good).read_bytes() == content
-    assert fetching.fetched(good) == fetching.fetched(good)
+    assert download.download_release(good).read_bytes() == content
+    assert download.download_release(good) == download.download_release(good)
     assert fetches == ["https://d.org/drupal.tar.gz"]
     with pytest.raises(ReleaseError, match="has the checksum"):
-        fetching.fetched(Release("https://d.org/drupal.tar.gz", "sha256:" + "0" * 64))
+        download.download_release(Release("https://d.org/drupal.tar.gz", "sha256:" + "0" * 64))
     assert len(list((tmp_path / "cache").iterdir())) == 1
 
 
@@ -102,10 +102,10 @@ def test_an_unreachable_server_says_what_to_do(tmp_path, monkeypatch):
     def urlopen(*_arguments, **_named):
         raise OSError("Network is unreachable")
 
-    monkeypatch.setattr(fetching.urllib.request, "urlopen", urlopen)
-    monkeypatch.setattr(fetching, "CACHE", tmp_path / "cache")
+    monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
+    monkeypatch.setattr(download, "CACHE_DIR", tmp_path / "cache")
     with pytest.raises(ReleaseError, match="download it and set drupal_archive"):
-        fetching.fetched(Release("https://d.org/d.tar.gz", "sha256:00"))
+        download.download_release(Release("https://d.org/d.tar.gz", "sha256:00"))
     assert list((tmp_path / "cache").iterdir()) == []
 
 
@@ -126,7 +126,7 @@ def installed(one, file=ABSENT, install=True, confirm=None):
         configuration=json.dumps({"password": PASSWORD}),
         install=install,
         confirm=confirm,
-        facts={Drupal: one, Files: None if file is None else {SETTINGS.path: file, VALUES.path: file}},
+        facts={SiteInstallation: one, Files: None if file is None else {SETTINGS.path: file, VALUES.path: file}},
         **NAMED,
     )
 
@@ -153,7 +153,7 @@ def with_looked_for(one, state, file):
     states = {SETTINGS.path: IN_PLACE, VALUES.path: ABSENT, file.path: state}
     files = {"settings": SETTINGS, "closed_settings": CLOSED, "values": VALUES, "looked_for": (file,)}
     others = {"installer": "/lib/install.php", "configuration": "{}", "install": True}
-    return perform(drupal.site, facts={Drupal: one, Files: states}, **files, **others, **NAMED)
+    return perform(drupal.site, facts={SiteInstallation: one, Files: states}, **files, **others, **NAMED)
 
 
 def test_what_every_page_looks_for_is_made_once_and_only_beside_settings_of_ours():
@@ -232,9 +232,9 @@ def test_writable_directories_are_made_where_they_differ():
 
 
 def test_the_local_cache_is_made_once():
-    assert perform(drupal.local_cache, "/c", facts={Directories: {"/c": "750 www-data:www-data"}}).idle
-    assert "systemd-tmpfiles" in perform(drupal.local_cache, "/c", facts={Directories: {"/c": None}}).text
-    assert perform(drupal.local_cache, "/c", facts={Directories: None}).refused
+    assert perform(drupal.template_cache, "/c", facts={Directories: {"/c": "750 www-data:www-data"}}).idle
+    assert "systemd-tmpfiles" in perform(drupal.template_cache, "/c", facts={Directories: {"/c": None}}).text
+    assert perform(drupal.template_cache, "/c", facts={Directories: None}).refused
 
 
 @pytest.mark.parametrize(
@@ -252,7 +252,7 @@ def test_of_a_site_is_erased_what_is_there(one, member, count):
 
 def erased(one, member, *others):
     peers = dict(zip(NAMES, (one, *others), strict=False))
-    return perform(reset.site_erased, peers, facts={Drupal: one, Galera: member}, peers=peers, **NAMED)
+    return perform(reset.erase_site, peers, facts={SiteInstallation: one, Galera: member}, peers=peers, **NAMED)
 
 
 def test_what_proves_the_site_ours_may_be_seen_from_another_node():

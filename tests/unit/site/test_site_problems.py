@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 
 from webha.ground import probe
-from webha.site.decisions import problems
-from webha.site.facts import Drupal
+from webha.site.decisions import find_site_problems
+from webha.site.facts import SiteInstallation
 
 from ..status.whole_stack import SITE, B, found, with_
 from .test_drupal import site
@@ -37,7 +37,7 @@ WELL = site(tables=70)
     ],
 )
 def test_each_is_said_alone(changes, words):
-    (said,) = problems(replace(WELL, **changes), ROOT)
+    (said,) = find_site_problems(replace(WELL, **changes), ROOT)
     assert words in said
 
 
@@ -52,7 +52,7 @@ def test_each_is_said_alone(changes, words):
     ids=["well", "somebody's code", "somebody's site, writable as its owner wants it", "not mounted: gluster says so"],
 )
 def test_of_these_nothing_is_said(one):
-    assert problems(one, ROOT) == []
+    assert find_site_problems(one, ROOT) == []
 
 
 def test_the_status_names_the_node():
@@ -63,9 +63,12 @@ def test_the_status_names_the_node():
 
 def settings_said(root):
     done = subprocess.run(
-        ["sh", "-c", Drupal().command(str(root), "drupal", "drupal")], capture_output=True, text=True, check=False
+        ["sh", "-c", SiteInstallation().command(str(root), "drupal", "drupal")],
+        capture_output=True,
+        text=True,
+        check=False,
     )
-    return probe.read(done.stdout.splitlines())["settings"].lines
+    return probe.parse_answers(done.stdout.splitlines())["settings"].lines
 
 
 def test_the_volume_says_what_it_lost_and_what_the_web_server_may_write(tmp_path):

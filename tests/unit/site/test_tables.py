@@ -25,7 +25,7 @@ UNFIT = {
 
 
 def found(server):
-    return tables.unfit("drupal", server.ask(tables.question("drupal")))
+    return tables.parse_table_problems("drupal", server.ask(tables.build_table_check_query("drupal")))
 
 
 @PRESENT
@@ -49,7 +49,7 @@ def test_the_statement_that_is_named_mends_the_table_and_keeps_its_rows(server, 
 
 def test_few_tables_are_named_with_their_statement_and_the_others_by_name():
     answer = "".join(f"t{number}\tInnoDB\t\t0\n" for number in range(7))
-    lines = tables.sentences(tables.unfit("drupal", answer))
+    lines = tables.describe_table_problems(tables.parse_table_problems("drupal", answer))
     assert lines[0].startswith("the table t0 has no primary key: USE `drupal`; ALTER TABLE `t0` ADD COLUMN")
     assert lines[5:] == ["the same is true of 2 more tables: t5, t6"]
-    assert tables.sentences(()) == []
+    assert tables.describe_table_problems(()) == []

@@ -6,27 +6,27 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha.machine.operations import SCRATCH
-from webha.site import import_export
-from webha.site.archive import ReleaseError, digest
-from webha.site.uploads import notes, uploads
-from webha_node.site import incoming, program
+from webha.machine.operations import SCRATCH_DIR
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.transfer import operations
+from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
+from webha_node.site import importer, program
 
 from ..stubs import NAMES
 from .archives import DRUPAL, below, tar, unpacked
 from .test_moving import Nodes, run
 from .test_operations import WHERE
 
-SEND = import_export.send
+SEND = operations.build_upload_command
 FILES = {"2026-10/bild ä.png": "an image", "b.txt": "text", ".htaccess": "# closed"}
 
 
 def arrived(path):
-    found = uploads(path)
-    assert found.checksum == digest(path)
-    with found.sent(path.parent / "cache") as sent:
+    found = read_uploads_archive(path)
+    assert found.checksum == compute_file_checksum(path)
+    with found.prepare_for_transfer(path.parent / "cache") as sent:
         seen = unpacked(sent)
-    assert len(seen) == found.files
+    assert len(seen) == found.file_count
     assert list((path.parent / "cache").glob("*.tar")) == [], "a copy that was made for the nodes goes"
     return seen
 
@@ -44,7 +44,7 @@ def test_the_folder_of_uploads_is_found(tmp_path, folder):
 
 def test_one_of_the_documented_form_is_sent_as_it_is(tmp_path):
     path = tar(tmp_path / "f.gz", below("files/", FILES))
-    with uploads(path).sent(tmp_path / "cache") as sent:
+    with read_uploads_archive(path).prepare_for_transfer(tmp_path / "cache") as sent:
         assert sent == path
 
 
@@ -71,7 +71,7 @@ def test_a_macs_notes_hard_links_and_a_zip_are_no_trouble(tmp_path):
 )
 def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, links, words):
     with pytest.raises(ReleaseError, match=words):
-        uploads(tar(tmp_path / "f.gz", files, links))
+        read_uploads_archive(tar(tmp_path / "f.gz", files, links))
 
 
 @pytest.mark.parametrize("folder", ["./", "files/", "./public_html/"])
@@ -88,12 +88,12 @@ def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, l
 )
 def test_an_archive_that_contains_a_site_is_refused(tmp_path, folder, site):
     with pytest.raises(ReleaseError, match=r"contains a site, not only uploads \(it has .+\).*pack it with"):
-        uploads(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
+        read_uploads_archive(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
 
 
 def test_a_plain_php_application_is_refused(tmp_path):
     with pytest.raises(ReleaseError, match=r"it has config\.php"):
-        uploads(tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""}))
+        read_uploads_archive(tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""}))
 
 
 @pytest.mark.parametrize(
@@ -107,11 +107,16 @@ def test_uploads_that_only_resemble_a_site_arrive_unchanged(tmp_path, files):
 
 def test_names_that_pages_may_miss_are_kept_and_said(tmp_path):
     latin = tar(tmp_path / "latin.tar", {"files/peña.png": "1"}, form=0, encoding="cp1252")
-    found = uploads(latin)
+    found = read_uploads_archive(latin)
     assert [name.encode(errors="surrogateescape") for name in found.held.names] == [b"pe\xf1a.png"]
-    assert "1 uploads have names that are not UTF-8 (one is like peña.png)" in notes(found.held)[0]
-    assert "as a Mac writes them" in notes(uploads(tar(tmp_path / "mac.gz", {"files/pen\u0303a.png": "1"})).held)[0]
-    assert notes(uploads(tar(tmp_path / "f.gz", below("files/", FILES))).held) == []
+    assert "1 uploads have names that are not UTF-8 (one is like peña.png)" in describe_filename_problems(found.held)[0]
+    assert (
+        "as a Mac writes them"
+        in describe_filename_problems(
+            read_uploads_archive(tar(tmp_path / "mac.gz", {"files/pen\u0303a.png": "1"})).held
+        )[0]
+    )
+    assert describe_filename_problems(read_uploads_archive(tar(tmp_path / "f.gz", below("files/", FILES))).held) == []
 
 
 def test_a_zip_with_names_in_an_unnamed_code_page_is_not_guessed(tmp_path):
@@ -120,31 +125,33 @@ def test_a_zip_with_names_in_an_unnamed_code_page_is_not_guessed(tmp_path):
         out.writestr("files/pe_a.png", "1")
     path.write_bytes(path.read_bytes().replace(b"pe_a", b"pe\xa4a"))  # ñ in code page 850
     with pytest.raises(ReleaseError, match="names in a code page of Windows"):
-        uploads(path)
+        read_uploads_archive(path)
     path.write_bytes(
         path.read_bytes().replace(b"pe\xa4a.png", "peña.pn".encode()[:8])
     )  # a Mac's: UTF-8 without its flag
-    assert uploads(path).held.names == {"peña.pn"}
+    assert read_uploads_archive(path).held.names == {"peña.pn"}
 
 
 def test_what_is_sent_is_what_the_nodes_program_imports_and_counts(monkeypatch, tmp_path, capsys):
     """From the archive on the control machine to the volume, with the node's own program; only the way between is not there."""
     root = tmp_path / "volume"
     (root / "sites/default/files").mkdir(parents=True)
-    monkeypatch.setattr(incoming, "SERVER", None)  # nobody but root may give a file to another account
-    monkeypatch.setattr(import_export, "CACHE", tmp_path / "cache")
+    monkeypatch.setattr(importer, "WEB_SERVER_USER", None)  # nobody but root may give a file to another account
+    monkeypatch.setattr(operations, "CACHE_DIR", tmp_path / "cache")
     arriving = tmp_path / "arriving.tar"
-    monkeypatch.setattr(import_export, "send", lambda path, remote: shutil.copy(path, arriving) and SEND(path, remote))
+    monkeypatch.setattr(
+        operations, "build_upload_command", lambda path, remote: shutil.copy(path, arriving) and SEND(path, remote)
+    )
     nodes = Nodes(monkeypatch, "4 uploads were imported\n")
     path = tar(tmp_path / "f.gz", {"._files": "x"} | below("files/", FILES), same={"files/c.txt": "files/b.txt"})
 
-    run(import_export.brought, "files", uploads(path), NAMES, WHERE)
+    run(operations.import_data, "files", read_uploads_archive(path), NAMES, WHERE)
 
     (_, asked) = nodes.asked[-1]
     assert asked.pop("do") == "bring"
-    assert asked["path"] == f"{SCRATCH}/webha-import-files"
+    assert asked["path"] == f"{SCRATCH_DIR}/webha-import-files"
     assert nodes.told == ["4 uploads were imported"]
-    program.bring(SimpleNamespace(root=root), **asked | {"path": str(arriving)})
+    program.import_database_or_uploads(SimpleNamespace(root=root), **asked | {"path": str(arriving)})
     home = root / "sites/default/files"
     assert {str(one.relative_to(home)): one.read_text() for one in home.rglob("*") if one.is_file()} == FILES | {
         "c.txt": "text"

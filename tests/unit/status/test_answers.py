@@ -3,7 +3,7 @@
 import pytest
 
 from webha.ground import probe
-from webha.status import answers
+from webha.status import parsers
 
 from .test_status_fact import AWAY, SERVES, heal_count, volume_status
 
@@ -25,7 +25,7 @@ from .test_status_fact import AWAY, SERVES, heal_count, volume_status
     ],
 )
 def test_the_heal_count_is_the_most_that_a_brick_owes_and_unknown_where_one_is_away(said, code, count):
-    assert answers.read(answers.heal, probe.Answer(said, code)) == count
+    assert parsers.parse_or_none(parsers.parse_heal_count, probe.Answer(said, code)) == count
 
 
 @pytest.mark.parametrize(
@@ -39,7 +39,7 @@ def test_the_heal_count_is_the_most_that_a_brick_owes_and_unknown_where_one_is_a
     ],
 )
 def test_the_bricks_are_those_of_the_nodes_and_not_the_self_heal_daemons(said, code, bricks):
-    assert answers.read(answers.bricks, probe.Answer(said, code)) == bricks
+    assert parsers.parse_or_none(parsers.parse_brick_status, probe.Answer(said, code)) == bricks
 
 
 @pytest.mark.parametrize(
@@ -51,4 +51,4 @@ def test_the_bricks_are_those_of_the_nodes_and_not_the_self_heal_daemons(said, c
     ],
 )
 def test_disks_are_read_with_per_cent_and_without_those_that_have_none(said, code, disks):
-    assert answers.read(answers.disks, probe.Answer(said, code)) == disks
+    assert parsers.parse_or_none(parsers.parse_disk_usage, probe.Answer(said, code)) == disks

@@ -1,9 +1,9 @@
 """Which of systemd's failed units the status and the alerts name."""
 
-from webha_node.watch.looks import failed_in
+from webha_node.monitor.watch.checks import parse_failed_units
 
 
 def test_a_login_that_failed_is_no_problem_of_the_machine():
     units = ("session-c1.scope", "ssh.service", "session-12.scope", "session-clean.service", "run-p7.scope")
     listed = "".join(f"{name} loaded failed failed Something\n\n" for name in units)
-    assert failed_in(listed) == ("ssh.service", "session-clean.service", "run-p7.scope")
+    assert parse_failed_units(listed) == ("ssh.service", "session-clean.service", "run-p7.scope")

@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from webha.cluster.state import CrmNode
-from webha.galera.decisions import bootstrap
-from webha.galera.durability import endangered
-from webha.status.decisions import LAYERS, report
-from webha.status.hosts import FULL
-from webha.status.state import Seen, Watched
+from webha.galera.decisions import decide_bootstrap
+from webha.galera.durability import find_durability_problems
+from webha.status.decisions import LAYERS, build_report
+from webha.status.hosts import DISK_FULL_PERCENT
+from webha.status.state import NodeStatus, UnitStatus
 
 from ..stubs import NAMES
 from .whole_stack import (
@@ -38,7 +38,7 @@ def test_a_whole_cluster_is_healthy():
 
 
 def test_the_states_of_a_whole_cluster_say_where_things_are():
-    states = {name: layer.state for name, layer in report(whole(), EXPECTED).layers.items()}
+    states = {name: layer.state for name, layer in build_report(whole(), EXPECTED).layers.items()}
     assert states.pop("backup").startswith("last point 0a1b2c3d, ")
     assert states == {
         "hosts": "3 of 3 nodes answer",
@@ -53,7 +53,7 @@ def test_the_states_of_a_whole_cluster_say_where_things_are():
 
 
 def test_without_a_place_for_restore_points_the_layer_says_so_and_nothing_is_wrong():
-    judged = report(whole(), expecting(backup_target=None)).layers["backup"]
+    judged = build_report(whole(), expecting(backup_target=None)).layers["backup"]
     assert (judged.healthy, judged.state) == (True, "off, as backup_target = None wants it")
 
 
@@ -68,7 +68,7 @@ def test_a_node_that_was_not_reached_is_unknown_in_every_layer_and_nothing_else_
 def test_a_node_that_nothing_was_heard_of_is_as_one_that_was_not_reached():
     nodes = whole()
     del nodes[C]
-    assert report(nodes, EXPECTED) == report(nodes | {C: None}, EXPECTED)
+    assert build_report(nodes, EXPECTED) == build_report(nodes | {C: None}, EXPECTED)
 
 
 def test_without_any_node_every_layer_is_unknown_for_each():
@@ -89,7 +89,7 @@ def test_without_any_node_every_layer_is_unknown_for_each():
     ],
 )
 def test_no_layer_is_healthy_where_the_nodes_were_reached_and_said_nothing(layer):
-    assert layer in found(dict.fromkeys(NAMES, Seen()))
+    assert layer in found(dict.fromkeys(NAMES, NodeStatus()))
 
 
 @pytest.mark.parametrize(
@@ -137,8 +137,8 @@ def test_what_the_volume_does_as_a_whole_one_node_may_say_for_all(part, words):
     ("changes", "words"),
     [
         (
-            {"disks": {"/": FULL, "/gluster": 9}},
-            f"/ is {FULL} % full: free some, before the database and the volume stop",
+            {"disks": {"/": DISK_FULL_PERCENT, "/gluster": 9}},
+            f"/ is {DISK_FULL_PERCENT} % full: free some, before the database and the volume stop",
         ),
         ({"read_only": ("/var",)}, "/var is read-only: look at dmesg"),
         ({"failed": ("ssh.service",)}, "ssh.service has failed: journalctl -u ssh.service"),
@@ -166,7 +166,7 @@ def test_clocks_may_be_apart_by_what_the_data_allows():
         (member(cluster_size="1"), f"{B}: sees 1 of 3 nodes"),
         (
             replace(MEMBER, status=MEMBER.status | {"wsrep_on": "OFF"}),
-            f"{B}: {endangered({'': replace(MEMBER, status={'wsrep_on': 'OFF'})})[0].removeprefix(': ')}",
+            f"{B}: {find_durability_problems({'': replace(MEMBER, status={'wsrep_on': 'OFF'})})[0].removeprefix(': ')}",
         ),
     ],
 )
@@ -180,14 +180,14 @@ def test_without_a_primary_component_the_words_of_the_bootstrap_say_what_to_do(l
     grastate = MEMBER.grastate._replace(seqno=seqno, safe_to_bootstrap=False)
     stopped = replace(MEMBER, unit="inactive", status={}, running=None, grastate=grastate)
     nodes = with_(galera=stopped) | dict.fromkeys(lost)
-    reason = bootstrap({name: None if name in lost else stopped for name in NAMES}).reason
+    reason = decide_bootstrap({name: None if name in lost else stopped for name in NAMES}).reason
     what = (
         "no node that answered is in a primary component"
         if lost
         else "no primary component, so the database accepts no writes"
     )
     assert found(nodes)["galera"][-1] == f"{what}: {reason}"
-    assert report(nodes, EXPECTED).layers["galera"].state == "primary component of 0"
+    assert build_report(nodes, EXPECTED).layers["galera"].state == "primary component of 0"
 
 
 def test_where_no_database_said_anything_it_is_not_said_that_no_write_is_taken():
@@ -220,10 +220,10 @@ def test_a_corosync_key_that_differs_is_named():
 
 
 def test_a_daemon_of_ours_that_does_not_run_is_named():
-    assert found(with_(B, daemons=UNITS | {"webha-guard.service": Watched(False, "enabled")})) == {
+    assert found(with_(B, daemons=UNITS | {"webha-guard.service": UnitStatus(False, "enabled")})) == {
         "cluster": [f"{B}: webha-guard.service does not run: systemctl start webha-guard.service"]
     }
-    assert found(with_(B, daemons=UNITS | {"webha-watch.service": Watched(False, "")})) == {
+    assert found(with_(B, daemons=UNITS | {"webha-watch.service": UnitStatus(False, "")})) == {
         "cluster": [f"{B}: webha-watch.service is not there: run deploy.py"]
     }
     assert found(with_(C, daemons=None)) == {
@@ -266,7 +266,7 @@ def test_what_pacemaker_says_is_wrong_is_said(seen, words):
 
 @pytest.mark.parametrize(("changes", "words"), [({"failed": True}, "has failed"), ({"blocked": True}, "is blocked")])
 def test_a_resource_in_trouble_is_said_by_every_node_and_once_with_its_place(changes, words):
-    (place,) = PEER.status.places("HA_VIP")
+    (place,) = PEER.status.get_active_nodes("HA_VIP")
     assert found(with_(cluster=resources(**changes))) == {
         "cluster": everyone(f" says: HA_VIP {words}: crm_mon -1rf, then crm resource cleanup"),
         "vip": [f"HA_VIP {words} on {place}: crm_mon -1rf"],

@@ -27,7 +27,7 @@ def test_a_disk_is_read_only_where_a_write_is_refused_whatever_its_mount_says(tm
     if mktemp is not None:
         fake_program(tmp_path / "bin", "mktemp", mktemp)
         monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
-    script = facts.READ_ONLY.format(brick=tmp_path, scratch=scratch)
+    script = facts.READ_ONLY_CHECK_SCRIPT.format(brick=tmp_path, scratch=scratch)
     done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == found.format(scratch)
     assert list(scratch.iterdir()) == []
@@ -53,15 +53,17 @@ def test_of_the_file_systems_those_count_that_system_data_or_logs_lie_on(tmp_pat
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
     brick = tmp_path / "brick"
     brick.mkdir()
-    script = facts.FULLNESS.format(brick=brick).replace(str(brick), "/srv/brick").replace("[ ! -d $d ]", "false")
+    script = (
+        facts.DISK_USAGE_SCRIPT.format(brick=brick).replace(str(brick), "/srv/brick").replace("[ ! -d $d ]", "false")
+    )
     done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
     assert done.stdout.splitlines() == ["/ 7%", "/srv/brick 41%", "/var/log 96%"]
     asked = {line.split()[-1] for line in (tmp_path / "asked").read_text().splitlines()}
-    assert asked == {*facts.FOLDERS, "/srv/brick"}
+    assert asked == {*facts.MONITORED_DIRS, "/srv/brick"}
 
 
 def test_this_machine_says_how_full_its_disks_are(tmp_path):
-    script = facts.FULLNESS.format(brick=tmp_path / "absent")
+    script = facts.DISK_USAGE_SCRIPT.format(brick=tmp_path / "absent")
     done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
     found = dict(line.rsplit(" ", 1) for line in done.stdout.splitlines())
     assert found["/"][:-1].isdigit()

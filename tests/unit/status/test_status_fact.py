@@ -9,14 +9,14 @@ from shlex import quote
 import pytest
 from pyinfra.api.exceptions import FactProcessError
 
-from webha.cluster.state import Page
+from webha.cluster.state import PageResponse
 from webha.ground import probe
-from webha.lock.state import Notes
-from webha.secrets.certificates import authority, issue, read
+from webha.lock.state import NodeLockState
+from webha.secrets.certificates import generate_ca, issue_certificate, parse_pem_certificates
 from webha.site import tables
-from webha.site.places import Astray
-from webha.status.facts import SECONDS, Status
-from webha.status.state import Seen
+from webha.site.local_files import NodeLocalPath
+from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
+from webha.status.state import NodeStatus
 
 from ..captured_facts import CAPTURED, CONVERGED, FACTS, fact, text
 from ..stubs import fake_program
@@ -42,7 +42,7 @@ def heal_count(*bricks):
 
 AWAY = "Status: Transport endpoint is not connected\nNumber of entries: -"
 SERVES = volume_status(("nodoha", "/gluster", 1), ("nodoha2", "/gluster", 0), ("Self-heal Daemon", "localhost", 0))
-PAIR = issue(authority("hacloud", datetime.now(UTC)), ["www.example.org"], datetime.now(UTC))
+PAIR = issue_certificate(generate_ca("hacloud", datetime.now(UTC)), ["www.example.org"], datetime.now(UTC))
 SMALL = {
     "bricks": SERVES,
     "heal": heal_count("Number of entries: 0", "Number of entries: 4"),
@@ -71,8 +71,8 @@ def answered(suite, **changes):
     answers = {name: (text(suite, name), 0) for name in PROBES} | {name: (said, 0) for name, said in SMALL.items()}
     lines = []
     for name, (said, code) in (answers | {"clock": ("0.5", 0)} | changes).items():
-        lines += [f"{probe.OPENING} {name}", *(f"|{line}" for line in said.splitlines())]
-        lines += ["", f"{probe.CLOSING} {name} {code}"]
+        lines += [f"{probe.BEGIN_MARKER} {name}", *(f"|{line}" for line in said.splitlines())]
+        lines += ["", f"{probe.END_MARKER} {name} {code}"]
     return lines
 
 
@@ -80,14 +80,14 @@ def ask(questions, seconds, tmp_path, path=None):
     """Run the questions in a real shell; return the answers and how long it took until its output ended."""
     start = time.monotonic()
     done = subprocess.run(
-        ["sh", "-c", probe.together(questions, seconds)],
+        ["sh", "-c", probe.build_parallel_script(questions, seconds)],
         capture_output=True,
         text=True,
         check=True,
         timeout=30,
         env={"TMPDIR": str(tmp_path), "PATH": f"{path}:/usr/bin:/bin" if path else "/usr/bin:/bin"},
     )
-    return probe.apart(done.stdout.splitlines()), time.monotonic() - start
+    return probe.split_output(done.stdout.splitlines()), time.monotonic() - start
 
 
 def test_all_questions_are_asked_at_the_same_time(tmp_path):
@@ -138,7 +138,10 @@ def test_a_node_that_cannot_make_temporary_files_still_answers(tmp_path):
         ("printf '|piped\\n||twice\\n'", "|piped\n||twice"),
         ("printf 'a\\n\\n  b\\n'", "a\n\n  b"),
         ("""printf '%s\\n' "it's" '"$HOME"' '`x`' '\\n' '%s'""", 'it\'s\n"$HOME"\n`x`\n\\n\n%s'),
-        (f"echo '{probe.CLOSING} it 0'; echo '{probe.OPENING} after'", f"{probe.CLOSING} it 0\n{probe.OPENING} after"),
+        (
+            f"echo '{probe.END_MARKER} it 0'; echo '{probe.BEGIN_MARKER} after'",
+            f"{probe.END_MARKER} it 0\n{probe.BEGIN_MARKER} after",
+        ),
     ],
 )
 def test_an_answer_comes_out_as_it_was_said(command, said, tmp_path):
@@ -148,8 +151,8 @@ def test_an_answer_comes_out_as_it_was_said(command, said, tmp_path):
 
 def test_an_answer_that_is_a_probes_own_output_comes_out_whole(tmp_path):
     questions = {"one": 'echo 1; echo; echo "it\'s"', "two words": "exit 7", "none": "true"}
-    answers, _ = ask({"inner": probe.script(questions), "one": "echo outer"}, 5, tmp_path)
-    assert probe.read(answers["inner"].text.splitlines()) == {
+    answers, _ = ask({"inner": probe.build_script(questions), "one": "echo outer"}, 5, tmp_path)
+    assert probe.parse_answers(answers["inner"].text.splitlines()) == {
         "one": probe.Answer("1\n\nit's", 0),
         "two words": probe.Answer("", 7),
         "none": probe.Answer("", 0),
@@ -167,17 +170,17 @@ def test_a_captured_node_is_seen_in_all_its_parts(suite, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
     seen = Status().process(["Welcome to Debian", *answered(suite)])
     assert seen == changed(
-        Seen(),
+        NodeStatus(),
         **{name: fact(suite, name) for name in PROBES} | {"machine": replace(fact(suite, "machine"), clock_offset=0.5)},
-        unfit=tables.unfit("drupal", "big\tInnoDB\t\t0\n"),
-        astray=(Astray("link", "sites/default/files", "/srv/big"),),
+        unfit=tables.parse_table_problems("drupal", "big\tInnoDB\t\t0\n"),
+        astray=(NodeLocalPath("link", "sites/default/files", "/srv/big"),),
         heal=4,
         bricks={"nodoha:/gluster": True, "nodoha2:/gluster": False},
         health="ready",
-        page=Page(200, "hacloud"),
-        secure=Page(200, "hacloud"),
-        certificate=tuple(read(PAIR)),
-        served=tuple(read(PAIR)),
+        page=PageResponse(200, "hacloud"),
+        secure=PageResponse(200, "hacloud"),
+        certificate=tuple(parse_pem_certificates(PAIR)),
+        served=tuple(parse_pem_certificates(PAIR)),
         handed=True,
         held=True,
         claimants=("02:00:0a:00:00:85", "06:07:08:09:0a:0b"),
@@ -185,7 +188,7 @@ def test_a_captured_node_is_seen_in_all_its_parts(suite, monkeypatch):
         failed=("ssh.service",),
         daemons=UNITS,
         refused="",
-        runs=Notes(None),
+        runs=NodeLockState(None),
         **dict.fromkeys(("read_only", "failovers"), ()),
         upgrade=False,
     )
@@ -195,7 +198,9 @@ def test_the_captured_texts_come_through_a_real_shell_unharmed(tmp_path):
     files = {name: CAPTURED / CONVERGED[0] / f"{name}.txt" for name in PROBES}
     answers, _ = ask({name: f"cat {quote(str(path))}" for name, path in files.items()}, 5, tmp_path)
     for name, path in files.items():
-        assert probe.read(answers[name].text.splitlines()) == probe.read(path.read_text().splitlines())
+        assert probe.parse_answers(answers[name].text.splitlines()) == probe.parse_answers(
+            path.read_text().splitlines()
+        )
 
 
 FIELDS = {"holds": "held", "read-only": "read_only"}
@@ -251,4 +256,4 @@ def test_what_the_health_page_finds_wrong_is_one_line():
 
 
 def test_the_time_limit_is_below_the_consoles_patience():
-    assert 0 < SECONDS <= 10
+    assert 0 < STATUS_TIMEOUT_SECONDS <= 10

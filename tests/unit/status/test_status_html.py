@@ -6,37 +6,37 @@ from pathlib import Path
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.cluster.state import Page as Answer
-from webha.status.decisions import report
-from webha.status.page import page
-from webha.status.screen import refuse_unwritable
-from webha_node.page.markup import written
-from webha_node.page.state import PROBLEM, UNKNOWN, WELL, Page
-from webha_node.watch.state import Failover
+from webha.cluster.state import PageResponse as Answer
+from webha.status.decisions import build_report
+from webha.status.html_page import build_status_page
+from webha.status.screen import require_writable_files
+from webha_node.monitor.page.markup import render_status_page
+from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, StatusPage
+from webha_node.monitor.state import Failover
 
 from .test_status_report import in_trouble
 from .whole_stack import EXPECTED, NOW, PEER, POINTS, A, B, C, whole, with_
 
 
 def shown(nodes):
-    return page(report(nodes, EXPECTED), nodes, EXPECTED, NOW.timestamp())
+    return build_status_page(build_report(nodes, EXPECTED), nodes, EXPECTED, NOW.timestamp())
 
 
-def cells(one: Page, node: str) -> set[str]:
-    return {one.cell(layer, node) for layer in one.layers}
+def cells(one: StatusPage, node: str) -> set[str]:
+    return {one.get_layer_state(layer, node) for layer in one.layers}
 
 
 def test_a_healthy_cluster_is_well_everywhere():
     one = shown(whole())
     assert (one.served, one.holder, one.troubles) == (True, A, ())
-    assert {cell for node in EXPECTED.names for cell in cells(one, node)} == {WELL}
+    assert {cell for node in EXPECTED.names for cell in cells(one, node)} == {STATE_OK}
     assert (one.point, one.drill) == (POINTS.last.when, POINTS.drill.at)
     assert one.certificate > NOW.timestamp()
 
 
 @pytest.mark.parametrize("nodes", [in_trouble(), with_(health=None, failed=("a", "b")), dict.fromkeys(EXPECTED.names)])
 def test_each_problem_of_the_screen_is_on_the_page(nodes):
-    judged, one = report(nodes, EXPECTED), shown(nodes)
+    judged, one = build_report(nodes, EXPECTED), shown(nodes)
     said = [(layer, problem) for layer, found in judged.layers.items() for problem in found.problems]
     assert len(one.troubles) == len(said)
     for (layer, problem), trouble in zip(said, one.troubles, strict=True):
@@ -44,7 +44,9 @@ def test_each_problem_of_the_screen_is_on_the_page(nodes):
         assert all(name in problem for name in trouble.nodes)
         assert trouble.text in problem
         assert trouble.help.removeprefix("pyinfra inventory.py ") in problem
-        assert trouble.text in written(one).replace("&#x27;", "'").replace("&quot;", '"').replace("&gt;", ">")
+        assert trouble.text in render_status_page(one).replace("&#x27;", "'").replace("&quot;", '"').replace(
+            "&gt;", ">"
+        )
 
 
 def test_a_command_that_ends_a_sentence_stands_by_itself():
@@ -55,15 +57,15 @@ def test_a_command_that_ends_a_sentence_stands_by_itself():
 
 def test_a_node_that_was_not_reached_is_unknown_in_every_layer():
     one = shown(whole() | {C: None})
-    assert {one.cell(layer, C) for layer in one.layers if layer != "hosts"} == {UNKNOWN}
-    assert cells(one, A) == cells(one, B) == {WELL}
+    assert {one.get_layer_state(layer, C) for layer in one.layers if layer != "hosts"} == {STATE_UNKNOWN}
+    assert cells(one, A) == cells(one, B) == {STATE_OK}
     assert f"pyinfra inventory.py tasks/replace.py --data node={C}" in [trouble.help for trouble in one.troubles]
-    assert shown(with_(B, failed=("x.service",))).cell("hosts", B) == PROBLEM
+    assert shown(with_(B, failed=("x.service",))).get_layer_state("hosts", B) == STATE_PROBLEM
 
 
 def test_a_sentence_is_about_the_nodes_that_it_names():
     one = shown(with_(B, machine=replace(whole()[B].machine, clock_offset=9.0)))
-    assert [one.cell("hosts", name) for name in (A, B, C)] == [PROBLEM] * 3
+    assert [one.get_layer_state("hosts", name) for name in (A, B, C)] == [STATE_PROBLEM] * 3
     assert {trouble.nodes for trouble in one.troubles} == {(A, B), (B, C)}
 
 
@@ -84,8 +86,8 @@ def test_failovers_and_planned_work_are_what_the_nodes_told():
 
 
 def test_a_file_that_cannot_be_written_is_refused_with_a_sentence(tmp_path: Path):
-    refuse_unwritable(None, str(tmp_path / "new.html"))
+    require_writable_files(None, str(tmp_path / "new.html"))
     for file, words in ((tmp_path, "is a folder"), (tmp_path / "none/x.html", "is not there")):
         with pytest.raises(PyinfraError, match=words):
-            refuse_unwritable(None, str(file))
+            require_writable_files(None, str(file))
     assert list(tmp_path.iterdir()) == []

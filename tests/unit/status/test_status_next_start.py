@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from webha.ground import probe
-from webha.status import answers
-from webha.status.state import Watched
+from webha.status import parsers
+from webha.status.state import UnitStatus
 
 from .whole_stack import MEMBER, MOUNT, UNITS, B, found, with_
 
@@ -26,7 +26,7 @@ def test_what_a_boot_will_not_start_is_named_while_all_runs(unit, boot, words):
 
 
 def test_of_a_unit_that_is_masked_no_start_is_asked():
-    (said,) = found(with_(B, daemons=UNITS | {"webha-cron.timer": Watched(False, "masked")}))["cluster"]
+    (said,) = found(with_(B, daemons=UNITS | {"webha-cron.timer": UnitStatus(False, "masked")}))["cluster"]
     assert "unmask" in said
 
 
@@ -59,4 +59,4 @@ BROKEN = "AH00526: Syntax error on line 3 of /etc/apache2/conf-enabled/x.conf:\n
     ],
 )  # fmt: skip
 def test_what_apache_refuses_is_told_in_its_own_words(said, code, refused):
-    assert answers.refused(probe.Answer(said, code)) == refused
+    assert parsers.parse_apache_config_error(probe.Answer(said, code)) == refused

@@ -5,25 +5,25 @@ from datetime import timedelta
 
 import pytest
 
-from webha.cluster.state import Page
-from webha.secrets.certificates import issue, read
-from webha.status.decisions import report
+from webha.cluster.state import PageResponse
+from webha.secrets.certificates import issue_certificate, parse_pem_certificates
+from webha.status.decisions import build_report
 from webha.status.facts import Status
 
 from ..captured_facts import CONVERGED
 from .test_status_fact import answered
 from .whole_stack import AUTHORITY, CERTIFICATE, EXPECTED, NOW, VIP, A, B, expecting, found, with_
 
-OTHER = tuple(read(issue(AUTHORITY, ["www.example.org"], NOW)))
-OLD = tuple(read(issue(AUTHORITY, ["www.example.org"], NOW - timedelta(days=800))))
+OTHER = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.org"], NOW)))
+OLD = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.org"], NOW - timedelta(days=800))))
 
 
 @pytest.mark.parametrize(
     ("said", "page"),
     [
-        ("000 ", Page(0)),
-        ("503 hacloud", Page(503, "hacloud")),
-        ("200 ", Page(200)),
+        ("000 ", PageResponse(0)),
+        ("503 hacloud", PageResponse(503, "hacloud")),
+        ("200 ", PageResponse(200)),
         ("", None),
         ("sh: 1: curl: not found", None),
     ],
@@ -41,7 +41,8 @@ def test_no_certificate_is_none_and_one_that_cannot_be_read_is_unknown(said, sta
 
 
 @pytest.mark.parametrize(
-    ("page", "words"), [(Page(0, None), "does not answer"), (Page(503, "hacloud"), "answers 503"), (None, "unknown")]
+    ("page", "words"),
+    [(PageResponse(0, None), "does not answer"), (PageResponse(503, "hacloud"), "answers 503"), (None, "unknown")],
 )
 def test_a_page_that_is_not_served_over_tls_is_said_where_it_should_be(page, words):
     ((said,),) = found(with_(B, secure=page)).values()
@@ -71,12 +72,12 @@ def test_one_that_is_on_disk_and_not_shown_is_said():
 def test_one_without_the_certificate_that_signed_it_is_named_and_wrong_where_no_root_can_have(public):
     alone = (replace(CERTIFICATE[0], public=public),)
     theirs = expecting(https="files")
-    judged = report(with_(certificate=alone, served=alone), theirs).layers["apache"]
+    judged = build_report(with_(certificate=alone, served=alone), theirs).layers["apache"]
     said = "; ".join(judged.problems) if public else judged.state
     assert "which is not in the file https_certificate" in said
     assert said.count("name fullchain.pem instead of cert.pem") == 1
     assert judged.healthy is not public
-    chain = (*alone, *read(AUTHORITY))
-    judged = report(with_(certificate=chain, served=chain), theirs).layers["apache"]
+    chain = (*alone, *parse_pem_certificates(AUTHORITY))
+    judged = build_report(with_(certificate=chain, served=chain), theirs).layers["apache"]
     assert (judged.problems, "fullchain" in judged.state) == ((), False)
-    assert "fullchain" not in report(with_(certificate=alone, served=alone), EXPECTED).layers["apache"].state
+    assert "fullchain" not in build_report(with_(certificate=alone, served=alone), EXPECTED).layers["apache"].state

@@ -4,27 +4,27 @@ from dataclasses import replace
 
 import pytest
 
-from webha.cluster.safety import properties, unsafe
+from webha.cluster.safety import build_cluster_properties, find_unsafe_properties
 from webha.cluster.state import parse_crm_mon
-from webha.status.decisions import report
+from webha.status.decisions import build_report
 
 from ..captured_facts import CONVERGED, fact
 from .whole_stack import PEER, STORE, B, expecting, peer, with_
 
 PROPERTIES = {"no-quorum-policy": "stop", "cluster-recheck-interval": "60s"}
-WANTED = properties(False, PROPERTIES)
+WANTED = build_cluster_properties(False, PROPERTIES)
 OPTIONS = {"cluster.quorum-type": "auto", "cluster.server-quorum-type": "server", "cluster.heal-timeout": "29"}
 
 
 def found(nodes):
-    judged = report(nodes, expecting(cluster_properties=PROPERTIES, gluster_options=OPTIONS))
+    judged = build_report(nodes, expecting(cluster_properties=PROPERTIES, gluster_options=OPTIONS))
     return {name: list(layer.problems) for name, layer in judged.layers.items() if layer.problems}
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_of_a_cluster_that_nobody_touched_nothing_is_said(suite):
-    assert unsafe(fact(suite, "cluster").status, WANTED) == []
-    assert unsafe(None, WANTED) == []
+    assert find_unsafe_properties(fact(suite, "cluster").status, WANTED) == []
+    assert find_unsafe_properties(None, WANTED) == []
     assert found(with_()) == {}
 
 
@@ -41,8 +41,8 @@ def test_a_minority_that_would_go_on_is_said_once_for_the_cluster():
 
 
 def test_what_the_data_want_themselves_is_theirs():
-    assert unsafe(having(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}) == []
-    assert unsafe(having(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}) == []
+    assert find_unsafe_properties(having(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}) == []
+    assert find_unsafe_properties(having(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}) == []
 
 
 def test_fencing_without_a_device_starts_nothing():
@@ -50,7 +50,7 @@ def test_fencing_without_a_device_starts_nothing():
     said = found(with_(cluster=fenced))["cluster"]
     assert said[0].startswith("stonith-enabled is true, but the settings say false")
     assert said[1].startswith("stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing")
-    assert unsafe(replace(fenced.status, fencing=True), {"stonith-enabled": "true"}) == []
+    assert find_unsafe_properties(replace(fenced.status, fencing=True), {"stonith-enabled": "true"}) == []
 
 
 def test_a_fencing_device_is_known_by_its_agent():

@@ -8,10 +8,10 @@ import gevent
 import pytest
 
 from webha.ground import probe
-from webha.run import across, survey
-from webha.status.answers import bricks
-from webha.status.decisions import report
-from webha.status.facts import LONGER, LONGEST, Status
+from webha.run import remote, survey
+from webha.status.decisions import build_report
+from webha.status.facts import FIRST_RETRY_SECONDS, LAST_RETRY_SECONDS, Status
+from webha.status.parsers import parse_brick_status
 
 from ..captured_facts import text
 from ..stubs import fake_program
@@ -31,51 +31,54 @@ FAILED = {"heal": ("Another transaction is in progress", 1)}
 
 @pytest.mark.parametrize("pace", [0.1, 2.5])
 def test_a_node_is_asked_again_for_what_it_had_no_time_to_say(pace):
-    more = Status().again(paced(pace, **CUT_OFF), {})
+    more = Status().plan_retry(paced(pace, **CUT_OFF), {})
     assert set(more["only"]) == set(CUT_OFF)
     command = Status().command(**ARGUMENTS, **more)
     assert "crm_mon" in command
     assert "grastate" not in command
-    assert more["seconds"] == LONGER
+    assert more["seconds"] == FIRST_RETRY_SECONDS
 
 
 def test_only_a_slow_node_is_asked_again_for_what_failed():
-    assert Status().again(paced(2.5, **FAILED), {}) == {"only": ("heal",), "seconds": LONGER}
-    assert Status().again(paced(0.1, **FAILED), {}) is None
+    assert Status().plan_retry(paced(2.5, **FAILED), {}) == {"only": ("heal",), "seconds": FIRST_RETRY_SECONDS}
+    assert Status().plan_retry(paced(0.1, **FAILED), {}) is None
 
 
 def test_a_brick_that_is_down_is_asked_for_again():
     """glusterd calls one down that it is just connecting to again."""
-    assert Status().again(paced(0.1, bricks=(BRICK.format(0), 0)), {}) == {"only": ("bricks",), "seconds": LONGER}
+    assert Status().plan_retry(paced(0.1, bricks=(BRICK.format(0), 0)), {}) == {
+        "only": ("bricks",),
+        "seconds": FIRST_RETRY_SECONDS,
+    }
 
 
 def test_who_said_all_is_not_asked_again():
-    assert Status().again(paced(2.5), {}) is None
+    assert Status().plan_retry(paced(2.5), {}) is None
 
 
 def test_it_is_asked_again_for_longer_as_long_as_it_says_more():
-    first = Status().again(paced(2.5, **CUT_OFF), {})
-    then = Status().again(paced(2.5, health=("", 28)), first)
-    assert then == {"only": ("health",), "seconds": 2 * LONGER}
-    assert Status().again(paced(2.5, health=("", 28)), then) is None
+    first = Status().plan_retry(paced(2.5, **CUT_OFF), {})
+    then = Status().plan_retry(paced(2.5, health=("", 28)), first)
+    assert then == {"only": ("health",), "seconds": 2 * FIRST_RETRY_SECONDS}
+    assert Status().plan_retry(paced(2.5, health=("", 28)), then) is None
 
 
 def test_a_very_slow_node_gets_the_longest_try_even_without_a_new_answer():
     output, tries = paced(10.8, **CUT_OFF), [{}]
-    while more := Status().again(output, tries[-1]):
+    while more := Status().plan_retry(output, tries[-1]):
         tries.append(more)
     assert [more["seconds"] for more in tries[1:]] == [15, 30, 60]
 
 
 def test_an_ordinary_node_is_asked_again_once_though_it_has_said_more():
     """Its database hangs, and the virtual IP has left it meanwhile: the page comes, the rest never will."""
-    first = Status().again(paced(0.1, **CUT_OFF), {})
-    assert Status().again(paced(0.1, health=("", 28)), first) is None
+    first = Status().plan_retry(paced(0.1, **CUT_OFF), {})
+    assert Status().plan_retry(paced(0.1, health=("", 28)), first) is None
 
 
 def time_out_inside(fact, question):
     """Return a fact's output in which the `timeout` around one question has expired."""
-    return text("trixie", fact).replace(f"{probe.CLOSING} {question} 0", f"{probe.CLOSING} {question} 124"), 0
+    return text("trixie", fact).replace(f"{probe.END_MARKER} {question} 0", f"{probe.END_MARKER} {question} 124"), 0
 
 
 @pytest.mark.parametrize(
@@ -89,7 +92,9 @@ def time_out_inside(fact, question):
 )
 def test_the_volume_is_read_again_only_if_a_peer_is_slow(question, answer):
     waiting = paced(0.1, **{question: answer})
-    assert Status().plan_final_retries({A: paced(2.5), B: waiting}) == {B: {"only": (question,), "seconds": LONGEST}}
+    assert Status().plan_final_retries({A: paced(2.5), B: waiting}) == {
+        B: {"only": (question,), "seconds": LAST_RETRY_SECONDS}
+    }
     assert Status().plan_final_retries({A: paced(0.1), B: waiting}) == {}
     assert Status().plan_final_retries({A: paced(2.5), B: paced(0.1)}) == {}
 
@@ -102,7 +107,7 @@ def test_what_it_says_then_stands_beside_what_it_said_before():
 
 
 def test_the_screen_says_how_slow_a_node_is_and_that_is_no_problem():
-    hosts = report(with_(A, pace=2.5), EXPECTED).layers["hosts"]
+    hosts = build_report(with_(A, pace=2.5), EXPECTED).layers["hosts"]
     assert hosts.healthy
     assert hosts.state.endswith(f"{A} slowly (2.5 s for 'date')")
 
@@ -113,9 +118,9 @@ def test_a_node_that_is_late_is_waited_for_while_it_answers_a_trivial_command(mo
         gevent.sleep((0.01 if str(command) == "true" else 1.2) if alive else 60)
         return True, SimpleNamespace(stdout_lines=["late"])
 
-    monkeypatch.setattr(across, "pop_global_arguments", lambda *_: ({}, []))
+    monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({}, []))
     node = SimpleNamespace(name=A, run_shell_command=run)
-    assert survey._lines(node, survey.StringCommand("all"), 1) == lines
+    assert survey._run_with_adaptive_timeout(node, survey.StringCommand("all"), 1) == lines
 
 
 @pytest.mark.parametrize("words", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
@@ -124,7 +129,7 @@ def test_bricks_are_asked_for_until_glusterd_has_its_lock_though_a_refusal_in_xm
     once = f"[ -e {tmp_path}/asked ] || {{ : > {tmp_path}/asked; echo '{refusal}'; exit 0; }}"
     fake_program(tmp_path, "gluster", f"{once}; echo '{BRICK.format(1)}'")
     fake_program(tmp_path, "sleep", ":")
-    command = Status().command(**ARGUMENTS, only=("bricks",), seconds=LONGER)
+    command = Status().command(**ARGUMENTS, only=("bricks",), seconds=FIRST_RETRY_SECONDS)
     environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
     said = subprocess.run(["sh", "-c", command], env=environment, capture_output=True, text=True, check=True).stdout
-    assert bricks(probe.apart(said.splitlines())["bricks"].text) == {"nodoha2:/gluster": True}
+    assert parse_brick_status(probe.split_output(said.splitlines())["bricks"].text) == {"nodoha2:/gluster": True}

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from webha.cluster.state import Page
-from webha.status.decisions import report
-from webha.status.state import Seen
+from webha.cluster.state import PageResponse
+from webha.status.decisions import build_report
+from webha.status.state import NodeStatus
 
 from ..stubs import NAMES
 from .whole_stack import (
@@ -68,7 +68,7 @@ def test_a_brick_that_does_not_serve_is_said_once_with_the_way_out(who):
     nodes = with_(*who, bricks=BRICKS | {f"{B}:/gluster": False})
     words = f"{B}:/gluster: the brick is down: gluster volume start fs_ha force"
     assert found(nodes) == {"gluster": [words]}
-    assert report(nodes, EXPECTED).layers["gluster"].state == "2 of 3 bricks serve"
+    assert build_report(nodes, EXPECTED).layers["gluster"].state == "2 of 3 bricks serve"
 
 
 def test_a_brick_that_nobody_lists_is_a_problem():
@@ -109,7 +109,7 @@ def test_an_address_that_two_nodes_hold_is_a_problem_that_names_both():
 def test_an_address_that_nobody_holds_is_a_problem():
     nodes = with_(held=False)
     assert found(nodes)["vip"] == [f"no node has {VIP}: crm_mon -1rf"]
-    assert report(nodes, EXPECTED).layers["vip"].state == f"{VIP} on no node"
+    assert build_report(nodes, EXPECTED).layers["vip"].state == f"{VIP} on no node"
 
 
 def test_while_a_node_is_lost_who_holds_the_address_is_unknown():
@@ -144,13 +144,13 @@ def test_the_hardware_of_a_node_whose_machine_is_unknown_is_not_called_a_strange
 @pytest.mark.parametrize(
     ("page", "words"),
     [
-        (Page(0), f"http://{VIP}/ does not answer"),
+        (PageResponse(0), f"http://{VIP}/ does not answer"),
         (None, f"unknown, whether http://{VIP}/ answers"),
-        (Page(500, "hacloud"), f"http://{VIP}/ answers 500"),
-        (Page(503, "hacloud"), f"http://{VIP}/ answers 503"),
+        (PageResponse(500, "hacloud"), f"http://{VIP}/ answers 500"),
+        (PageResponse(503, "hacloud"), f"http://{VIP}/ answers 503"),
         *(
             (
-                Page(200, site),
+                PageResponse(200, site),
                 f"http://{VIP}/ answers 200 with a page that is not this site's: 'apachectl -S' on its holder, then tasks/apache.py",
             )
             for site in ("", "another")
@@ -163,7 +163,7 @@ def test_a_page_that_is_not_served_is_said_with_the_node_that_asked(page, words)
 
 @pytest.mark.parametrize("page", [200, 302, 403, 404])
 def test_a_page_that_is_answered_for_is_served(page):
-    assert found(with_(page=Page(page, "hacloud"))) == {}
+    assert found(with_(page=PageResponse(page, "hacloud"))) == {}
 
 
 def test_a_resource_that_is_stopped_runs_nowhere():
@@ -196,7 +196,7 @@ def test_a_resource_that_is_not_configured_names_the_task(kept, missing):
 
 def test_resources_are_not_said_to_be_missing_where_pacemaker_was_not_seen():
     assert found(with_(cluster=None)).keys() == {"cluster"}
-    assert not any("configured" in line for line in found(dict.fromkeys(NAMES, Seen()))["vip"])
+    assert not any("configured" in line for line in found(dict.fromkeys(NAMES, NodeStatus()))["vip"])
 
 
 def test_a_brick_directory_that_lost_its_identity_is_said_with_the_way_out():

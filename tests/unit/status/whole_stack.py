@@ -3,15 +3,15 @@
 from dataclasses import fields, is_dataclass, replace
 from datetime import UTC, datetime
 
-from webha.backup.state import Drill, Made, Points
-from webha.cluster.state import Page
-from webha.lock.state import Notes
-from webha.secrets.certificates import authority, issue, read
+from webha.backup.state import BackupState, DrillResult, LastBackup
+from webha.cluster.state import PageResponse
+from webha.lock.state import NodeLockState
+from webha.secrets.certificates import generate_ca, issue_certificate, parse_pem_certificates
 from webha.settings.schema import Settings
-from webha.status.decisions import report
-from webha.status.facts import AT_BOOT, DAEMONS
-from webha.status.hosts import FULL
-from webha.status.state import Expected, Seen, Watched
+from webha.status.decisions import build_report
+from webha.status.facts import BOOT_UNITS, OWN_UNITS
+from webha.status.hosts import DISK_FULL_PERCENT
+from webha.status.state import ExpectedStack, NodeStatus, UnitStatus
 
 from ..captured_facts import fact
 from ..firewall.test_firewall import CLOSED
@@ -24,28 +24,32 @@ DATA = {"vip": VIP, "backup_target": "/srv/backup", "cluster_properties": {}, "g
 
 def expecting(**data):
     """Return what the status judges by, with these settings."""
-    return Expected(NAMES, Settings(DATA | data))
+    return ExpectedStack(NAMES, Settings(DATA | data))
 
 
 EXPECTED = expecting()
 NOW = datetime.now(UTC)
-AUTHORITY = authority("hacloud", NOW)
-CERTIFICATE = tuple(read(issue(AUTHORITY, ["www.example.org"], NOW)))
+AUTHORITY = generate_ca("hacloud", NOW)
+CERTIFICATE = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.org"], NOW)))
 HARDWARE = dict(zip(NAMES, ("02:00:0a:00:00:85", "02:00:0a:00:00:86", "02:00:0a:00:00:87"), strict=True))
 BRICKS = {f"{name}:/gluster": True for name in NAMES}
 NOT_REACHED = "unknown, the node was not reached"
 OTHER = "0a0a0a0a-e6ae-11f1-b424-5a194bf1f37b"
 MOUNT = "var-www-html-drupal.mount"
-UNITS = dict.fromkeys(DAEMONS, Watched(True, "enabled")) | dict.fromkeys((*AT_BOOT, MOUNT), Watched(None, "enabled"))
+UNITS = dict.fromkeys(OWN_UNITS, UnitStatus(True, "enabled")) | dict.fromkeys(
+    (*BOOT_UNITS, MOUNT), UnitStatus(None, "enabled")
+)
 MACHINE, MEMBER, PEER, STORE, SITE, RELEASES = (
     fact("trixie", name) for name in ("machine", "galera", "cluster", "gluster", "drupal", "releases")
 )
-PARTS = {one.name: part.name for part in fields(Seen) if is_dataclass(part.default) for one in fields(part.default)}
+PARTS = {
+    one.name: part.name for part in fields(NodeStatus) if is_dataclass(part.default) for one in fields(part.default)
+}
 _JUST = NOW.timestamp() - 60
-POINTS = Points(
-    Made("0a1b2c3d", B, _JUST, _JUST, "", 9, 5, 3, 7, 1000),
+POINTS = BackupState(
+    LastBackup("0a1b2c3d", B, _JUST, _JUST, "", 9, 5, 3, 7, 1000),
     None,
-    Drill(_JUST, C, "", 20),
+    DrillResult(_JUST, C, "", 20),
     "repository",
     40,
     writable=True,
@@ -90,7 +94,7 @@ def answer_of(seen, name):
 def whole():
     return {
         name: changed(
-            Seen(),
+            NodeStatus(),
             machine=machine(name),
             firewall=CLOSED,
             galera=MEMBER,
@@ -104,20 +108,20 @@ def whole():
             heal=0,
             bricks=BRICKS,
             health="ready",
-            page=Page(200, "hacloud"),
-            secure=Page(200, "hacloud"),
+            page=PageResponse(200, "hacloud"),
+            secure=PageResponse(200, "hacloud"),
             certificate=CERTIFICATE,
             served=CERTIFICATE,
             handed=True,
             held=name == A,
             claimants=() if name == A else (HARDWARE[A],),
             neighbour=(HARDWARE[{A: B, B: C, C: A}[name]],),
-            disks={"/": 41, "/gluster": FULL - 1},
+            disks={"/": 41, "/gluster": DISK_FULL_PERCENT - 1},
             read_only=(),
             failed=(),
             daemons=UNITS,
             refused="",
-            runs=Notes(None),
+            runs=NodeLockState(None),
         )
         for name in NAMES
     }
@@ -130,7 +134,7 @@ def with_(*names, **changes):
 
 def found(nodes, expected=EXPECTED):
     """Return the problems of the layers that have some, after checking that healthy says the same."""
-    judged = report(nodes, expected)
+    judged = build_report(nodes, expected)
     assert [name for name, layer in judged.layers.items() if not layer.healthy] == [
         name for name, layer in judged.layers.items() if layer.problems
     ]

@@ -9,8 +9,8 @@ from pyinfra.api.inventory import Inventory
 from pyinfra.api.state import State
 from pyinfra.context import ctx_inventory, ctx_state
 
-from webha.run.across import run_or_none
-from webha.upkeep import work
+from webha.run.remote import run_or_none
+from webha.upkeep import jobs
 
 
 def test_a_machine_that_is_still_away_does_not_answer_and_ends_nothing():
@@ -24,7 +24,7 @@ def test_a_machine_that_is_still_away_does_not_answer_and_ends_nothing():
         host.connect(show_errors=False)
         former = host.connector.client
         former._transport = Transport(socket.socketpair()[0])  # as one that has ended
-        work._connect_again(host)
+        jobs._reconnect_host(host)
         assert not host.connected
         assert host.connector.client is former
         assert run_or_none(host, StringCommand("true"), 2, {}) is None

@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.cluster.administration import administration
-from webha.cluster.state import parse_cib
+from webha.cluster.admin_overrides import describe_overrides
+from webha.cluster.state import parse_cib_summary
 from webha.upkeep import decisions
-from webha.upkeep.facts import Pending
+from webha.upkeep.facts import PendingWork
 
 from ..captured_facts import fact, text
 from ..prepared import prepare
@@ -26,39 +26,39 @@ def peers(*standby, notes=None):
 
 
 def test_one_node_at_a_time_leaves():
-    assert decisions.may_leave(A, peers()).action == "leave"
-    assert decisions.may_leave(A, peers(A)).action == "nothing"
-    refused = decisions.may_leave(A, peers(B))
+    assert decisions.decide_leave_service(A, peers()).action == "leave"
+    assert decisions.decide_leave_service(A, peers(A)).action == "nothing"
+    refused = decisions.decide_leave_service(A, peers(B))
     assert refused.action == "refuse"
     assert refused.reason.startswith(f"{B} is out of service: bring it back first")
 
 
 def test_what_nobody_says_is_not_taken_for_well():
-    assert decisions.may_leave(A, dict.fromkeys(NAMES)).action == "refuse"
-    assert decisions.may_come_back(A, dict.fromkeys(NAMES)).action == "back"
+    assert decisions.decide_leave_service(A, dict.fromkeys(NAMES)).action == "refuse"
+    assert decisions.decide_return_to_service(A, dict.fromkeys(NAMES)).action == "back"
 
 
 def test_a_node_comes_back_until_its_note_is_gone():
-    assert decisions.may_come_back(A, peers()).action == "nothing"
-    assert decisions.may_come_back(A, peers(A)).action == "back"
-    assert decisions.may_come_back(A, peers(notes={A: SINCE})).action == "back"
-    assert decisions.may_come_back(A, peers(notes={B: SINCE})).action == "nothing"
+    assert decisions.decide_return_to_service(A, peers()).action == "nothing"
+    assert decisions.decide_return_to_service(A, peers(A)).action == "back"
+    assert decisions.decide_return_to_service(A, peers(notes={A: SINCE})).action == "back"
+    assert decisions.decide_return_to_service(A, peers(notes={B: SINCE})).action == "nothing"
 
 
 def test_the_status_says_since_when_and_why_and_the_way_back():
     noted = peers(A, notes={A: SINCE})[A]
-    assert administration(noted, ()) == [
+    assert describe_overrides(noted, ()) == [
         f"{A} is out of service for planned work since {SINCE}: tasks/back.py --data node={A} brings it back"
     ]
-    assert administration(peers(A)[A], ()) == [f"{A} is in standby: crm node online {A}"]
+    assert describe_overrides(peers(A)[A], ()) == [f"{A} is in standby: crm node online {A}"]
 
 
 def test_the_note_is_read_from_the_configuration():
     cib = text("trixie", "cib").partition("@@webha-begin cib\n")[2].partition("\n@@webha-end")[0]
     attributes = f'<instance_attributes id="nodes-1"><nvpair id="x" name="webha-maintenance" value="{SINCE}"/></instance_attributes>'
-    assert parse_cib(cib).notes == {}
+    assert parse_cib_summary(cib).notes == {}
     there = cib.replace(f'<node id="1" uname="{A}"/>', f'<node id="1" uname="{A}">{attributes}</node>')
-    assert parse_cib(there).notes == {A: SINCE}
+    assert parse_cib_summary(there).notes == {A: SINCE}
 
 
 @pytest.mark.parametrize("task", ["tasks/maintenance.py", "tasks/back.py"])
@@ -70,18 +70,18 @@ def test_a_node_has_to_be_named(task):
 
 
 def test_the_holder_comes_last_and_what_is_half_done_first():
-    assert decisions.order(NAMES, [], [A]) == [B, C, A]
-    assert decisions.order(NAMES, [C], [A]) == [C, B, A]
-    assert decisions.order(NAMES, [B], [B]) == [B, A, C]
+    assert decisions.sort_nodes_for_update(NAMES, [], [A]) == [B, C, A]
+    assert decisions.sort_nodes_for_update(NAMES, [C], [A]) == [C, B, A]
+    assert decisions.sort_nodes_for_update(NAMES, [B], [B]) == [B, A, C]
 
 
 def test_a_node_out_of_service_comes_before_one_that_pacemaker_lacks():
-    assert decisions.order(NAMES, [C], [B], absent=[A]) == [C, A, B]
-    assert decisions.order(NAMES, [], [A], absent=[C]) == [C, B, A]
+    assert decisions.sort_nodes_for_update(NAMES, [C], [B], absent=[A]) == [C, A, B]
+    assert decisions.sort_nodes_for_update(NAMES, [], [A], absent=[C]) == [C, B, A]
 
 
 def test_where_it_stopped_says_what_is_done_and_how_it_goes_on():
-    said = decisions.stopped(C, [B, C, A], f"{C}: mariadb.service does not start")
+    said = decisions.describe_stopped_rollout(C, [B, C, A], f"{C}: mariadb.service does not start")
     assert said == (
         f"stopped at {C}: mariadb.service does not start; done: {B}; not begun: {A}. "
         "The others serve the site; correct this, then run the same again"
@@ -89,18 +89,18 @@ def test_where_it_stopped_says_what_is_done_and_how_it_goes_on():
 
 
 def test_who_is_out_is_known_by_the_note_as_well():
-    assert decisions.out_of_service(peers()) == []
-    assert decisions.out_of_service(peers(B)) == [B]
-    assert decisions.out_of_service(peers(notes={C: SINCE})) == [C]
+    assert decisions.find_out_of_service_nodes(peers()) == []
+    assert decisions.find_out_of_service_nodes(peers(B)) == [B]
+    assert decisions.find_out_of_service_nodes(peers(notes={C: SINCE})) == [C]
 
 
 def test_what_there_is_to_do_is_said_in_a_line():
-    assert Pending((), (), "").sentence() == "nothing to do"
-    assert Pending(("bash", "tar"), ("ssh.service",), "a kernel").sentence() == (
+    assert PendingWork((), (), "").describe_work() == "nothing to do"
+    assert PendingWork(("bash", "tar"), ("ssh.service",), "a kernel").describe_work() == (
         "2 newer packages (bash tar); ssh.service run replaced code; the machine needs a restart: a kernel"
     )
 
 
 @pytest.mark.parametrize(("asked", "told"), [("needed", "needed"), (True, "always"), (False, "never")])
 def test_whether_machines_restart(asked, told):
-    assert decisions.reboot(asked) == told
+    assert decisions.normalize_reboot_option(asked) == told

@@ -5,20 +5,20 @@ import json
 import pytest
 
 from webha.ground import probe
-from webha.upkeep.facts import Pending, Work
+from webha.upkeep.facts import PendingUpdates, PendingWork
 
 KERNEL = "a new kernel is installed"
 
 
 def said(answer: str) -> list[str]:
-    return [f"{probe.OPENING} plan", *answer.splitlines(), "", f"{probe.CLOSING} plan 0"]
+    return [f"{probe.BEGIN_MARKER} plan", *answer.splitlines(), "", f"{probe.END_MARKER} plan 0"]
 
 
 def test_the_last_line_of_the_nodes_program_counts() -> None:
     found = {"packages": ["mariadb-server"], "units": ["mariadb.service"], "machine": KERNEL}
-    pending = Work().process(said(f"apt's lists are fetched\ndone {json.dumps(found)}"))
-    assert pending == Pending(("mariadb-server",), ("mariadb.service",), KERNEL)
-    assert pending.sentence() == (
+    pending = PendingUpdates().process(said(f"apt's lists are fetched\ndone {json.dumps(found)}"))
+    assert pending == PendingWork(("mariadb-server",), ("mariadb.service",), KERNEL)
+    assert pending.describe_work() == (
         f"1 newer packages (mariadb-server); mariadb.service run replaced code; the machine needs a restart: {KERNEL}"
     )
 
@@ -26,4 +26,4 @@ def test_the_last_line_of_the_nodes_program_counts() -> None:
 @pytest.mark.parametrize("answer", ["", "done", "done {}", "Traceback (most recent call last):"])
 def test_anything_else_is_no_answer(answer: str) -> None:
     with pytest.raises(Exception, match=r"cannot read Work"):
-        Work().process(said(answer))
+        PendingUpdates().process(said(answer))

@@ -4,13 +4,13 @@ import time
 
 import pytest
 
-from webha.upkeep import work
+from webha.upkeep import jobs
 
 
-@pytest.mark.parametrize(("poll_seconds", "pause"), [(0.1, 1), (4, 4), (60, work.MAX_PAUSE)])
+@pytest.mark.parametrize(("poll_seconds", "pause"), [(0.1, 1), (4, 4), (60, jobs.MAX_POLL_PAUSE_SECONDS)])
 def test_a_slow_poll_is_followed_by_as_long_a_pause_within_limits(monkeypatch, poll_seconds, pause):
     pauses = []
     monkeypatch.setattr(time, "monotonic", lambda: poll_seconds)
-    monkeypatch.setattr(work.gevent, "sleep", pauses.append)
-    work.pause_after_poll(0, 1)
+    monkeypatch.setattr(jobs.gevent, "sleep", pauses.append)
+    jobs.pause_after_poll(0, 1)
     assert pauses == [pause]

@@ -6,22 +6,22 @@ from dataclasses import replace
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.machine.decisions import under_way
-from webha.upkeep import decisions, release
-from webha.upkeep.facts import Ready
-from webha.upkeep.release import Standing
+from webha.machine.decisions import describe_unfinished_upgrade
+from webha.upkeep import decisions, release_checks
+from webha.upkeep.facts import ReleaseUpgradeReadiness
+from webha.upkeep.release_checks import NodeUpgradeState
 
 from ..captured_facts import fact
 from ..prepared import prepare
 from ..stubs import NAMES
 
 A, B, C = NAMES
-OLD = Standing("bookworm", False, 9000, (), (), 20 << 20, 256 << 20)
+OLD = NodeUpgradeState("bookworm", False, 9000, (), (), 20 << 20, 256 << 20)
 NEW = replace(OLD, release="trixie")
 
 
 def verdict(*nodes, **more):
-    return release.to_move(dict(zip(NAMES, nodes, strict=True)), "trixie", **more)
+    return release_checks.decide_release_upgrade(dict(zip(NAMES, nodes, strict=True)), "trixie", **more)
 
 
 def test_a_whole_cluster_goes_and_one_that_is_there_does_not():
@@ -77,7 +77,7 @@ def test_without_restore_points_a_person_has_to_know_but_once():
 
 @pytest.mark.parametrize("asked", ["trixie", "13", 13])
 def test_the_release_has_a_name_and_a_number(asked):
-    assert release.target(asked) == "trixie"
+    assert release_checks.parse_target_release(asked) == "trixie"
 
 
 def test_another_release_is_refused():
@@ -94,17 +94,17 @@ def test_a_node_that_pacemaker_lacks_is_known():
     peer = fact("trixie", "cluster")
     nodes = tuple(replace(one, online=one.name != C) for one in peer.status.nodes)
     seen = replace(peer, status=replace(peer.status, nodes=nodes))
-    assert decisions.apart({A: seen, B: None, C: None}) == [C]
-    assert decisions.apart(dict.fromkeys(NAMES, peer)) == []
+    assert decisions.find_nodes_offline_in_pacemaker({A: seen, B: None, C: None}) == [C]
+    assert decisions.find_nodes_offline_in_pacemaker(dict.fromkeys(NAMES, peer)) == []
 
 
 def test_the_status_says_how_an_upgrade_goes_on():
-    assert under_way({A: 13, B: 12, C: 12}, recorded=True) == [
+    assert describe_unfinished_upgrade({A: 13, B: 12, C: 12}, recorded=True) == [
         f"an upgrade to Debian 13 is under way, {B}, {C} still to go: finish it by tasks/upgrade.py --data release=13"
     ]
-    assert "its last step is left" in under_way(dict.fromkeys(NAMES, 13), recorded=True)[0]
-    assert under_way(dict.fromkeys(NAMES, 13), recorded=False) == []
-    assert "do not work together" in under_way({A: 13, B: 12}, recorded=False)[0]
+    assert "its last step is left" in describe_unfinished_upgrade(dict.fromkeys(NAMES, 13), recorded=True)[0]
+    assert describe_unfinished_upgrade(dict.fromkeys(NAMES, 13), recorded=False) == []
+    assert "do not work together" in describe_unfinished_upgrade({A: 13, B: 12}, recorded=False)[0]
 
 
 def test_the_upgrade_is_planned_in_its_order():
@@ -120,5 +120,7 @@ def test_the_upgrade_is_planned_in_its_order():
 def test_the_answer_of_the_previous_releases_program_is_read(disks):
     answer = {"release": "bookworm", "begun": False, "free": 9000, "boot": 900, "no_disks": disks}
     answer |= {"held": [], "newer": [], "hour": 0, "kept": 1}
-    standing = Ready().process(["@@webha-begin examine", f"done {json.dumps(answer)}", "@@webha-end examine 0"])
+    standing = ReleaseUpgradeReadiness().process(
+        ["@@webha-begin examine", f"done {json.dumps(answer)}", "@@webha-end examine 0"]
+    )
     assert ("/dev/sdx" in standing.boot_loader) == bool(disks)

@@ -1,7 +1,7 @@
 """An address that Pacemaker left behind."""
 
-from webha.vip.facts import Devices
-from webha.vip.operations import address_removed
+from webha.vip.facts import VipDevices
+from webha.vip.operations import remove_address
 
 from ..stubs import perform
 
@@ -9,7 +9,7 @@ VIP = "10.0.0.250"
 
 
 def removed(devices):
-    return perform(address_removed, VIP, facts={Devices: devices})
+    return perform(remove_address, VIP, facts={VipDevices: devices})
 
 
 def test_it_goes_from_each_device_that_holds_it():
@@ -26,4 +26,4 @@ def test_where_it_is_not_nothing_happens_and_unknown_is_not_nowhere():
 
 def test_the_kernels_line_is_read():
     said = "2: eth0    inet 10.0.0.250/24 brd 10.0.0.255 scope global secondary eth0\\       valid_lft forever preferred_lft forever"
-    assert Devices().process(["@@webha-begin devices", said, "@@webha-end devices 0"]) == ("eth0 10.0.0.250/24",)
+    assert VipDevices().process(["@@webha-begin devices", said, "@@webha-end devices 0"]) == ("eth0 10.0.0.250/24",)

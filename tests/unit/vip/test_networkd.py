@@ -10,13 +10,13 @@ import pytest
 from webha.ground import probe
 from webha.ground.render import render
 from webha.machine import networkd
-from webha.machine.decisions import dropped_by_networkd
+from webha.machine.decisions import find_networkd_vip_problems
 from webha.machine.facts import Files, Machine
 from webha.machine.networkd import Link
 from webha.machine.state import FileState
-from webha.vip.facts import Networkd
-from webha.vip.manifest import PREFIX, WATCH
-from webha.vip.operations import watched
+from webha.vip.facts import VipLink
+from webha.vip.manifest import FAILOVER_SERVICES, PREFIX_LENGTH
+from webha.vip.operations import support_files
 
 from ..captured_facts import text
 from ..stubs import fake_program, given, perform
@@ -28,7 +28,9 @@ ABSENT = FileState(None, None, None)
 
 
 def placed(link):
-    return perform(watched, VIP, [], render("vip/networkd.conf.j2"), facts={Networkd: link, Files: {DROP_IN: ABSENT}})
+    return perform(
+        support_files, VIP, [], render("vip/networkd.conf.j2"), facts={VipLink: link, Files: {DROP_IN: ABSENT}}
+    )
 
 
 def below(folder, command, stdin=""):
@@ -67,7 +69,7 @@ def test_the_address_outlives_a_restart_of_networkd_with_what_a_deploy_places(tm
 
 
 @in_name_spaces
-@pytest.mark.parametrize(("prefix", "speaks_as"), [("24", VIP), (PREFIX, "10.0.0.133")])
+@pytest.mark.parametrize(("prefix", "speaks_as"), [("24", VIP), (PREFIX_LENGTH, "10.0.0.133")])
 def test_a_node_whose_own_address_was_gone_for_a_moment_does_not_speak_as_the_virtual_ip(prefix, speaks_as):
     link = f"""
         ip link add eth0 type veth peer name eth1; ip link set eth0 up; ip link set eth1 up
@@ -91,8 +93,8 @@ def node(tmp_path, monkeypatch):
 
 
 def seen(folder):
-    answers = probe.read(below(folder, Networkd().command(VIP)).stdout.splitlines())
-    return networkd.link(
+    answers = probe.parse_answers(below(folder, VipLink().command(VIP)).stdout.splitlines())
+    return networkd.parse_link(
         {
             name: probe.Answer(one.text.replace(str(folder), "/etc/systemd/network"), one.status)
             for name, one in answers.items()
@@ -102,11 +104,11 @@ def seen(folder):
 
 def test_a_node_tells_which_file_the_link_has_and_whether_ours_is_beside(node):
     assert seen(node) == Link("eth0", NETPLANS, kept=False)
-    assert seen(node).drops
+    assert seen(node).can_drop_address
     (node / "10-netplan-eth0.network.d").mkdir()
     (node / "10-netplan-eth0.network.d/webha.conf").touch()
     assert seen(node) == Link("eth0", NETPLANS, kept=True)
-    assert not seen(node).drops
+    assert not seen(node).can_drop_address
 
 
 def test_the_device_that_holds_the_address_comes_before_the_one_that_leads_to_it(node):
@@ -139,7 +141,7 @@ def test_a_node_whose_link_has_no_drop_in_of_ours_is_named():
     machine = Machine().process(text("trixie", "machine").splitlines())
     links = {"a": None, "b": Link("eth0"), "c": Link("eth0", NETPLANS), "d": Link("eth0", NETPLANS, kept=True)}
     machines = {name: replace(machine, vip_link=link) for name, link in links.items()}
-    (said,) = dropped_by_networkd({**machines, "e": None}, VIP)
+    (said,) = find_networkd_vip_problems({**machines, "e": None}, VIP)
     assert said.startswith("c: systemd-networkd takes 10.0.0.250 off eth0 whenever it is restarted")
 
 
@@ -149,6 +151,6 @@ def test_a_reset_takes_ours_away_and_leaves_somebodys(node):
         folder.mkdir()
         (folder / "webha.conf").write_text(words)
     fake_program(node / "bin", "attrd_updater", "true")
-    assert below(node, WATCH.stop).returncode == 0
+    assert below(node, FAILOVER_SERVICES.stop).returncode == 0
     assert not ours.exists()
     assert (theirs / "webha.conf").exists()

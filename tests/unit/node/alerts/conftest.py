@@ -4,8 +4,8 @@ from threading import Event
 
 import pytest
 
-from lab.patience import patient
-from webha_node.alerts.outbox import Outbox
+from lab.patience import scale_timeout
+from webha_node.monitor.alerts.outbox import Outbox
 
 
 @pytest.fixture(autouse=True)
@@ -18,13 +18,13 @@ def _senders_rest(monkeypatch):
 
 
 def _bring_to_rest(box):
-    resting = {channel: Event() for channel in box._news}
+    resting = {channel: Event() for channel in box._wakeups}
 
     def nothing_waits(channel):
         resting[channel].set()
         return True
 
-    box.attempt = nothing_waits
-    for channel, news in box._news.items():
+    box.flush_channel = nothing_waits
+    for channel, news in box._wakeups.items():
         news.set()
-        assert resting[channel].wait(patient(30)), f"the sender by {channel} goes on"
+        assert resting[channel].wait(scale_timeout(30)), f"the sender by {channel} goes on"

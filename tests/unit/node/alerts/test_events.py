@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from webha_node.alerts.events import SITE, covered, merged
+from webha_node.monitor.alerts.events import SITE_TOPIC, is_already_sent, merge_marks
 
 from .world import NODES, World
 
@@ -53,13 +53,13 @@ def test_without_a_majority_the_last_node_speaks_of_the_site():
     world.down |= {A: world.now, B: world.now}
     world.run(300)
     ((begin, _),) = world.told()
-    assert (begin[0], set(begin)) == (SITE, {SITE, A, B})
+    assert (begin[0], set(begin)) == (SITE_TOPIC, {SITE_TOPIC, A, B})
     world.down.clear()
     world.wrong |= {(one, "database"): world.now for one in NODES}
     world.run(60)
     world.wrong.clear()
     world.run(300)
-    assert world.told()[1:] == [((), (A, B, SITE))]
+    assert world.told()[1:] == [((), (A, B, SITE_TOPIC))]
 
 
 def test_all_databases_stopped_is_one_message():
@@ -67,7 +67,7 @@ def test_all_databases_stopped_is_one_message():
     world.wrong |= {(one, "database"): world.now for one in NODES}
     world.run(600)
     ((begin, _),) = world.told()
-    assert set(begin) == {SITE, *NODES}
+    assert set(begin) == {SITE_TOPIC, *NODES}
 
 
 def test_a_stopped_database_is_one_message_whatever_follows_on_that_node():
@@ -237,13 +237,13 @@ def test_whatever_happens_long_troubles_are_told_and_all_ends_well(seed):
             world.wrong.clear()
             world.run(dice.choice((10, 300)))
     lasting = [node for node, since in world.down.items() if world.now - since >= 300]
-    told = merged(*(one.news.marks for one in world.sent))
-    assert all(told.get(node, (0, False))[1] or told.get(SITE, (0, False))[1] for node in lasting)
+    told = merge_marks(*(one.news.marks for one in world.sent))
+    assert all(told.get(node, (0, False))[1] or told.get(SITE_TOPIC, (0, False))[1] for node in lasting)
     world.mute, world.cut_off = set(), set()
     world.down.clear()
     world.wrong.clear()
     world.run(2400)
-    told = merged(*(one.news.marks for one in world.sent))
+    told = merge_marks(*(one.news.marks for one in world.sent))
     assert [matter for matter, (_, is_open) in told.items() if is_open] == []
     assert len(world.sent) <= 2 * faults + 1
     assert all(known == told for known in world.known.values())
@@ -253,7 +253,7 @@ def test_marks_are_merged_whatever_the_order_is():
     dice = random.Random(1)  # noqa: S311 (as above)
     for _ in range(200):
         marks = [{dice.choice("abc"): (dice.randint(0, 3), dice.random() < 0.5)} for _ in range(4)]
-        once = merged(*marks)
+        once = merge_marks(*marks)
         dice.shuffle(marks)
-        assert merged(once, *marks) == merged(*marks) == once
-        assert all(covered(one, once) for one in marks)
+        assert merge_marks(once, *marks) == merge_marks(*marks) == once
+        assert all(is_already_sent(one, once) for one in marks)

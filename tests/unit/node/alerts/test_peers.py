@@ -9,15 +9,15 @@ from dataclasses import replace
 
 import pytest
 
-from webha_node import lock, maintenance
-from webha_node.alerts import work
-from webha_node.alerts.events import Report
-from webha_node.alerts.peers import Peers, decoded, encoded
-from webha_node.watch.state import Failover, Problem
+from webha_node.monitor.alerts import silence
+from webha_node.monitor.alerts.events import NodeReport
+from webha_node.monitor.alerts.peers import ReportExchange, decode_report, encode_report
+from webha_node.monitor.state import Failover, Problem
+from webha_node.system import lock, maintenance
 
 from ...stubs import fake_program
 
-REPORT = Report(
+REPORT = NodeReport(
     (Problem("database", "galera", 'it\'s "gone" <&>', "help", "", 5.0),),
     True,
     False,
@@ -28,22 +28,22 @@ REPORT = Report(
 
 
 def test_a_report_survives_the_way_whatever_is_in_it():
-    value = encoded(REPORT)
+    value = encode_report(REPORT)
     assert not set(value) & set("\"'<>& \n")
-    assert decoded(value) == REPORT
+    assert decode_report(value) == REPORT
 
 
 def test_a_node_that_was_not_deployed_to_yet_is_heard_without_failovers():
-    told = json.loads(zlib.decompress(urlsafe_b64decode(encoded(REPORT))))
+    told = json.loads(zlib.decompress(urlsafe_b64decode(encode_report(REPORT))))
     del told["failovers"]
-    assert decoded(urlsafe_b64encode(zlib.compress(json.dumps(told).encode())).decode()) == replace(
+    assert decode_report(urlsafe_b64encode(zlib.compress(json.dumps(told).encode())).decode()) == replace(
         REPORT, failovers=()
     )
 
 
-@pytest.mark.parametrize("value", ["", "x", "1000", "eJw=", "ñ", encoded(REPORT)[:-9]])
+@pytest.mark.parametrize("value", ["", "x", "1000", "eJw=", "ñ", encode_report(REPORT)[:-9]])
 def test_anything_else_is_no_report(value):
-    assert decoded(value) is None
+    assert decode_report(value) is None
 
 
 @pytest.fixture
@@ -57,16 +57,16 @@ def clock(monkeypatch):
 def test_the_attribute_is_written_when_it_changes_and_every_minute(tmp_path, monkeypatch, clock):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(tmp_path, "attrd_updater", f'echo "$*" >> {tmp_path}/asked; [ ! -e {tmp_path}/down ]')
-    peers = Peers()
+    peers = ReportExchange()
     (tmp_path / "down").touch()
-    peers.tell(REPORT)
+    peers.publish_report(REPORT)
     (tmp_path / "down").unlink()
     for _ in range(3):
-        peers.tell(REPORT)
-    peers.tell(Report())
+        peers.publish_report(REPORT)
+    peers.publish_report(NodeReport())
     assert len((tmp_path / "asked").read_text().splitlines()) == 3
     clock[0] += 60
-    peers.tell(Report())
+    peers.publish_report(NodeReport())
     assert len((tmp_path / "asked").read_text().splitlines()) == 4
 
 
@@ -76,49 +76,51 @@ def test_who_hangs_is_not_heard_for_ever(tmp_path, monkeypatch, clock):
 
     def say(**beats):
         rows = (
-            f'name="webha-watch" host="{name}" value="{encoded(Report(beat=beat))}"' for name, beat in beats.items()
+            f'name="webha-watch" host="{name}" value="{encode_report(NodeReport(beat=beat))}"'
+            for name, beat in beats.items()
         )
         (tmp_path / "said").write_text("\n".join(rows))
 
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said")
-    peers = Peers()
+    peers = ReportExchange()
     for minute in range(1, 6):
         say(a=minute, b=1, c=0)
-        heard = peers.hear().keys()
+        heard = peers.read_reports().keys()
         clock[0] += 60
     assert heard == {"a", "c"}
     say(a=6, b=2, c=0)
-    assert peers.hear().keys() == {"a", "b", "c"}
+    assert peers.read_reports().keys() == {"a", "b", "c"}
 
 
 def test_the_others_are_heard(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     lines = [
-        f'name="webha-watch" host="{name}" value="{value}"' for name, value in (("a", encoded(REPORT)), ("b", "?"))
+        f'name="webha-watch" host="{name}" value="{value}"'
+        for name, value in (("a", encode_report(REPORT)), ("b", "?"))
     ]
     (tmp_path / "said").write_text("\n".join(lines))
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said")
-    assert Peers().hear() == {"a": REPORT}
+    assert ReportExchange().read_reports() == {"a": REPORT}
 
 
 @pytest.fixture(autouse=True)
 def calm(tmp_path, monkeypatch):
-    monkeypatch.setattr(lock, "LOCK", tmp_path / "lock")
-    monkeypatch.setattr(maintenance, "CIB", tmp_path / "cib.xml")
-    monkeypatch.setattr(work, "up", lambda: 1e6)
+    monkeypatch.setattr(lock, "LOCK_PATH", tmp_path / "lock")
+    monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
+    monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 1e6)
 
 
 def test_a_run_silences_for_an_hour_at_most():
-    assert work.reason() == ""
-    lock.LOCK.touch()
-    assert work.reason() == "a run"
-    os.utime(lock.LOCK, (time.time() - 3700,) * 2)
-    assert work.reason() == ""
+    assert silence.get_silence_reason() == ""
+    lock.LOCK_PATH.touch()
+    assert silence.get_silence_reason() == "a run"
+    os.utime(lock.LOCK_PATH, (time.time() - 3700,) * 2)
+    assert silence.get_silence_reason() == ""
 
 
 def test_a_node_that_has_just_started_calls_nobody(monkeypatch):
-    monkeypatch.setattr(work, "up", lambda: 20.0)
-    assert work.reason() == "this node has just started"
+    monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 20.0)
+    assert silence.get_silence_reason() == "this node has just started"
 
 
 CIB = """<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id="b" name="maintenance-mode" value="{mode}"/>
@@ -127,9 +129,9 @@ CIB = """<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id
 
 
 def test_planned_work_is_read_from_pacemakers_configuration():
-    assert maintenance.planned() == {}
-    maintenance.CIB.write_text(CIB.format(mode="false"))
-    assert (work.reason(), maintenance.planned().keys()) == ("", {"nodoha"})
-    maintenance.CIB.write_text(CIB.format(mode="true"))
-    assert work.reason() == "maintenance mode"
-    assert work.reason(work.FORGOTTEN) == ""
+    assert maintenance.read_out_of_service_nodes() == {}
+    maintenance.CIB_PATH.write_text(CIB.format(mode="false"))
+    assert (silence.get_silence_reason(), maintenance.read_out_of_service_nodes().keys()) == ("", {"nodoha"})
+    maintenance.CIB_PATH.write_text(CIB.format(mode="true"))
+    assert silence.get_silence_reason() == "maintenance mode"
+    assert silence.get_silence_reason(silence.MAX_MAINTENANCE_SILENCE_SECONDS) == ""

@@ -2,8 +2,15 @@
 
 from dataclasses import dataclass, field
 
-from webha_node.alerts.events import Editor, News, Report, View, covered, merged
-from webha_node.watch.state import Problem
+from webha_node.monitor.alerts.events import (
+    AlertSelector,
+    AlertUpdate,
+    ClusterView,
+    NodeReport,
+    is_already_sent,
+    merge_marks,
+)
+from webha_node.monitor.state import Problem
 
 NODES = ("nodoha", "nodoha2", "nodoha3")
 STEP = 5.0
@@ -14,7 +21,7 @@ DETECTED = 10.0  # seconds until the others know that a node is gone, and have i
 class Sent:
     at: float
     node: str
-    news: News
+    news: AlertUpdate
 
 
 @dataclass
@@ -34,7 +41,7 @@ class World:
     holder: str | None = NODES[0]
 
     def __post_init__(self) -> None:
-        self.editors = {name: Editor() for name in NODES}
+        self.editors = {name: AlertSelector() for name in NODES}
         self.known: dict[str, dict[str, tuple[int, bool]]] = {name: {} for name in NODES}
         self.waiting: dict[str, list[Sent]] = {name: [] for name in NODES}
         self.seen: dict[tuple[str, str], float] = {}  # what a node sees of others to since when
@@ -82,28 +89,28 @@ class World:
         self.move()
         members = [one for one in self.members() if one not in self.down]
         reports = {
-            one: Report(self.problems(one), one == self.holder, self.serves(one), marks=self.known[one])
+            one: NodeReport(self.problems(one), one == self.holder, self.serves(one), marks=self.known[one])
             for one in members
             if one not in self.silent
         }
         for name in reports:
             if name not in self.mute:
-                self.say(name, View(name, NODES, reports, work=self.work))
+                self.say(name, ClusterView(name, NODES, reports, work=self.work))
 
-    def say(self, name: str, view: View) -> None:
+    def say(self, name: str, view: ClusterView) -> None:
         waiting = self.waiting[name]
-        self.known[name] = merged(self.known[name], *(one.marks for one in view.reports.values()))
+        self.known[name] = merge_marks(self.known[name], *(one.marks for one in view.reports.values()))
         if waiting:  # each node tries again at a time of its own, and asks the others before
-            self.known[name] = merged(*(self.known[one] for one in view.reports))
-        marks = merged(self.known[name], *(one.news.marks for one in waiting))
-        news = self.editors[name].news(view, marks, self.now)
+            self.known[name] = merge_marks(*(self.known[one] for one in view.reports))
+        marks = merge_marks(self.known[name], *(one.news.marks for one in waiting))
+        news = self.editors[name].select_update(view, marks, self.now)
         if news is not None:
             waiting.append(Sent(self.now, name, news))
-        waiting[:] = [one for one in waiting if not covered(one.news.marks, self.known[name])]
+        waiting[:] = [one for one in waiting if not is_already_sent(one.news.marks, self.known[name])]
         while waiting and name not in self.cut_off:
             self.sent.append(waiting.pop(0))
             # The others learn it from this node's next report, and have looked once more by then.
-            self.known[name] = merged(self.known[name], self.sent[-1].news.marks)
+            self.known[name] = merge_marks(self.known[name], self.sent[-1].news.marks)
 
     def run(self, seconds: float) -> "World":
         for _ in range(int(seconds / STEP)):

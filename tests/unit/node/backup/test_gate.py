@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.backup import gate, moment
+from webha_node.backup import consistency, gate
 
 
 def nothing():
@@ -17,11 +17,11 @@ def nothing():
 
 @pytest.fixture(autouse=True)
 def notes(tmp_path, monkeypatch):
-    monkeypatch.setattr(gate, "GATE", tmp_path / "run/gate")
-    monkeypatch.setattr(gate, "INSIDE", tmp_path / "run/inside")
-    monkeypatch.setattr(moment, "AGAIN", 0.05)
-    monkeypatch.setattr(moment, "ANSWER", 1.0)
-    monkeypatch.setattr(moment, "SHUT", 0.4)
+    monkeypatch.setattr(gate, "GATE_LOCK_FILE", tmp_path / "run/gate")
+    monkeypatch.setattr(gate, "INSIDE_LOCK_FILE", tmp_path / "run/inside")
+    monkeypatch.setattr(consistency, "RETRY_DELAY_SECONDS", 0.05)
+    monkeypatch.setattr(consistency, "ANSWER_TIMEOUT_SECONDS", 1.0)
+    monkeypatch.setattr(consistency, "MAX_PAUSE_SECONDS", 0.4)
     folder = tmp_path / "volume"
     folder.mkdir()
     return folder
@@ -38,7 +38,7 @@ def shared(file):
 @contextmanager
 def passing():
     """Be inside, as a page is (templates/site/gate.part)."""
-    with gate._opened(gate.GATE) as outer, gate._opened(gate.INSIDE) as inside:
+    with gate._open_lock_file(gate.GATE_LOCK_FILE) as outer, gate._open_lock_file(gate.INSIDE_LOCK_FILE) as inside:
         for file in (outer, inside):
             while not shared(file):
                 time.sleep(0.005)
@@ -47,9 +47,11 @@ def passing():
 
 
 def test_pages_can_reach_the_gate_in_a_folder_that_mariadb_has_made_after_a_boot():
-    gate.GATE.parent.mkdir(mode=0o770)
-    gate.shut(1).open()
-    assert [one.stat().st_mode & 0o777 for one in (gate.GATE.parent, gate.GATE, gate.INSIDE)] == [0o755, 0o644, 0o644]
+    gate.GATE_LOCK_FILE.parent.mkdir(mode=0o770)
+    gate.close_gate(1).open()
+    assert [
+        one.stat().st_mode & 0o777 for one in (gate.GATE_LOCK_FILE.parent, gate.GATE_LOCK_FILE, gate.INSIDE_LOCK_FILE)
+    ] == [0o755, 0o644, 0o644]
 
 
 def test_who_is_inside_is_waited_for():
@@ -63,16 +65,16 @@ def test_who_is_inside_is_waited_for():
     thread = threading.Thread(target=page, daemon=True)
     thread.start()
     entered.wait()
-    assert gate.shut(0.05) is None
+    assert gate.close_gate(0.05) is None
     threading.Timer(0.1, ended.set).start()
-    shut = gate.shut(2)
+    shut = gate.close_gate(2)
     assert shut is not None
     thread.join()
     assert shut.open() >= 0.09
 
 
 def test_nobody_comes_in_while_it_is_shut_and_all_do_after():
-    shut = gate.shut(0.1)
+    shut = gate.close_gate(0.1)
     came = threading.Event()
 
     def page():
@@ -88,8 +90,8 @@ def test_nobody_comes_in_while_it_is_shut_and_all_do_after():
 
 
 def test_pages_of_any_umask_may_open_it():
-    gate.shut(0.1).open()
-    assert {oct(path.stat().st_mode & 0o777) for path in (gate.GATE, gate.INSIDE)} == {"0o644"}
+    gate.close_gate(0.1).open()
+    assert {oct(path.stat().st_mode & 0o777) for path in (gate.GATE_LOCK_FILE, gate.INSIDE_LOCK_FILE)} == {"0o644"}
 
 
 class Holder(threading.Thread):
@@ -102,7 +104,7 @@ class Holder(threading.Thread):
 
     def run(self):
         while not self.ended.is_set():
-            moment.serve(self.folder, self.served, lambda: self.holds)
+            consistency.answer_pause_requests(self.folder, self.served, lambda: self.holds)
             time.sleep(0.01)
 
     def stop(self):
@@ -121,11 +123,11 @@ def test_the_work_is_done_while_the_holders_gate_is_shut(notes, holder):
     seen = []
 
     def work():
-        with gate.GATE.open() as file, pytest.raises(BlockingIOError):
+        with gate.GATE_LOCK_FILE.open() as file, pytest.raises(BlockingIOError):
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
         seen.append("shut")
 
-    assert moment.take(notes, lambda: False, work, nothing) == ""
+    assert consistency.take_consistent_snapshot(notes, lambda: False, work, nothing) == ""
     assert seen == ["shut"]
     holder.stop()
     assert not [one for one in notes.iterdir() if one.suffix in (".shut", ".taken", ".ready")]
@@ -140,22 +142,22 @@ def test_work_that_takes_too_long_is_undone_and_done_again_and_the_gate_does_not
         if len(times) == 1:
             time.sleep(0.8)
 
-    assert moment.take(notes, lambda: False, work, lambda: undone.append(len(times))) == ""
+    assert consistency.take_consistent_snapshot(notes, lambda: False, work, lambda: undone.append(len(times))) == ""
     assert len(times) == 2
     assert undone == [1]
 
 
 def test_a_holder_that_the_virtual_ip_left_meanwhile_says_that_it_was_none(notes, holder, monkeypatch):
-    monkeypatch.setattr(moment, "ATTEMPTS", 1)
+    monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 1)
     holder.holds = False
-    assert "took longer" in moment.take(notes, lambda: False, lambda: None, nothing)
+    assert "took longer" in consistency.take_consistent_snapshot(notes, lambda: False, lambda: None, nothing)
 
 
 def test_a_volume_that_hangs_does_not_keep_the_gate_shut(notes, monkeypatch):
     (notes / "one.shut").touch()
     hung, opened = threading.Event(), threading.Event()
     monkeypatch.setattr(type(notes), "iterdir", lambda _: iter([Path(f"{hung.wait(5)}")]))
-    serving = threading.Thread(target=moment.serve, args=(notes, set(), lambda: True), daemon=True)
+    serving = threading.Thread(target=consistency.answer_pause_requests, args=(notes, set(), lambda: True), daemon=True)
     serving.start()
 
     def page():
@@ -172,30 +174,34 @@ def test_a_volume_that_hangs_does_not_keep_the_gate_shut(notes, monkeypatch):
 
 
 def test_without_a_holder_the_work_is_done_and_that_is_said(notes, monkeypatch):
-    monkeypatch.setattr(moment, "ATTEMPTS", 2)
-    monkeypatch.setattr(moment, "ANSWER", 0.1)
+    monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 2)
+    monkeypatch.setattr(consistency, "ANSWER_TIMEOUT_SECONDS", 0.1)
     done = []
-    assert "did not answer" in moment.take(notes, lambda: False, lambda: done.append(1), nothing)
+    assert "did not answer" in consistency.take_consistent_snapshot(
+        notes, lambda: False, lambda: done.append(1), nothing
+    )
     assert done == [1]
     assert list(notes.iterdir()) == []
 
 
 @pytest.mark.usefixtures("holder")
 def test_a_request_that_never_ends_is_said(notes, monkeypatch):
-    monkeypatch.setattr(moment, "ATTEMPTS", 2)
+    monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 2)
     done = []
     with passing():
-        assert "did not finish in time" in moment.take(notes, lambda: False, lambda: done.append(1), nothing)
+        assert "did not finish in time" in consistency.take_consistent_snapshot(
+            notes, lambda: False, lambda: done.append(1), nothing
+        )
     assert done == [1]
 
 
 def test_a_node_that_serves_itself_shuts_its_own(notes):
     done = []
-    assert moment.take(notes, lambda: True, lambda: done.append(1), nothing) == ""
+    assert consistency.take_consistent_snapshot(notes, lambda: True, lambda: done.append(1), nothing) == ""
     assert done == [1]
 
 
 def test_what_fails_opens_the_gate(notes):
     with pytest.raises(ZeroDivisionError):
-        moment.take(notes, lambda: True, lambda: 1 / 0, nothing)
-    gate.shut(0.1).open()
+        consistency.take_consistent_snapshot(notes, lambda: True, lambda: 1 / 0, nothing)
+    gate.close_gate(0.1).open()

@@ -5,8 +5,8 @@ from subprocess import CompletedProcess
 import pytest
 
 from webha_node.backup import healing
-from webha_node.backup.healing import Brick
-from webha_node.backup.repository import BackupError, OwnError
+from webha_node.backup.healing import BrickHealCounts
+from webha_node.backup.repository import BackupError, LocalBackupError
 
 SAID = """Brick nodoha:/gluster
 Status: Connected
@@ -29,16 +29,16 @@ Number of entries in heal pending: 0
 Number of entries in split-brain: 0
 Number of entries possibly healing: 0
 """
-AWAY = healing.AWAY
+AWAY = healing.DISCONNECTED_BRICK
 
 
 def test_bricks_are_read_one_by_one():
-    assert healing.bricks(SAID) == {
-        "nodoha:/gluster": Brick(3, 0),
+    assert healing.parse_heal_summary(SAID) == {
+        "nodoha:/gluster": BrickHealCounts(3, 0),
         "nodoha2:/gluster": AWAY,
-        "nodoha3:/gluster": Brick(0, 0),
+        "nodoha3:/gluster": BrickHealCounts(0, 0),
     }
-    assert healing.bricks("Volume fs_ha does not exist") == {}
+    assert healing.parse_heal_summary("Volume fs_ha does not exist") == {}
 
 
 COUNTED = """Gathering count of entries to be healed on volume fs_ha has been successful
@@ -57,8 +57,8 @@ A, B, C = "nodoha:/gluster", "nodoha2:/gluster", "nodoha3:/gluster"
 
 
 def test_lists_are_counted_brick_by_brick():
-    assert healing.counts(COUNTED) == {A: 1580, B: 1572, C: None}
-    assert healing.counts("") == {}
+    assert healing.parse_heal_counts(COUNTED) == {A: 1580, B: 1572, C: None}
+    assert healing.parse_heal_counts("") == {}
 
 
 @pytest.mark.parametrize(
@@ -72,17 +72,21 @@ def test_lists_are_counted_brick_by_brick():
     ],
 )
 def test_what_ours_may_lack_while_another_one_is_away_is_said(found, later, why):
-    said = healing.owed_with_one_away(found, later, A)
+    said = healing.describe_degraded_heal_problem(found, later, A)
     assert why in said
     assert bool(why) == bool(said)
 
 
 @pytest.mark.parametrize(
     ("others", "why"),
-    [(Brick(0, 0), ""), (Brick(2, 0), "need healing (0 on a, 2 on b)"), (Brick(0, 1), "split-brain on b")],
+    [
+        (BrickHealCounts(0, 0), ""),
+        (BrickHealCounts(2, 0), "need healing (0 on a, 2 on b)"),
+        (BrickHealCounts(0, 1), "split-brain on b"),
+    ],
 )
 def test_what_waits_while_all_are_there_is_said(others, why):
-    said = healing.owed({"a": Brick(0, 0), "b": others})
+    said = healing.describe_heal_problem({"a": BrickHealCounts(0, 0), "b": others})
     assert why in said
     assert bool(why) == bool(said)
 
@@ -91,26 +95,26 @@ def test_it_is_waited_for_and_a_brick_that_does_not_come_is_its_nodes_own_troubl
     passed, says = iter(range(0, 100_000, 31)), {"heal-count": COUNTED, "summary": SAID}
     monkeypatch.setattr(healing.time, "monotonic", lambda: next(passed))
     monkeypatch.setattr(healing.time, "sleep", lambda _: None)
-    monkeypatch.setattr(healing, "heal_command", lambda _, *words: CompletedProcess((), 0, says[words[-1]], ""))
-    healing.wait("v", A, lambda: "")
-    with pytest.raises(OwnError, match="nodoha3:/gluster is not connected"):
-        healing.wait("v", C, lambda: "")
+    monkeypatch.setattr(healing, "run_heal_command", lambda _, *words: CompletedProcess((), 0, says[words[-1]], ""))
+    healing.wait_until_healed("v", A, lambda: "")
+    with pytest.raises(LocalBackupError, match="nodoha3:/gluster is not connected"):
+        healing.wait_until_healed("v", C, lambda: "")
     with pytest.raises(
         BackupError, match=r"1580 on nodoha:/gluster, 1572 on nodoha2:/gluster\): this brick may be out of date"
     ):
-        healing.wait("v", B, lambda: "")
+        healing.wait_until_healed("v", B, lambda: "")
     with pytest.raises(BackupError, match="not on this node's brick"):
-        healing.wait("v", A, lambda: "/gluster/sites is on the volume, but not on this node's brick")
+        healing.wait_until_healed("v", A, lambda: "/gluster/sites is on the volume, but not on this node's brick")
     says["heal-count"] = ALL
     with pytest.raises(BackupError, match="cannot tell whether files need healing"):
-        healing.wait("v", A, lambda: "")
+        healing.wait_until_healed("v", A, lambda: "")
     says["summary"] = SAID.replace("Transport endpoint is not connected", "Connected").replace(": -", ": 0")
     with pytest.raises(BackupError, match="3 on nodoha:/gluster, 0 on nodoha2:/gluster"):
-        healing.wait("v", A, lambda: "")
+        healing.wait_until_healed("v", A, lambda: "")
     says["summary"] = says["summary"].replace("pending: 3", "pending: 0").replace("healing: 0", "healing: 3", 1)
     with pytest.raises(BackupError, match="3 on nodoha:/gluster"):  # being healed right now
-        healing.wait("v", A, lambda: "")
+        healing.wait_until_healed("v", A, lambda: "")
     says["summary"] = says["summary"].replace(": 3", ": 0")
-    healing.wait("v", A, lambda: "")
+    healing.wait_until_healed("v", A, lambda: "")
     says["heal-count"] = ""
-    healing.wait("v", A, lambda: "")
+    healing.wait_until_healed("v", A, lambda: "")

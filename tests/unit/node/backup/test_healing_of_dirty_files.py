@@ -5,7 +5,7 @@ from subprocess import CompletedProcess
 import pytest
 
 from webha_node.backup import healing
-from webha_node.backup.repository import BackupError, OwnError
+from webha_node.backup.repository import BackupError, LocalBackupError
 
 BRICK = """Brick {}:/gluster
 Status: Connected
@@ -24,15 +24,15 @@ def test_it_is_waited_for(monkeypatch, pending):
     passed = iter(range(0, 10_000, 400))
     monkeypatch.setattr(healing.time, "monotonic", lambda: next(passed))
     monkeypatch.setattr(healing.time, "sleep", lambda _: None)
-    monkeypatch.setattr(healing, "heal_command", lambda _, *words: CompletedProcess((), 0, said[words[-1]], ""))
+    monkeypatch.setattr(healing, "run_heal_command", lambda _, *words: CompletedProcess((), 0, said[words[-1]], ""))
     if pending:
         with pytest.raises(BackupError, match="files of the volume need healing"):
-            healing.wait("v", "a:/gluster", lambda: "")
+            healing.wait_until_healed("v", "a:/gluster", lambda: "")
     else:
-        healing.wait("v", "a:/gluster", lambda: "")
+        healing.wait_until_healed("v", "a:/gluster", lambda: "")
 
 
 def test_a_node_that_only_mounts_the_volume_makes_no_restore_point(monkeypatch):
-    monkeypatch.setattr(healing, "heal_command", lambda *_: CompletedProcess((), 0, COUNTED, ""))
-    with pytest.raises(OwnError, match="d:/gluster is not a brick of v"):
-        healing.wait("v", "d:/gluster", lambda: "")
+    monkeypatch.setattr(healing, "run_heal_command", lambda *_: CompletedProcess((), 0, COUNTED, ""))
+    with pytest.raises(LocalBackupError, match="d:/gluster is not a brick of v"):
+        healing.wait_until_healed("v", "d:/gluster", lambda: "")

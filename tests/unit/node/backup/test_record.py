@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.backup import record, restoring
-from webha_node.backup.repository import BackupError, Point
+from webha_node.backup import record, restore
+from webha_node.backup.repository import BackupError, RestorePoint
 
 HEAD = b"-- MariaDB dump 10.19\n/*!40101 SET NAMES utf8mb4 */;\n\n"
 TAIL = b"\n/*!40103 SET TIME_ZONE=IFNULL(@OLD_TIME_ZONE, 'SYSTEM') */;\n-- Dump completed\n"
@@ -48,14 +48,14 @@ tables = st.dictionaries(
 def test_rows_are_counted_as_they_were_written(tmp_path_factory, made):
     path = tmp_path_factory.mktemp("dump") / "d.sql"
     path.write_bytes(HEAD + b"".join(section(name, rows) for name, rows in made.items()) + TAIL)
-    assert record.rows(path) == {name: len(rows) for name, rows in made.items()}
+    assert record.count_dump_rows(path) == {name: len(rows) for name, rows in made.items()}
 
 
 @given(tables, st.data())
 def test_one_table_of_a_dump_is_all_of_it_and_nothing_else(made, data):
     name = data.draw(st.sampled_from(sorted(made)))
     dump = HEAD + b"".join(section(one, rows) for one, rows in made.items()) + TAIL
-    head, own, tail = (dump[one] for one in restoring.section(dump, name))
+    head, own, tail = (dump[one] for one in restore.find_table_sections(dump, name))
     assert own.replace(b"--\n-- Table", b"-- Table").startswith(section(name, made[name])[3:].rstrip(b"-\n"))
     assert HEAD[:20] in head
     assert tail == TAIL
@@ -65,7 +65,7 @@ def test_one_table_of_a_dump_is_all_of_it_and_nothing_else(made, data):
 
 def test_a_table_that_is_not_in_it_is_refused_with_those_that_are():
     with pytest.raises(BackupError, match="has no table nodes; it has node"):
-        restoring.section(HEAD + section("node", []) + TAIL, "nodes")
+        restore.find_table_sections(HEAD + section("node", []) + TAIL, "nodes")
 
 
 @settings(deadline=None)  # it runs a program
@@ -82,9 +82,9 @@ def test_sha256sum_checks_the_list_whatever_files_are_called(tmp_path_factory, n
     folder = tmp_path_factory.mktemp("tree")
     for name in names:
         (folder / name).write_text(f"of {name}")
-    found = record.sums(folder, {})
+    found = record.compute_checksums(folder, {})
     sums = folder.parent / f"{folder.name}.sha256"
-    sums.write_text(record.listed(found), errors="surrogateescape")
+    sums.write_text(record.format_checksums(found), errors="surrogateescape")
     done = subprocess.run(
         ["sha256sum", "--quiet", "--strict", "-c", str(sums)],
         cwd=folder,
@@ -99,40 +99,40 @@ def test_sha256sum_checks_the_list_whatever_files_are_called(tmp_path_factory, n
 
 def test_a_file_that_is_known_is_not_read_again(tmp_path):
     (tmp_path / "a").write_text("x")
-    found = record.sums(tmp_path, {})
+    found = record.compute_checksums(tmp_path, {})
     size, when, _ = found["a"]
-    assert record.sums(tmp_path, {"a": (size, when, "known")})["a"][2] == "known"
-    assert record.sums(tmp_path, {"a": (size, when + 1, "known")})["a"] == found["a"]
+    assert record.compute_checksums(tmp_path, {"a": (size, when, "known")})["a"][2] == "known"
+    assert record.compute_checksums(tmp_path, {"a": (size, when + 1, "known")})["a"] == found["a"]
 
 
 def test_what_is_remembered_is_there_until_it_is_forgotten(tmp_path):
-    assert record.state(tmp_path) == {}
-    record.remember(tmp_path, last={"point": "x"}, failed={"why": "y"})
-    record.remember(tmp_path, failed=None)
-    assert record.state(tmp_path) == {"last": {"point": "x"}}
-    assert record.requested_at(tmp_path) == 0
-    (tmp_path / record.ASKED).write_text("12.5\n")
-    assert record.requested_at(tmp_path) == 12.5
+    assert record.read_backup_state(tmp_path) == {}
+    record.update_backup_state(tmp_path, last={"point": "x"}, failed={"why": "y"})
+    record.update_backup_state(tmp_path, failed=None)
+    assert record.read_backup_state(tmp_path) == {"last": {"point": "x"}}
+    assert record.read_request_time(tmp_path) == 0
+    (tmp_path / record.REQUEST_FILE_NAME).write_text("12.5\n")
+    assert record.read_request_time(tmp_path) == 12.5
 
 
-POINTS = [Point("0123abcd", "2026-11-24T03:15:00", "ha"), Point("0123ffff", "2026-11-25T03:15:00", "ha")]
+POINTS = [RestorePoint("0123abcd", "2026-11-24T03:15:00", "ha"), RestorePoint("0123ffff", "2026-11-25T03:15:00", "ha")]
 
 
 def test_a_point_is_chosen_by_name_and_no_other_one():
-    assert restoring.chosen(POINTS, "latest") is POINTS[1]
-    assert restoring.chosen(POINTS, "0123abcd") is POINTS[0]
+    assert restore.select_restore_point(POINTS, "latest") is POINTS[1]
+    assert restore.select_restore_point(POINTS, "0123abcd") is POINTS[0]
     for wanted, words in (("0123", "more than one"), ("ffff", "no restore point")):
         with pytest.raises(BackupError, match=words):
-            restoring.chosen(POINTS, wanted)
+            restore.select_restore_point(POINTS, wanted)
     with pytest.raises(BackupError, match="no restore point"):
-        restoring.chosen([], "latest")
+        restore.select_restore_point([], "latest")
 
 
 @pytest.mark.parametrize("path", ["..", "../etc/passwd", "a/../../b", "/", "", "."])
 def test_a_path_that_leads_out_is_refused(path):
     with pytest.raises(BackupError, match="below the docroot"):
-        restoring._inside(path)
+        restore._normalize_docroot_path(path)
 
 
 def test_a_path_is_below_the_docroot():
-    assert restoring._inside("/sites//default/./files/x.jpg") == "sites/default/files/x.jpg"
+    assert restore._normalize_docroot_path("/sites//default/./files/x.jpg") == "sites/default/files/x.jpg"

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from webha_node.backup import repository, restoring
+from webha_node.backup import repository, restore
 
 from ...stubs import fake_program
 
@@ -20,14 +20,14 @@ DAY = 86400.0
 def environment(tmp_path, monkeypatch):
     path = tmp_path / "backup.env"
     path.write_text(f"RESTIC_REPOSITORY={tmp_path}/repository\nRESTIC_PASSWORD=secret\n")
-    monkeypatch.setattr(repository, "ENVIRONMENT", path)
-    monkeypatch.setattr(repository, "CACHE", tmp_path / "cache")
+    monkeypatch.setattr(repository, "ENVIRONMENT_FILE", path)
+    monkeypatch.setattr(repository, "CACHE_DIR", tmp_path / "cache")
     return tmp_path / "repository"
 
 
 @pytest.fixture
 def made(environment):
-    repository.restic("init")
+    repository.run_restic("init")
     return environment
 
 
@@ -38,8 +38,8 @@ def test_a_path_is_itself_whatever_is_in_its_name(tmp_path):
     folder.mkdir()
     for name in (*NAMES, *OTHERS):
         (folder / name).touch()
-    repository.saved(folder, "ha", ("webha",), 1.5e9, 0)
-    place = repository.brought("latest", folder, back, 1.0, [str(folder / name) for name in NAMES])
+    repository.save_snapshot(folder, "ha", ("webha",), 1.5e9, 0)
+    place = repository.extract_snapshot("latest", folder, back, 1.0, [str(folder / name) for name in NAMES])
     assert place == back / str(folder).lstrip("/")
     assert {one.name for one in place.iterdir()} == set(NAMES)
 
@@ -51,12 +51,12 @@ def test_the_room_of_old_binary_logs_is_freed_where_no_point_goes(made, tmp_path
     now = 1.7e9
     for days in (30, 0):
         (folder / "log").write_bytes(os.urandom(1_000_000))
-        repository.saved(folder, "ha", (repository.LOG_TAG, "node=a"), now - days * DAY, 0)
-    repository.saved(folder, "ha", (repository.TAG,), now, 0)
+        repository.save_snapshot(folder, "ha", (repository.BINLOG_TAG, "node=a"), now - days * DAY, 0)
+    repository.save_snapshot(folder, "ha", (repository.RESTORE_POINT_TAG,), now, 0)
     before = int(subprocess.check_output(["du", "-sk", made]).split()[0])
-    repository.forgotten("ha", {}, 7)
+    repository.prune_snapshots("ha", {}, 7)
     after = int(subprocess.check_output(["du", "-sk", made]).split()[0])
-    assert len(repository.points("ha", repository.LOG_TAG)) == 1
+    assert len(repository.list_restore_points("ha", repository.BINLOG_TAG)) == 1
     assert before - after > 700
 
 
@@ -70,12 +70,12 @@ def test_a_point_has_a_name_that_no_command_line_takes_for_a_number(tmp_path, mo
     fake_program(
         programs, "restic", f"""echo '[{{"id": "{whole}", "time": "2026-12-01T10:00:00Z", "hostname": "ha"}}]'"""
     )
-    name = repository.name({"snapshot_id": "1234e567"}, "ha")
+    name = repository.find_restore_point_id({"snapshot_id": "1234e567"}, "ha")
     assert name == "1234e567a"
-    assert restoring.chosen(repository.points("ha"), name).id == name
+    assert restore.select_restore_point(repository.list_restore_points("ha"), name).id == name
     fake_program(programs, "restic", "exit 1")
-    assert repository.name({"snapshot_id": whole}, "ha") == "1234e567a"
-    assert repository.name({"snapshot_id": "1234e567"}, "ha") == "1234e567"
+    assert repository.find_restore_point_id({"snapshot_id": whole}, "ha") == "1234e567a"
+    assert repository.find_restore_point_id({"snapshot_id": "1234e567"}, "ha") == "1234e567"
 
 
 @pytest.mark.usefixtures("environment")
@@ -84,4 +84,4 @@ def test_progress_is_not_gathered(tmp_path, monkeypatch):
     programs.mkdir()
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     fake_program(programs, "restic", 'echo "$RESTIC_PROGRESS_FPS"')
-    assert 0 < float(repository.restic("backup")) < 0.1
+    assert 0 < float(repository.run_restic("backup")) < 0.1

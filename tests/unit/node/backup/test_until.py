@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from webha_node.backup import binlog, record, repository, restoring, transactions, until
-from webha_node.backup.record import Record
-from webha_node.backup.repository import BackupError, Point
+from webha_node.backup import binlog, point_in_time, record, repository, restore, transactions
+from webha_node.backup.record import BackupRecord
+from webha_node.backup.repository import BackupError, RestorePoint
 
 
 def event(what, *text):
@@ -36,7 +36,7 @@ def gtid(number, *statement):
 
 
 def read(*parts):
-    return transactions.read([line for part in parts for line in part])
+    return transactions.summarize_binlog([line for part in parts for line in part])
 
 
 def test_transactions_are_counted():
@@ -68,26 +68,26 @@ def test_a_structure_that_is_changed_from_elsewhere_is_seen(statement, lost):
         read(gtid(5, statement), gtid(6, "CREATE TABLE t (a INT)")),
         read(gtid(5), gtid(6, "CREATE TABLE t (a INT)")),
     )
-    assert transactions.passed_over(everything, taken, "drupal") == (
+    assert transactions.find_skipped_schema_changes(everything, taken, "drupal") == (
         [f"{statement}\n/*!*/;".removesuffix("\n/*!*/;")] if lost else []
     )
-    assert transactions.passed_over(everything, everything, "drupal") == []
+    assert transactions.find_skipped_schema_changes(everything, everything, "drupal") == []
 
 
 def test_a_second_is_one_of_this_machines_clock():
-    assert until.second("2026-11-25 12:00") == time.mktime((2026, 11, 25, 12, 0, 0, 0, 0, -1))
-    assert until.second("2026-11-25 12:00:07") == until.second("2026-11-25 12:00") + 7
+    assert point_in_time.parse_timestamp("2026-11-25 12:00") == time.mktime((2026, 11, 25, 12, 0, 0, 0, 0, -1))
+    assert point_in_time.parse_timestamp("2026-11-25 12:00:07") == point_in_time.parse_timestamp("2026-11-25 12:00") + 7
     for wrong in ("noon", "2026-13-01 12:00", "2026-11-25 25:00", "2026-11-25", ""):
         with pytest.raises(BackupError, match="must be a time"):
-            until.second(wrong)
+            point_in_time.parse_timestamp(wrong)
 
 
 def test_what_is_saved_is_known_by_its_tags_alone(monkeypatch):
-    point = Point("x", "2026-11-29T10:00:00Z", "ha", ("webha-log", "node=a", "at=1795947848.416"))
-    others = [Point("x", "2026-11-29T10:00:00Z", "ha", ("webha-log", *tags)) for tags in ((), ("node=ab",))]
-    monkeypatch.setattr(repository, "points", lambda *_: [*others, point])
-    assert binlog.saved_logs("ha", "a") == [point]
-    assert point.when == 1795947848.416
+    point = RestorePoint("x", "2026-11-29T10:00:00Z", "ha", ("webha-log", "node=a", "at=1795947848.416"))
+    others = [RestorePoint("x", "2026-11-29T10:00:00Z", "ha", ("webha-log", *tags)) for tags in ((), ("node=ab",))]
+    monkeypatch.setattr(repository, "list_restore_points", lambda *_: [*others, point])
+    assert binlog.list_binlog_snapshots("ha", "a") == [point]
+    assert point.timestamp == 1795947848.416
 
 
 def log(path, *, created=b"aaaa", closed=False, more=b""):
@@ -107,41 +107,41 @@ def log(path, *, created=b"aaaa", closed=False, more=b""):
 def test_a_log_is_the_same_when_it_has_grown_and_was_closed_and_another_one_is_not(tmp_path):
     one = tmp_path / "webha-bin.000001"
     log(one)
-    known = record.head(one, one.stat().st_size)
+    known = record.fingerprint_binlog(one, one.stat().st_size)
     log(one, closed=True, more=b"more" * 1000)
-    assert record.same(one, known)
+    assert record.is_same_binlog(one, known)
     log(one, created=b"bbbb", more=b"more" * 1000)  # of a node that got a full copy since
-    assert not record.same(one, known)
-    assert not record.same(tmp_path / "none", known)
-    assert not record.same(one, "")
+    assert not record.is_same_binlog(one, known)
+    assert not record.is_same_binlog(tmp_path / "none", known)
+    assert not record.is_same_binlog(one, "")
 
 
-TOLD = Record(1.0, "a", "", "ha", "drupal", "/r", "drupal", log="webha-bin.000002", position=40)
+TOLD = BackupRecord(1.0, "a", "", "ha", "drupal", "/r", "drupal", log="webha-bin.000002", position=40)
 A, B = b"aaaa", b"bbbb"
 
 
 @pytest.fixture
 def told(tmp_path):
     log(tmp_path / "then", created=A)
-    return replace(TOLD, head=record.head(tmp_path / "then", 200))
+    return replace(TOLD, head=record.fingerprint_binlog(tmp_path / "then", 200))
 
 
 def reach(monkeypatch, tmp_path, saved, second, told):
     """Ask for the logs, where ``saved`` is by id when each was, and which logs are in it, by their creation."""
-    known = [Point(one, "", "ha", (f"at={when}",)) for one, (when, _) in saved.items()]
-    monkeypatch.setattr(binlog, "saved_logs", lambda *_: known)
+    known = [RestorePoint(one, "", "ha", (f"at={when}",)) for one, (when, _) in saved.items()]
+    monkeypatch.setattr(binlog, "list_binlog_snapshots", lambda *_: known)
 
     def brought(one, logs, folder, _):
-        assert logs == binlog.LOGS
+        assert logs == binlog.BINLOG_STAGING_DIR
         place = folder / one
         place.mkdir(parents=True, exist_ok=True)
         for name, created in saved[one][1].items():
             log(place / name, created=created)
         return place
 
-    monkeypatch.setattr(repository, "brought", brought)
-    point = Point("p", "2026-11-29T10:00:00Z", "ha")
-    return [one.name for one in until.reached(point, told, second, tmp_path / "logs")]
+    monkeypatch.setattr(repository, "extract_snapshot", brought)
+    point = RestorePoint("p", "2026-11-29T10:00:00Z", "ha")
+    return [one.name for one in point_in_time.fetch_binlogs(point, told, second, tmp_path / "logs")]
 
 
 def test_logs_from_the_points_own_on_are_taken_of_the_newest_that_has_it(monkeypatch, tmp_path, told):
@@ -162,27 +162,27 @@ def test_logs_from_the_points_own_on_are_taken_of_the_newest_that_has_it(monkeyp
     ],
 )
 def test_logs_that_do_not_reach_are_refused(monkeypatch, tmp_path, told, saved, words):
-    with pytest.raises(until.UnreachedError, match=words):
+    with pytest.raises(point_in_time.MissingBinlogsError, match=words):
         reach(monkeypatch, tmp_path, saved, 5, told)
-    with pytest.raises(until.UnreachedError, match="made without binary logs"):
+    with pytest.raises(point_in_time.MissingBinlogsError, match="made without binary logs"):
         reach(monkeypatch, tmp_path, saved, 5, replace(told, log=""))
 
 
 def test_where_the_newest_point_cannot_go_on_the_one_before_it_does_unless_one_was_named(monkeypatch):
-    points = [Point(f"{number}aaaaaaa", f"2026-11-2{number}T10:00:00Z", "ha") for number in (1, 2, 3)]
+    points = [RestorePoint(f"{number}aaaaaaa", f"2026-11-2{number}T10:00:00Z", "ha") for number in (1, 2, 3)]
     asked = []
 
     def of(_, __, found, ___):
         asked.append(found.id[0])
         if found.id[0] != "1":
-            raise until.UnreachedError(found.id)
+            raise point_in_time.MissingBinlogsError(found.id)
         return "back"
 
-    monkeypatch.setattr(restoring, "_of", of)
-    end = points[2].when + 60
-    assert restoring._until(None, restoring.Wish(until="x"), points, end) == "back"
+    monkeypatch.setattr(restore, "_restore_from_point", of)
+    end = points[2].timestamp + 60
+    assert restore._restore_to_point_in_time(None, restore.RestoreRequest(until="x"), points, end) == "back"
     assert asked == ["3", "2", "1"]
-    with pytest.raises(until.UnreachedError, match="2aaaaaaa"):
-        restoring._until(None, restoring.Wish(point="2aaaaaaa", until="x"), points, end)
-    with pytest.raises(until.UnreachedError, match="3aaaaaaa"):  # the newest one's words
-        restoring._until(None, restoring.Wish(until="x"), points[1:], end)
+    with pytest.raises(point_in_time.MissingBinlogsError, match="2aaaaaaa"):
+        restore._restore_to_point_in_time(None, restore.RestoreRequest(point="2aaaaaaa", until="x"), points, end)
+    with pytest.raises(point_in_time.MissingBinlogsError, match="3aaaaaaa"):  # the newest one's words
+        restore._restore_to_point_in_time(None, restore.RestoreRequest(until="x"), points[1:], end)

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.backup import record, repository, until
-from webha_node.backup.record import Record
+from webha_node.backup import point_in_time, record, repository
+from webha_node.backup.record import BackupRecord
 
 from ..mariadb import MEMORY, PRESENT, server
 
@@ -16,21 +16,21 @@ __all__ = ["server"]
 
 @PRESENT
 def test_numbers_may_go_back_and_what_is_compressed_is_read(server, monkeypatch):
-    monkeypatch.setattr(repository, "room_for", lambda *_: None)
-    server.ask(
+    monkeypatch.setattr(repository, "require_free_space", lambda *_: None)
+    server.run_query(
         "SET GLOBAL log_bin_compress=ON; SET GLOBAL log_bin_compress_min_len=10; CREATE DATABASE other; CREATE TABLE t (i INT)"
     )
-    name, position, *_ = server.ask("SHOW MASTER STATUS").split("\t")
-    log = Path(server.ask("SELECT @@log_bin_basename").strip()).with_name(name)
-    told = Record(0.0, "a", "", "ha", "drupal", "", "drupal", log=name, position=int(position))
+    name, position, *_ = server.run_query("SHOW MASTER STATUS").split("\t")
+    log = Path(server.run_query("SELECT @@log_bin_basename").strip()).with_name(name)
+    told = BackupRecord(0.0, "a", "", "ha", "drupal", "", "drupal", log=name, position=int(position))
     with tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as place:
         folder = Path(place)
-        server.dump(folder / record.DUMP)
+        server.write_dump(folder / record.DUMP_FILE_NAME)
         for number in (500, 200):
-            server.ask(f"SET gtid_seq_no={number}; INSERT INTO t VALUES ({number})")
-        assert until.advanced(told, folder, [log], time.time() + 60) == 2
-        text = (folder / record.DUMP).read_text()
+            server.run_query(f"SET gtid_seq_no={number}; INSERT INTO t VALUES ({number})")
+        assert point_in_time.roll_dump_forward(told, folder, [log], time.time() + 60) == 2
+        text = (folder / record.DUMP_FILE_NAME).read_text()
         assert "(500),\n(200);" in text
-        server.ask(f"USE other; ALTER TABLE drupal.t ADD COLUMN a_name_that_is_long INT COMMENT '{'x' * 300}'")
+        server.run_query(f"USE other; ALTER TABLE drupal.t ADD COLUMN a_name_that_is_long INT COMMENT '{'x' * 300}'")
         with pytest.raises(repository.BackupError, match=r"drupal was changed by .ALTER TABLE"):
-            until.advanced(told, folder, [log], time.time() + 60)
+            point_in_time.roll_dump_forward(told, folder, [log], time.time() + 60)

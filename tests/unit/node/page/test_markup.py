@@ -6,28 +6,30 @@ from pathlib import Path
 
 import pytest
 
-import webha_node.watch.problems
-from webha_node.page.markup import written
-from webha_node.page.state import PROBLEM, UNKNOWN, WELL, Page, Trouble
-from webha_node.page.words import LANGUAGES
-from webha_node.watch.state import Failover
+import webha_node.monitor.problems
+from webha_node.monitor.page.markup import render_status_page
+from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, PageProblem, StatusPage
+from webha_node.monitor.page.words import STRINGS_BY_LANGUAGE
+from webha_node.monitor.state import Failover
 
 NODES = ("nodoha", "nodoha2", "nodoha3")
 NOW = 1_800_000_000.0
 VOID = {"meta", "br", "hr", "img", "input", "link"}
-WHOLE = Page("hacloud", NOW, "nodoha", NODES, ("vip", "galera", "backup"), served=True, holder="nodoha", survives=True)
+WHOLE = StatusPage(
+    "hacloud", NOW, "nodoha", NODES, ("vip", "galera", "backup"), served=True, holder="nodoha", survives=True
+)
 EVIL = '<script>alert(1)</script> & "x" \' </p>'
 
 
 class Reader(HTMLParser):
     """Takes a page apart: what is open, every element with its attributes, and the text that a person gets in one language."""
 
-    def __init__(self, page: Page) -> None:
+    def __init__(self, page: StatusPage) -> None:
         super().__init__()
         self.open: list[tuple[str, dict[str, str | None]]] = []
         self.elements: list[tuple[str, dict[str, str | None]]] = []
         self.texts: dict[str, str] = {"en": "", "es": ""}
-        self.source = written(page)
+        self.source = render_status_page(page)
         self.feed(self.source)
         self.close()
 
@@ -46,26 +48,26 @@ class Reader(HTMLParser):
 
 
 def trouble(layer, text, nodes=(), help_="", code="", *, since=0.0, unknown=False):
-    return Trouble(code, layer, text, help_, since=since, nodes=nodes, unknown=unknown)
+    return PageProblem(code, layer, text, help_, since=since, nodes=nodes, unknown=unknown)
 
 
-def page(**changes: object) -> Page:
-    return Page(**{**vars(WHOLE), **changes})  # type: ignore[arg-type]
+def page(**changes: object) -> StatusPage:
+    return StatusPage(**{**vars(WHOLE), **changes})  # type: ignore[arg-type]
 
 
 def test_each_word_has_the_same_places_to_fill_in_in_both_languages() -> None:
-    for key, text in LANGUAGES["en"].items():
+    for key, text in STRINGS_BY_LANGUAGE["en"].items():
         assert text
-        assert LANGUAGES["es"][key].count("{}") == text.count("{}")
+        assert STRINGS_BY_LANGUAGE["es"][key].count("{}") == text.count("{}")
 
 
 def test_every_problem_that_the_watch_knows_has_its_words() -> None:
     source = Path(webha_node.watch.problems.__file__).read_text()
     codes = set(re.findall(r'Problem\(\s*"([a-z-]+)"', source)) | {
-        code for _, code, _ in webha_node.watch.problems._SERVES.values()
+        code for _, code, _ in webha_node.watch.problems._READINESS_PROBLEMS.values()
     }
     assert len(codes) > 15
-    assert {f"code {one}" for one in codes} <= LANGUAGES["en"].keys()
+    assert {f"code {one}" for one in codes} <= STRINGS_BY_LANGUAGE["en"].keys()
 
 
 def test_the_page_is_well_formed_and_loads_and_runs_nothing() -> None:
@@ -91,8 +93,8 @@ def test_each_problem_is_in_it_in_both_languages_with_its_command() -> None:
         for one in troubles:
             assert one.text in text
             assert one.help in text
-        assert LANGUAGES[language]["code database"] in text
-        assert LANGUAGES[language]["no problems"] not in text
+        assert STRINGS_BY_LANGUAGE[language]["code database"] in text
+        assert STRINGS_BY_LANGUAGE[language]["no problems"] not in text
 
 
 def test_what_a_node_says_stays_text() -> None:
@@ -127,16 +129,16 @@ def test_a_node_that_is_not_reached_is_said_once_and_not_for_each_layer() -> Non
 @pytest.mark.parametrize(
     ("changes", "cells"),
     [
-        ({}, (WELL, WELL, WELL)),
-        ({"silent": frozenset({"nodoha3"})}, (WELL, WELL, UNKNOWN)),
-        ({"unclear": frozenset({"galera"})}, (UNKNOWN, UNKNOWN, UNKNOWN)),
-        ({"troubles": (trouble("galera", "x", ("nodoha2",)),)}, (WELL, PROBLEM, WELL)),
-        ({"troubles": (trouble("galera", "x", ("nodoha2",), unknown=True),)}, (WELL, UNKNOWN, WELL)),
-        ({"troubles": (trouble("galera", "x"),)}, (PROBLEM, PROBLEM, PROBLEM)),
-        ({"troubles": (trouble("vip", "x", ("nodoha2",)),)}, (WELL, WELL, WELL)),
+        ({}, (STATE_OK, STATE_OK, STATE_OK)),
+        ({"silent": frozenset({"nodoha3"})}, (STATE_OK, STATE_OK, STATE_UNKNOWN)),
+        ({"unclear": frozenset({"galera"})}, (STATE_UNKNOWN, STATE_UNKNOWN, STATE_UNKNOWN)),
+        ({"troubles": (trouble("galera", "x", ("nodoha2",)),)}, (STATE_OK, STATE_PROBLEM, STATE_OK)),
+        ({"troubles": (trouble("galera", "x", ("nodoha2",), unknown=True),)}, (STATE_OK, STATE_UNKNOWN, STATE_OK)),
+        ({"troubles": (trouble("galera", "x"),)}, (STATE_PROBLEM, STATE_PROBLEM, STATE_PROBLEM)),
+        ({"troubles": (trouble("vip", "x", ("nodoha2",)),)}, (STATE_OK, STATE_OK, STATE_OK)),
     ],
 )
 def test_a_layer_is_well_on_a_node_only_where_nothing_speaks_against_it(
     changes: dict[str, object], cells: tuple[str, ...]
 ) -> None:
-    assert tuple(page(**changes).cell("galera", node) for node in NODES) == cells
+    assert tuple(page(**changes).get_layer_state("galera", node) for node in NODES) == cells

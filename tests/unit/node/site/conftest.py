@@ -9,5 +9,5 @@ from webha_node.site import layout
 def disk(tmp_path_factory, monkeypatch) -> Path:
     """A node's own disk, where its web server begins."""
     path = tmp_path_factory.mktemp("disk")
-    monkeypatch.setattr(layout, "LOCAL", path)
+    monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", path)
     return path

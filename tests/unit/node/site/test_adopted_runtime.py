@@ -8,6 +8,8 @@ from .volume import OLD, volume
 def test_a_drupal_of_today_keeps_the_file_that_its_index_asks_for(tmp_path):
     root = volume(tmp_path)
     (root / "autoload_runtime.php").write_text("of 11.4")
-    layout.adopt(root, OLD, names={"index.php", "core"})  # the next one is a Drupal 11.3, which has none
-    assert (layout.home(root, OLD) / "autoload_runtime.php").read_text() == "of 11.4"
+    layout.move_flat_code_to_release(
+        root, OLD, next_release_names={"index.php", "core"}
+    )  # the next one is a Drupal 11.3, which has none
+    assert (layout.get_release_dir(root, OLD) / "autoload_runtime.php").read_text() == "of 11.4"
     assert (root / "autoload_runtime.php").is_symlink()

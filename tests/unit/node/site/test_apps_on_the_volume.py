@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from webha_node.site import apps, first_release, incoming, layout, outgoing, placing
+from webha_node.site import apps, exporter, first_release, importer, layout, release_store
 
 from .volume import archive
 
@@ -20,7 +20,7 @@ OLD, NEW = "6.8.3-aaaaaaaa", "6.8.4-bbbbbbbb"
 
 @pytest.fixture
 def root(tmp_path, monkeypatch):
-    monkeypatch.setattr(layout, "LOCAL", tmp_path / "disk")
+    monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path / "disk")
     monkeypatch.setattr(first_release.shutil, "chown", lambda *_, **__: None)
     for folder in ("www", "www/.webha-releases", "disk"):
         (tmp_path / folder).mkdir()
@@ -29,11 +29,11 @@ def root(tmp_path, monkeypatch):
 
 def begun(root, release, names, more=()):
     path = archive(root.parent / f"{release}.tar.gz", release, (*names, *more))
-    placing.place(root, path, release, {"checksum": release, "version": release})
-    first_release.begin(root, release)
+    release_store.add_release(root, path, release, {"checksum": release, "version": release})
+    first_release.activate_first_release(root, release)
 
 
-@pytest.mark.parametrize("local", ["", layout.ON_DISK])
+@pytest.mark.parametrize("local", ["", layout.LOCAL_SUFFIX])
 def test_settings_and_uploads_are_those_of_all_releases(root, local):
     begun(root, OLD + local, CODE, ("wp-config.php", "wp-content/uploads/2026/a.png"))
     shared = root / ".webha-site"
@@ -41,15 +41,15 @@ def test_settings_and_uploads_are_those_of_all_releases(root, local):
     assert (root / "wp-content/uploads/2026/a.png").read_text().endswith("a.png")
     (shared / "wp-config.php").write_text("ours")
     assert (root / "wp-config.php").read_text() == "ours"
-    placing.place(
+    release_store.add_release(
         root, archive(root.parent / "b.tar.gz", NEW, (*CODE, "new.php")), NEW + local, {"checksum": NEW, "version": NEW}
     )
-    layout.switch(root, NEW + local)
+    layout.switch_release(root, NEW + local)
     assert (root / "index.php").read_text() == f"{NEW} index.php"
     assert (root / "wp-config.php").read_text() == "ours"
     assert (root / "wp-content/uploads/2026/a.png").exists()
-    assert json.loads((root / layout.MARKER).read_text())["version"] == NEW
-    assert [path.name for path in incoming.uploads(root)] == ["2026"]
+    assert json.loads((root / layout.RELEASE_MARKER_FILE).read_text())["version"] == NEW
+    assert [path.name for path in importer.list_uploads(root)] == ["2026"]
 
 
 MINE = (
@@ -63,8 +63,8 @@ MINE = (
 def test_what_is_no_cores_comes_along_to_a_core_alone(root):
     begun(root, OLD, CODE, (*MINE, "wp-content/plugins/akismet/old.php"))
     what = {"checksum": NEW, "version": NEW, "archive": "debian:6.8.4"}
-    placing.place(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
-    home = layout.home(root, NEW)
+    release_store.add_release(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
+    home = layout.get_release_dir(root, NEW)
     assert all((home / name).read_text().startswith(OLD) for name in MINE)
     assert (home / "wp-content/themes/a/style.css").read_text().startswith(NEW)
     assert not (home / "wp-content/plugins/akismet").exists()
@@ -73,8 +73,8 @@ def test_what_is_no_cores_comes_along_to_a_core_alone(root):
 def test_and_not_to_a_folder_of_ones_own_from_which_it_was_taken(root):
     begun(root, OLD, CODE, MINE)
     what = {"checksum": NEW, "version": NEW, "archive": "project-1.tar"}
-    placing.place(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
-    assert not any((layout.home(root, NEW) / name).exists() for name in MINE)
+    release_store.add_release(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
+    assert not any((layout.get_release_dir(root, NEW) / name).exists() for name in MINE)
 
 
 def test_settings_beside_ours_come_in_and_those_in_their_place_do_not(root):
@@ -87,7 +87,12 @@ def test_settings_beside_ours_come_in_and_those_in_their_place_do_not(root):
 def test_what_a_docroot_of_ones_own_has_in_the_place_of_ours_is_left(root):
     begun(root, OLD, ("index.php", "webha.php", "sites/a.php"))
     assert not (root / ".webha-site/webha.php").exists()
-    assert outgoing._names(layout.home(root, OLD), apps.PHP) == ["files", "index.php", "sites", "webha.php"]
+    assert exporter._list_exportable_names(layout.get_release_dir(root, OLD), apps.PHP) == [
+        "files",
+        "index.php",
+        "sites",
+        "webha.php",
+    ]
 
 
 def test_a_docroot_of_ones_own_is_served_from_public(root):

@@ -11,9 +11,9 @@ from webha_node.site import application
 @pytest.mark.parametrize("mode", [0o700, 0o770])
 def test_the_web_server_can_read_it_whoever_has_made_its_folder(tmp_path, monkeypatch, mode):
     note = tmp_path / "site.restoring"
-    monkeypatch.setattr(application, "ABSENT", note)
+    monkeypatch.setattr(application, "RESTORE_PID_FILE", note)
     tmp_path.chmod(mode)
-    with application.away():
+    with application.block_pages_during_restore():
         assert note.read_text() == str(os.getpid())
         assert tmp_path.stat().st_mode & stat.S_IXOTH
         assert note.stat().st_mode & stat.S_IROTH

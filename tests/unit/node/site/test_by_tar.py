@@ -7,12 +7,12 @@ import tarfile
 
 import pytest
 
-from webha_node.site import by_tar, layout, placing
+from webha_node.site import layout, native_tar, release_store
 
 from ...stubs import fake_program
 from .volume import NEW, volume
 
-LOCAL = f"{NEW}{layout.ON_DISK}"
+LOCAL = f"{NEW}{layout.LOCAL_SUFFIX}"
 FORMS = {"w": True, "w:gz": True, "w:xz": False, "w:bz2": False}  # to whether tar gets it
 
 
@@ -28,7 +28,7 @@ def link(name, target):
 
 @pytest.fixture
 def place(tmp_path, monkeypatch):
-    monkeypatch.setattr(layout, "LOCAL", tmp_path / "disk")
+    monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path / "disk")
     (tmp_path / "www").mkdir()
     root = volume(tmp_path / "www")
 
@@ -38,9 +38,9 @@ def place(tmp_path, monkeypatch):
                 content = one.name.encode() if one.isfile() else b""
                 one.size = len(content)
                 tar.addfile(one, io.BytesIO(content))
-        assert by_tar.reads(tmp_path / "archive") == FORMS[form]
-        placing.place(root, tmp_path / "archive", LOCAL, {})
-        return layout.home(root, LOCAL)
+        assert native_tar.can_read_archive(tmp_path / "archive") == FORMS[form]
+        release_store.add_release(root, tmp_path / "archive", LOCAL, {})
+        return layout.get_release_dir(root, LOCAL)
 
     return placed
 
@@ -80,7 +80,7 @@ def test_whatever_modes_and_owners_an_archive_has_the_release_has_those_of_code(
 def test_what_reaches_out_or_is_no_file_is_refused_and_nothing_of_it_stays(place, tmp_path, form, members):
     with pytest.raises(layout.LayoutError):
         place(form, *members)
-    assert list(layout.LOCAL.iterdir()) == []
+    assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
     assert not list(tmp_path.rglob("outside"))
 
 
@@ -91,6 +91,8 @@ def test_a_disk_that_is_full_is_said_by_the_first_thing_that_failed(place, tmp_p
     )
     fake_program(tmp_path, "tar", "printf '%s\\n' " + shlex.join(lines) + " >&2; exit 2")
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
-    with pytest.raises(layout.LayoutError, match=f"could not be unpacked in {layout.LOCAL}: No space left on device"):
+    with pytest.raises(
+        layout.LayoutError, match=f"could not be unpacked in {layout.LOCAL_RELEASES_DIR}: No space left on device"
+    ):
         place("w:gz")
-    assert list(layout.LOCAL.iterdir()) == []
+    assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.site import application, change, journal, layout, placing
+from webha_node.site import application, change, journal, layout, release_store
 
 from .volume import NEW, OLD, Cut, Site, archive, volume
 
@@ -21,7 +21,9 @@ def root(tmp_path):
 def placed(path):
     (path / "www").mkdir()
     root = volume(path / "www")
-    placing.place(root, archive(path / "new.tar.gz", NEW), NEW, {"version": "11.2.10", "checksum": "sha256:bbbbbbbb"})
+    release_store.add_release(
+        root, archive(path / "new.tar.gz", NEW), NEW, {"version": "11.2.10", "checksum": "sha256:bbbbbbbb"}
+    )
     return root
 
 
@@ -31,11 +33,11 @@ def served(root):
 
 def runs(root, release):
     assert served(root) == (f"{release} index.php", f"{release} core/lib/Drupal.php")
-    assert json.loads((root / layout.MARKER).read_text())["version"] == release.partition("-")[0]
+    assert json.loads((root / layout.RELEASE_MARKER_FILE).read_text())["version"] == release.partition("-")[0]
 
 
 def changed(site):
-    return change.change(site, NEW, OLD, lambda _: None)
+    return change.change_release(site, NEW, OLD, lambda _: None)
 
 
 def test_the_new_release_runs_with_its_database(root):
@@ -44,9 +46,9 @@ def test_the_new_release_runs_with_its_database(root):
     assert changed(site).phase == "done"
     runs(root, NEW)
     assert (site.database, site.closed, site.closed_while_updating) == ("new", False, True)
-    assert change.dump_of(root, OLD).read_text() == "old"
+    assert change.get_dump_path(root, OLD).read_text() == "old"
     assert (root / "sites/default/settings.php").read_text() == "ours"
-    assert (root / layout.RELEASES / NEW / "sites/default/settings.php").read_text() == "ours"
+    assert (root / layout.RELEASES_DIR / NEW / "sites/default/settings.php").read_text() == "ours"
 
 
 def test_without_updates_the_site_is_not_closed(root):
@@ -73,11 +75,11 @@ def test_what_fails_goes_back_and_says_why(root, step):
 
 def test_code_that_cannot_run_here_changes_nothing(root):
     site = Site(root)
-    site.look = lambda _: application.Looked([], ["PHP is too old"], closed=False)
+    site.check_database = lambda _: application.DatabaseCheck([], ["PHP is too old"], closed=False)
     with pytest.raises(layout.ChangeError, match="cannot run here: PHP is too old"):
         changed(site)
-    assert journal.read(root) is None
-    assert layout.flat(root)
+    assert journal.read_entry(root) is None
+    assert layout.has_flat_layout(root)
 
 
 @pytest.mark.parametrize("restored", [True, False])
@@ -85,13 +87,13 @@ def test_going_back_on_purpose(root, restored):
     site = Site(root, updates=3 if restored else 0)
     changed(site)
     if restored:
-        assert change.roll_back(site, OLD).phase == "returned"
+        assert change.roll_back_with_database(site, OLD).phase == "returned"
     else:
         site.database = "old"
-        assert change.change(site, OLD, OLD, lambda _: None).phase == "done"
+        assert change.change_release(site, OLD, OLD, lambda _: None).phase == "done"
     runs(root, OLD)
     assert (site.database, site.closed) == ("old", False)
-    assert change.dump_of(root, NEW).exists()
+    assert change.get_dump_path(root, NEW).exists()
 
 
 @pytest.mark.parametrize("broken", ["look", "close"])
@@ -99,7 +101,7 @@ def test_code_that_does_not_run_any_more_can_be_left(root, broken):
     site = Site(root)
     changed(site)
     site.fails = broken
-    assert change.roll_back(site, OLD).phase == "returned"
+    assert change.roll_back_with_database(site, OLD).phase == "returned"
     runs(root, OLD)
     assert (site.database, site.closed) == ("old", False)
 
@@ -107,9 +109,9 @@ def test_code_that_does_not_run_any_more_can_be_left(root, broken):
 def test_there_is_no_way_back_to_a_database_that_was_not_kept(root):
     site = Site(root)
     changed(site)
-    change.dump_of(root, OLD).unlink()
+    change.get_dump_path(root, OLD).unlink()
     with pytest.raises(layout.ChangeError, match=r"the database of the release .* was not saved"):
-        change.roll_back(site, OLD)
+        change.roll_back_with_database(site, OLD)
     runs(root, NEW)
 
 
@@ -123,13 +125,13 @@ def test_wherever_the_power_goes_the_next_run_ends_in_one_release_with_its_datab
     for cut in (first, second, -1):
         site.cut, site.steps = cut, 0
         try:
-            entry = journal.read(root)
-            if entry is not None and entry.unfinished:
-                ended = change.back(site, entry)
+            entry = journal.read_entry(root)
+            if entry is not None and entry.is_unfinished:
+                ended = change.revert_change(site, entry)
                 runs(root, NEW if ended.phase == "done" else OLD)
                 assert (site.database, site.closed) == ("new" if ended.phase == "done" else "old", False)
                 assert ended.phase == "done" or site.rows == site.acknowledged
-            if layout.running(root) != NEW:
+            if layout.get_current_release(root) != NEW:
                 assert changed(site).phase == "done"
         except Cut:
             assert served(root) in [(f"{one} index.php", f"{one} core/lib/Drupal.php") for one in (OLD, NEW)]
@@ -158,12 +160,12 @@ def test_once_visitors_come_again_nothing_of_theirs_is_given_up(root):
     site.cut = placed_steps.index("opened") + 1
     with pytest.raises(Cut):
         changed(site)
-    entry = journal.read(root)
+    entry = journal.read_entry(root)
     assert entry.phase == "opening"
     site.cut = -1
     for _ in range(3):
         site.step("a visitor writes")
-    assert change.back(site, entry).phase == "done"
+    assert change.revert_change(site, entry).phase == "done"
     runs(root, NEW)
     assert (site.database, site.rows) == ("new", site.acknowledged)
 
@@ -180,12 +182,12 @@ def test_wherever_the_power_goes_on_the_way_back_the_next_run_ends_in_one_releas
     for cut in (first, second, -1):
         site.cut, site.steps = cut, 0
         try:
-            entry = journal.read(root)
-            if entry is not None and entry.unfinished:
-                change.back(site, entry)
-            if layout.running(root) == NEW:
+            entry = journal.read_entry(root)
+            if entry is not None and entry.is_unfinished:
+                change.revert_change(site, entry)
+            if layout.get_current_release(root) == NEW:
                 asked = True
-                change.roll_back(site, OLD)
+                change.roll_back_with_database(site, OLD)
         except Cut:
             assert served(root) in [(f"{one} index.php", f"{one} core/lib/Drupal.php") for one in (OLD, NEW)]
     assert asked
@@ -198,19 +200,19 @@ def test_a_way_back_that_cannot_begin_opens_the_site_again(root):
     changed(site)
     site.fails = "dump"
     with pytest.raises(layout.ChangeError, match="nothing was changed: dump failed"):
-        change.roll_back(site, OLD)
+        change.roll_back_with_database(site, OLD)
     runs(root, NEW)
     assert (site.database, site.closed) == ("new", False)
-    assert not journal.read(root).unfinished
+    assert not journal.read_entry(root).is_unfinished
 
 
 def test_an_adoption_that_was_cut_off_is_seen_and_finished(root, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr(change, "adopt", lambda *_: (_ for _ in ()).throw(Cut))
+        patch.setattr(change, "convert_flat_layout", lambda *_: (_ for _ in ()).throw(Cut))
         with pytest.raises(Cut):
             changed(Site(root))
-    entry = journal.read(root)
-    assert (entry.phase, entry.unfinished) == ("adopting", True)
-    assert change.back(Site(root), entry).phase == "returned"
+    entry = journal.read_entry(root)
+    assert (entry.phase, entry.is_unfinished) == ("adopting", True)
+    assert change.revert_change(Site(root), entry).phase == "returned"
     runs(root, OLD)
-    assert not layout.flat(root)
+    assert not layout.has_flat_layout(root)

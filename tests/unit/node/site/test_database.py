@@ -24,7 +24,7 @@ def test_a_volume_that_fills_up_ends_the_dump(programs, tmp_path):
     fake_program(programs, "mariadb-dump", MUCH)
     fake_program(programs, "gzip", "echo 'No space left on device' >&2; exit 1")
     with pytest.raises(database.DatabaseError, match="No space left"):
-        database.dump("drupal", tmp_path / "d.sql.gz")
+        database.dump_database("drupal", tmp_path / "d.sql.gz")
     assert not list(tmp_path.glob("*.sql.gz*"))
     assert not list(tmp_path.glob(".d.sql.gz*"))
 
@@ -32,7 +32,7 @@ def test_a_volume_that_fills_up_ends_the_dump(programs, tmp_path):
 def test_a_dump_that_fails_late_is_none(programs, tmp_path):
     fake_program(programs, "mariadb-dump", f"{MUCH}; echo 'lost connection' >&2; exit 3")
     with pytest.raises(database.DatabaseError, match="lost connection"):
-        database.dump("drupal", tmp_path / "d.sql.gz")
+        database.dump_database("drupal", tmp_path / "d.sql.gz")
 
 
 def test_the_sites_account_is_let_in_again_whatever_becomes_of_a_restore(monkeypatch, tmp_path):
@@ -40,10 +40,10 @@ def test_the_sites_account_is_let_in_again_whatever_becomes_of_a_restore(monkeyp
     path = tmp_path / "d.sql.gz"
     with gzip.open(path, "wb") as file:
         file.write(b"CREATE TABLE x (a int);")
-    monkeypatch.setattr(database, "ask", lambda words: said.append(words) or "")
-    monkeypatch.setattr(database, "load", lambda *_: "refused")
+    monkeypatch.setattr(database, "run_sql", lambda words: said.append(words) or "")
+    monkeypatch.setattr(database, "load_dump", lambda *_: "refused")
     with pytest.raises(database.DatabaseError, match="could not be restored"):
-        database.restore("drupal", path, "web")
+        database.restore_database("drupal", path, "web")
     assert "ACCOUNT LOCK; KILL HARD USER 'web'@localhost" in said[0]
     assert said[-1] == "ALTER USER 'web'@localhost ACCOUNT UNLOCK"
 
@@ -55,7 +55,7 @@ def test_a_statement_that_is_refused_ends_the_restore(programs, tmp_path):
         programs, "mariadb", "case $* in *--raw*) cat >/dev/null;; *) echo 'ERROR 1213 Deadlock' >&2; exit 1;; esac"
     )
     with pytest.raises(database.DatabaseError, match="ERROR 1213 Deadlock"):
-        database.restore("drupal", path)
+        database.restore_database("drupal", path)
 
 
 def test_nothing_is_removed_for_a_broken_dump(programs, tmp_path):
@@ -63,15 +63,15 @@ def test_nothing_is_removed_for_a_broken_dump(programs, tmp_path):
     path.write_bytes(gzip.compress(os.urandom(5000))[:-20])
     fake_program(programs, "mariadb", f"touch {tmp_path}/asked; cat > /dev/null")
     with pytest.raises(database.DatabaseError, match="could not be restored"):
-        database.restore("drupal", path)
+        database.restore_database("drupal", path)
     assert not (tmp_path / "asked").exists()
 
 
 def test_requests_of_before_are_waited_for_and_not_for_ever(programs, tmp_path, monkeypatch):
     (tmp_path / "seen").write_text("7 8")
     fake_program(programs, "mariadb", f"cat >/dev/null; cat {tmp_path}/seen; echo 9 > {tmp_path}/seen")
-    database.settled("drupal")
+    database.wait_for_open_connections("drupal")
     fake_program(programs, "mariadb", "cat >/dev/null; echo 7")
-    monkeypatch.setattr(database, "ENDING", 0)
+    monkeypatch.setattr(database, "OPEN_REQUESTS_TIMEOUT_SECONDS", 0)
     with pytest.raises(database.DatabaseError, match="1 earlier requests, or cron, still use the database"):
-        database.settled("drupal")
+        database.wait_for_open_connections("drupal")

@@ -7,54 +7,54 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node import docroot
-from webha_node.site import change, distribute, fetch, first_release, layout, placing, serving
+from webha_node.gluster import docroot
+from webha_node.site import change, fetch, first_release, layout, local_releases, release_store, web_server
 
 from .volume import CODE, NEW, OLD, Site, archive, tree, volume
 
-LOCAL = f"{NEW}{layout.ON_DISK}"
+LOCAL = f"{NEW}{layout.LOCAL_SUFFIX}"
 
 
 @pytest.fixture
 def root(tmp_path, monkeypatch):
-    monkeypatch.setattr(layout, "LOCAL", tmp_path / "disk")
+    monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path / "disk")
     (tmp_path / "www").mkdir()
     return volume(tmp_path / "www")
 
 
 def place(root, release=LOCAL, **more):
     path = archive(root.parent / "a.tar.gz", release, **more)
-    placing.place(root, path, release, {"version": release.partition("-")[0]})
-    return layout.home(root, release)
+    release_store.add_release(root, path, release, {"version": release.partition("-")[0]})
+    return layout.get_release_dir(root, release)
 
 
 def changed(site, new=LOCAL):
-    return change.change(site, new, OLD, lambda _: None)
+    return change.change_release(site, new, OLD, lambda _: None)
 
 
 def another_node():
-    shutil.rmtree(layout.LOCAL)
+    shutil.rmtree(layout.LOCAL_RELEASES_DIR)
 
 
 def test_a_release_of_the_nodes_disks_runs_from_there(root):
     home = place(root)
-    assert home.parent == layout.LOCAL
-    assert (root / layout.RELEASES / f"{LOCAL}.tar.gz").exists()
+    assert home.parent == layout.LOCAL_RELEASES_DIR
+    assert (root / layout.RELEASES_DIR / f"{LOCAL}.tar.gz").exists()
     assert changed(Site(root, updates=0)).phase == "done"
-    assert layout.running(root) == LOCAL
+    assert layout.get_current_release(root) == LOCAL
     assert (root / "core/lib/Drupal.php").resolve() == home / "core/lib/Drupal.php"
     assert (home / "sites/default/settings.php").read_text() == "ours"
-    assert not layout.flat(root)
+    assert not layout.has_flat_layout(root)
 
 
 def test_and_goes_back_to_the_volume_and_returns(root):
     site = Site(root, updates=0)
     place(root)
     changed(site)
-    assert change.change(site, OLD, OLD, lambda _: None).phase == "done"
+    assert change.change_release(site, OLD, OLD, lambda _: None).phase == "done"
     assert (root / "index.php").read_text() == f"{OLD} index.php"
     assert changed(site).phase == "done"
-    assert layout.running(root) == LOCAL
+    assert layout.get_current_release(root) == LOCAL
 
 
 def test_another_node_unpacks_the_same_bytes_once(root):
@@ -63,53 +63,53 @@ def test_another_node_unpacks_the_same_bytes_once(root):
     before = {path.relative_to(home): path.read_bytes() for path in home.rglob("*") if path.is_file()}
     changed(Site(root, updates=0))
     another_node()
-    assert distribute.lacking(root, LOCAL)
-    distribute.spread(root, LOCAL)
+    assert local_releases.needs_local_copy(root, LOCAL)
+    local_releases.ensure_local_copy(root, LOCAL)
     assert {path.relative_to(home): path.read_bytes() for path in home.rglob("*") if path.is_file()} == before
-    assert not distribute.lacking(root, LOCAL)
+    assert not local_releases.needs_local_copy(root, LOCAL)
     (home / "index.php").write_text("as it is")
-    distribute.spread(root, LOCAL)
+    local_releases.ensure_local_copy(root, LOCAL)
     assert (home / "index.php").read_text() == "as it is"
 
 
 def test_what_was_cut_off_there_is_unpacked_anew(root):
     home = place(root)
-    (layout.LOCAL / f"{LOCAL}.json").unlink()
+    (layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").unlink()
     (home / "index.php").unlink()
-    distribute.spread(root, LOCAL)
+    local_releases.ensure_local_copy(root, LOCAL)
     assert (home / "index.php").exists()
 
 
 def test_a_release_that_the_volume_has_lost_is_said(root):
     place(root)
     another_node()
-    distribute.file_of(root, LOCAL).unlink()
-    assert not distribute.lacking(root, LOCAL)
+    local_releases.get_archive_path(root, LOCAL).unlink()
+    assert not local_releases.needs_local_copy(root, LOCAL)
     with pytest.raises(layout.LayoutError, match="is not on this node's disk: run tasks/site"):
-        distribute.spread(root, LOCAL)
+        local_releases.ensure_local_copy(root, LOCAL)
 
 
 def test_one_that_cannot_be_unpacked_leaves_nothing(root):
     place(root)
     another_node()
-    distribute.file_of(root, LOCAL).write_text("broken")
+    local_releases.get_archive_path(root, LOCAL).write_text("broken")
     with pytest.raises(layout.LayoutError, match="tar of a release failed"):
-        distribute.spread(root, LOCAL)
-    assert [one.name for one in layout.LOCAL.iterdir()] == [".lock"]
+        local_releases.ensure_local_copy(root, LOCAL)
+    assert [one.name for one in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
 
 
 def test_removed_it_is_gone_from_both(root):
     place(root)
-    placing.remove(root, LOCAL)
-    assert list(layout.LOCAL.iterdir()) == []
-    assert list((root / layout.RELEASES).iterdir()) == []
+    release_store.remove_release(root, LOCAL)
+    assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
+    assert list((root / layout.RELEASES_DIR).iterdir()) == []
 
 
 @pytest.fixture
 def empty(root, monkeypatch):
     monkeypatch.setattr(shutil, "chown", lambda *_, **__: None)
     shutil.rmtree(root)
-    (root / layout.RELEASES).mkdir(parents=True)
+    (root / layout.RELEASES_DIR).mkdir(parents=True)
     return root
 
 
@@ -120,28 +120,28 @@ SITES = (*CODE, "sites/default/settings.php", "sites/default/files/a.png")
 @pytest.mark.parametrize("docroot", ["", "web"])
 def test_the_first_release_of_an_empty_volume(empty, release, docroot):
     place(empty, release, names=SITES, docroot=docroot)
-    first_release.begin(empty, release)
+    first_release.activate_first_release(empty, release)
     assert (empty / "index.php").read_text() == f"{release} index.php"
     settings = empty / "sites/default/settings.php"
     assert settings.read_text() == f"{release} sites/default/settings.php"
     assert settings.stat().st_mode & 0o777 == 0o640
     assert not (empty / "sites").is_symlink()
-    served = layout.home(empty, release) / docroot
+    served = layout.get_release_dir(empty, release) / docroot
     assert (served / "sites/default/files/a.png").resolve() == empty / "sites/default/files/a.png"
-    assert json.loads((empty / layout.MARKER).read_text())["version"] == "11.2.10"
-    assert not (empty / first_release.STAGING).exists()
+    assert json.loads((empty / layout.RELEASE_MARKER_FILE).read_text())["version"] == "11.2.10"
+    assert not (empty / first_release.STAGING_DIR).exists()
 
 
 def test_a_beginning_that_was_cut_off_goes_on(empty, monkeypatch):
     place(empty, names=SITES)
     with monkeypatch.context() as patch:
-        patch.setattr(layout, "switch", lambda *_: (_ for _ in ()).throw(OSError("cut")))
+        patch.setattr(layout, "switch_release", lambda *_: (_ for _ in ()).throw(OSError("cut")))
         with pytest.raises(OSError, match="cut"):
-            first_release.begin(empty, LOCAL)
-    assert (empty / first_release.STAGING).is_dir()
-    assert not (empty / layout.MARKER).exists()
-    first_release.begin(empty, LOCAL)
-    assert layout.running(empty) == LOCAL
+            first_release.activate_first_release(empty, LOCAL)
+    assert (empty / first_release.STAGING_DIR).is_dir()
+    assert not (empty / layout.RELEASE_MARKER_FILE).exists()
+    first_release.activate_first_release(empty, LOCAL)
+    assert layout.get_current_release(empty) == LOCAL
 
 
 @pytest.mark.parametrize(
@@ -152,20 +152,20 @@ def test_a_name_of_somebodys_stops_it(empty, begun, words):
     place(empty)
     (empty / "robots.txt").write_text("mine")
     if begun:
-        (empty / first_release.STAGING).mkdir()
+        (empty / first_release.STAGING_DIR).mkdir()
     with pytest.raises(layout.LayoutError, match=words):
-        first_release.begin(empty, LOCAL)
+        first_release.activate_first_release(empty, LOCAL)
     assert (empty / "robots.txt").read_text() == "mine"
-    assert not os.path.lexists(empty / layout.CURRENT)
+    assert not os.path.lexists(empty / layout.CURRENT_LINK)
 
 
 def test_what_version_03_had_half_moved_to_the_top_is_begun_anew(empty):
     """It wrote a release into the staging folder, noted that it was whole, and moved it name after name."""
     place(empty)
-    staging = empty / first_release.STAGING
+    staging = empty / first_release.STAGING_DIR
     tree(staging, "former", ("index.php", "vendor/autoload.php", ".complete"))
     tree(empty, "former", ("core/lib/Drupal.php", "robots.txt", "autoload.php"))
-    first_release.begin(empty, LOCAL)
+    first_release.activate_first_release(empty, LOCAL)
     assert (empty / "core/lib/Drupal.php").read_text() == f"{LOCAL} core/lib/Drupal.php"
     assert (empty / "robots.txt").is_symlink()
     assert not staging.exists()
@@ -176,62 +176,70 @@ def test_a_daemons_own_mask_takes_nothing_from_the_web_server(root):
     another_node()
     before = os.umask(0o077)
     try:
-        distribute.spread(root, LOCAL)
+        local_releases.ensure_local_copy(root, LOCAL)
     finally:
         os.umask(before)
-    for path in (layout.LOCAL, layout.LOCAL / LOCAL, layout.LOCAL / LOCAL / "core"):
+    for path in (
+        layout.LOCAL_RELEASES_DIR,
+        layout.LOCAL_RELEASES_DIR / LOCAL,
+        layout.LOCAL_RELEASES_DIR / LOCAL / "core",
+    ):
         assert path.stat().st_mode & 0o777 == 0o755
 
 
 def test_another_release_of_the_same_name_is_not_taken_for_it(root):
     """A node that was away while it was removed, and placed anew with other modules."""
     home = place(root)
-    before = json.loads((layout.LOCAL / f"{LOCAL}.json").read_text())
-    layout.describe(root, LOCAL, layout.described(root, LOCAL) | {distribute.DIGEST: "another"})
-    assert not distribute.here(root, LOCAL)
-    assert distribute.lacking(root, LOCAL)
-    layout.describe(root, LOCAL, layout.described(root, LOCAL) | before)
-    assert distribute.here(root, LOCAL)
+    before = json.loads((layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").read_text())
+    layout.write_release_metadata(
+        root, LOCAL, layout.read_release_metadata(root, LOCAL) | {local_releases.CHECKSUM_KEY: "another"}
+    )
+    assert not local_releases.is_on_local_disk(root, LOCAL)
+    assert local_releases.needs_local_copy(root, LOCAL)
+    layout.write_release_metadata(root, LOCAL, layout.read_release_metadata(root, LOCAL) | before)
+    assert local_releases.is_on_local_disk(root, LOCAL)
     assert home.exists()
 
 
 def test_what_is_kept_of_another_place_is_roots_alone(root):
     home = place(root, names=(*CODE, "sites/default/settings.php"))
-    assert (home / layout.OWN_SITES).stat().st_mode & 0o777 == 0o700
-    assert distribute.file_of(root, LOCAL).stat().st_mode & 0o777 == 0o600
+    assert (home / layout.BUNDLED_SHARED_DIR).stat().st_mode & 0o777 == 0o700
+    assert local_releases.get_archive_path(root, LOCAL).stat().st_mode & 0o777 == 0o600
 
 
 @pytest.mark.parametrize("name", ["../x", "a/b", ".x-local", "/etc"])
 def test_no_name_of_a_release_leads_elsewhere(root, name):
     with pytest.raises(layout.LayoutError, match="is not a valid name of a release"):
-        layout.home(root, name)
+        layout.get_release_dir(root, name)
 
 
 def test_a_releases_own_sites_is_not_served(root):
     place(root, names=(*CODE, "sites/default/default.settings.php"))
     changed(Site(root, updates=0))
-    assert (layout.home(root, LOCAL) / layout.OWN_SITES).is_dir()
-    assert not os.path.lexists(root / layout.OWN_SITES)
+    assert (layout.get_release_dir(root, LOCAL) / layout.BUNDLED_SHARED_DIR).is_dir()
+    assert not os.path.lexists(root / layout.BUNDLED_SHARED_DIR)
 
 
 def test_unpacking_records_its_progress_and_a_damaged_archive_is_an_error(root, monkeypatch):
     place(root)
     another_node()
     written = []
-    monkeypatch.setattr(distribute, "PROGRESS", SimpleNamespace(write_text=written.append, unlink=lambda **_: None))
-    distribute.spread(root, LOCAL)
+    monkeypatch.setattr(
+        local_releases, "PROGRESS_FILE", SimpleNamespace(write_text=written.append, unlink=lambda **_: None)
+    )
+    local_releases.ensure_local_copy(root, LOCAL)
     assert written == ["100"]
     another_node()
-    distribute.file_of(root, LOCAL).write_bytes(b"no archive" * 500_000)
+    local_releases.get_archive_path(root, LOCAL).write_bytes(b"no archive" * 500_000)
     with pytest.raises(layout.LayoutError, match="tar of a release failed: gzip"):
-        distribute.spread(root, LOCAL)
-    assert not distribute.here(root, LOCAL)
+        local_releases.ensure_local_copy(root, LOCAL)
+    assert not local_releases.is_on_local_disk(root, LOCAL)
 
 
 @pytest.mark.parametrize("fetching", [False, True])
 def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, monkeypatch, fetching):
-    monkeypatch.setattr(serving, "NOTE", root.parent / "note")
-    monkeypatch.setattr(serving, "PID", root.parent / "no-apache")
+    monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", root.parent / "note")
+    monkeypatch.setattr(web_server, "APACHE_PID_FILE", root.parent / "no-apache")
     place(root)
     changed(Site(root, updates=0))
     another_node()
@@ -241,10 +249,10 @@ def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, monk
         commands.append(words)
         return SimpleNamespace(returncode=3 if "is-active" in words and not fetching else 0, stderr="")
 
-    keeper = docroot.Keeper(docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}))
-    keeper.run, keeper.mounted = run, lambda: True
-    keeper.follow()
-    assert not distribute.here(root, LOCAL)
+    keeper = docroot.DocrootKeeper(docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}))
+    keeper.run_command, keeper.is_mounted = run, lambda: True
+    keeper.switch_to_current_release()
+    assert not local_releases.is_on_local_disk(root, LOCAL)
     assert [words[-1] for words in commands if words[0] == "systemd-run"] == ([] if fetching else ["release"])
     fetch.main(fetch.Values(str(root)))
-    assert distribute.here(root, LOCAL)
+    assert local_releases.is_on_local_disk(root, LOCAL)

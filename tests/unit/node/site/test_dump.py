@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from webha_node.site.collations import nearest
+from webha_node.site.collations import make_collation_mapper
 from webha_node.site.database import DatabaseError
-from webha_node.site.dump import DumpError, adapted
+from webha_node.site.dump import DumpError, rewrite_dump
 
 BEFORE_10_10 = {
     "utf8mb4_general_ci",
@@ -25,11 +25,11 @@ MYSQL8 = Path(__file__).parents[2] / "site" / "mysql8.sql"
 
 
 def taken(*lines: bytes) -> list[bytes]:
-    return list(adapted(lines, nearest(BEFORE_10_10.__contains__)))
+    return list(rewrite_dump(lines, make_collation_mapper(BEFORE_10_10.__contains__)))
 
 
 def test_a_dump_of_mysql_8_is_taken():
-    text = b"".join(adapted(MYSQL8.open("rb"), nearest(BEFORE_10_10.__contains__)))
+    text = b"".join(rewrite_dump(MYSQL8.open("rb"), make_collation_mapper(BEFORE_10_10.__contains__)))
     assert b"`name` varchar(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_unicode_520_ci NOT NULL" in text
     assert b"`value` varchar(255) COLLATE utf8mb4_bin" in text
     assert b") ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_unicode_520_ci;" in text
@@ -53,7 +53,7 @@ def test_a_dump_of_mysql_8_is_taken():
 )
 def test_a_collation_becomes_the_nearest_that_the_server_takes(name, older, newer):
     for known, expected in ((BEFORE_10_10, older), (NEWER, newer)):
-        named = nearest(known.__contains__)
+        named = make_collation_mapper(known.__contains__)
         if expected is None:
             with pytest.raises(DumpError, match=f"no collation {name}, and none that sorts like it"):
                 named(name.encode())
@@ -66,7 +66,7 @@ def test_a_server_that_cannot_be_asked_is_not_one_that_says_no():
         raise DatabaseError("ERROR 2002")
 
     with pytest.raises(DatabaseError):
-        nearest(silent)(b"utf8mb4_bin")
+        make_collation_mapper(silent)(b"utf8mb4_bin")
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@
 import pytest
 
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
-from webha_node.site.htaccess import DISTRIBUTED, unread
+from webha_node.site.htaccess import DRUPAL_TEMPLATE, find_ignored_directives
 
 SCAFFOLD = """# Apache/PHP/Drupal settings:
 <FilesMatch "\\.(engine|inc)$">
@@ -23,16 +23,16 @@ CLOSED = (
 @pytest.mark.parametrize(
     ("app", "files", "found"),
     [
-        (DRUPAL, {".htaccess": SCAFFOLD, DISTRIBUTED: SCAFFOLD}, []),
+        (DRUPAL, {".htaccess": SCAFFOLD, DRUPAL_TEMPLATE: SCAFFOLD}, []),
         (DRUPAL, {"staff/.htaccess": CLOSED, "staff/a/.htaccess": "order deny,allow\nDeny from all"}, []),
         (DRUPAL, {"core/.htaccess": "Redirect /a /b", "modules/x/.htaccess": "Header set A b"}, []),
         (
             DRUPAL,
-            {".htaccess": f"{SCAFFOLD}\nRedirect 301 /old /new\n", DISTRIBUTED: SCAFFOLD},
+            {".htaccess": f"{SCAFFOLD}\nRedirect 301 /old /new\n", DRUPAL_TEMPLATE: SCAFFOLD},
             [".htaccess (Redirect)"],
         ),
         # At the top nobody looks: what closed the whole site there is named, too.
-        (DRUPAL, {".htaccess": SCAFFOLD + CLOSED, DISTRIBUTED: SCAFFOLD}, [".htaccess (AuthType, AuthName, AuthUserFile, Require)"]),
+        (DRUPAL, {".htaccess": SCAFFOLD + CLOSED, DRUPAL_TEMPLATE: SCAFFOLD}, [".htaccess (AuthType, AuthName, AuthUserFile, Require)"]),
         (
             DRUPAL,
             {"old/.htaccess": "RewriteEngine on\nRewriteRule ^(.*)$ https://x/$1 [R]\n#Header x\nphp_value a \\\n 1\n"},
@@ -50,4 +50,4 @@ def test_what_has_no_effect_is_named(app, files, found, tmp_path):
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert unread(tmp_path, app) == found
+    assert find_ignored_directives(tmp_path, app) == found

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from webha.site import dumps
-from webha_node import sql
-from webha_node.site import arrived, incoming
+from webha.site.transfer import dumps
+from webha_node.site import import_checks, importer
 from webha_node.site.layout import ChangeError
+from webha_node.system import sql
 
 from ...site import written
 from ...site.test_dumps import MYSQL8, TAKEN
@@ -29,7 +29,7 @@ DEFINERS = "SELECT definer FROM information_schema.{} WHERE {}_schema='drupal'"
 @pytest.fixture
 def root(server, tmp_path):
     """The web server's client has to reach the socket."""
-    Path(sql.SOCKET).parent.chmod(0o755)
+    Path(sql.SOCKET_PATH).parent.chmod(0o755)
     server.ask(
         f"DROP DATABASE drupal; CREATE DATABASE drupal; CREATE OR REPLACE USER web@localhost IDENTIFIED BY '{PASSWORD}'; "
         "GRANT ALL PRIVILEGES ON drupal.* TO web@localhost; USE drupal"
@@ -39,14 +39,14 @@ def root(server, tmp_path):
 
 def take(root: Path, tmp_path: Path, text: str | bytes) -> None:
     """Go the whole way of a dump: the control machine's look at it, then the node's."""
-    dumps.read.cache_clear()
+    dumps.convert_dump.cache_clear()
     (tmp_path / "d.sql").write_bytes(text.encode() if isinstance(text, str) else text)
-    found = dumps.dump(tmp_path / "d.sql", tmp_path / "cache")
-    incoming.take_database(Site(root), "drupal", found.path, found.checksum)
+    found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
+    importer.import_database(Site(root), "drupal", found.path, found.checksum)
 
 
 def as_the_site(statement: str, password: str = PASSWORD) -> str:
-    way = ("--no-defaults", f"--socket={sql.SOCKET}", "--user=web", "--default-character-set=utf8mb4", "-N", "-B")
+    way = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--user=web", "--default-character-set=utf8mb4", "-N", "-B")
     words = ("mariadb", *way, "drupal", "-e", statement)
     done = subprocess.run(words, capture_output=True, text=True, check=False, env={"MYSQL_PWD": password})
     return done.stdout.strip() or done.stderr.strip()
@@ -82,7 +82,7 @@ def test_the_site_logs_in_afterwards_with_its_own_password_alone(server, root, t
     before = server.ask("SHOW CREATE USER web@localhost")
     take(root, tmp_path, SHOP)
     assert server.ask("SHOW CREATE USER web@localhost") == before
-    incoming.database.empty("drupal")
+    importer.database.drop_all_objects("drupal")
     with pytest.raises(ChangeError, match="ERROR 1050"):
         take(root, tmp_path, mysqldump(f"CREATE TABLE a (i INT);\nCREATE TABLE a (i INT);\n{written.ROWS}"))
     assert server.ask("SHOW CREATE USER web@localhost") == before
@@ -93,7 +93,7 @@ def real(server, made: str, *more: str) -> bytes:
     server.ask(
         f"CREATE OR REPLACE DATABASE shop; CREATE OR REPLACE USER owner@localhost; GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {made}"
     )
-    options = ("--no-defaults", f"--socket={sql.SOCKET}", "--routines", "--events", *more)
+    options = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--routines", "--events", *more)
     done = subprocess.run(("mariadb-dump", *options, "--databases", "shop"), capture_output=True, check=True)
     server.ask("DROP DATABASE shop; DROP USER owner@localhost")
     return done.stdout
@@ -118,7 +118,7 @@ def test_a_shop_that_a_real_server_dumped_works_here(server, root, tmp_path, cap
     take(root, tmp_path, dumped)
     said = capsys.readouterr().out.splitlines()
     assert said[0] == "imported: 2 tables, 1 view, 2 triggers, 1 function, 1 procedure, 1 event"
-    assert said[1:] == [arrived._IDLE]
+    assert said[1:] == [import_checks._SCHEDULER_OFF_MESSAGE]
     assert as_the_site("INSERT INTO `order` (cents) VALUES (300); SELECT MAX(what) FROM log") == "order 3"
     assert as_the_site("SELECT sum FROM bill WHERE id=3; CALL clean()").split() == ["3.00", "0"]
     assert as_the_site("SELECT COUNT(*) FROM `order`") == "3"
@@ -165,7 +165,7 @@ def test_values_that_the_server_changed_are_said(root, tmp_path, capsys):
     take(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
     assert "LETTERS WERE LOST: " in capsys.readouterr().out
     take_again = mysqldump("CREATE TABLE n (i TINYINT PRIMARY KEY);\nINSERT INTO n VALUES (1),(999);\n")
-    incoming.database.empty("drupal")
+    importer.database.drop_all_objects("drupal")
     take(root, tmp_path, take_again)
     assert "1 values did not fit, and were changed. The first: Out of range" in capsys.readouterr().out
 
@@ -212,7 +212,7 @@ def test_a_broken_file_leaves_no_second_password(server, root, tmp_path):
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(SHOP.encode())[:-12])
     with pytest.raises(ChangeError, match="it is damaged"):
-        incoming.take_database(Site(root), "drupal", path, "sha256:1")
+        importer.import_database(Site(root), "drupal", path, "sha256:1")
     assert server.ask("SHOW CREATE USER web@localhost") == before
 
 

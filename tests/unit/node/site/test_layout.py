@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.site import layout, placing
+from webha_node.site import layout, release_store
 from webha_node.site.layout import LayoutError
 
 from .volume import CODE, NEW, OLD, Cut, archive, tree, volume
@@ -21,13 +21,13 @@ def root(tmp_path):
 
 
 def place(root, tmp_path, release=NEW, **more):
-    placing.place(root, archive(tmp_path / "a.tar.gz", release, **more), release, {"version": release})
-    return root / layout.RELEASES / release
+    release_store.add_release(root, archive(tmp_path / "a.tar.gz", release, **more), release, {"version": release})
+    return root / layout.RELEASES_DIR / release
 
 
 def test_a_placed_release_changes_nothing_that_is_served(root, tmp_path):
     home = place(root, tmp_path)
-    assert layout.flat(root)
+    assert layout.has_flat_layout(root)
     assert (root / "index.php").read_text().startswith(OLD)
     assert (home / "sites").resolve() == root / "sites"
     assert [path for path in home.rglob("*") if not path.is_symlink() and path.stat().st_mode & 0o022] == []
@@ -43,7 +43,7 @@ def test_what_is_placed_is_not_placed_again(root, tmp_path):
 def test_what_was_cut_off_is_placed_anew(root, tmp_path):
     home = place(root, tmp_path)
     (home / "core/lib/Drupal.php").unlink()
-    (root / layout.RELEASES / f"{NEW}.json").unlink()
+    (root / layout.RELEASES_DIR / f"{NEW}.json").unlink()
     place(root, tmp_path)
     assert (home / "core/lib/Drupal.php").exists()
 
@@ -53,26 +53,26 @@ def test_of_a_release_that_does_not_fit_nothing_stays(root, tmp_path, monkeypatc
         path.touch()
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    monkeypatch.setattr(placing, "_write", full)
+    monkeypatch.setattr(release_store, "_write_file", full)
     with pytest.raises(LayoutError, match=r"could not be unpacked in .*: No space left on device"):
-        placing.place(root, archive(tmp_path / "new.tar.gz", NEW), NEW, {})
-    assert not [one for one in (root / layout.RELEASES).iterdir() if NEW in one.name]
+        release_store.add_release(root, archive(tmp_path / "new.tar.gz", NEW), NEW, {})
+    assert not [one for one in (root / layout.RELEASES_DIR).iterdir() if NEW in one.name]
 
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
 def test_a_projects_folder_is_served_and_the_rest_is_not(root, tmp_path, docroot):
     archive(tmp_path / "a.tar.gz", NEW, docroot=docroot)
     place(root, tmp_path, docroot=docroot)
-    layout.adopt(root, OLD, layout.names(root, NEW))
-    layout.switch(root, NEW)
+    layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
+    layout.switch_release(root, NEW)
     assert (root / "index.php").read_text() == f"{NEW} index.php"
-    assert (root / layout.RELEASES / NEW / docroot / "sites").resolve() == root / "sites"
+    assert (root / layout.RELEASES_DIR / NEW / docroot / "sites").resolve() == root / "sites"
 
 
 def test_what_is_no_drupal_is_refused(root, tmp_path):
     with pytest.raises(layout.LayoutError, match=r"no index\.php, neither"):
         place(root, tmp_path, names=("readme.txt",))
-    assert layout.flat(root)
+    assert layout.has_flat_layout(root)
 
 
 @pytest.mark.parametrize(
@@ -99,18 +99,18 @@ def test_links_within_a_release_are_kept(root, tmp_path):
 def test_what_is_not_the_releases_stays_at_the_top(root, tmp_path):
     (root / "google1.html").write_text("proof")
     place(root, tmp_path)
-    layout.adopt(root, OLD, layout.names(root, NEW))
-    layout.switch(root, NEW)
+    layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
+    layout.switch_release(root, NEW)
     assert (root / "google1.html").read_text() == "proof"
     assert not (root / "google1.html").is_symlink()
 
 
 def test_a_name_of_somebodys_is_not_taken_from_him(root, tmp_path):
     place(root, tmp_path)
-    layout.adopt(root, OLD, layout.names(root, NEW))
+    layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     (root / "robots.txt").unlink()
     (root / "robots.txt").write_text("mine")
-    layout.switch(root, NEW)
+    layout.switch_release(root, NEW)
     assert (root / "robots.txt").read_text() == "mine"
 
 
@@ -126,7 +126,7 @@ def test_modules_that_come_along_are_code(root, tmp_path):
 
 
 def test_large_files_are_written_as_they_are_read(root, tmp_path, monkeypatch):
-    monkeypatch.setattr(placing, "_LARGE", 4)
+    monkeypatch.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 4)
     home = place(root, tmp_path)
     assert (home / "core/lib/Drupal.php").read_text() == f"{NEW} core/lib/Drupal.php"
 
@@ -146,18 +146,18 @@ def test_a_project_with_modules_is_whole_as_it_is(root, tmp_path):
 
 def test_names_that_only_one_release_has_come_and_go(root, tmp_path):
     place(root, tmp_path, names=(*CODE, "new.txt"))
-    layout.adopt(root, OLD, layout.names(root, NEW))
-    layout.switch(root, NEW)
+    layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
+    layout.switch_release(root, NEW)
     assert (root / "new.txt").read_text() == f"{NEW} new.txt"
-    layout.switch(root, OLD)
+    layout.switch_release(root, OLD)
     assert not os.path.lexists(root / "new.txt")
-    assert json.loads((root / layout.MARKER).read_text())["version"] == "11.1.9"
+    assert json.loads((root / layout.RELEASE_MARKER_FILE).read_text())["version"] == "11.1.9"
 
 
 def test_a_link_of_somebodys_in_our_place_is_refused(root):
-    (root / layout.CURRENT).mkdir()
+    (root / layout.CURRENT_LINK).mkdir()
     with pytest.raises(layout.LayoutError, match="is not a link from pyinfra-webha"):
-        layout.running(root)
+        layout.get_current_release(root)
 
 
 @given(st.integers(0, 40))
@@ -179,25 +179,27 @@ def test_an_adoption_that_is_cut_off_goes_on(tmp_path_factory, moves):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(os, "rename", rename)
         try:
-            layout.adopt(root, OLD, layout.names(root, NEW))
+            layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
         except Cut:
-            assert layout.flat(root) or not (root / layout.CURRENT).exists()
+            assert layout.has_flat_layout(root) or not (root / layout.CURRENT_LINK).exists()
     missing = [name for name in CODE if not (root / name).exists()]
     assert len({name.split("/")[0] for name in missing}) <= 1
-    if layout.flat(root):
-        layout.adopt(root, layout.running(root) or OLD, layout.names(root, NEW))
+    if layout.has_flat_layout(root):
+        layout.move_flat_code_to_release(
+            root, layout.get_current_release(root) or OLD, layout.list_served_names(root, NEW)
+        )
     assert all((root / name).read_text() == f"{OLD} {name}" for name in CODE)
-    assert not layout.flat(root)
+    assert not layout.has_flat_layout(root)
     assert list(root.glob(".webha-new*")) == []
 
 
 def test_a_release_that_does_not_run_is_removed_whole_and_the_running_one_never(root, tmp_path):
     place(root, tmp_path)
-    layout.adopt(root, OLD, layout.names(root, NEW))
-    layout.switch(root, NEW)
-    (root / layout.RELEASES / f"{OLD}.sql.gz").write_text("dump")
-    placing.remove(root, OLD)
-    assert [one.name for one in (root / layout.RELEASES).iterdir() if OLD in one.name] == []
+    layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
+    layout.switch_release(root, NEW)
+    (root / layout.RELEASES_DIR / f"{OLD}.sql.gz").write_text("dump")
+    release_store.remove_release(root, OLD)
+    assert [one.name for one in (root / layout.RELEASES_DIR).iterdir() if OLD in one.name] == []
     assert (root / "sites/default/settings.php").read_text() == "ours"
     with pytest.raises(layout.LayoutError, match="runs"):
-        placing.remove(root, NEW)
+        release_store.remove_release(root, NEW)

@@ -4,10 +4,10 @@ import gzip
 
 import pytest
 
-from webha_node.backup import restoring
+from webha_node.backup import restore
 from webha_node.backup.repository import BackupError
 from webha_node.site import database
-from webha_node.site.dump import autocommitted
+from webha_node.site.dump import strip_transaction_starts
 
 from ..mariadb import LARGEST, PRESENT, server
 
@@ -49,15 +49,15 @@ def test_a_table_larger_than_a_write_set_comes_back_from_a_dump_of_mariadb_11(se
     assert ROWS * ROW > LARGEST
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(OF_11, 1))
-    database.restore("drupal", path)
+    database.restore_database("drupal", path)
     assert count(server) == ROWS
     server.ask("DELETE FROM large LIMIT 3")
     plain = tmp_path / "d.sql"
     plain.write_bytes(OF_11)
-    restoring._table(plain, "large", "drupal")
+    restore._restore_table(plain, "large", "drupal")
     assert count(server) == ROWS
     server.ask("DROP TABLE large")
-    server.load(plain)  # what the drill does
+    server.load_dump(plain)  # what the drill does
     assert count(server) == ROWS
 
 
@@ -74,15 +74,15 @@ def test_the_drill_fails_where_no_write_set_could_carry_a_statement(server, tmp_
     path = tmp_path / "d.sql"
     path.write_bytes(TABLE % (b"", statement, b""))
     with pytest.raises(BackupError, match="raise wsrep_max_ws_size"):
-        server.load(path)
+        server.load_dump(path)
 
 
 @PRESENT
 def test_a_row_comes_back_whose_text_is_longer_than_the_packet_that_wrote_it(server, tmp_path):
     server.ask(f"SET GLOBAL max_allowed_packet={1 << 20}")
     server.ask("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
-    database.dump("drupal", tmp_path / "d.sql.gz")
-    database.restore("drupal", tmp_path / "d.sql.gz")
+    database.dump_database("drupal", tmp_path / "d.sql.gz")
+    database.restore_database("drupal", tmp_path / "d.sql.gz")
     assert server.ask("SELECT LENGTH(v) FROM quotes").strip() == "600000"
     assert server.ask("SELECT @@GLOBAL.max_allowed_packet").strip() == str(1 << 20)
 
@@ -93,15 +93,15 @@ def test_what_was_refused_is_said_without_all_of_the_statement(tmp_path):
     path = tmp_path / "d.sql"
     path.write_bytes(b"INSERT INTO nowhere VALUES ('" + b"x" * 100_000 + b"');\n")
     with pytest.raises(database.DatabaseError, match=r"ERROR 1146 .*nowhere' doesn't exist$"):
-        database.restore("drupal", path)
+        database.restore_database("drupal", path)
 
 
 @PRESENT
 def test_a_function_comes_back_that_may_say_something_else_each_time(server, tmp_path):
     server.ask("CREATE FUNCTION dice() RETURNS INT RETURN 4")
-    database.dump("drupal", tmp_path / "d.sql.gz")
+    database.dump_database("drupal", tmp_path / "d.sql.gz")
     server.ask("SET GLOBAL log_bin_trust_function_creators=0")
-    database.restore("drupal", tmp_path / "d.sql.gz")
+    database.restore_database("drupal", tmp_path / "d.sql.gz")
     assert server.ask("SELECT dice(), @@GLOBAL.log_bin_trust_function_creators").split() == ["4", "0"]
     server.ask("SET GLOBAL log_bin_trust_function_creators=1")
 
@@ -112,14 +112,14 @@ def test_one_view_comes_back_whole_and_one_table_brings_nothing_else_along(serve
         "CREATE TABLE a (i INT); CREATE TABLE z (i INT); INSERT INTO a VALUES (1); CREATE VIEW b AS SELECT i + 1 AS j FROM a; "
         "CREATE SEQUENCE s; CREATE PROCEDURE p() SELECT 1"
     )
-    database.dump("drupal", tmp_path / "d.sql.gz")
+    database.dump_database("drupal", tmp_path / "d.sql.gz")
     plain = tmp_path / "d.sql"
     plain.write_bytes(gzip.decompress((tmp_path / "d.sql.gz").read_bytes()))
     server.ask("DROP VIEW b; DROP TABLE z; DROP PROCEDURE p; SELECT NEXT VALUE FOR s")
-    restoring._table(plain, "z", "drupal")
+    restore._restore_table(plain, "z", "drupal")
     assert server.ask("SELECT NEXT VALUE FOR s").strip() != "1"
     assert server.ask("SHOW PROCEDURE STATUS WHERE db='drupal'") == ""
-    restoring._table(plain, "b", "drupal")
+    restore._restore_table(plain, "b", "drupal")
     assert server.ask("SELECT j FROM b").strip() == "2"
 
 
@@ -145,20 +145,20 @@ def test_what_begins_a_transaction_is_dropped_and_bodies_are_left_alone():
         b'SET time_zone = "+00:00";\n',
         b"set autocommit=0;\n",
     ]
-    assert list(autocommitted(lines)) == [*lines[1:3], *body, b"DELIMITER ;\n"]
-    assert list(autocommitted(phpmyadmin)) == phpmyadmin[2:3]
+    assert list(strip_transaction_starts(lines)) == [*lines[1:3], *body, b"DELIMITER ;\n"]
+    assert list(strip_transaction_starts(phpmyadmin)) == phpmyadmin[2:3]
 
 
 @PRESENT
 def test_what_came_after_a_dump_is_gone_when_it_is_restored(server, tmp_path):
-    database.empty("drupal")
+    database.drop_all_objects("drupal")
     server.ask("CREATE TABLE kept (i INT)")
-    database.dump("drupal", tmp_path / "d.sql.gz")
+    database.dump_database("drupal", tmp_path / "d.sql.gz")
     server.ask(
         "CREATE TABLE `a``b` (i INT) WITH SYSTEM VERSIONING; CREATE SEQUENCE s; CREATE VIEW v AS SELECT 1; CREATE FUNCTION f() RETURNS INT RETURN 1; "
         "CREATE PROCEDURE p() SELECT 1; CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO SELECT 1"
     )
-    database.restore("drupal", tmp_path / "d.sql.gz")
+    database.restore_database("drupal", tmp_path / "d.sql.gz")
     assert server.ask("SHOW TABLES").split() == ["kept"]
     assert server.ask("SELECT name FROM mysql.proc WHERE db='drupal' UNION SELECT name FROM mysql.event") == ""
 
@@ -167,4 +167,4 @@ def test_a_client_that_says_much_before_it_reads_on_is_heard_to_its_end():
     """With -B it repeats a statement of megabytes, and dumps go on after it."""
     says = "head -c 1000000 /dev/zero | tr '\\0' x >&2; cat > /dev/null; printf -- '--------------\\nERROR 1197 here\\n' >&2; exit 1"
     lines = [b"INSERT INTO t VALUES (1);\n"] * 100_000
-    assert database.run_dump(lines, ("sh", "-c", says)) == "ERROR 1197 here"
+    assert database.pipe_dump_to_client(lines, ("sh", "-c", says)) == "ERROR 1197 here"

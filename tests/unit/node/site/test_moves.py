@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import change, console, database, incoming, layout, outgoing, placing
+from webha_node.site import change, database, drush_runner, exporter, importer, layout, release_store
 from webha_node.site.apps import DRUPAL
 
 from ...stubs import fake_program
@@ -37,7 +37,7 @@ def root(tmp_path, monkeypatch):
     fake_program(programs, "mariadb-dump", "echo 'CREATE TABLE x;'")
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     monkeypatch.setattr(shutil, "chown", lambda *_, **__: None)
-    monkeypatch.setattr(placing, "created_by", lambda _: nullcontext())
+    monkeypatch.setattr(release_store, "create_files_as", lambda _: nullcontext())
     return root
 
 
@@ -58,16 +58,16 @@ def asked(monkeypatch):
             return str(
                 said[
                     "ours"
-                    if incoming.IMPORTING in statements
+                    if importer.IMPORT_MARKER_TABLE in statements
                     else "installing"
-                    if incoming.INSTALLING in statements
+                    if importer.INSTALL_MARKER_TABLE in statements
                     else "tables"
                 ]
             )
         return "0\n"
 
-    monkeypatch.setattr(database, "ask", ask)
-    monkeypatch.setattr(database, "empty", lambda _: said["statements"].append("EMPTY"))
+    monkeypatch.setattr(database, "run_sql", ask)
+    monkeypatch.setattr(database, "drop_all_objects", lambda _: said["statements"].append("EMPTY"))
     return said
 
 
@@ -80,8 +80,8 @@ def dump(tmp_path: Path, *lines: bytes) -> Path:
 
 def take(root: Path, path: Path, updates: int = 0) -> Site:
     site = Site(root, updates=updates)
-    site.update = lambda release: site.step(f"update {release}")
-    incoming.take_database(site, "drupal", path, "sha256:1")
+    site.run_database_updates = lambda release: site.step(f"update {release}")
+    importer.import_database(site, "drupal", path, "sha256:1")
     return site
 
 
@@ -97,7 +97,7 @@ def test_a_dump_is_run_by_the_web_server_and_noted(root, asked, tmp_path):
     )
     places = [text.index(one) for one in order]
     assert places == sorted(places)
-    assert incoming.taken(root) == {"database": "sha256:1"}
+    assert importer.read_import_checksums(root) == {"database": "sha256:1"}
 
 
 def test_a_database_that_was_filled_meanwhile_is_left_alone(root, asked, tmp_path):
@@ -127,7 +127,7 @@ def test_what_fails_takes_the_password_back_and_is_not_noted(root, asked, tmp_pa
         take(root, dump(tmp_path, line))
     assert "log_bin_trust_function_creators=0" in asked["statements"][-2]
     assert asked["statements"][-1].endswith(f"IDENTIFIED VIA mysql_native_password USING '{HASH}'")
-    assert incoming.taken(root) == {}
+    assert importer.read_import_checksums(root) == {}
 
 
 def test_a_broken_dump_is_said(root, asked, tmp_path):
@@ -174,67 +174,67 @@ def test_uploads_land_beside_those_that_are_there(root, tmp_path, capsys):
     home = root / DRUPAL.uploads
     (home / "a").mkdir()
     (home / "a/x").write_text("mine")
-    incoming.take_files(root, uploads(tmp_path, a__x="theirs", a__y="theirs", b__z="theirs"), "sha256:2")
+    importer.import_uploads(root, uploads(tmp_path, a__x="theirs", a__y="theirs", b__z="theirs"), "sha256:2")
     assert {str(one.relative_to(home)): one.read_text() for one in home.rglob("*") if one.is_file()} == {
         "a/x": "mine",
         "a/y": "theirs",
         "b/z": "theirs",
     }
     assert capsys.readouterr().out == "2 uploads were imported, 1 already existed and were not changed\n"
-    assert incoming.taken(root) == {"files": "sha256:2"}
+    assert importer.read_import_checksums(root) == {"files": "sha256:2"}
     assert not (root / "sites/default/.webha-files").exists()
 
 
 def test_uploads_that_did_not_all_arrive_are_not_taken(root, tmp_path):
     with pytest.raises(change.ChangeError, match="1 of 2 uploads arrived on the volume, so none was imported"):
-        incoming.take_files(root, uploads(tmp_path, x="1"), "sha256:2", files=2)
-    assert incoming.taken(root) == {}
+        importer.import_uploads(root, uploads(tmp_path, x="1"), "sha256:2", files=2)
+    assert importer.read_import_checksums(root) == {}
     assert not (root / DRUPAL.uploads / "x").exists()
 
 
 @pytest.mark.parametrize("settings", [OURS, FOREIGN])
 @pytest.mark.parametrize("flat", [True, False])
 def test_a_site_goes_out(root, monkeypatch, tmp_path, settings, flat):
-    monkeypatch.setattr(outgoing.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
+    monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
     (root / DRUPAL.settings).write_text(settings)
     (root / "sites/default/settings.webha.php").write_text("secrets")
     (root / DRUPAL.uploads / "a.png").write_text("image")
     (root / DRUPAL.uploads / "css").mkdir()
     if not flat:
-        layout.adopt(root, OLD, [])
-    folder = outgoing.export(root, "drupal")
-    with tarfile.open(folder / outgoing.CODE) as archive:
+        layout.move_flat_code_to_release(root, OLD, [])
+    folder = exporter.create_export_archives(root, "drupal")
+    with tarfile.open(folder / exporter.CODE_ARCHIVE) as archive:
         code = set(archive.getnames())
     assert {"site/index.php", "site/core/lib/Drupal.php", "site/sites/default"} <= code
     assert ("site/sites/default/settings.php" in code) is (settings == FOREIGN)
     assert not any("webha" in one or one.endswith("/files") for one in code)
-    with tarfile.open(folder / outgoing.UPLOADS) as archive:
+    with tarfile.open(folder / exporter.UPLOADS_ARCHIVE) as archive:
         assert archive.getnames() == ["files/a.png"]
-    assert gzip.decompress((folder / outgoing.DATABASE).read_bytes()) == b"CREATE TABLE x;\n"
+    assert gzip.decompress((folder / exporter.DATABASE_ARCHIVE).read_bytes()) == b"CREATE TABLE x;\n"
 
 
 def test_an_export_that_fails_leaves_nothing(root, monkeypatch, tmp_path):
-    monkeypatch.setattr(outgoing.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
+    monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
     fake_program(tmp_path / "bin", "mariadb-dump", "echo 'disk full' >&2; exit 2")
     with pytest.raises(change.ChangeError, match="disk full"):
-        outgoing.export(root, "drupal")
+        exporter.create_export_archives(root, "drupal")
     assert not (tmp_path / "out").exists()
 
 
 def test_drush_is_the_releases_own(root, tmp_path):
     with pytest.raises(change.ChangeError, match="composer require drush/drush"):
-        console.drush(root, "10.0.0.250", ["status"])
-    found = root / console.WHERE[0]
+        drush_runner.run_drush(root, "10.0.0.250", ["status"])
+    found = root / drush_runner.DRUSH_PATHS[0]
     found.parent.mkdir(parents=True)
     found.write_text("")
     fake_program(tmp_path / "bin", "setpriv", f'printf "%s\\n" "$@" > {tmp_path}/words; exit 3')
-    assert console.drush(root, "10.0.0.250", ["status", "a b"]) == 3
+    assert drush_runner.run_drush(root, "10.0.0.250", ["status", "a b"]) == 3
     words = (tmp_path / "words").read_text().splitlines()
     assert words[:2] == ["--reuid=www-data", "--regid=www-data"]
     assert words[-4:] == [f"--root={root}", "--uri=http://10.0.0.250", "status", "a b"]
 
 
 def test_the_note_of_what_was_taken_is_json(root):
-    incoming.note(root, "database", "sha256:1")
-    incoming.note(root, "files", "sha256:2")
-    assert json.loads((root / incoming.NOTE).read_text()) == {"database": "sha256:1", "files": "sha256:2"}
+    importer.record_import(root, "database", "sha256:1")
+    importer.record_import(root, "files", "sha256:2")
+    assert json.loads((root / importer.IMPORT_RECORD_FILE).read_text()) == {"database": "sha256:1", "files": "sha256:2"}

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import application, journal, layout, program, serving
+from webha_node.site import application, journal, layout, program, web_server
 from webha_node.site.layout import ChangeError
 
 from ...stubs import fake_program
@@ -46,9 +46,9 @@ def node(tmp_path, monkeypatch):
     fake_program(programs, "mariadb-dump", "echo 'CREATE TABLE x;'")
     fake_program(programs, "mariadb", MARIADB.format(notes=notes))
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
-    monkeypatch.setattr(serving, "NOTE", tmp_path / "run" / "site.release")
-    monkeypatch.setattr(serving, "PID", tmp_path / "apache2.pid")
-    monkeypatch.setattr(application.Application, "answers", lambda *_: None)
+    monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", tmp_path / "run" / "site.release")
+    monkeypatch.setattr(web_server, "APACHE_PID_FILE", tmp_path / "apache2.pid")
+    monkeypatch.setattr(application.Application, "wait_for_front_page", lambda *_: None)
     return root
 
 
@@ -69,7 +69,7 @@ def ask(node, capsys, monkeypatch):
 
 def test_an_update_and_the_way_back(node, ask):
     assert ask(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
-    assert serving.NOTE.read_text() == layout.running(node) == NEW
+    assert web_server.SERVED_RELEASE_FILE.read_text() == layout.get_current_release(node) == NEW
     done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
     assert done == ["look", "close", "update", "rebuild", "open"]
     assert json.loads((node.parent / "notes/php").read_text().splitlines()[0])["root"].endswith(NEW)
@@ -91,7 +91,7 @@ def test_a_failed_update_is_told_with_its_words(node, ask):
         "before": NEW,
         "why": "system 1: no such table",
     }
-    assert serving.NOTE.read_text() == OLD
+    assert web_server.SERVED_RELEASE_FILE.read_text() == OLD
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_a_failed_update_is_told_with_its_words(node, ask):
 def test_its_own_drush_updates_the_database(node, ask, does, why):
     notes = node.parent / "notes"
     (notes / "updatedb").write_text(does.format(notes=notes))
-    own = layout.home(node, NEW) / "vendor/bin/drush"
+    own = layout.get_release_dir(node, NEW) / "vendor/bin/drush"
     own.parent.mkdir(parents=True, exist_ok=True)
     own.write_text("")
     said = ask(do="update", release=NEW, before=OLD)
@@ -128,7 +128,7 @@ def test_code_that_dies_changes_nothing_and_its_first_words_are_told(node, ask):
         SystemExit, match=r"refused: the code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
     ):
         ask(do="update", release=NEW, before=OLD)
-    assert layout.flat(node)
+    assert layout.has_flat_layout(node)
 
 
 def test_a_dump_that_fails_opens_the_site_again(node, ask):
@@ -136,12 +136,12 @@ def test_a_dump_that_fails_opens_the_site_again(node, ask):
     assert ask(do="update", release=NEW, before=OLD)["why"] == "the database drupal could not be dumped: disk full"
     done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
     assert done == ["look", "close", "open"]
-    assert list((node / layout.RELEASES).glob("*.sql.gz*")) == []
+    assert list((node / layout.RELEASES_DIR).glob("*.sql.gz*")) == []
 
 
 def test_what_was_cut_off_is_gone_back_from_first(node, ask):
     ask(do="update", release=NEW, before=OLD)
-    journal.write(node, journal.Journal(OLD, NEW, "updating", schema=True, closed=True))
+    journal.write_entry(node, journal.Journal(OLD, NEW, "updating", schema=True, closed=True))
     assert ask(do="return") == {"running": OLD, "before": NEW, "why": ""}
     assert ask(do="return") == {}
 
@@ -149,17 +149,17 @@ def test_what_was_cut_off_is_gone_back_from_first(node, ask):
 def test_apache_reads_anew_once(ask, monkeypatch):
     told = []
     monkeypatch.setattr(os, "kill", lambda pid, number: told.append((pid, number)))
-    serving.PID.write_text("77\n")
+    web_server.APACHE_PID_FILE.write_text("77\n")
     ask(do="update", release=NEW, before=OLD)
     assert told == [(77, signal.SIGUSR1)]
-    serving.NOTE.write_text(OLD)
+    web_server.SERVED_RELEASE_FILE.write_text(OLD)
     for _ in range(2):
         ask(do="follow")
     assert told == [(77, signal.SIGUSR1)] * 2
 
 
 def test_another_process_is_waited_for_and_not_for_ever(ask, monkeypatch):
-    monkeypatch.setattr(program, "PATIENCE", 0)
+    monkeypatch.setattr(program, "LOCK_TIMEOUT_SECONDS", 0)
 
     def busy(*_):
         raise BlockingIOError
@@ -173,9 +173,9 @@ def test_an_imported_site_has_to_serve_a_page_where_a_web_server_runs(node, monk
     def broken(*_, **__):
         raise ChangeError("this node's page answers 500: no such table")
 
-    monkeypatch.setattr(application.Application, "answers", broken)
+    monkeypatch.setattr(application.Application, "wait_for_front_page", broken)
     site = program.Application(node, "10.0.0.250", "drupal", "web")
-    program.first_page(site)  # none runs
-    serving.PID.touch()
+    program.verify_imported_front_page(site)  # none runs
+    web_server.APACHE_PID_FILE.touch()
     with pytest.raises(ChangeError, match="the database is imported, but this node"):
-        program.first_page(site)
+        program.verify_imported_front_page(site)

@@ -2,20 +2,20 @@
 
 import pytest
 
-from webha_node.site import first_release, layout, placing, webroot
+from webha_node.site import first_release, layout, release_store, webroot
 
 from .volume import CODE, NEW, OLD, archive
 
-LOCAL, NEXT = f"{OLD}{layout.ON_DISK}", f"{NEW}{layout.ON_DISK}"
+LOCAL, NEXT = f"{OLD}{layout.LOCAL_SUFFIX}", f"{NEW}{layout.LOCAL_SUFFIX}"
 
 
 @pytest.fixture
 def root(tmp_path):
     """A volume whose first release lies on this node's disk, and an owner's files beside it."""
     path = tmp_path / "drupal"
-    (path / layout.RELEASES).mkdir(parents=True)
+    (path / layout.RELEASES_DIR).mkdir(parents=True)
     place(path, LOCAL)
-    first_release.begin(path, LOCAL)
+    first_release.activate_first_release(path, LOCAL)
     (path / "sites/default/files").mkdir(parents=True)
     (path / "sites/default/files/a.png").write_text("uploaded")
     return path
@@ -23,60 +23,60 @@ def root(tmp_path):
 
 def place(root, release, docroot=""):
     made = archive(root.parent / f"{release}.tar.gz", release, docroot=docroot)
-    placing.place(root, made, release, {"version": release})
+    release_store.add_release(root, made, release, {"version": release})
 
 
 def served(name):
-    return (webroot.link() / name).read_text()
+    return (webroot.get_document_root() / name).read_text()
 
 
 def lies(name):
-    return (webroot.link() / name).resolve()
+    return (webroot.get_document_root() / name).resolve()
 
 
 def test_a_file_of_the_release_comes_from_the_disk_and_an_upload_from_the_volume(root):
-    webroot.follow(root)
-    assert lies("core/lib/Drupal.php") == layout.LOCAL / LOCAL / "core/lib/Drupal.php"
+    webroot.update_document_root(root)
+    assert lies("core/lib/Drupal.php") == layout.LOCAL_RELEASES_DIR / LOCAL / "core/lib/Drupal.php"
     assert lies("sites/default/files/a.png") == root / "sites/default/files/a.png"
-    assert not [one.name for one in webroot.link().iterdir() if one.name.startswith(".webha")]
+    assert not [one.name for one in webroot.get_document_root().iterdir() if one.name.startswith(".webha")]
 
 
 def test_what_an_owner_puts_into_the_docroot_is_served_and_wins_over_the_release(root):
-    webroot.follow(root)
+    webroot.update_document_root(root)
     assert served("robots.txt") == f"{LOCAL} robots.txt"
     (root / "proof.html").write_text("proof")
     (root / ".well-known").mkdir()
     (root / "robots.txt").unlink()
     (root / "robots.txt").write_text("mine")
-    webroot.follow(root)
+    webroot.update_document_root(root)
     assert (served("proof.html"), served("robots.txt")) == ("proof", "mine")
     assert lies(".well-known") == root / ".well-known"
     (root / "proof.html").unlink()
-    webroot.follow(root)
-    assert not (webroot.link() / "proof.html").is_symlink()
+    webroot.update_document_root(root)
+    assert not (webroot.get_document_root() / "proof.html").is_symlink()
 
 
 def test_it_follows_the_release_that_runs_and_comes_back(root):
     place(root, NEXT, docroot="web")
     for release in (NEXT, LOCAL, NEXT):
-        layout.switch(root, release)
-        webroot.follow(root)
+        layout.switch_release(root, release)
+        webroot.update_document_root(root)
         assert served("index.php") == f"{release} index.php"
-        assert [one.name for one in (layout.LOCAL / webroot.FOLDERS).iterdir()] == [release]
+        assert [one.name for one in (layout.LOCAL_RELEASES_DIR / webroot.LINK_DIRS_NAME).iterdir()] == [release]
 
 
 def test_of_code_on_the_volume_it_is_the_docroot(root):
-    webroot.follow(root)
+    webroot.update_document_root(root)
     place(root, NEW)
-    layout.switch(root, NEW)
-    webroot.follow(root)
-    assert webroot.link().readlink() == root
-    assert all((webroot.link() / name).exists() for name in CODE)
+    layout.switch_release(root, NEW)
+    webroot.update_document_root(root)
+    assert webroot.get_document_root().readlink() == root
+    assert all((webroot.get_document_root() / name).exists() for name in CODE)
 
 
 def test_a_release_that_is_not_on_this_disk_leaves_it_as_it_is(root):
-    webroot.follow(root)
-    layout.link(root / layout.CURRENT, str(layout.LOCAL / NEXT))
+    webroot.update_document_root(root)
+    layout.replace_symlink(root / layout.CURRENT_LINK, str(layout.LOCAL_RELEASES_DIR / NEXT))
     with pytest.raises(layout.LayoutError):
-        webroot.follow(root)
+        webroot.update_document_root(root)
     assert served("index.php") == f"{LOCAL} index.php"

@@ -5,14 +5,14 @@ from webha_node.site import webroot
 
 def test_an_unmanaged_file_stays_and_moves_to_the_next_release(tmp_path):
     old, new = tmp_path / "old", tmp_path / "new"
-    webroot._fill(old, {"index.php": tmp_path / "a", "gone": tmp_path / "b"})
+    webroot._sync_symlinks(old, {"index.php": tmp_path / "a", "gone": tmp_path / "b"})
     (old / ".well-known").mkdir()
     (old / ".well-known/proof").write_text("proof")
     (old / "robots.txt").write_text("mine")
-    webroot._fill(old, {"index.php": tmp_path / "a", "robots.txt": tmp_path / "c"})
+    webroot._sync_symlinks(old, {"index.php": tmp_path / "a", "robots.txt": tmp_path / "c"})
     assert sorted(path.name for path in old.iterdir()) == [".well-known", "index.php", "robots.txt"]
 
-    webroot._fill(new, {"robots.txt": tmp_path / "c"})
-    webroot._remove_folder(old, new)
+    webroot._sync_symlinks(new, {"robots.txt": tmp_path / "c"})
+    webroot._remove_link_directory(old, new)
     assert (new / ".well-known/proof").read_text() == "proof"
     assert [path.read_text() for path in old.iterdir()] == ["mine"]

@@ -6,7 +6,7 @@ import tarfile
 from pathlib import Path
 
 from webha_node.site import layout
-from webha_node.site.application import Looked
+from webha_node.site.application import DatabaseCheck
 from webha_node.site.layout import ChangeError
 
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
@@ -45,8 +45,8 @@ def volume(root: Path) -> Path:
     tree(root, OLD)
     (root / "sites/default/files").mkdir(parents=True)
     (root / "sites/default/settings.php").write_text("ours")
-    (root / layout.MARKER).write_text(json.dumps({"checksum": "sha256:aaaaaaaa", "version": "11.1.9"}))
-    (root / layout.RELEASES).mkdir()
+    (root / layout.RELEASE_MARKER_FILE).write_text(json.dumps({"checksum": "sha256:aaaaaaaa", "version": "11.1.9"}))
+    (root / layout.RELEASES_DIR).mkdir()
     return root
 
 
@@ -73,12 +73,12 @@ class Site:
         if name == self.fails:
             raise ChangeError(f"{name} failed")
 
-    def look(self, release: str) -> Looked:
+    def check_database(self, release: str) -> DatabaseCheck:
         self.step("look")
         pending = release == NEW and self.database == "old"
-        return Looked([f"system_update_{one}" for one in range(self.updates if pending else 0)], [], self.closed)
+        return DatabaseCheck([f"system_update_{one}" for one in range(self.updates if pending else 0)], [], self.closed)
 
-    def update(self, release: str) -> None:
+    def run_database_updates(self, release: str) -> None:
         assert release == NEW
         self.closed_while_updating = self.closed
         self.database = "half"
@@ -86,31 +86,31 @@ class Site:
         self.database = "new"
         self.step("updated")
 
-    def rebuild(self, release: str) -> None:
+    def rebuild_caches(self, release: str) -> None:
         self.step(f"rebuild {release}")
 
-    def close(self, release: str, closed: bool) -> None:  # noqa: ARG002 (whichever code does it)
+    def set_maintenance_mode(self, release: str, closed: bool) -> None:  # noqa: ARG002 (whichever code does it)
         self.step("close" if closed else "open")
         self.closed = closed
         self.step("closed" if closed else "opened")
 
-    def settle(self) -> None:
+    def wait_for_open_requests(self) -> None:
         assert self.closed
         self.step("settle")
 
-    def dump(self, path: Path) -> None:
+    def dump_database(self, path: Path) -> None:
         self.step("dump")
         path.write_text(self.database)
         self.kept[path.name] = self.rows
 
-    def restore(self, path: Path) -> None:
+    def restore_database(self, path: Path) -> None:
         self.database = "half"
         self.step("restore")
         self.database, self.rows = path.read_text(), self.kept[path.name]
 
-    def reload(self) -> None:
+    def reload_web_server(self) -> None:
         self.step("reload")
 
-    def answers(self, closed: bool) -> None:
+    def wait_for_front_page(self, closed: bool) -> None:
         assert closed == self.closed
         self.step("answers")

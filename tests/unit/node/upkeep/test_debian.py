@@ -26,37 +26,37 @@ def node(tmp_path, monkeypatch):
         path = tmp_path / name
         path.write_text(text)
         monkeypatch.setattr(debian, name, path)
-    monkeypatch.setattr(debian, "RECORD", tmp_path / "webha/upgrade")
-    monkeypatch.setattr(debian, "HELD", tmp_path / "unit.d/00.conf")
+    monkeypatch.setattr(debian, "UPGRADE_RECORD_FILE", tmp_path / "webha/upgrade")
+    monkeypatch.setattr(debian, "MARIADB_DROP_IN", tmp_path / "unit.d/00.conf")
     monkeypatch.setattr(debian, "run", lambda *words, **_: done.append(words[0]) or SimpleNamespace(returncode=0))
-    monkeypatch.setattr(debian.php, "use_newest_version", step("php"))
+    monkeypatch.setattr(debian.php, "enable_newest_php", step("php"))
     for name in ("SYSCTL", "READ", "CRYPTTAB"):
         monkeypatch.setattr(debian, name, tmp_path / name)
-    monkeypatch.setattr(debian.sources, "archives", lambda: {"http://deb.debian.org/debian"})
-    monkeypatch.setattr(debian.sources, "switch", lambda *_: ({"file": "before"}, []))
-    monkeypatch.setattr(debian.sources, "put_back", lambda before: done.append(f"put back {before['file']}"))
+    monkeypatch.setattr(debian.sources, "list_debian_archive_uris", lambda: {"http://deb.debian.org/debian"})
+    monkeypatch.setattr(debian.sources, "switch_sources", lambda *_: ({"file": "before"}, []))
+    monkeypatch.setattr(debian.sources, "restore_sources", lambda before: done.append(f"put back {before['file']}"))
     monkeypatch.setattr(debian.packages, "refresh_lists", lambda: None)
-    monkeypatch.setattr(debian.packages, "fetched", step("prepare"))
-    monkeypatch.setattr(debian.pacemaker, "view", lambda: state.pacemaker)
-    monkeypatch.setattr(debian.service, "leave", step("leave"))
-    monkeypatch.setattr(debian.service, "back", lambda _: done.append("back") or "")
+    monkeypatch.setattr(debian.packages, "download_release_upgrade", step("prepare"))
+    monkeypatch.setattr(debian.pacemaker, "query_status", lambda: state.pacemaker)
+    monkeypatch.setattr(debian.node_standby, "take_out_of_service", step("leave"))
+    monkeypatch.setattr(debian.node_standby, "return_to_service", lambda _: done.append("back") or "")
     monkeypatch.setattr(debian.services, "stop_database_cleanly", step("stop"))
     monkeypatch.setattr(debian.interface_names, "pin_names", step("pin"))
     monkeypatch.setattr(debian.interface_names, "remove_unneeded_pins", step("unpin"))
-    monkeypatch.setattr(debian.boot_loader, "CLOUD_RELEASE", tmp_path / "none")
-    monkeypatch.setattr(debian.packages, "unfinished", lambda: state.unfinished)
-    monkeypatch.setattr(debian.packages, "pending", lambda *_: state.pending)
-    monkeypatch.setattr(debian.pool, "raised", step("raised"))
-    monkeypatch.setattr(debian.transfer, "PROGRAM", tmp_path / "none")
+    monkeypatch.setattr(debian.boot_loader, "CLOUD_RELEASE_FILE", tmp_path / "none")
+    monkeypatch.setattr(debian.packages, "has_unfinished_install", lambda: state.unfinished)
+    monkeypatch.setattr(debian.packages, "list_pending_upgrades", lambda *_: state.pending)
+    monkeypatch.setattr(debian.pool, "increase_op_version", step("raised"))
+    monkeypatch.setattr(debian.sst_patch, "SST_SCRIPT", tmp_path / "none")
 
     def moved(besides):
         done.append(f"moved {besides}".strip())
         if not state.stays:
-            debian.RELEASE.write_text("VERSION_CODENAME=trixie\n")
+            debian.OS_RELEASE_FILE.write_text("VERSION_CODENAME=trixie\n")
             state.pending = []
 
-    monkeypatch.setattr(debian.packages, "moved", moved)
-    debian.begin(VALUES, "trixie")
+    monkeypatch.setattr(debian.packages, "install_release_upgrade", moved)
+    debian.begin_release_upgrade(VALUES, "trixie")
     return state
 
 
@@ -64,42 +64,42 @@ WHOLE = ["prepare", "leave", "systemctl", "stop", "pin", "moved", "php"]
 
 
 def test_a_node_leaves_service_is_upgraded_and_restarts(node):
-    assert debian.move(VALUES, "trixie") == "reboot"
+    assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"
     assert node.done == WHOLE
-    assert "ExecStartPost=\n" in debian.HELD.read_text()
+    assert "ExecStartPost=\n" in debian.MARIADB_DROP_IN.read_text()
 
 
 def test_after_its_restart_it_comes_back_and_is_not_upgraded_again(node):
-    debian.move(VALUES, "trixie")
+    debian.upgrade_node_release(VALUES, "trixie")
     node.done.clear()
-    assert debian.move(VALUES, "trixie") == "reboot"  # the run was killed before the restart
-    debian.BOOT.write_text("another\n")
-    assert debian.move(VALUES, "trixie") == ""
+    assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"  # the run was killed before the restart
+    debian.BOOT_ID_FILE.write_text("another\n")
+    assert debian.upgrade_node_release(VALUES, "trixie") == ""
     assert node.done == ["back"]
 
 
 def test_an_upgrade_that_was_cut_off_is_finished(node):
-    debian.move(VALUES, "trixie")
+    debian.upgrade_node_release(VALUES, "trixie")
     node.done.clear()
     node.unfinished = True
-    assert debian.move(VALUES, "trixie") == "reboot"
+    assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"
     assert node.done == WHOLE[1:]
     node.unfinished, node.pending = False, ["bash"]
     node.done.clear()
-    assert debian.move(VALUES, "trixie") == "reboot"
+    assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"
     assert node.done == WHOLE
 
 
 def test_a_node_that_pacemaker_rejects_has_no_service_to_leave(node):
     node.pacemaker = None
-    debian.move(VALUES, "trixie")
+    debian.upgrade_node_release(VALUES, "trixie")
     assert "leave" not in node.done
 
 
 def test_packages_that_a_person_left_half_installed_are_not_taken_for_an_upgrade_that_was_cut_off(node):
     node.unfinished = True
     with pytest.raises(UpkeepError, match="installed by half: dpkg --configure -a"):
-        debian.move(VALUES, "trixie")
+        debian.upgrade_node_release(VALUES, "trixie")
     assert node.done == []
 
 
@@ -107,7 +107,7 @@ def test_sources_that_do_not_bring_the_release_are_put_back_while_the_node_serve
     """A pin, a mirror that has no such release: apt would do nothing, and say nothing."""
     node.pending = ["bash"]
     with pytest.raises(UpkeepError, match="apt's sources bring no Debian trixie"):
-        debian.move(VALUES, "trixie")
+        debian.upgrade_node_release(VALUES, "trixie")
     assert node.done == ["put back before"]
 
 
@@ -115,48 +115,48 @@ def test_a_node_that_cannot_leave_service_keeps_its_sources(node, monkeypatch):
     def leave(*_):
         raise UpkeepError("maintenance-mode is on")
 
-    monkeypatch.setattr(debian.service, "leave", leave)
+    monkeypatch.setattr(debian.node_standby, "take_out_of_service", leave)
     with pytest.raises(UpkeepError, match="maintenance-mode is on"):
-        debian.move(VALUES, "trixie")
+        debian.upgrade_node_release(VALUES, "trixie")
     assert node.done == ["prepare", "put back before"]
 
 
 def test_success_is_said_by_the_release_that_runs(node):
     node.stays = "bookworm"
     with pytest.raises(UpkeepError, match="apt has ended, but this node still runs bookworm"):
-        debian.move(VALUES, "trixie")
+        debian.upgrade_node_release(VALUES, "trixie")
 
 
 def test_kernel_settings_are_read_as_before_and_encrypted_disks_opened(node):
-    debian.SYSCTL.write_text("# a comment\nnet.core.somaxconn=4096\n")
+    debian.SYSCTL_CONF.write_text("# a comment\nnet.core.somaxconn=4096\n")
     debian.CRYPTTAB.write_text("data UUID=1 none luks\n")
-    debian.move(VALUES, "trixie")
+    debian.upgrade_node_release(VALUES, "trixie")
     assert "moved systemd-cryptsetup" in node.done
-    assert debian.READ.read_text() == debian.SYSCTL.read_text()
+    assert debian.SYSCTL_LINK.read_text() == debian.SYSCTL_CONF.read_text()
 
 
 def test_kernel_settings_come_back_after_procps_has_moved_them_aside(node, monkeypatch):
-    debian.SYSCTL.write_text("net.core.somaxconn=4096\n")
-    install = debian.packages.moved
+    debian.SYSCTL_CONF.write_text("net.core.somaxconn=4096\n")
+    install = debian.packages.install_release_upgrade
 
     def install_procps(besides):
-        debian.SYSCTL.rename(f"{debian.SYSCTL}.dpkg-bak")
+        debian.SYSCTL_CONF.rename(f"{debian.SYSCTL_CONF}.dpkg-bak")
         install(besides)
 
-    monkeypatch.setattr(debian.packages, "moved", install_procps)
-    debian.move(VALUES, "trixie")
+    monkeypatch.setattr(debian.packages, "install_release_upgrade", install_procps)
+    debian.upgrade_node_release(VALUES, "trixie")
     assert node.done == WHOLE
-    assert debian.READ.read_text() == "net.core.somaxconn=4096\n"
+    assert debian.SYSCTL_LINK.read_text() == "net.core.somaxconn=4096\n"
 
 
 def test_the_last_step_is_done_once(node):
-    debian.move(VALUES, "trixie")
+    debian.upgrade_node_release(VALUES, "trixie")
     node.done.clear()
-    debian.settle(VALUES)
+    debian.finish_release_upgrade(VALUES)
     assert node.done == ["systemctl", "mariadb-upgrade", "raised", "unpin"]
-    assert not debian.HELD.exists()
-    assert not debian.RECORD.exists()
-    debian.settle(VALUES)
+    assert not debian.MARIADB_DROP_IN.exists()
+    assert not debian.UPGRADE_RECORD_FILE.exists()
+    debian.finish_release_upgrade(VALUES)
     assert node.done == ["systemctl", "mariadb-upgrade", "raised", "unpin"]
 
 
@@ -170,4 +170,4 @@ def test_the_last_step_is_done_once(node):
     ],
 )
 def test_how_much_is_written_in_an_hour_and_kept(told, hour, kept):
-    assert debian.traffic(told) == (hour, kept)
+    assert debian.parse_write_rate_and_gcache_size(told) == (hour, kept)

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from webha.ground.render import render
-from webha_node.upkeep import invoked
+from webha_node.upkeep import apt_hook
 
 from ...stubs import fake_program
 
@@ -19,14 +19,16 @@ def hook(tmp_path, monkeypatch):
 
     def run(status, *, upgrade=True, archive="/bin/sh"):
         fake_program(tmp_path, "pgrep", f"exit {0 if upgrade else 1}")
-        text = render("vip/apt.conf.j2", archive=archive, program=f"sh -c 'exit {status}'", refused=invoked.REFUSED)
+        text = render(
+            "vip/apt.conf.j2", archive=archive, program=f"sh -c 'exit {status}'", refused=apt_hook.NO_TURN_EXIT_STATUS
+        )
         return subprocess.run(["sh", "-c", re.search(r'\{ "(.*)"; \};', text)[1]], check=False).returncode
 
     return run
 
 
 def test_only_an_upgrade_without_its_turn_is_stopped(hook):
-    assert hook(invoked.REFUSED) != 0
+    assert hook(apt_hook.NO_TURN_EXIT_STATUS) != 0
     assert hook(0) == 0
 
 
@@ -36,9 +38,9 @@ def test_a_program_that_is_broken_or_older_keeps_nobody_from_installing(hook, st
 
 
 def test_whoever_else_installs_is_not_asked(hook):
-    assert hook(invoked.REFUSED, upgrade=False) == 0
-    assert hook(invoked.REFUSED, archive="/nonexistent") == 0
+    assert hook(apt_hook.NO_TURN_EXIT_STATUS, upgrade=False) == 0
+    assert hook(apt_hook.NO_TURN_EXIT_STATUS, archive="/nonexistent") == 0
 
 
 def test_who_called_is_found_above_this_process():
-    assert invoked.ancestor(os.getpid()) is None
+    assert apt_hook.find_unattended_upgrade_ancestor(os.getpid()) is None

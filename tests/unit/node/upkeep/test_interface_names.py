@@ -28,8 +28,8 @@ def links(tmp_path, monkeypatch):
         tmp_path / "bin", "ip", """echo '[{"address": "02:00:00:00:00:ff", "permaddr": "02:00:00:00:00:01"}]'"""
     )
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
-    monkeypatch.setattr(interface_names, "INTERFACES", tmp_path)
-    monkeypatch.setattr(interface_names, "LINKS", tmp_path / "links")
+    monkeypatch.setattr(interface_names, "INTERFACES_DIR", tmp_path)
+    monkeypatch.setattr(interface_names, "LINK_FILES_DIR", tmp_path / "links")
     return tmp_path / "links"
 
 

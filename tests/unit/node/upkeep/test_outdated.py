@@ -20,26 +20,28 @@ from webha_node.upkeep import outdated
     ],
 )
 def test_the_newest_kernel_is_one_of_the_same_flavour(running, there, newest):
-    assert outdated.newest_kernel(running, [f"vmlinuz-{one}" for one in there]) == newest
+    assert outdated.find_newest_kernel(running, [f"vmlinuz-{one}" for one in there]) == newest
 
 
 def test_a_program_that_was_replaced_while_it_runs_is_seen(tmp_path, monkeypatch):
     """A real process whose file an upgrade replaces, as dpkg does: by rename."""
     program = tmp_path / "cat"
     shutil.copy(shutil.which("cat"), program)
-    monkeypatch.setattr(outdated, "_REPLACED", outdated.replaced(str(tmp_path)))
+    monkeypatch.setattr(outdated, "_REPLACED_CODE_PATTERN", outdated.compile_replaced_code_pattern(str(tmp_path)))
     with subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as one:
         one.stdin.write(b"runs\n")  # Popen returns before the kernel has mapped the program
         assert one.stdout.readline() == b"runs\n"
         maps = Path(f"/proc/{one.pid}/maps")
         assert str(program) in maps.read_text()
-        assert not outdated.old(maps.read_text())
+        assert not outdated.has_replaced_code(maps.read_text())
         shutil.copy(program, tmp_path / "new")
         (tmp_path / "new").rename(program)
-        assert outdated.old(maps.read_text())
+        assert outdated.has_replaced_code(maps.read_text())
 
 
 def test_the_unit_of_a_process_is_the_innermost():
-    assert outdated.unit("0::/system.slice/mariadb.service\n") == "mariadb.service"
-    assert outdated.unit("12:cpu:/\n1:name=systemd:/system.slice/glusterd.service/x\n") == "glusterd.service"
-    assert outdated.unit("0::/user.slice/user-0.slice/session-3.scope\n") == ""
+    assert outdated.parse_cgroup_unit("0::/system.slice/mariadb.service\n") == "mariadb.service"
+    assert (
+        outdated.parse_cgroup_unit("12:cpu:/\n1:name=systemd:/system.slice/glusterd.service/x\n") == "glusterd.service"
+    )
+    assert outdated.parse_cgroup_unit("0::/user.slice/user-0.slice/session-3.scope\n") == ""

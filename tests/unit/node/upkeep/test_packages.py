@@ -36,7 +36,7 @@ def apt(monkeypatch):
 
 def test_what_fits_is_fetched_and_not_installed(apt):
     apt.said = FETCHED.format("343 MB")
-    packages.fetched()
+    packages.download_release_upgrade()
     assert "--download-only" in apt.asked[-1]
 
 
@@ -51,7 +51,7 @@ def test_what_fits_is_fetched_and_not_installed(apt):
 def test_what_would_take_the_site_or_the_disk_is_refused(apt, change, words):
     vars(apt).update(change)
     with pytest.raises(UpkeepError, match=words):
-        packages.fetched()
+        packages.download_release_upgrade()
 
 
 @pytest.mark.parametrize(
@@ -66,7 +66,7 @@ def test_what_would_take_the_site_or_the_disk_is_refused(apt, change, words):
 )
 def test_only_what_dpkg_left_half_done_is_unfinished(apt, states, cut):
     apt.states = states
-    assert packages.unfinished() is cut
+    assert packages.has_unfinished_install() is cut
 
 
 def test_another_apt_is_waited_for_and_what_failed_is_named(apt):

@@ -22,14 +22,14 @@ def write(root, *paths):
 
 def test_mod_php(tmp_path, commands):
     write(tmp_path, "apache2/conf.d/90-webha.ini")
-    php.use_newest_version()
+    php.enable_newest_php()
     assert commands == ["a2dismod -q -f php8.2", "a2enmod -q php8.4"]
     assert [path.parts[-4] for path in tmp_path.rglob("*.ini")] == ["8.4"]
 
 
 def test_fpm(tmp_path, commands):
     write(tmp_path, "fpm/conf.d/90-webha.ini", "fpm/pool.d/webha.conf")
-    php.use_newest_version()
+    php.enable_newest_php()
     assert commands[1] == "systemctl -q disable --now php8.2-fpm.service"
     assert commands[-2:] == ["a2enmod -q mpm_event", "systemctl -q enable php8.4-fpm.service"]
     assert {path.parts[-4] for path in tmp_path.rglob("*webha.*")} == {"8.4"}

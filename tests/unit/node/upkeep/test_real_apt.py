@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.upkeep import invoked, packages
+from webha_node.upkeep import apt_hook, packages
 from webha_node.upkeep.values import UpkeepError
 
 pytestmark = pytest.mark.skipif(shutil.which("apt-get") is None or os.geteuid() != 0, reason="needs apt and root")
@@ -38,7 +38,7 @@ def root(tmp_path, monkeypatch):
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     monkeypatch.setenv("DPKG_ROOT", str(tmp_path))
     monkeypatch.setenv("DPKG_ADMINDIR", str(tmp_path / "var/lib/dpkg"))
-    monkeypatch.setattr(packages, "BLOCK", tmp_path / "policy-rc.d")
+    monkeypatch.setattr(packages, "POLICY_RC_D", tmp_path / "policy-rc.d")
     return tmp_path
 
 
@@ -62,10 +62,10 @@ def test_a_package_that_was_only_unpacked_is_pending_and_gets_configured(root, d
     kernel = publish_package(root, "kernel", depends)
     subprocess.run(["dpkg", f"--log={root}/dpkg.log", "--unpack", kernel], check=True, capture_output=True)
     packages.refresh_lists()
-    assert packages.pending() == ["kernel", *depends.split()]
-    packages.upgraded()
-    assert packages.pending() == []
-    assert not packages.unfinished()
+    assert packages.list_pending_upgrades() == ["kernel", *depends.split()]
+    packages.install_upgrades()
+    assert packages.list_pending_upgrades() == []
+    assert not packages.has_unfinished_install()
 
 
 def test_a_package_published_just_after_the_last_refresh_is_found(root):
@@ -73,7 +73,7 @@ def test_a_package_published_just_after_the_last_refresh_is_found(root):
     packages.refresh_lists()
     publish_package(root, "kernel")
     packages.refresh_lists()
-    assert packages.pending(("install", "kernel")) == ["kernel"]
+    assert packages.list_pending_upgrades(("install", "kernel")) == ["kernel"]
 
 
 def test_an_unreachable_mirror_is_an_error(root):
@@ -88,10 +88,8 @@ def test_an_unreachable_mirror_is_an_error(root):
 
 def test_the_hook_finds_the_upgrade_itself_and_not_its_short_lived_fork(root):
     """Like libapt: the process forks to run its hook, and the fork keeps the name."""
-    hook = (
-        f"{sys.executable} -c 'import os; from webha_node.upkeep import invoked; print(invoked.ancestor(os.getppid()))'"
-    )
-    program = root / invoked.CALLER
+    hook = f"{sys.executable} -c 'import os; from webha_node.upkeep import apt_hook as invoked; print(invoked.ancestor(os.getppid()))'"
+    program = root / apt_hook.UPGRADER_PROCESS_NAME
     program.write_text(
         f"#!{sys.executable}\nimport os, sys\nprint(os.getpid(), flush=True)\n"
         "if os.fork() == 0:\n    os.system(sys.argv[1])\n    os._exit(0)\nos.wait()\n"

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node.upkeep import boot_loader, outdated, packages, renewal, services
+from webha_node.upkeep import boot_loader, outdated, packages, rolling_update, services
 from webha_node.upkeep.values import UpkeepError
 
 from ...stubs import fake_program
@@ -25,14 +25,14 @@ def node(tmp_path, monkeypatch):
         f'case "$*" in "show -p Type"*once*) echo oneshot;; "show -p Type"*) echo simple;; *) echo "$*" >> {log};; esac',
     )
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
-    monkeypatch.setattr(outdated, "units", lambda: state.stale)
-    monkeypatch.setattr(outdated, "REQUIRED", tmp_path / "reboot-required")
-    monkeypatch.setattr(outdated, "BOOT", tmp_path)
+    monkeypatch.setattr(outdated, "find_outdated_units", lambda: state.stale)
+    monkeypatch.setattr(outdated, "REBOOT_REQUIRED_FILE", tmp_path / "reboot-required")
+    monkeypatch.setattr(outdated, "BOOT_DIR", tmp_path)
     monkeypatch.setattr(packages, "refresh_lists", lambda: None)
-    monkeypatch.setattr(packages, "pending", lambda: state.pending)
-    monkeypatch.setattr(renewal.pacemaker, "note", lambda _: None)
-    monkeypatch.setattr(renewal.service, "leave", lambda *_: os.system("systemctl leave"))  # noqa: S605 (the script above)
-    monkeypatch.setattr(renewal.service, "back", lambda _: os.system("systemctl back") or "")  # noqa: S605
+    monkeypatch.setattr(packages, "list_pending_upgrades", lambda: state.pending)
+    monkeypatch.setattr(rolling_update.pacemaker, "read_out_of_service_note", lambda _: None)
+    monkeypatch.setattr(rolling_update.node_standby, "take_out_of_service", lambda *_: os.system("systemctl leave"))  # noqa: S605 (the script above)
+    monkeypatch.setattr(rolling_update.node_standby, "return_to_service", lambda _: os.system("systemctl back") or "")  # noqa: S605
     return state
 
 
@@ -42,26 +42,26 @@ NETWORK_UNITS = ["ifup@ens3.service", "networking.service", "bird.service", "frr
 @pytest.mark.parametrize("unit", [*NETWORK_UNITS, "docker.service"])
 def test_network_and_container_services_are_renewed_only_by_a_reboot(node, unit):
     node.stale = {unit, "cron.service"}
-    assert renewal.renew(VALUES, upgrade=False, restart=False, reboot="never") == ""
+    assert rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=False, reboot="never") == ""
     assert node.steps() == ["leave", "try-restart cron.service", "back"]
-    assert renewal.renew(VALUES, upgrade=False, restart=False, reboot="needed") == "reboot"
+    assert rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=False, reboot="needed") == "reboot"
 
 
 @pytest.mark.parametrize("unit", ["networking.service", "getty@tty1.service", "once.service"])
 def test_a_node_is_not_drained_for_a_unit_that_would_not_be_restarted(node, unit):
     node.stale = {unit}
-    renewal.renew(VALUES, upgrade=False, restart=False, reboot="never")
+    rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=False, reboot="never")
     assert node.steps() == []
 
 
 def test_booting_an_old_kernel_stops_the_run_with_the_node_in_service(node, tmp_path, monkeypatch):
     monkeypatch.setattr(outdated.os, "uname", lambda: SimpleNamespace(release="6.1.0-9-amd64"))
-    assert renewal.finish_reboot(VALUES) == ""
+    assert rolling_update.finish_reboot(VALUES) == ""
     (tmp_path / "vmlinuz-6.1.0-10-amd64").touch()
     with pytest.raises(
         UpkeepError, match=r"the kernel 6\.1\.0-10-amd64 is installed, 6\.1\.0-9-amd64 runs.*update-grub"
     ):
-        renewal.finish_reboot(VALUES)
+        rolling_update.finish_reboot(VALUES)
     assert node.steps() == ["back", "back"]
 
 
@@ -85,13 +85,13 @@ def test_an_upgrade_of_grub_that_would_fail_is_refused_before_the_node_leaves(
     fake_program(tmp_path / "bin", "dpkg-query", "printf 'ii '")
     monkeypatch.setattr(boot_loader, "CORE_IMAGES", [tmp_path])
     node.pending = ["bash"]
-    assert json.loads(renewal.plan(VALUES, upgrade=True))["packages"] == ["bash"]
+    assert json.loads(rolling_update.report_update_plan(VALUES, upgrade=True))["packages"] == ["bash"]
     node.pending = ["grub-pc"]
     if problem is None:
-        assert json.loads(renewal.plan(VALUES, upgrade=True))["packages"] == ["grub-pc"]
+        assert json.loads(rolling_update.report_update_plan(VALUES, upgrade=True))["packages"] == ["grub-pc"]
     else:
         with pytest.raises(UpkeepError, match=f"{problem}.*dpkg-reconfigure grub-pc"):
-            renewal.renew(VALUES, upgrade=True, restart=False, reboot="needed")
+            rolling_update.upgrade_and_restart_node(VALUES, upgrade=True, restart=False, reboot="needed")
     assert node.steps() == []
 
 
@@ -105,7 +105,7 @@ def test_only_the_arm64_cloud_image_gets_the_cloud_boot_loader(tmp_path, monkeyp
         monkeypatch.setattr(boot_loader, name, path)
     monkeypatch.setattr(boot_loader.platform, "machine", lambda: machine)
     monkeypatch.setattr(packages, "is_installed", lambda _: own_loader)
-    monkeypatch.setattr(packages, "install", calls.append)
+    monkeypatch.setattr(packages, "install_package", calls.append)
     boot_loader.update_arm64_cloud_loader()
     assert (calls, (tmp_path / "enable_cloud").exists()) == (installed, bool(installed))
 
@@ -114,7 +114,7 @@ def test_only_the_arm64_cloud_image_gets_the_cloud_boot_loader(tmp_path, monkeyp
 def database(tmp_path, monkeypatch):
     """Return a function that stops a MariaDB in the given state, and returns the starts and stops that this took."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(services, "GRASTATE", tmp_path / "grastate.dat")
+    monkeypatch.setattr(services, "GRASTATE_FILE", tmp_path / "grastate.dat")
     fake_program(
         tmp_path,
         "systemctl",

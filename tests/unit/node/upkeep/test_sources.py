@@ -8,7 +8,7 @@ DEBIANS = ("http://mirror.example/debian", "mirror+file:/etc/apt/mirrors/debian.
 
 
 def moved(text, *, deb822=False):
-    return sources.moved(text, "bookworm", "trixie", DEBIANS, deb822=deb822)
+    return sources.rewrite_sources_text(text, "bookworm", "trixie", DEBIANS, deb822=deb822)
 
 
 @pytest.mark.parametrize(
@@ -39,7 +39,7 @@ def test_debians_lines_name_the_next_release(before, after):
 def test_somebody_elses_line_is_switched_off_once():
     line = "deb https://packages.example/apt bookworm main\n"
     changed, off = moved(f"deb http://deb.debian.org/debian bookworm main\n{line}")
-    assert changed == f"deb http://deb.debian.org/debian trixie main\n{sources.OFF}{line}"
+    assert changed == f"deb http://deb.debian.org/debian trixie main\n{sources.DISABLED_PREFIX}{line}"
     assert off == ["https://packages.example/apt"]
     assert moved(changed) == (changed, [])
 
@@ -68,18 +68,18 @@ def test_stanzas_are_moved_and_switched_off_as_well():
 
 
 def test_the_repository_that_a_deploy_set_up_is_moved_too():
-    ours = f"# {sources.OURS}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\nComponents: main\n"
+    ours = f"# {sources.MANAGED_MARKER}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\nComponents: main\n"
     assert moved(ours, deb822=True) == (ours.replace("bookworm", "trixie"), [])
 
 
 def test_files_are_put_back_as_they_were(tmp_path, monkeypatch):
-    monkeypatch.setattr(sources, "APT", tmp_path)
-    monkeypatch.setattr(sources, "archives", lambda: set(DEBIANS))
+    monkeypatch.setattr(sources, "APT_DIR", tmp_path)
+    monkeypatch.setattr(sources, "list_debian_archive_uris", lambda: set(DEBIANS))
     (tmp_path / "sources.list.d").mkdir()
     file = tmp_path / "sources.list.d/debian.sources"
     file.write_text(STANZAS)
-    before, off = sources.switch("bookworm", "trixie")
+    before, off = sources.switch_sources("bookworm", "trixie")
     assert "trixie-updates" in file.read_text()
     assert off == ["https://packages.example/apt"]
-    sources.put_back(before)
+    sources.restore_sources(before)
     assert file.read_text() == STANZAS

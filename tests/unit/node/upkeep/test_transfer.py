@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from webha_node.upkeep import transfer
+from webha_node.upkeep import sst_patch
 
 OLDER = """\
 INFO_FILE='xtrabackup_galera_info'
@@ -25,7 +25,7 @@ def program(tmp_path, monkeypatch):
     path = tmp_path / "wsrep_sst_mariabackup"
     path.write_text(OLDER)
     path.chmod(0o755)
-    monkeypatch.setattr(transfer, "PROGRAM", path)
+    monkeypatch.setattr(sst_patch, "SST_SCRIPT", path)
     return path
 
 
@@ -38,9 +38,9 @@ def received(program, tmp_path, name):
 
 def test_what_a_newer_and_an_older_node_send_is_read(program, tmp_path):
     assert received(program, tmp_path, "mariadb_backup_galera_info").returncode == 32
-    transfer.understood()
+    sst_patch.patch_sst_script()
     changed = program.read_text()
-    transfer.understood()
+    sst_patch.patch_sst_script()
     assert program.read_text() == changed
     assert program.stat().st_mode & 0o777 == 0o755
     for name in ("xtrabackup_galera_info", "mariadb_backup_galera_info"):
@@ -53,5 +53,5 @@ def test_what_a_newer_and_an_older_node_send_is_read(program, tmp_path):
 )
 def test_another_program_stays_as_it_is(program, text):
     program.write_text(text)
-    transfer.understood()
+    sst_patch.patch_sst_script()
     assert program.read_text() == text

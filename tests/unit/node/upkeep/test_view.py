@@ -31,14 +31,14 @@ def crm_mon(suite="trixie"):
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_pacemakers_view_of_a_healthy_cluster(suite):
-    seen = pacemaker.read(crm_mon(suite))
+    seen = pacemaker.parse_status_xml(crm_mon(suite))
     assert seen.quorate
     assert seen.online == set(NAMES)
     assert seen.standby == set()
     assert seen.active["WebServer"] == set(NAMES)
     assert len(seen.active["HA_VIP"]) == 1
-    assert "WebServer" in seen.busy(B)
-    assert health.of_nodes(VALUES, seen, READY, ()) == []
+    assert "WebServer" in seen.list_active_resources(B)
+    assert health.find_node_problems(VALUES, seen, READY, ()) == []
 
 
 def test_a_node_in_standby_is_named_unless_it_may_be_out():
@@ -46,12 +46,14 @@ def test_a_node_in_standby_is_named_unless_it_may_be_out():
         f'<node name="{B}" id="2" online="true" standby="false"',
         f'<node name="{B}" id="2" online="true" standby="true"',
     )
-    seen = pacemaker.read(standby)
+    seen = pacemaker.parse_status_xml(standby)
     assert seen.standby == {B}
-    assert health.of_nodes(VALUES, seen, READY, ()) == [f"{B} is in standby"]
-    assert health.of_nodes(VALUES, seen, READY, (B,)) == []
-    assert health.of_nodes(VALUES, seen, None, ()) == []
-    assert health.of_nodes(VALUES, seen, {A: "1000", B: "1000", C: "500"}, (B,)) == [f"{C} is not ready to serve"]
+    assert health.find_node_problems(VALUES, seen, READY, ()) == [f"{B} is in standby"]
+    assert health.find_node_problems(VALUES, seen, READY, (B,)) == []
+    assert health.find_node_problems(VALUES, seen, None, ()) == []
+    assert health.find_node_problems(VALUES, seen, {A: "1000", B: "1000", C: "500"}, (B,)) == [
+        f"{C} is not ready to serve"
+    ]
 
 
 def board(scores):
@@ -59,21 +61,21 @@ def board(scores):
 
 
 def test_the_question_itself_is_no_request_and_an_idle_connection_none_either():
-    assert drain.at_work(board("__W_....")) == 0
-    assert drain.at_work(board("KKWR....")) == 0
-    assert drain.at_work(board("KWWG....")) == 2
-    assert drain.at_work(board("KWWR....")) == 1
-    assert drain.at_work(board("KWWR...."), "RWGLC") == 2
-    assert drain.at_work("<html>") == 0
+    assert drain.count_busy_workers(board("__W_....")) == 0
+    assert drain.count_busy_workers(board("KKWR....")) == 0
+    assert drain.count_busy_workers(board("KWWG....")) == 2
+    assert drain.count_busy_workers(board("KWWR....")) == 1
+    assert drain.count_busy_workers(board("KWWR...."), "RWGLC") == 2
+    assert drain.count_busy_workers("<html>") == 0
 
 
 def test_a_wait_ends_when_two_looks_find_nothing_and_says_what_it_waits_for(monkeypatch, capsys):
     monkeypatch.setattr(health.time, "sleep", lambda _: None)
     looks = iter([["7 files need healing"], ["5 files need healing"], [], ["x"], [], []])
-    health.wait(lambda: next(looks), 60, "it")
+    health.wait_until_no_problems(lambda: next(looks), 60, "it")
     assert capsys.readouterr().out == "waiting: 7 files need healing\nwaiting: x\n"
     with pytest.raises(UpkeepError, match="timed out after 0 s waiting for it: y"):
-        health.wait(lambda: ["y"], 0, "it")
+        health.wait_until_no_problems(lambda: ["y"], 0, "it")
 
 
 SOCKETS = """\
@@ -87,4 +89,4 @@ SOCKETS = """\
 
 @pytest.mark.parametrize(("address", "number"), [("10.0.0.133", 1), ("10.0.0.134", 2), ("10.0.0.135", 0)])
 def test_a_bricks_clients_are_counted_by_their_node(address, number):
-    assert health.clients(SOCKETS, "7731", address) == number
+    assert health.count_brick_clients(SOCKETS, "7731", address) == number

@@ -2,14 +2,14 @@
 
 import pytest
 
-from webha_node.readiness import Findings
-from webha_node.watch.problems import Facts, found
-from webha_node.watch.program import serves
-from webha_node.watch.state import Failover, Seen
+from webha_node.monitor.problems import MonitorSnapshot, find_problems
+from webha_node.monitor.state import Failover, Measurements
+from webha_node.monitor.watch.program import can_serve_site
+from webha_node.system.readiness import ReadinessReport
 
 NOW = 1_800_000_000.0
 DAY = 86400.0
-WELL = Seen(
+WELL = Measurements(
     ready=True,
     holds_vip=False,
     quorum=True,
@@ -27,7 +27,7 @@ WELL = Seen(
     certificate_expires=NOW + 90 * DAY,
     disk_free={"/": 0.5},
 )
-FINE = Findings(1000, {}, {"wsrep_local_state_comment": "Synced"})
+FINE = ReadinessReport(1000, {}, {"wsrep_local_state_comment": "Synced"})
 
 
 def moved(times, code="database", before=60):
@@ -36,8 +36,10 @@ def moved(times, code="database", before=60):
 
 def codes(seen=None, **more):
     values = {**vars(WELL), **(seen or {})}
-    facts = Facts(**{"seen": Seen(**values), "volume": "fs_ha", "findings": FINE, "point_age": 48 * 3600.0, **more})
-    return [one.code for one in found(facts, NOW)]
+    facts = MonitorSnapshot(
+        **{"seen": Measurements(**values), "volume": "fs_ha", "findings": FINE, "point_age": 48 * 3600.0, **more}
+    )
+    return [one.code for one in find_problems(facts, NOW)]
 
 
 def test_a_cluster_that_is_well_has_no_problem():
@@ -45,8 +47,8 @@ def test_a_cluster_that_is_well_has_no_problem():
 
 
 def test_what_is_not_known_is_no_problem():
-    assert list(found(Facts(Seen(), findings=FINE), NOW)) == []
-    assert [one.code for one in found(Facts(Seen()), NOW)] == ["readiness"]
+    assert list(find_problems(MonitorSnapshot(Measurements(), findings=FINE), NOW)) == []
+    assert [one.code for one in find_problems(MonitorSnapshot(Measurements()), NOW)] == ["readiness"]
 
 
 @pytest.mark.parametrize(
@@ -54,10 +56,10 @@ def test_what_is_not_known_is_no_problem():
     [
         ({}, {"away": ("nodoha2",)}, "node-away"),
         ({"quorum": False}, {}, "no-quorum"),
-        ({}, {"findings": Findings(750, {"database": "gone"}, {})}, "database"),
-        ({}, {"findings": Findings(750, {"volume": "not mounted"}, {})}, "volume"),
-        ({}, {"findings": Findings(750, {"web server": "403"}, {})}, "web-server"),
-        ({}, {"findings": Findings(750, {"disk": "3 MB"}, {})}, "database-disk"),
+        ({}, {"findings": ReadinessReport(750, {"database": "gone"}, {})}, "database"),
+        ({}, {"findings": ReadinessReport(750, {"volume": "not mounted"}, {})}, "volume"),
+        ({}, {"findings": ReadinessReport(750, {"web server": "403"}, {})}, "web-server"),
+        ({}, {"findings": ReadinessReport(750, {"disk": "3 MB"}, {})}, "database-disk"),
         ({"disk_free": {"/": 0.5, "/gluster": 0.04}}, {}, "disk-full"),
         ({}, {"failed": ("some.service",)}, "unit-failed"),
         ({"bricks_up": 2}, {}, "brick-away"),
@@ -104,8 +106,8 @@ def test_one_answer_for_the_address_is_well_whoever_gives_it(answering):
     ],
 )
 def test_a_node_whose_database_gives_a_copy_still_serves(state, code, serving):
-    findings = Findings(500, {"database": f"galera: {state}"}, {})
-    assert (codes(findings=findings), serves(findings)) == ([code], serving)
+    findings = ReadinessReport(500, {"database": f"galera: {state}"}, {})
+    assert (codes(findings=findings), can_serve_site(findings)) == ([code], serving)
 
 
 def test_a_node_that_is_away_explains_its_brick():

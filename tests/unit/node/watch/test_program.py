@@ -6,14 +6,15 @@ from dataclasses import replace
 
 import pytest
 
-from webha_node import maintenance, readiness
-from webha_node.alerts.events import Report
-from webha_node.alerts.peers import encoded
-from webha_node.page import live
-from webha_node.readiness import Findings
-from webha_node.votequorum import MEMBER, View
-from webha_node.watch import failovers, program, state
-from webha_node.watch.program import Values, Watch
+from webha_node.monitor import state
+from webha_node.monitor.alerts.events import NodeReport
+from webha_node.monitor.alerts.peers import encode_report
+from webha_node.monitor.page import live
+from webha_node.monitor.watch import failovers, program
+from webha_node.monitor.watch.program import NodeMonitor, Values
+from webha_node.system import maintenance, readiness
+from webha_node.system.readiness import ReadinessReport
+from webha_node.system.votequorum import NODE_STATE_MEMBER, MembershipView
 
 from ...stubs import fake_program
 
@@ -25,42 +26,44 @@ VALUES = Values(
 
 @pytest.fixture
 def watch(tmp_path, monkeypatch):
-    monkeypatch.setattr(readiness, "NOTE", tmp_path / "ready.json")
-    monkeypatch.setattr(state, "PATH", tmp_path / "state.json")
-    monkeypatch.setattr(failovers, "FILE", tmp_path / "failovers")
-    monkeypatch.setattr(live, "FILE", tmp_path / "status.html")
-    monkeypatch.setattr(maintenance, "CIB", tmp_path / "cib.xml")
+    monkeypatch.setattr(readiness, "REPORT_PATH", tmp_path / "ready.json")
+    monkeypatch.setattr(state, "STATE_PATH", tmp_path / "state.json")
+    monkeypatch.setattr(failovers, "HISTORY_PATH", tmp_path / "failovers")
+    monkeypatch.setattr(live, "STATUS_PAGE_PATH", tmp_path / "status.html")
+    monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said 2>/dev/null")
     monkeypatch.setattr(program, "Votequorum", lambda _names: type("Silent", (), {"membership": None}))
-    return Watch(VALUES)
+    return NodeMonitor(VALUES)
 
 
 def see(watch, **what):
     for name, value in what.items():
         look = getattr(watch, name)
-        look.ask = lambda value=value: value
-        look.once()
+        look.probe = lambda value=value: value
+        look.run_once()
 
 
 def test_before_anything_was_seen_nothing_is_claimed(watch):
-    facts = watch.facts(1000.0)
+    facts = watch.collect_snapshot(1000.0)
     assert (facts.seen.ready, facts.seen.quorum, facts.seen.galera_size, facts.seen.files_to_heal) == (None,) * 4
-    assert [one.code for one in watch.problems(facts, 1000.0)] == ["readiness"]
+    assert [one.code for one in watch.update_problems(facts, 1000.0)] == ["readiness"]
 
 
 def test_what_the_looks_found_is_put_together(watch):
-    readiness.note(Findings(1000, {}, {"wsrep_cluster_size": "3", "wsrep_local_state_comment": "Synced"}))
+    readiness.write_report(
+        ReadinessReport(1000, {}, {"wsrep_cluster_size": "3", "wsrep_local_state_comment": "Synced"})
+    )
     see(
         watch,
-        members=View(True, "nodoha", {"nodoha3": MEMBER}),
+        members=MembershipView(True, "nodoha", {"nodoha3": NODE_STATE_MEMBER}),
         bricks=(2, 3),
         heal=4,
         disks={"/": 0.63},
         points={"last": {"when": 400.0}, "drill": {"at": 100.0, "why": ""}},
         expiry=5000.0,
     )
-    found = json.loads(state.text("nodoha", 1000.0, [], watch.facts(1000.0).seen))["values"]
+    found = json.loads(state.serialize_state("nodoha", 1000.0, [], watch.collect_snapshot(1000.0).seen))["values"]
     assert found["nodes_online"] == 2
     assert found["ready"] is found["quorum"] is True
     assert (found["galera_state"], found["galera_size"], found["bricks_up"], found["files_to_heal"]) == (
@@ -75,38 +78,38 @@ def test_what_the_looks_found_is_put_together(watch):
 @pytest.mark.parametrize(
     ("others", "own", "served"),
     [
-        ({"nodoha2": (True, True), "nodoha3": (False, True)}, Findings(0, {"database": "gone"}, {}), True),
-        ({"nodoha2": (True, False), "nodoha3": (False, True)}, Findings(1000, {}, {}), False),
-        ({"nodoha2": (False, True), "nodoha3": (False, True)}, Findings(1000, {}, {}), False),
-        ({"nodoha2": (True, None), "nodoha3": (False, True)}, Findings(1000, {}, {}), None),
-        ({"nodoha2": (False, True)}, Findings(1000, {}, {}), None),  # nodoha3 says nothing, and may serve
+        ({"nodoha2": (True, True), "nodoha3": (False, True)}, ReadinessReport(0, {"database": "gone"}, {}), True),
+        ({"nodoha2": (True, False), "nodoha3": (False, True)}, ReadinessReport(1000, {}, {}), False),
+        ({"nodoha2": (False, True), "nodoha3": (False, True)}, ReadinessReport(1000, {}, {}), False),
+        ({"nodoha2": (True, None), "nodoha3": (False, True)}, ReadinessReport(1000, {}, {}), None),
+        ({"nodoha2": (False, True)}, ReadinessReport(1000, {}, {}), None),  # nodoha3 says nothing, and may serve
     ],
 )
 def test_the_site_is_served_where_the_addresss_holder_serves(watch, monkeypatch, others, own, served):
-    monkeypatch.setattr(program.address, "held", lambda _vip: False)
-    reports = {name: Report(holds=holds, ready=ready) for name, (holds, ready) in others.items()}
-    monkeypatch.setattr(watch.speaker, "hear", lambda _members: reports)
-    readiness.note(own)
-    see(watch, members=View(True, "nodoha", dict.fromkeys(NODES, MEMBER)))
-    assert watch.facts(1000.0).served is served
+    monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: False)
+    reports = {name: NodeReport(holds=holds, ready=ready) for name, (holds, ready) in others.items()}
+    monkeypatch.setattr(watch.speaker, "collect_reports", lambda _members: reports)
+    readiness.write_report(own)
+    see(watch, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
+    assert watch.collect_snapshot(1000.0).served is served
 
 
 def test_a_drill_that_failed_is_no_proof(watch):
     see(watch, points={"drill": {"at": 100.0, "why": "5 files differ"}})
-    assert watch.facts(1000.0).seen.drill_age is None
+    assert watch.collect_snapshot(1000.0).seen.drill_age is None
 
 
 def test_a_problem_keeps_its_beginning_and_its_words(watch):
-    readiness.note(Findings(1000, {}, {}))
+    readiness.write_report(ReadinessReport(1000, {}, {}))
     see(watch, heal=4)
-    (first,) = watch.problems(watch.facts(1000.0), 1000.0)
+    (first,) = watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)
     see(watch, heal=9)
-    assert watch.problems(watch.facts(1060.0), 1060.0) == [first]
+    assert watch.update_problems(watch.collect_snapshot(1060.0), 1060.0) == [first]
     assert first.since == 1000.0
     see(watch, heal=0)
-    assert watch.problems(watch.facts(1120.0), 1120.0) == []
+    assert watch.update_problems(watch.collect_snapshot(1120.0), 1120.0) == []
     see(watch, heal=9)
-    assert watch.problems(watch.facts(1180.0), 1180.0)[0].since == 1180.0
+    assert watch.update_problems(watch.collect_snapshot(1180.0), 1180.0)[0].since == 1180.0
 
 
 @pytest.mark.parametrize(
@@ -121,34 +124,34 @@ def test_a_problem_keeps_its_beginning_and_its_words(watch):
     ],
 )
 def test_what_cannot_be_seen_any_more_is_not_over(watch, look, bad, good, code):
-    readiness.note(Findings(1000, {}, {}))
+    readiness.write_report(ReadinessReport(1000, {}, {}))
     for seen, codes in ((bad, [code]), (None, [code]), (good, [])):
         see(watch, **{look: seen})
-        assert [one.code for one in watch.problems(watch.facts(1000.0), 1000.0)] == codes
+        assert [one.code for one in watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)] == codes
 
 
 def test_a_certificate_that_is_not_wanted_any_more_is_no_problem(watch):
-    readiness.note(Findings(1000, {}, {}))
+    readiness.write_report(ReadinessReport(1000, {}, {}))
     see(watch, expiry=2000.0)
-    assert watch.problems(watch.facts(1000.0), 1000.0)
+    assert watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)
     watch.values = replace(VALUES, https=0)
     see(watch, expiry=None)
-    assert watch.problems(watch.facts(1000.0), 1000.0) == []
+    assert watch.update_problems(watch.collect_snapshot(1000.0), 1000.0) == []
 
 
 def test_the_part_of_time_that_writes_stood_still_is_that_since_the_last_look(watch, monkeypatch):
     clock = iter((10.0, 20.0, 30.0, 40.0))
     monkeypatch.setattr(program.time, "monotonic", lambda: next(clock))
-    assert watch._pause("5000000000") is None
-    assert watch._pause("7500000000") == 0.25
-    assert watch._pause("0") is None  # MariaDB was restarted
-    assert watch._pause("") is None
-    assert watch._pause("10") is None
+    assert watch._measure_flow_control_pause("5000000000") is None
+    assert watch._measure_flow_control_pause("7500000000") == 0.25
+    assert watch._measure_flow_control_pause("0") is None  # MariaDB was restarted
+    assert watch._measure_flow_control_pause("") is None
+    assert watch._measure_flow_control_pause("10") is None
 
 
 def look(watch, now):
-    facts = watch.facts(now)
-    watch.tell(facts, watch.problems(facts, now), now)
+    facts = watch.collect_snapshot(now)
+    watch.tell(facts, watch.update_problems(facts, now), now)
 
 
 @pytest.mark.parametrize("wanted", [0, 1])
@@ -156,22 +159,22 @@ def test_a_node_that_takes_the_address_over_says_so_on_its_page_where_one_is_wan
     watch, tmp_path, monkeypatch, wanted
 ):
     watch.values = replace(VALUES, page=wanted)
-    readiness.note(Findings(1000, {}, {}))
-    monkeypatch.setattr(program.address, "held", lambda _vip: False)
-    see(watch, members=View(True, "nodoha", dict.fromkeys(NODES, MEMBER)))
+    readiness.write_report(ReadinessReport(1000, {}, {}))
+    monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: False)
+    see(watch, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
     (tmp_path / "said").write_text(
         "".join(
-            f'name="webha-watch" host="{name}" value="{encoded(Report(holds=name == "nodoha2", ready=True))}"\n'
+            f'name="webha-watch" host="{name}" value="{encode_report(NodeReport(holds=name == "nodoha2", ready=True))}"\n'
             for name in ("nodoha2", "nodoha3")
         )
     )
     look(watch, 1000.0)
-    monkeypatch.setattr(program.address, "held", lambda _vip: True)
-    see(watch, members=View(True, "nodoha", {"nodoha3": MEMBER}))
+    monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: True)
+    see(watch, members=MembershipView(True, "nodoha", {"nodoha3": NODE_STATE_MEMBER}))
     look(watch, 1005.0)
-    assert [(one.former, one.to, one.code) for one in watch.failovers.known] == [("nodoha2", "nodoha", "node-away")]
-    assert live.FILE.exists() == bool(wanted)
+    assert [(one.former, one.to, one.code) for one in watch.failovers.entries] == [("nodoha2", "nodoha", "node-away")]
+    assert live.STATUS_PAGE_PATH.exists() == bool(wanted)
     if wanted:
-        assert "The site is served by nodoha<" in live.FILE.read_text()
-        assert "from nodoha2 to nodoha, off or not reached" in live.FILE.read_text()
-        assert live.FILE.stat().st_mode & 0o777 == 0o644
+        assert "The site is served by nodoha<" in live.STATUS_PAGE_PATH.read_text()
+        assert "from nodoha2 to nodoha, off or not reached" in live.STATUS_PAGE_PATH.read_text()
+        assert live.STATUS_PAGE_PATH.stat().st_mode & 0o777 == 0o644

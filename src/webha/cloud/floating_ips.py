@@ -1,0 +1,127 @@
+"""Planning of the Neutron requests that associate a floating IP with the virtual IP's port."""
+
+from webha.cloud.decisions import DesiredCloud, NeutronRequest, build_tag_request, find_vip_port, is_managed
+from webha.cloud.state import Cloud, FloatingIp, Port
+
+
+def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
+    """Return the requests that associate the desired floating IP with the virtual IP's port.
+
+    The list is empty if it is already associated. Unless ``takeover`` is set, raise ValueError if the floating IP is
+    associated with something else, or if an unmanaged port of the virtual IP already has an unmanaged floating IP.
+    """
+    port = find_vip_port(cloud, desired)
+    if port is None:
+        raise ValueError(f"no port holds the vip {desired.vip} yet: the floating IP is associated once it is there")
+    associated = [floating_ip for floating_ip in cloud.floating if floating_ip.port == port.id]
+    floating = _choose_floating_ip(cloud, desired, associated)
+    if floating is not None and floating.port == port.id:
+        return []
+    disassociations = _plan_disassociations(associated, port, desired)
+    if floating is None:
+        return [*disassociations, _build_allocate_request(cloud, desired, port)]
+    if floating.port:
+        _require_takeover_allowed(cloud, desired, floating)
+    return [*disassociations, _build_associate_request(floating, port, desired)]
+
+
+def _choose_floating_ip(cloud: Cloud, desired: DesiredCloud, associated: list[FloatingIp]) -> FloatingIp | None:
+    """Return the project's floating IP to use, or None if one must be allocated.
+
+    This is the configured address if there is one. Otherwise it is the floating IP that the port already has, or a
+    leftover managed one.
+    """
+    if desired.floating_ip is not None:
+        return next((floating_ip for floating_ip in cloud.floating if floating_ip.address == desired.floating_ip), None)
+    unused_port_ids = {"", *(port.id for port in cloud.ports if is_managed(port, desired) and not port.is_bound)}
+    leftover_ips = [
+        floating_ip
+        for floating_ip in cloud.floating
+        if is_managed(floating_ip, desired) and floating_ip.port in unused_port_ids
+    ]
+    return next(iter([*associated, *leftover_ips]), None)
+
+
+def _require_takeover_allowed(cloud: Cloud, desired: DesiredCloud, floating: FloatingIp) -> None:
+    current_port = next((port for port in cloud.ports if port.id == floating.port), None)
+    if desired.takeover or (
+        current_port is not None and is_managed(current_port, desired) and not current_port.is_bound
+    ):
+        return
+    port_label = f"port {current_port.label}" if current_port else f"port {floating.port}"
+    raise ValueError(
+        f"the floating IP {floating.address} is associated with {floating.fixed} ({port_label}): choose another floating_ip, "
+        "or set floating_ip_takeover = True to take it from there"
+    )
+
+
+def _plan_disassociations(associated: list[FloatingIp], port: Port, desired: DesiredCloud) -> list[NeutronRequest]:
+    """Return the requests that disassociate the port's current floating IPs.
+
+    Neutron allows only one floating IP per address, so the previous one must go first. Raise ValueError if both the
+    port and the floating IP are unmanaged and ``takeover`` is not set.
+    """
+    all_managed = all(
+        is_managed(floating_ip, desired) or desired.associated_tag in floating_ip.tags for floating_ip in associated
+    )
+    if not (all_managed or is_managed(port, desired) or desired.takeover):
+        listed = ", ".join(floating_ip.address for floating_ip in associated)
+        raise ValueError(
+            f"port {port.label} of the vip, which somebody else made, has the floating IP {listed}: set floating_ip "
+            "to it, or floating_ip_takeover = True to replace it"
+        )
+    return [build_disassociate_request(floating_ip) for floating_ip in associated]
+
+
+def build_disassociate_request(floating_ip: FloatingIp) -> NeutronRequest:
+    """Return a request that disassociates a floating IP from its port."""
+    description = f"release the floating IP {floating_ip.address} from the vip"
+    return NeutronRequest(description, "PUT", f"/floatingips/{floating_ip.id}", {"floatingip": {"port_id": None}})
+
+
+def _build_associate_request(floating: FloatingIp, port: Port, desired: DesiredCloud) -> NeutronRequest:
+    return NeutronRequest(
+        f"associate the floating IP {floating.address} with {desired.vip}",
+        "PUT",
+        f"/floatingips/{floating.id}",
+        {"floatingip": {"port_id": port.id, "fixed_ip_address": desired.vip}},
+        then=(
+            build_tag_request("floatingips", floating.id, desired.associated_tag, f"tag it {desired.associated_tag}"),
+        ),
+    )
+
+
+def _build_allocate_request(cloud: Cloud, desired: DesiredCloud, port: Port) -> NeutronRequest:
+    body = {
+        "floating_network_id": _find_external_network_id(cloud, desired),
+        "port_id": port.id,
+        "fixed_ip_address": desired.vip,
+        "description": desired.description,
+    }
+    if desired.floating_ip is not None:
+        body["floating_ip_address"] = desired.floating_ip
+    return NeutronRequest(
+        f"allocate {f'the floating IP {desired.floating_ip}' if desired.floating_ip else 'a floating IP'} and associate it with {desired.vip}",
+        "POST",
+        "/floatingips",
+        {"floatingip": body},
+        then=(build_tag_request("floatingips", "{id}", desired.tag, f"tag it {desired.tag}"),),
+    )
+
+
+def _find_external_network_id(cloud: Cloud, desired: DesiredCloud) -> str:
+    external = {network.id: network.name for network in cloud.networks if network.external}
+    matching_ids = [
+        network_id for network_id, name in external.items() if desired.external_network in (None, network_id, name)
+    ]
+    if len(matching_ids) == 1:
+        return matching_ids[0]
+    listed = ", ".join(sorted(external.values())) or "none"
+    if not matching_ids:
+        reason = (
+            "there is no external network"
+            if desired.external_network is None
+            else f"openstack_external_network {desired.external_network!r} is not there"
+        )
+        raise ValueError(f"no floating IP can be allocated: {reason} (the project sees: {listed})")
+    raise ValueError(f"more than one external network: {listed}. Set openstack_external_network to one of them")

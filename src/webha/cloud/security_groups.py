@@ -1,0 +1,127 @@
+"""Planning of the Neutron requests for the cluster's optional security group.
+
+The group admits web traffic from anywhere and cluster traffic between the nodes.
+"""
+
+from typing import Any
+
+from webha.cloud.decisions import (
+    DesiredCloud,
+    NeutronRequest,
+    build_port_update,
+    build_tag_request,
+    find_cluster_network,
+)
+from webha.cloud.state import Cloud, Rule, SecurityGroup
+from webha.ground import ports
+
+
+def build_group_rules(desired: DesiredCloud, group_id: str) -> frozenset[Rule]:
+    """Return the security group's rules: web ports from anywhere, cluster ports from group members."""
+    return frozenset(
+        Rule(port.protocol, port.first, port.last, None if port.source == "anywhere" else group_id)
+        for port in ports.list_stack_ports(desired.corosync_port, desired.https)
+        if port.source in ("anywhere", "nodes")
+    )
+
+
+def is_managed_group(group: SecurityGroup, desired: DesiredCloud) -> bool:
+    """Return True if this project created the security group.
+
+    As with a port, the description counts too, because it is set before the tag is added.
+    """
+    return desired.tag in group.tags or group.description == desired.tag
+
+
+def find_managed_group(cloud: Cloud, desired: DesiredCloud) -> SecurityGroup | None:
+    """Return the managed security group, or None if it does not exist yet.
+
+    Raise ValueError if the group with the configured name is unmanaged, or if several groups have that name.
+    """
+    matches = [group for group in cloud.groups if group.name == desired.security_group]
+    if len(matches) > 1:
+        raise ValueError(
+            f"{len(matches)} security groups are named {desired.security_group!r}: choose another openstack_security_group"
+        )
+    if matches and not is_managed_group(matches[0], desired):
+        raise ValueError(
+            f"the security group {desired.security_group!r} is there and not ours (no tag {desired.tag}): its rules are not touched. "
+            "Choose another openstack_security_group"
+        )
+    return matches[0] if matches else None
+
+
+def plan_security_group(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
+    """Return the requests that create the security group and add its missing rules.
+
+    The list is empty if ``security_group`` is None.
+    """
+    find_cluster_network(cloud, desired)
+    if desired.security_group is None:
+        return []
+    group = find_managed_group(cloud, desired)
+    if group is None:
+        create_request = NeutronRequest(
+            f"make security group {desired.security_group}",
+            "POST",
+            "/security-groups",
+            {"security_group": {"name": desired.security_group, "description": desired.tag}},
+            then=(
+                build_tag_request("security-groups", "{id}", desired.tag, f"tag it {desired.tag}"),
+                *(_build_rule_request("{id}", rule) for rule in _sort_rules(build_group_rules(desired, "{id}"))),
+            ),
+        )
+        return [create_request]
+    requests = []
+    if desired.tag not in group.tags:
+        requests.append(
+            build_tag_request(
+                "security-groups", group.id, desired.tag, f"tag security group {group.name} {desired.tag}"
+            )
+        )
+    return [
+        *requests,
+        *(
+            _build_rule_request(group.id, rule)
+            for rule in _sort_rules(build_group_rules(desired, group.id) - group.rules)
+        ),
+    ]
+
+
+def _sort_rules(rules: frozenset[Rule]) -> list[Rule]:
+    return sorted(rules, key=lambda rule: (rule.protocol, rule.first))
+
+
+def _build_rule_request(group_id: str, rule: Rule) -> NeutronRequest:
+    body: dict[str, Any] = {
+        "security_group_id": group_id,
+        "direction": "ingress",
+        "ethertype": "IPv4",
+        "protocol": rule.protocol,
+        "port_range_min": rule.first,
+        "port_range_max": rule.last,
+    }
+    if rule.group is not None:
+        body["remote_group_id"] = rule.group
+    source = "from anywhere" if rule.group is None else "among the nodes"
+    port_range = str(rule.first) if rule.first == rule.last else f"{rule.first}-{rule.last}"
+    return NeutronRequest(
+        f"allow {rule.protocol} {port_range} {source}", "POST", "/security-group-rules", {"security_group_rule": body}
+    )
+
+
+def plan_group_attachments(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
+    """Return the requests that add the security group to every node's port, keeping other groups."""
+    location = find_cluster_network(cloud, desired)
+    if desired.security_group is None:
+        return []
+    group = find_managed_group(cloud, desired)
+    if group is None:
+        raise ValueError(f"the security group {desired.security_group!r} is not there yet: run this again")
+    return [
+        build_port_update(
+            port, f"attach {group.name} to the port of {node}", {"security_groups": [*port.groups, group.id]}
+        )
+        for node, port in sorted(location.nodes.items())
+        if port.secured and group.id not in port.groups
+    ]

@@ -1,0 +1,1 @@
+"""Readers for archives and SQL dumps. They do not import pyinfra."""

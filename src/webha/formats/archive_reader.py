@@ -1,0 +1,202 @@
+"""Read the members of tar archives, in any supported compression, and of zip archives.
+
+The format is detected from the file's content, not from its name.
+"""
+
+import lzma
+import stat
+import tarfile
+import zipfile
+import zlib
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from io import BufferedReader
+from pathlib import Path
+from typing import IO, Any, Literal
+
+from webha.formats.compression import open_decompressed
+from webha.formats.errors import ReleaseError
+
+CHUNK_BYTES = 1 << 20
+ARCHIVE_READ_ERRORS = (
+    tarfile.TarError,
+    zipfile.BadZipFile,
+    zlib.error,
+    lzma.LZMAError,
+    EOFError,
+    OSError,
+    NotImplementedError,
+)
+_HEAD_BYTES = 1024  # enough to identify the file type
+_ZIP_MAGIC = b"PK\x03\x04"
+# Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
+MAGIC_UNSUPPORTED_ON_NODES = (_ZIP_MAGIC, b"\x28\xb5\x2f\xfd")
+_ZIP_UTF8_FLAG = 0x800  # marks a file name as UTF-8: APPNOTE.TXT, 4.4.4, bit 11
+# Files that users supply instead of a supported archive: signature, description and remedy.
+_OTHER_FILE_TYPES = {
+    b"7z\xbc\xaf\x27\x1c": ("a 7z archive", "unpack it (7z x FILE) and pack the folder with tar -czf"),
+    b"Rar!": ("a RAR archive", "unpack it (unrar x FILE) and pack the folder with tar -czf"),
+    b"PK\x05\x06": ("an empty zip archive", "pack it again"),
+    b"PK\x07\x08": ("one part of a split zip archive", "join the parts (zip -s 0 FILE.zip --out whole.zip)"),
+    b"\x1f\x9d": ("compressed with compress", "unpack it (uncompress FILE.Z) and use the tar archive in it"),
+    b"LZIP": ("compressed with lzip", "unpack it (lzip -d FILE) and use the tar archive in it"),
+    b"!<arch>": ("a Debian package", "name a tar archive of the site"),
+    b"version https://git-lfs": ("Git LFS's note of a file, not the file", "fetch the file itself with git lfs pull"),
+    b"-- ": ("a database dump", "give it as --data database=FILE"),
+    b"/*": ("a database dump", "give it as --data database=FILE"),
+    b"<?php": ("a PHP file", "pack the whole folder with tar -czf"),
+    b"<": ("a web page (an error or a login page)", "download the archive itself again"),
+    b"{": ("an answer in JSON (an error of the server)", "download the archive itself again"),
+}
+
+
+MemberKind = Literal["file", "folder", "link", "same", "other"]
+
+
+@dataclass(frozen=True)
+class ArchiveMember:
+    """One entry of an archive.
+
+    ``target`` is the target of a symlink (kind ``link``), or the earlier member that a hard link (kind ``same``) refers
+    to.
+    """
+
+    name: str
+    kind: MemberKind
+    size: int = 0
+    executable: bool = False
+    target: str = ""
+
+
+ContentOpener = Callable[[], Any]  # opens a member's content, which must be read before the next member
+
+
+class _StrictTarInfo(tarfile.TarInfo):
+    """A TarInfo that raises an error for a damaged or missing header.
+
+    Python's own class treats a damaged header, or a file truncated between two members, as the end of the archive.
+    """
+
+    @classmethod
+    def fromtarfile(cls, archive: tarfile.TarFile) -> "_StrictTarInfo":
+        try:
+            return super().fromtarfile(archive)
+        except (tarfile.InvalidHeaderError, tarfile.TruncatedHeaderError, tarfile.EmptyHeaderError) as error:  # type: ignore[attr-defined]
+            raise tarfile.ReadError(str(error)) from error
+
+
+@contextmanager
+def translate_archive_errors(path: Path) -> Generator[None]:
+    """Convert errors from reading a damaged archive into a ReleaseError that suggests a remedy."""
+    try:
+        yield
+    except ARCHIVE_READ_ERRORS as error:
+        raise ReleaseError(
+            f"{path} is a broken archive, damaged or not complete ({error}): download or pack it again"
+        ) from error
+
+
+def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
+    """Yield each member of an archive in order, with a function that opens its content.
+
+    Raises ReleaseError, with a remedy, if the file is not an archive or is damaged.
+    """
+    with translate_archive_errors(path):
+        if not read_magic_bytes(path):
+            raise ReleaseError(f"{path} is empty: download or pack it again")
+        if read_magic_bytes(path) == _ZIP_MAGIC:
+            yield from _iter_zip_members(path)
+            return
+        with open_decompressed(path) as file:
+            has_members = yield from _iter_tar_or_reject(path, file)
+        if not has_members:
+            raise ReleaseError(f"{path} is empty: download or pack it again")
+
+
+def read_magic_bytes(path: Path) -> bytes:
+    with path.open("rb") as file:
+        return file.read(len(_ZIP_MAGIC))
+
+
+def _iter_tar_or_reject(path: Path, file: BufferedReader) -> Generator[tuple[ArchiveMember, ContentOpener], None, bool]:
+    """Yield the members of a tar archive, and return whether there were any.
+
+    Raises ReleaseError if the file is of another type.
+    """
+    head, has_members = file.peek(_HEAD_BYTES), False
+    try:
+        for entry in _iter_tar_members(file):
+            has_members = True
+            yield entry
+    except tarfile.TarError:
+        if head and not has_members:
+            _raise_unsupported_format(path, head)
+        raise
+    return has_members
+
+
+def _raise_unsupported_format(path: Path, head: bytes) -> None:
+    text = head.removeprefix(b"\xef\xbb\xbf").lstrip()
+    for magic, (description, remedy) in _OTHER_FILE_TYPES.items():
+        if text.startswith(magic):
+            raise ReleaseError(f"{path} is {description}: {remedy.replace('FILE', path.name)}")
+    raise ReleaseError(f"{path} is not an archive of a known format: pack the folder with tar -czf")
+
+
+def _iter_tar_members(file: IO[bytes]) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
+    with tarfile.open(fileobj=file, mode="r|", encoding="utf-8", tarinfo=_StrictTarInfo) as archive:
+        for info in archive:
+            archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has read
+            kind: MemberKind = "link" if info.issym() else "same" if info.islnk() else "other"
+            kind = "file" if info.isfile() else "folder" if info.isdir() else kind
+            yield (
+                ArchiveMember(info.name, kind, info.size, bool(info.mode & 0o100), info.linkname),
+                partial(archive.extractfile, info),
+            )
+    while file.read(CHUNK_BYTES):  # the compression's checksum is at the end of the stream
+        pass
+
+
+def _iter_zip_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
+    with zipfile.ZipFile(path) as archive:
+        infos = archive.infolist()
+        if any(info.flag_bits & 1 for info in infos):
+            raise ReleaseError(f"{path} has a password: unpack it and pack the folder with tar -czf")
+        names = {info: _decode_zip_name(path, info) for info in infos}
+        # PowerShell before version 7 writes backslashes, contrary to the standard (APPNOTE.TXT, 4.4.17).
+        uses_backslashes = not any("/" in name for name in names.values())
+        for info, name in names.items():
+            member_name = name.replace("\\", "/") if uses_backslashes else name
+            mode = info.external_attr >> 16  # the Unix mode; 0 in archives made on Windows
+            if member_name.endswith("/"):
+                yield ArchiveMember(member_name, "folder"), partial(archive.open, info)
+            elif stat.S_ISLNK(mode):
+                yield (
+                    ArchiveMember(member_name, "link", target=archive.read(info).decode()),
+                    partial(archive.open, info),
+                )
+            else:
+                yield (
+                    ArchiveMember(member_name, "file", info.file_size, bool(mode & 0o100)),
+                    partial(archive.open, info),
+                )
+
+
+def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:
+    """Return the decoded name of a zip member.
+
+    If the archive does not declare an encoding, the name must be UTF-8, as macOS writes it. Raises ReleaseError for a
+    name in a Windows code page.
+    """
+    if info.flag_bits & _ZIP_UTF8_FLAG:
+        return info.orig_filename
+    raw = info.orig_filename.encode("cp437")  # reverses Python's default decoding
+    try:
+        return raw.decode()
+    except UnicodeDecodeError:
+        raise ReleaseError(
+            f"{path} has names in a code page of Windows, which it does not name (one is like {info.filename!r}): pack it with tar -czf where the files "
+            "are, or with 7-Zip in the format tar"
+        ) from None

@@ -1,0 +1,314 @@
+"""Convert user-supplied archives to the form that the nodes unpack.
+
+That form is a tar archive with one top-level directory. It contains only files, directories and symlinks that stay
+inside that directory.
+"""
+
+import os
+import re
+import shutil
+import tarfile
+from array import array
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property, lru_cache
+from itertools import pairwise
+from operator import attrgetter
+from pathlib import Path
+from tempfile import SpooledTemporaryFile
+from typing import IO
+
+from webha.formats.archive_listing import Listing, iter_with_progress
+from webha.formats.archive_reader import (
+    CHUNK_BYTES,
+    MAGIC_UNSUPPORTED_ON_NODES,
+    ArchiveMember,
+    iter_members,
+    read_magic_bytes,
+    translate_archive_errors,
+)
+from webha.formats.errors import ReleaseError
+from webha.ground.atomic_file import write_atomically
+from webha_node.site.apps import APPS
+
+BLOCK_BYTES = 4096
+_MAX_SPOOL_BYTES = 64 << 20  # buffer for a file that has hard links
+_PROGRESS_TEMPLATE = "{count} files, {mb} MB"
+_MACOS_METADATA_NAMES = ("__MACOSX", ".DS_Store")
+
+
+@dataclass(frozen=True)
+class ArchiveContents:
+    """The contents of an archive, viewed from one of its directories (``top``)."""
+
+    path: Path
+    members: Listing
+    left: frozenset[int]  # indexes of the members that are excluded
+    dotted: bool  # packed as ".", so there is no enclosing directory
+    versions: Mapping[int, str] = field(compare=False)  # application versions, by member index
+    top: str = ""  # the directory, with a trailing slash
+
+    @property
+    def paths(self) -> Iterator[str | None]:
+        """Each member's path relative to ``top``, or None for a member that is excluded or outside it."""
+        for index, member in enumerate(self.members):
+            name = normalize_member_name(self.path, member.name)
+            is_included = index not in self.left and f"{name}/".startswith(self.top)
+            yield name[len(self.top) :] if is_included else None
+
+    @property
+    def members_with_paths(self) -> Iterator[tuple[ArchiveMember, str | None]]:
+        return zip(self.members, self.paths, strict=True)
+
+    @cached_property
+    def names(self) -> frozenset[str]:
+        """The set of all paths. Use it only for code, which has some tens of thousands of files."""
+        return frozenset(self.iter_names())
+
+    @cached_property
+    def escaping_links(self) -> list[tuple[str, str]]:
+        """The symlinks that point outside ``top``, as pairs of path and target."""
+        return [
+            (path, member.target)
+            for member, path in self.members_with_paths
+            if path and member.kind == "link" and is_escaping_link(path, member.target)
+        ]
+
+    def iter_names(self) -> Iterator[str]:
+        return (name for name in self.paths if name)
+
+    def iter_enclosing_dirs(self) -> Iterator[str]:
+        """Yield the top-level directory, then its subdirectory and so on, while each is the only entry."""
+        top = ""
+        while inner := _get_sole_name(
+            name[len(top) :].partition("/")[0] for name in self.iter_names() if name.startswith(top)
+        ):
+            top += inner + "/"
+            if not any(name.startswith(top) for name in self.iter_names()):
+                return
+            yield top.removesuffix("/")
+
+    def descend_into(self, top: str) -> "ArchiveContents":
+        """Return a view of the contents below the subdirectory ``top``, with paths relative to it."""
+        return replace(self, top=f"{self.top}{top}/") if top else self
+
+
+def _get_sole_name(names: Iterator[str]) -> str | None:
+    """Return the name if all ``names`` are equal, or None if they differ or there are none."""
+    first = next(names, None)
+    return first if all(name == first for name in names) else None
+
+
+def read_archive_contents(path: Path) -> ArchiveContents:
+    """Return the contents of an archive.
+
+    Raises ReleaseError if the file is not an archive, is damaged or has paths that escape from it.
+    """
+    if not path.is_file():
+        raise ReleaseError(f"{path}: no such file on the control machine")
+    file_stat = path.stat()
+    return _scan_archive(path, file_stat.st_mtime_ns, file_stat.st_size)
+
+
+@lru_cache(maxsize=4)
+def _scan_archive(path: Path, _mtime_ns: int, _size: int) -> ArchiveContents:
+    """Scan an archive. The result is cached, because scanning decompresses the whole file."""
+    versions: dict[int, str] = {}
+    listing = Listing(
+        iter_with_progress(
+            _iter_members_recording_versions(path, versions), attrgetter("size"), path, _PROGRESS_TEMPLATE
+        )
+    )
+    excluded = frozenset(_find_macos_metadata(path, listing)) | _find_superseded_members(path, listing)
+    return ArchiveContents(
+        path, listing, excluded, all(f"{member.name}/".startswith("./") for member in listing), versions
+    )
+
+
+def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> Iterator[ArchiveMember]:
+    """Yield the archive's members, and record in ``versions`` the application versions they declare."""
+    version_files = [(f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version]
+    for index, (member, content) in enumerate(iter_members(path)):
+        for suffix, pattern in version_files:
+            if member.kind == "file" and f"/{member.name}".endswith(suffix):
+                with translate_archive_errors(path):
+                    match = re.search(pattern, content().read(CHUNK_BYTES))
+                if match:
+                    versions[index] = match[1].decode()
+        yield member
+
+
+def _find_macos_metadata(path: Path, listing: Listing) -> Iterator[int]:
+    """Yield the indexes of macOS metadata: ``._NAME`` beside a file, ``__MACOSX`` and ``.DS_Store``."""
+    sidecars: dict[str, list[int]] = {}
+    for index, member in enumerate(listing):
+        folder, slash, basename = normalize_member_name(path, member.name).rpartition("/")
+        if any(component in _MACOS_METADATA_NAMES for component in (*folder.split("/"), basename)):
+            yield index
+        elif basename.startswith("._"):
+            sidecars.setdefault(f"{folder}{slash}{basename[2:]}", []).append(index)
+    for member in listing if sidecars else ():
+        name = normalize_member_name(path, member.name)
+        for end in (*_find_slash_positions(name), len(name)):  # a directory may have no member of its own
+            yield from sidecars.pop(name[:end], ())
+
+
+def _find_superseded_members(path: Path, listing: Listing) -> frozenset[int]:
+    """Return the indexes of members whose name recurs later. In an appended tar, the last one wins."""
+    hashes = sorted(array("q", (hash(normalize_member_name(path, member.name)) for member in listing)))
+    duplicate_hashes = {name_hash for name_hash, following in pairwise(hashes) if name_hash == following}
+    last_index: dict[str, int] = {}
+    superseded = []
+    for index, member in enumerate(listing if duplicate_hashes else ()):
+        if hash(name := normalize_member_name(path, member.name)) in duplicate_hashes:
+            superseded += [last_index[name]] if name in last_index else []
+            last_index[name] = index
+    return frozenset(superseded)
+
+
+def _find_slash_positions(name: str) -> list[int]:
+    return [position for position, char in enumerate(name) if char == "/"]
+
+
+def normalize_member_name(path: Path, name: str) -> str:
+    """Return a member's name as a normalized path relative to the top of the archive."""
+    padded = f"/{name}/"
+    if "//" not in padded and "/./" not in padded and "/../" not in padded:
+        return name
+    parts = [part for part in name.split("/") if part not in ("", ".")]
+    if ".." in parts:
+        raise ReleaseError(f"{path} does not unpack into one folder: {name} reaches out of it")
+    return "/".join(parts)
+
+
+def compute_unpacked_size(archive_contents: ArchiveContents) -> int:
+    """Return the bytes that the files occupy when unpacked, counted in whole 4 KiB blocks."""
+    sizes = dict.fromkeys(_find_hard_link_targets(archive_contents), 0)
+    total = 0
+    for member, path in archive_contents.members_with_paths:
+        if (name := normalize_member_name(archive_contents.path, member.name)) in sizes:
+            sizes[name] = member.size
+        if path is not None:
+            size = (
+                sizes[normalize_member_name(archive_contents.path, member.target)]
+                if member.kind == "same"
+                else member.size
+            )
+            total += -(-size // BLOCK_BYTES) * BLOCK_BYTES + BLOCK_BYTES
+    return total
+
+
+def _find_hard_link_targets(archive_contents: ArchiveContents) -> set[str]:
+    """Return the names of the members that hard links refer to."""
+    return {
+        normalize_member_name(archive_contents.path, member.target)
+        for member in archive_contents.members
+        if member.kind == "same"
+    }
+
+
+def is_escaping_link(path: str, target: str) -> bool:
+    """Return True if the symlink at the relative ``path`` points outside the top-level directory."""
+    return os.path.normpath(os.path.join(os.path.dirname(path), target)).startswith(("..", "/"))  # noqa: PTH118, PTH120 (archive member names)
+
+
+def normalize_archive(archive_contents: ArchiveContents, cache: Path, name: str, without: Iterable[str] = ()) -> Path:
+    """Return the path of an archive with these contents that the nodes can unpack.
+
+    This is the original archive if it already has the right form, and otherwise a new file ``name`` in ``cache``. The
+    paths in ``without`` are omitted. Hard links become separate files.
+    """
+    omitted = set(without)
+    if not omitted and _is_normalized(archive_contents):
+        return archive_contents.path
+    try:
+        with (
+            write_atomically(cache / name) as temporary_path,
+            tarfile.open(temporary_path, "w", encoding="utf-8") as archive,
+        ):
+            for info, content in _iter_output_entries(archive_contents, omitted):
+                archive.addfile(info, content)
+                archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has written
+    except OSError as error:
+        raise ReleaseError(f"{archive_contents.path} could not be repacked in {cache}: {error}") from error
+    return cache / name
+
+
+def _is_normalized(archive_contents: ArchiveContents) -> bool:
+    """Return True if the nodes can unpack the original archive without conversion.
+
+    They must be able to read it, and stripping its first directory must give the same paths.
+    """
+    try:
+        tarfile.open(archive_contents.path).close()
+    except tarfile.TarError:
+        return False
+    return read_magic_bytes(archive_contents.path) not in MAGIC_UNSUPPORTED_ON_NODES and all(
+        path is not None
+        and member.kind in ("file", "folder", "link")
+        and not member.name.startswith("/")  # tar would treat the next component as the first directory
+        and member.name.partition("/")[2].strip("/") == path
+        for member, path in archive_contents.members_with_paths
+    )
+
+
+def _iter_output_entries(
+    archive_contents: ArchiveContents, omitted: set[str]
+) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
+    """Yield the entries of the new archive, each with its content if it is a file."""
+    entries = iter_with_progress(
+        iter_members(archive_contents.path), lambda entry: entry[0].size, archive_contents.path, _PROGRESS_TEMPLATE
+    )
+    for (member, content), names in zip(entries, _iter_output_paths(archive_contents, omitted), strict=True):
+        if member.kind != "file" or len(names) == 1:
+            for name in names:
+                yield _build_tar_info(member, name), content() if member.kind == "file" else None
+        elif names:
+            with SpooledTemporaryFile(_MAX_SPOOL_BYTES) as copy, content() as file:
+                shutil.copyfileobj(file, copy, CHUNK_BYTES)
+                for name in names:
+                    copy.seek(0)
+                    yield _build_tar_info(member, name), copy
+
+
+def _iter_output_paths(archive_contents: ArchiveContents, omitted: set[str]) -> Iterator[list[str]]:
+    """Yield the output paths of each member. A file also gets the paths of its hard links."""
+
+    def filter_path(path: str | None) -> list[str]:
+        return [path] if path and path not in omitted else []
+
+    hard_links = _group_hard_links(archive_contents)
+    for index, (member, path) in enumerate(archive_contents.members_with_paths):
+        own_paths = filter_path(path) if member.kind not in ("same", "other") else []
+        yield [*own_paths, *(name for link_path in hard_links.get(index, ()) for name in filter_path(link_path))]
+
+
+def _group_hard_links(archive_contents: ArchiveContents) -> dict[int, list[str | None]]:
+    """Return the paths of all hard links, keyed by the index of the file that they refer to."""
+    index_by_name: dict[str, int] = {}
+    targets, hard_links = _find_hard_link_targets(archive_contents), {}  # type: set[str], dict[int, list[str | None]]
+    for index, (member, path) in enumerate(archive_contents.members_with_paths if targets else ()):
+        file_index = index
+        if member.kind == "same":
+            target = normalize_member_name(archive_contents.path, member.target)
+            if target not in index_by_name:
+                raise ReleaseError(
+                    f"{archive_contents.path} has {member.name} only as a hard link to {target}, which is not in it: pack with tar --hard-dereference"
+                )
+            file_index = index_by_name[target]
+            hard_links.setdefault(file_index, []).append(path)
+        if (name := normalize_member_name(archive_contents.path, member.name)) in targets:
+            index_by_name[name] = file_index
+    return hard_links
+
+
+def _build_tar_info(member: ArchiveMember, name: str) -> tarfile.TarInfo:
+    info = tarfile.TarInfo(f"site/{name}")
+    info.mode = 0o755 if member.executable or member.kind == "folder" else 0o644
+    if member.kind == "file":
+        info.size = member.size
+    elif member.kind == "link":
+        info.type, info.linkname = tarfile.SYMTYPE, member.target
+    else:
+        info.type = tarfile.DIRTYPE
+    return info

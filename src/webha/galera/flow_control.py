@@ -1,0 +1,37 @@
+"""Detection of nodes that slow the cluster down through Galera's flow control.
+
+While one node cannot keep up with the cluster's writes, every write of the site waits for it.
+"""
+
+from webha.galera.state import GaleraNodeStates
+
+# Find an applier thread that is searching for a changed row. Return the elapsed milliseconds and only the first words
+# of the statement, because its values may be confidential.
+ROW_SEARCH_QUERY = (
+    "SELECT 'webha_searched', CONCAT(MAX(time_ms), ' ', SUBSTRING_INDEX(MAX(info), ' ', 3)) FROM information_schema.processlist "
+    "WHERE user='system user' AND state LIKE '%rows_log_event::find_row%' HAVING MAX(info) IS NOT NULL"
+)
+SLOW_ROW_SEARCH_MILLISECONDS = 100  # a lookup by key takes a thousandth of this
+
+
+def describe_slow_nodes(members: GaleraNodeStates) -> list[str]:
+    """Describe the nodes that delay writes, or soon will, with their backlog and the slow statement."""
+    problems = []
+    for name, member in sorted(members.items()):
+        status = member.status if member is not None else {}
+        elapsed_ms, _, statement = status.get("webha_searched", "0 ").partition(" ")
+        is_throttling = status.get("wsrep_flow_control_requested") == "true"
+        if not is_throttling and float(elapsed_ms) < SLOW_ROW_SEARCH_MILLISECONDS:
+            continue
+        effect = (
+            "the site's writes wait for this node"
+            if is_throttling
+            else "this node falls behind, and writes will wait for it"
+        )
+        cause = (
+            f'it looks through the whole table for each row of "{statement} …", so the table needs a primary key'
+            if statement
+            else "mariadb -e 'SHOW PROCESSLIST' there"
+        )
+        problems.append(f"{name}: {effect} ({status.get('wsrep_local_recv_queue', '0')} to catch up on): {cause}")
+    return problems

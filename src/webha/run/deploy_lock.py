@@ -1,0 +1,256 @@
+"""The life cycle of the cluster lock during a pyinfra run.
+
+The lock is checked while the run is prepared, acquired before the first operation, and released at the end. It is not
+an operation, so it is not acquired with ``--dry``, when the user answers "no", or when there is nothing to do. The
+round trip that releases the lock also writes the run's changes to the journal on every node.
+
+The end of a run can only be detected under the pyinfra CLI. A program that uses pyinfra's API therefore checks the lock
+but does not acquire it.
+"""
+
+import signal
+import sys
+import time
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from typing import Any, NoReturn, cast
+
+import gevent
+from pyinfra.api.arguments import auth_argument_meta
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.api.host import Host
+from pyinfra.api.state import BaseStateCallback, State
+from pyinfra.context import inventory, state
+
+from webha.lock import commands, decisions
+from webha.lock.facts import LockAndJournal
+from webha.lock.state import JournalEntry, Lock
+from webha.lock.state import decode_lock as parse_lock
+from webha.run import changes, fact_cache, summary
+from webha.run.extending import wrap_function
+from webha.run.remote import query_fact, run_or_none, run_or_raise
+from webha_node.system.lock import LockHolder
+
+LOCK_TIMEOUT_SECONDS = 60  # for an answer that the run depends on
+RELEASE_TIMEOUT_SECONDS = 10  # short, so that a dead node does not delay the end of the run
+# After a check of the lock, operations start without another check for one second, or for this factor times the
+# duration of the check if that is longer.
+MIN_RECHECK_SECONDS, RECHECK_FACTOR = 1.0, 10
+
+
+def require_cluster_lock(hosts: list[Host]) -> None:
+    """Arrange for this run to hold the cluster lock; raise PyinfraError if another run holds it.
+
+    Only the first call in a run checks the lock. Later calls just record the task's name.
+    """
+    task = str(state.current_deploy_filename)
+    deploy_lock = _get_deploy_lock()
+    if deploy_lock is None:
+        # Never read this from group_data: a takeover refers to one particular lock that the user has seen.
+        override_data: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]
+        deploy_lock = DeployLock(hosts, takeover=override_data.get("takeover") is True)
+        state.callback_handlers.append(deploy_lock)
+        deploy_lock.should_acquire = _release_lock_before_disconnect()
+        deploy_lock.tasks.append(task)
+        deploy_lock.require_lock_available()
+    elif task not in deploy_lock.tasks:
+        deploy_lock.tasks.append(task)
+
+
+def remove_journal_on_success() -> None:
+    """Remove the journal along with the lock from every node if this run ends successfully."""
+    deploy_lock = _get_deploy_lock()
+    if deploy_lock is not None:
+        deploy_lock.should_remove_journal = True
+
+
+def _get_deploy_lock() -> "DeployLock | None":
+    return next((handler for handler in state.callback_handlers if isinstance(handler, DeployLock)), None)
+
+
+class DeployLock(BaseStateCallback):
+    """A pyinfra callback that acquires, verifies and releases the cluster lock.
+
+    pyinfra declares its callback methods as static, but calls them on the handler instance.
+    """
+
+    def __init__(self, hosts: list[Host], takeover: bool) -> None:
+        """Start without holding the lock. ``takeover`` means the user has declared its holder dead."""
+        self.hosts, self.takeover = hosts, takeover
+        self.should_acquire = True
+        self.should_remove_journal = False
+        self.tasks: list[str] = []
+        self.existing_locks: dict[str, Lock] = {}  # by node: the lock that this run may replace there
+        self.replaced_locks: tuple[decisions.LockCopies, ...] = ()
+        self.run: LockHolder | None = None  # set while this run holds the lock
+        self.result = ""  # set if a problem with the lock ended the run
+        self.last_check_time, self.recheck_seconds = 0.0, MIN_RECHECK_SECONDS
+        self.privileges: dict[str, dict[str, Any]] = {}
+        self.started_operations: list[tuple[Host, str]] = []
+
+    def require_lock_available(self) -> None:
+        """Raise PyinfraError if another run holds the lock or a node does not answer."""
+        jobs = {
+            node.name: gevent.spawn(query_fact, node, LockAndJournal(), LOCK_TIMEOUT_SECONDS) for node in self.hosts
+        }
+        gevent.joinall(list(jobs.values()))
+        lock_states = {name: job.value for name, job in jobs.items()}
+        refusals = decisions.find_lock_conflicts(lock_states, self.takeover, time.time())
+        if refusals:
+            _raise_refusals(refusals)
+        self.existing_locks = {
+            name: lock_state.lock
+            for name, lock_state in lock_states.items()
+            if lock_state is not None and lock_state.lock is not None
+        }
+
+    def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]
+        """Acquire the lock before the first operation; before later ones, verify that it is still held."""
+        if self.run is None and self.should_acquire:
+            self._acquire(state, op_hash)
+        elif self.run is not None and time.monotonic() - self.last_check_time >= self.recheck_seconds:
+            self._verify_still_held(self.run)
+
+    def operation_host_start(self, state: State, host: Host, op_hash: str) -> None:  # type: ignore[override]
+        """Record that an operation started on ``host``; pyinfra also calls this for uninvolved hosts."""
+        if op_hash in state.ops[host]:
+            self.started_operations.append((host, op_hash))
+
+    def _acquire(self, state: State, op_hash: str) -> None:
+        """Acquire the lock on all nodes or on none, using the privileges of the upcoming operation.
+
+        Nodes are locked one at a time, starting with those that have no lock. If the operation does not run as root on
+        the first node, it is not one of this package's, so the attempt is repeated at the next operation.
+        """
+        _exit_on_signals()
+        names = tuple(node.name for node in self.hosts)
+        self.run = changes.create_run_record(
+            self.tasks, names
+        )  # from here on, the lock is released however the run ends
+        self.privileges = {node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts}
+        self.result = "refused"
+        for index, node in enumerate(sorted(self.hosts, key=lambda node: node.name in self.existing_locks)):
+            command = commands.build_acquire_command(self.run, self.existing_locks.get(node.name))
+            try:
+                with fact_cache.read_only():  # no operation reads the lock, so cached facts stay valid
+                    answer = run_or_raise(node, command, LOCK_TIMEOUT_SECONDS, self.privileges[node.name]).split("\n")[
+                        -1
+                    ]
+            except PyinfraError as error:
+                _raise_refusals([f"cannot create the cluster's lock on {error}"])
+            if answer == commands.REPLY_NOT_ROOT:
+                if index == 0:
+                    self.run = None
+                    return
+                _raise_refusals([f"cannot create the cluster's lock on {node.name}: commands do not run as root there"])
+            if answer != commands.REPLY_ACQUIRED:
+                _raise_refusals([decisions.LockCopies(parse_lock(answer), (node.name,)).describe_conflict(time.time())])
+        self.result, self.last_check_time = "", time.monotonic()
+        self.replaced_locks = decisions.group_lock_copies(self.existing_locks)
+        for copies in self.replaced_locks:
+            summary.add_final_note(
+                f"Replaced the lock on {', '.join(copies.nodes)} of {copies.lock.run or 'nobody known'}."
+            )
+
+    def _verify_still_held(self, run: LockHolder) -> None:
+        """Raise PyinfraError if this run has lost the lock.
+
+        Only the first node is checked, and these checks take at most one eleventh of the run's time.
+        """
+        first_node, start_time = self.hosts[0], time.monotonic()
+        lock_state = query_fact(first_node, LockAndJournal(), LOCK_TIMEOUT_SECONDS, self.privileges[first_node.name])
+        problem = decisions.describe_lost_lock(run, first_node.name, lock_state, time.time())
+        if problem is not None:
+            self.result = "" if lock_state is None else "displaced"
+            raise PyinfraError(problem)
+        self.last_check_time = time.monotonic()
+        self.recheck_seconds = max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * (self.last_check_time - start_time))
+
+    def release(self, state: State) -> None:
+        """Release the lock on all nodes in parallel, and write this run's changes to their journals."""
+        if self.run is None:
+            return
+        with _ignore_signals():
+            result = self.result or changes.determine_run_result(state, self.started_operations)
+            changed, unfinished = (
+                changes.find_changed_operations(state, self.started_operations),
+                changes.find_unfinished_operations(state, self.started_operations),
+            )
+            replaced = tuple(copies.lock for copies in self.replaced_locks)
+            entry = JournalEntry(self.run, int(time.time()), result, changed, unfinished, replaced)
+            command = commands.build_release_command(
+                self.run,
+                entry if changed or unfinished or replaced else None,
+                self.should_remove_journal and result == "done",
+            )
+            jobs = {
+                node.name: gevent.spawn(run_or_none, node, command, RELEASE_TIMEOUT_SECONDS, self.privileges[node.name])
+                for node in self.hosts
+            }
+            gevent.joinall(list(jobs.values()))
+            unresponsive = [name for name, job in jobs.items() if job.value is None]
+            if unresponsive and result != "done":
+                summary.add_final_note(
+                    f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, run the same command again."
+                )
+            still_locked = [name for name, job in jobs.items() if commands.REPLY_RELEASED not in (job.value or ())]
+            if still_locked:
+                next_step = "removes it" if len(still_locked) < len(jobs) else "needs --data takeover=True"
+                summary.add_final_note(
+                    f"Cannot remove the cluster's lock on {', '.join(still_locked)}: the next run {next_step}."
+                )
+        self.run = None
+
+
+def _raise_refusals(refusals: list[str]) -> NoReturn:
+    raise PyinfraError("\n    ".join(["nothing was changed on any node:", *refusals]))
+
+
+def _get_operation_privileges(state: State, host: Host, op_hash: str) -> dict[str, Any]:
+    """Return the privilege arguments, such as ``_sudo``, that an operation has on ``host``."""
+    global_arguments = (
+        cast("dict[str, Any]", state.ops[host][op_hash].global_arguments) if op_hash in state.ops[host] else {}
+    )
+    return {key: global_arguments[key] for key in auth_argument_meta if key in global_arguments}
+
+
+def _release_lock_before_disconnect() -> bool:
+    """Make the pyinfra CLI release the lock before it disconnects; return False if there is no CLI.
+
+    pyinfra's own callback for that moment runs in the same pool as the operations. That pool is full if the user
+    interrupts the run during an operation.
+    """
+
+    def release_and_disconnect(disconnect: Callable[..., None], state: State) -> None:
+        try:
+            for handler in state.callback_handlers:
+                if isinstance(handler, DeployLock):
+                    handler.release(state)
+        finally:
+            disconnect(state)
+
+    cli = sys.modules.get("pyinfra_cli.cli")
+    if cli is not None:
+        wrap_function(cli, "disconnect_all", release_and_disconnect)
+    return cli is not None
+
+
+def _exit_on_signals() -> None:
+    """Make SIGTERM and SIGHUP end the run like Ctrl-C, unless they already have a handler."""
+    for signal_number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(signal_number) is signal.SIG_DFL:
+            signal.signal(signal_number, lambda number, _: sys.exit(128 + number))
+
+
+@contextmanager
+def _ignore_signals() -> Generator[None]:
+    """Ignore a second Ctrl-C, and also SIGTERM and SIGHUP, inside the block."""
+    previous_handlers = {
+        signal_number: signal.signal(signal_number, signal.SIG_IGN)
+        for signal_number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    }
+    try:
+        yield
+    finally:
+        for signal_number, handler in previous_handlers.items():
+            signal.signal(signal_number, handler)

@@ -1,0 +1,198 @@
+"""Prefetching of the facts that operations will read, in one round trip per node.
+
+Each operation is evaluated as far as the cached facts allow. The facts that are still missing are then fetched
+together, and this repeats a few times. Errors are ignored here, because the operation will read the fact again itself.
+See docs/decisions/0025-one-look.md.
+"""
+
+import sys
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
+
+import gevent
+from paramiko import SSHException
+from pyinfra.api.command import StringCommand
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.api.host import Host
+from pyinfra.api.state import BaseStateCallback, State, StateOperationHostData
+from pyinfra.context import ctx_host
+
+from webha.ground import probe
+from webha.ground.fact import Probe
+from webha.run import fact_cache
+from webha.run.extending import wrap_function
+from webha.run.fact_cache import CacheMiss, Evaluation, FactCache, FactQuery
+from webha.run.remote import get_host_privileges
+
+MAX_PREFETCH_ROUNDS = 3  # most operations read one fact; some read three in sequence
+QUERY_TIMEOUT_SECONDS = 10  # per fact; an operation that needs a slower fact later waits as long as it takes
+BATCH_TIMEOUT_SECONDS = 40  # for all facts of one node
+
+CommandGenerator = Callable[[], Iterable[Any]]
+
+
+class FactPrefetcher(BaseStateCallback):
+    """A pyinfra callback that prefetches facts before the first operation.
+
+    pyinfra declares its callback methods as static, but calls them on the handler instance.
+    """
+
+    def __init__(self, hosts: list[Host], cache: FactCache) -> None:
+        self._hosts, self._cache = hosts, cache
+        self._has_prefetched = self.is_detection_deferred = False
+
+    def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]  # noqa: ARG002
+        """Prefetch the facts for all operations of the run, before the first one starts."""
+        if not self._has_prefetched:
+            self._has_prefetched = True
+            prefetch_operation_facts(state, self._hosts, self._cache)
+
+    def detect_changes(self, state: State) -> None:
+        """Determine which operations would change something, if :func:`defer_change_detection` deferred it."""
+        if not self.is_detection_deferred:
+            return
+        self.is_detection_deferred, state.check_for_changes = False, True
+        prefetch_operation_facts(state, self._hosts, self._cache)
+
+        def detect_host_changes(host: Host) -> None:
+            with ctx_host.use(host):
+                for operation in state.ops[host].values():
+                    if self._needs_earlier_operation(host, operation):
+                        operation.operation_meta._maybe_is_change = True
+                    else:
+                        _ = operation.operation_meta.will_change
+
+        gevent.joinall(
+            [gevent.spawn(detect_host_changes, host) for host in state.inventory.get_active_hosts()], raise_error=True
+        )
+
+    def _needs_earlier_operation(self, host: Host, operation: StateOperationHostData) -> bool:
+        """Return True if the operation needs a fact that only becomes readable after an earlier operation.
+
+        This happens on a fresh machine. Such an operation is counted as a change.
+        """
+        unreadable = self._cache.unreadable_queries
+        return bool(
+            unreadable
+            and _is_prefetchable(operation)
+            and unreadable & set(_find_missing_queries(host, operation.command_generator))
+        )
+
+
+def prefetch_operation_facts(state: State, hosts: Iterable[Host], cache: FactCache) -> None:
+    """Cache the facts that the prepared operations of ``hosts`` read before their first command."""
+    pending = [
+        (host, operation.command_generator)
+        for host in hosts
+        for operation in state.ops[host].values()
+        if _is_prefetchable(operation)
+    ]
+    fetched: set[FactQuery] = set()
+    for _ in range(MAX_PREFETCH_ROUNDS):
+        missing = [(host, generate, _find_missing_queries(host, generate)) for host, generate in pending]
+        pending = [(host, generate) for host, generate, queries in missing if queries]
+        new_queries = {query for _, _, queries in missing for query in queries} - fetched
+        if not new_queries:
+            return
+        fetched |= new_queries
+        fetch_queries(new_queries, cache)
+
+
+def _is_prefetchable(operation: StateOperationHostData) -> bool:
+    """Return True if the operation was defined with :func:`webha.run.fact_cache.operation`.
+
+    Other operations may have side effects before their first command.
+    """
+    generate: Any = operation.command_generator
+    function_cell = dict(zip(generate.__code__.co_freevars, generate.__closure__ or (), strict=True)).get("func")
+    return function_cell is not None and getattr(function_cell.cell_contents, "looks_ahead", False)
+
+
+def _find_missing_queries(host: Host, generate: CommandGenerator) -> list[FactQuery]:
+    """Return the fact queries that an operation needs next and that are not in the cache."""
+    with ctx_host.use(host), fact_cache.use_evaluation(Evaluation(ahead=True)) as evaluation:
+        commands: Any = generate()
+        try:
+            next(commands, None)
+        except (CacheMiss, Exception):  # the operation reports the error itself when it runs
+            return evaluation.missing
+        finally:
+            commands.close()
+    return []
+
+
+def fetch_queries(queries: Iterable[FactQuery], cache: FactCache) -> None:
+    """Send each node its ``queries`` in one round trip, in parallel, and cache the timely results."""
+    groups: dict[tuple[Host, Any], list[FactQuery]] = {}
+    for query in queries:
+        groups.setdefault((query.host, query.privileges), []).append(query)
+    gevent.joinall([gevent.spawn(_fetch_host_queries, host, group, cache) for (host, _), group in groups.items()])
+
+
+def _fetch_host_queries(host: Host, queries: list[FactQuery], cache: FactCache) -> None:
+    script = probe.build_batch_script([query.command for query in queries], QUERY_TIMEOUT_SECONDS)
+    with gevent.Timeout(BATCH_TIMEOUT_SECONDS, False), cache.record_results() as store, fact_cache.read_only():
+        try:
+            _, output = host.run_shell_command(
+                StringCommand("sh", "-s", _stdin=script),
+                print_output=False,
+                print_input=False,
+                **{**queries[0].arguments, "_stdin": script},
+            )
+        except (PyinfraError, SSHException, OSError, EOFError):
+            return
+        for index, lines in probe.split_batch_output(output.stdout_lines).items():
+            try:
+                store(queries[index], queries[index].fact().process(lines))
+            except PyinfraError:
+                cache.unreadable_queries.add(queries[index])
+
+
+def prefetch_facts(arguments_by_fact: Mapping[Probe[Any], Mapping[str, Any]]) -> None:
+    """Fetch several facts of the current host in one round trip and cache them.
+
+    This speeds up deploy files that would otherwise read them one after the other.
+    """
+    host: Host = ctx_host.get()  # type: ignore[no-untyped-call]
+    if (cache := fact_cache.get_cache(host)) is not None:
+        host_privileges = get_host_privileges(host)
+        fetch_queries(
+            [
+                fact_cache.build_fact_query(host, type(fact), str(fact.command(**arguments)), host_privileges)
+                for fact, arguments in arguments_by_fact.items()
+            ],
+            cache,
+        )
+
+
+def enable_prefetch(state: State, hosts: list[Host]) -> None:
+    """Enable fact prefetching for this run. Further calls do nothing."""
+    # If one host fails while a run is being prepared, pyinfra leaves the other hosts' greenlets running. They may
+    # arrive here during the next run in the same process.
+    if hosts[0] not in state.ops or any(isinstance(handler, FactPrefetcher) for handler in state.callback_handlers):
+        return
+    prefetcher = FactPrefetcher(hosts, fact_cache.install_cache(hosts))
+    state.callback_handlers.append(prefetcher)
+    prefetcher.is_detection_deferred = defer_change_detection(state)
+
+
+def defer_change_detection(state: State) -> bool:
+    """Make the pyinfra CLI detect changes once all operations are known; return True if it will.
+
+    Detecting them for each operation separately needs many more round trips. The table of changes that the user
+    confirms then comes from :meth:`FactPrefetcher.detect_changes`.
+    """
+    cli: Any = sys.modules.get("pyinfra_cli.cli")
+    if cli is None or not state.check_for_changes:
+        return False
+    state.check_for_changes = False
+    for name in ("print_meta", "print_run_json", "print_state_operations", "print_state_operations_json"):
+        wrap_function(cli, name, _detect_changes_before_printing)
+    return True
+
+
+def _detect_changes_before_printing(show: Callable[..., None], state: State, *arguments: Any, **kwargs: Any) -> None:
+    for handler in state.callback_handlers:
+        if isinstance(handler, FactPrefetcher):
+            handler.detect_changes(state)
+    show(state, *arguments, **kwargs)

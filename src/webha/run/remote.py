@@ -1,0 +1,247 @@
+"""Helpers that run commands and read facts or secrets on hosts other than the current one."""
+
+import json
+from collections.abc import Callable, Generator, Iterable, Mapping
+from functools import partial
+from shlex import quote
+from typing import Any, TypeVar, cast
+
+import gevent
+from paramiko import SSHException
+from pyinfra import logger
+from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, auth_argument_meta, pop_global_arguments
+from pyinfra.api.command import FunctionCommand, StringCommand
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.api.host import Host
+from pyinfra.context import host, inventory, state
+
+from webha.ground import probe, shell
+from webha.ground.conversions import to_tuple
+from webha.ground.fact import Probe, set_fact_source
+from webha.ground.manifest import NODE_ARCHIVE
+from webha.ground.verdict import Verdict
+from webha.run import fact_cache
+
+T = TypeVar("T")
+_OUTPUT_MARKER = "@@webha-output"  # anything before it comes from the login shell, such as a greeting in .bashrc
+
+
+def get_fact_from_hosts(fact: Any, names: Iterable[str], **arguments: Any) -> dict[str, Any]:
+    """Read ``fact`` on each named host; the value is None for a host that did not answer.
+
+    Privileges such as ``_sudo`` come from each host's own data or from the command line. Privileges that were passed to
+    the calling operation apply to all hosts.
+    """
+    extra_privileges = get_operation_privileges()
+    return fact_cache.call_each(
+        {
+            name: partial(inventory.get_host(name).get_fact, fact, **extra_privileges, **arguments)
+            for name in to_tuple(names)
+        }
+    )
+
+
+def get_operation_privileges() -> dict[str, Any]:
+    """Return the privileges of the current operation or deploy that differ from the host's defaults."""
+    current = cast("dict[str, Any]", host.current_op_global_arguments or host.current_deploy_kwargs or {})
+    defaults = {key: host.data.get(key, meta.default(state.config)) for key, meta in auth_argument_meta.items()}
+    return {key: current[key] for key, default in defaults.items() if key in current and current[key] != default}
+
+
+def read_secret_file(name: str, path: str) -> str:
+    """Return the content of the file ``path`` on the host ``name`` as base64, to be kept in memory only.
+
+    This is not a fact, because pyinfra prints the output of facts at high verbosity.
+    """
+    node = inventory.get_host(name)
+    with fact_cache.read_only():
+        _, output = node.run_shell_command(
+            StringCommand(probe.build_script({"secret": f"base64 -w0 {quote(path)}"})),
+            print_output=False,
+            print_input=False,
+            **(get_host_privileges(node) | get_operation_privileges()),
+        )
+    answer = probe.parse_answers(output.stdout_lines).get("secret")
+    if answer is None or not answer.ok or not answer.text:
+        raise PyinfraError(f"{name}: {path} cannot be read: {answer.text if answer else output.stderr}")
+    return answer.text
+
+
+def get_host_privileges(node: Host) -> dict[str, Any]:
+    """Return the connector arguments for ``node``, from its data, the deploy and the command line."""
+    arguments, _ = pop_global_arguments(state, node, {})
+    return {key: value for key, value in arguments.items() if key in CONNECTOR_ARGUMENT_KEYS}
+
+
+def run_or_none(
+    node: Host, command: StringCommand, seconds: float, extra_privileges: Mapping[str, Any] | None = None
+) -> list[str] | None:
+    """Run ``command`` on ``node`` and return its stdout lines, or None on a timeout or connection error.
+
+    ``extra_privileges`` are added to the node's own. pyinfra itself would wait forever for a node that hangs, and would
+    stop the run if a node fails.
+    """
+    arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
+    with gevent.Timeout(seconds, False):
+        try:
+            _, output = node.run_shell_command(command, print_output=False, print_input=False, **arguments)
+            return list(output.stdout_lines)
+        except (PyinfraError, SSHException, OSError, EOFError):
+            return None
+    return None
+
+
+def run_or_raise(
+    node: Host, command: StringCommand, seconds: float, extra_privileges: Mapping[str, Any] | None = None
+) -> str:
+    """Run ``command`` on ``node`` and return its stdout; raise PyinfraError if it fails or times out.
+
+    The error quotes the end of the command's output. ``extra_privileges`` are added to the node's own.
+    """
+    arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
+    try:
+        with gevent.Timeout(seconds, TimeoutError(f"not within {seconds:.0f} s")):
+            marked_command = StringCommand("echo", f"{_OUTPUT_MARKER};", command, **command.connector_arguments)
+            succeeded, output = node.run_shell_command(
+                marked_command, print_output=False, print_input=False, **arguments
+            )
+    except (SSHException, OSError, EOFError) as error:
+        raise PyinfraError(f"{node.name}: {error}") from error
+    stdout = str(output.stdout).split(_OUTPUT_MARKER, 1)[-1].removeprefix("\n")
+    if not succeeded:
+        errors = [line for line in output.stderr_lines if not line.startswith("sudo: unable to resolve host")]
+        raise PyinfraError(f"{node.name}: {' '.join(errors[-3:]) or stdout[-300:] or 'the connection was lost'}")
+    return stdout
+
+
+def run_or_refuse(work: Callable[[], object], format_error: Callable[[str], str] = str) -> Generator[Any, None, bool]:
+    """Yield a command that calls ``work``, followed by a refusal if it fails; return True on success.
+
+    ``format_error`` turns the error into the refusal's message. An exception inside an operation would end the run
+    before it could tell the user what to do.
+    """
+    errors: list[str] = []
+
+    def try_work() -> None:
+        try:
+            work()
+        except (PyinfraError, OSError, ValueError) as error:
+            errors.append(str(error))
+
+    yield FunctionCommand(try_work, (), {})
+    if errors:
+        yield shell.build_refusal(format_error(errors[0]))
+    return not errors
+
+
+def needs_action(verdict: Verdict) -> bool:
+    """Return True if ``verdict`` calls for an action.
+
+    Raises RefusedError if the verdict is a refusal, and logs a no-op if there is nothing to do.
+    """
+    if verdict.action == "refuse":
+        raise shell.RefusedError(verdict.reason)
+    if verdict.action == "nothing":
+        host.noop(verdict.reason)
+    return verdict.action != "nothing"
+
+
+def build_program_call(name: str, request: Mapping[str, Any]) -> StringCommand:
+    """Return the command that runs the node program ``name`` with ``request`` as JSON on stdin."""
+    return shell.build_script(f"exec /usr/bin/python3 {NODE_ARCHIVE} {name}", stdin=json.dumps(request))
+
+
+def build_background_program_call(name: str, request: Mapping[str, Any]) -> StringCommand:
+    """Return the command that starts the node program ``name`` in the background with ``request``.
+
+    Its output and exit status are lost, so use it only for work that is requested again later.
+    """
+    detached = f"setsid --fork /usr/bin/python3 {NODE_ARCHIVE} {name} > /dev/null 2>&1"
+    return shell.build_script(f'asked=$(cat); printf %s "$asked" | {detached}', stdin=json.dumps(request))
+
+
+class NodeRunner:
+    """A runner for commands and node programs, used by an operation to reach any node.
+
+    Create it before the operation yields its first command. After that, pyinfra no longer knows which operation's
+    privileges apply.
+    """
+
+    def __init__(self, timeout_seconds: float = 24 * 3600) -> None:
+        """Set the timeout for node programs. The default is a day, because their run time is unpredictable."""
+        self.timeout_seconds = timeout_seconds
+        self.privileges = get_operation_privileges()  # in addition to each node's own privileges
+
+    def run(self, name: str, command: StringCommand, seconds: float = 120) -> str:
+        """Run ``command`` on one node and return its stdout; see :func:`run_or_raise`."""
+        return run_or_raise(inventory.get_host(name), command, seconds, self.privileges)
+
+    def run_on_all(self, names: Iterable[str], command: StringCommand, seconds: float = 120) -> dict[str, str]:
+        """Run ``command`` on the named nodes in parallel; raise one PyinfraError that lists all failures."""
+        return run_in_parallel({name: partial(self.run, name, command, seconds) for name in names})
+
+    def call_program(self, name: str, program_name: str, request: Mapping[str, Any]) -> str:
+        """Run a node program with ``request`` on the node ``name`` and return its stdout."""
+        return self.run(name, build_program_call(program_name, request), self.timeout_seconds)
+
+    def call_program_on_all(
+        self, names: Iterable[str], program_name: str, request: Mapping[str, Any]
+    ) -> dict[str, str]:
+        """Run a node program with ``request`` on the named nodes in parallel and return each stdout."""
+        return self.run_on_all(names, build_program_call(program_name, request), self.timeout_seconds)
+
+
+def run_in_parallel(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:
+    """Run ``calls`` in parallel and return their results; raise one PyinfraError that lists all failures."""
+    errors: list[str] = []
+
+    def try_call(call: Callable[[], str]) -> str:
+        try:
+            return call()
+        except PyinfraError as error:
+            errors.append(str(error))
+            return ""
+
+    jobs = {name: gevent.spawn(try_call, call) for name, call in calls.items()}
+    gevent.joinall(list(jobs.values()))
+    if errors:
+        raise PyinfraError("; ".join(sorted(errors)))
+    return {name: str(job.value) for name, job in jobs.items()}
+
+
+def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) -> T | None:
+    """Parse the output of a fact's ``command``; on failure, log the reason and return None.
+
+    The caller decides how to handle the missing value.
+    """
+    try:
+        with set_fact_source(node.name, command):
+            return fact.process(lines)
+    except PyinfraError as error:
+        logger.info("%s%s", node.print_prefix, error)
+        return None
+
+
+def query_fact(
+    node: Host, fact: Probe[T], seconds: float, extra_privileges: Mapping[str, Any] | None = None, **arguments: Any
+) -> T | None:
+    """Read ``fact`` on ``node``; return None if no valid answer arrives within ``seconds``.
+
+    ``extra_privileges`` are added to the node's own.
+    """
+    command = str(fact.command(**arguments))
+
+    def fetch_value() -> T | None:
+        with fact_cache.read_only():
+            lines = run_or_none(node, StringCommand(command), seconds, extra_privileges)
+        return None if lines is None else parse_or_warn(node, fact, command, lines)
+
+    cache = fact_cache.get_cache(node)
+    if cache is None or not fact.lasting:
+        return fetch_value()
+    return cache.get_or_fetch(
+        fact_cache.build_fact_query(
+            node, type(fact), command, get_host_privileges(node) | dict(extra_privileges or {})
+        ),
+        fetch_value,
+    )

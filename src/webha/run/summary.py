@@ -1,0 +1,80 @@
+"""The summary printed after pyinfra's results: the site's address, current risks and other notes."""
+
+import atexit
+import sys
+
+from pyinfra.api.state import StateStage
+from pyinfra.context import state
+
+from webha.run import fact_cache
+
+_ROW_ORDER = ("virtual IP", "page", "log in", "status", "sizes", "at risk", "next")
+_notes: list[str] = []
+_rows: dict[str, str] = {}
+_sizes_by_node: dict[str, str] = {}
+_always_shown_rows = {"at risk", "sizes"}  # the other rows appear only if the run saw the page being served
+
+
+def add_final_note(sentence: str) -> None:
+    """Print ``sentence`` once on standard error, after pyinfra's own results."""
+    if fact_cache.defer_output(lambda: add_final_note(sentence)):
+        return
+    _register_exit_handler()
+    if sentence not in _notes:
+        _notes.append(sentence)
+
+
+def set_summary_rows(**rows: str) -> None:
+    """Set rows of the final summary: ``page``, ``log_in``, ``status``, ``next`` or ``at_risk``.
+
+    ``at_risk`` is always shown. The others appear only after :func:`report_page_served`.
+    """
+    _register_exit_handler()
+    _rows.update({name.replace("_", " "): text for name, text in rows.items()})
+
+
+def report_sizes(node: str, sizes: str) -> None:
+    """Add a node's sizes to the summary. Nodes with the same sizes share a line."""
+    _sizes_by_node[node] = sizes
+    lines = [
+        f"{', '.join(name for name in sorted(_sizes_by_node) if _sizes_by_node[name] == text)}: {text}"
+        for text in dict.fromkeys(_sizes_by_node.values())
+    ]
+    set_summary_rows(sizes=f"\n{'':12}".join(lines))
+
+
+def report_page_served(address: str, active_node: str) -> None:
+    """Record that ``active_node`` serves the page at ``address``, which enables the address rows.
+
+    The call is ignored while pyinfra prepares the run, because the state before a run that then fails is of no
+    interest.
+    """
+    if state.current_stage < StateStage.Execute or fact_cache.defer_output(
+        lambda: report_page_served(address, active_node)
+    ):
+        return
+    _register_exit_handler()
+    _rows["virtual IP"] = f"{address}, at {active_node} now"
+
+
+def end_failed_run() -> None:
+    """Print the notes now, without the summary of a successful run, so that the error comes last."""
+    if _notes:
+        print("\n".join(["", *_notes, ""]), file=sys.stderr)
+    _notes.clear()
+    _rows.clear()
+
+
+def format_summary() -> str:
+    shown = [name for name in _ROW_ORDER if name in _rows and (name in _always_shown_rows or "virtual IP" in _rows)]
+    return "\n".join(["", *(f"{name:12}{_rows[name]}" for name in shown), *_notes])
+
+
+def _register_exit_handler() -> None:
+    if not _notes and not _rows:
+        atexit.register(_print_summary)
+
+
+def _print_summary() -> None:
+    if _notes or _rows:
+        print(format_summary(), file=sys.stderr)

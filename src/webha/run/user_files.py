@@ -1,0 +1,46 @@
+"""Encoding and syntax checks for the user's Python files: inventory.py and group_data."""
+
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+GROUP_DATA_DIR = "group_data"
+_UTF8_BOM = b"\xef\xbb\xbf"
+
+
+def find_data_files(inventory: str, folders: Iterable[str]) -> Iterator[Path]:
+    """Yield the files that pyinfra reads for an inventory.
+
+    This follows make_inventory_from_files in pyinfra_cli/inventory.py.
+    """
+    inventory_path = Path(inventory)
+    if inventory_path.is_file():
+        yield inventory_path
+    for folder in dict.fromkeys((Path(GROUP_DATA_DIR), inventory_path.parent / GROUP_DATA_DIR, *map(Path, folders))):
+        yield from sorted(folder.glob("*.py") if folder.is_dir() else [folder] if folder.is_file() else [])
+
+
+def describe_file_problem(path: Path) -> str:
+    """Return why Python cannot read the file and how to fix it, or an empty string if it can.
+
+    The message gives the line number but never quotes the line, which may contain a secret.
+    """
+    raw = path.read_bytes()
+    if b"\0" in raw:
+        line = raw[: raw.index(b"\0")].count(b"\n") + 1
+        return f"{path}, line {line}: it is UTF-16 from there on, as PowerShell and some editors write: save the file as UTF-8"
+    if raw.startswith(_UTF8_BOM):
+        return f"{path}, line 1: it begins with a byte-order mark: save it as UTF-8 without one, or run sed -i '1s/^\\xef\\xbb\\xbf//' {path}"
+    try:
+        text = raw.decode()
+    except UnicodeDecodeError as error:
+        line = raw[: error.start].count(b"\n") + 1
+        letter = raw[error.start : error.start + 1].decode("cp1252", "replace")
+        return (
+            f"{path}, line {line}: its letter {letter!r} is not written in UTF-8: save the file as UTF-8, or run "
+            f"iconv -f WINDOWS-1252 -t UTF-8 {path} > new.py && mv new.py {path}"
+        )
+    try:
+        compile(text, str(path), "exec")
+    except SyntaxError as error:
+        return f"{path}, line {error.lineno}: {error.msg}"
+    return ""

@@ -1,0 +1,109 @@
+"""Detect site files that exist on one node only.
+
+Such files are missing after a failover, and no restore point contains them.
+"""
+
+from dataclasses import dataclass
+from shlex import quote
+
+from webha.ground.conversions import JsonSerializable
+from webha_node.site import layout
+from webha_node.site.apps import APPS
+from webha_node.site.webroot import LINK_DIRS_NAME, get_document_root
+
+# Drupal's settings for upload directories. Their values are relative to the served directory.
+UPLOAD_PATH_SETTINGS = "file_private_path file_public_path"
+# File systems that all nodes may share at the same path: network shares and the volume itself.
+_SHARED_FILESYSTEMS = "nfs|nfs4|cifs|smb3|ceph|fuse.*|ocfs2|gfs2|lustre|glusterfs|9p|virtiofs"
+_LOCAL_PATHS_SCRIPT = r"""
+root={root}; cd "$root" || exit 1
+say() {{
+  leads=$(readlink -m -- "$3"); case $leads/ in "$root"/*) return;; esac
+  there=$leads; while [ ! -e "$there" ]; do there=$(dirname -- "$there"); done
+  case $(findmnt -n -o FSTYPE -T "$there" | tail -n 1) in {shared}) return;; esac
+  printf '%s\t%s\t%s\n' "$1" "$2" "$leads"
+}}
+for one in {uploads} sites/*/files sites/*/private sites/*/files/private; do [ ! -L "$one" ] || say link "$one" "$one"; done
+cd "$(readlink -m -- {served})" || exit 1
+for file in "$root"/sites/*/settings*.php; do
+  for name in {settings}; do
+    path=$(sed -nE "s/^[[:space:]]*[$]settings\[.$name.\][[:space:]]*=[[:space:]]*.([A-Za-z0-9_.\/-]+).;.*/\1/p" "$file" 2>/dev/null | tail -n 1)
+    [ -z "$path" ] || say "$name" "$file" "$path"
+  done
+done
+release=$(readlink "$root/{current}" | sed -n 's#^\({local}/[^/]*\).*#\1#p')
+{{
+  find {local}/{folders} -mindepth 2 -maxdepth 2 ! -type l
+  [ ! -e "$release.json" ] || find "$release" -mindepth 1 ! -type d ! -type l -cnewer "$release.json"
+}} 2>/dev/null | tr '\t' ' ' | head -n 1 | sed 's/^/code\t\t/'
+"""
+
+
+@dataclass(frozen=True)
+class NodeLocalPath(JsonSerializable):
+    """A path of the site that resolves to a location outside the volume.
+
+    ``kind`` is ``link``, ``code`` (a file that is not part of the release) or the name of the setting that holds the
+    path. ``where`` is the symlink or the settings file. ``leads`` is the resolved path.
+    """
+
+    kind: str
+    where: str
+    leads: str
+
+
+def build_local_paths_script(root: str, served: str = str(get_document_root())) -> str:
+    """Return the shell script that finds node-local files.
+
+    It checks only the known locations, so it costs the volume just a few lookups.
+    """
+    uploads = " ".join(dict.fromkeys(app.uploads for app in APPS.values()))
+    return _LOCAL_PATHS_SCRIPT.format(
+        root=quote(root),
+        shared=_SHARED_FILESYSTEMS,
+        uploads=uploads,
+        served=quote(served),
+        settings=UPLOAD_PATH_SETTINGS,
+        current=layout.CURRENT_LINK,
+        local=layout.LOCAL_RELEASES_DIR,
+        folders=LINK_DIRS_NAME,
+    )
+
+
+def parse_local_paths(output: str) -> tuple[NodeLocalPath, ...]:
+    """Parse the output of :func:`build_local_paths_script`. Raises ValueError if it is malformed."""
+    paths = []
+    for line in dict.fromkeys(filter(None, output.splitlines())):
+        kind, where, leads = line.split("\t")
+        paths.append(NodeLocalPath(kind, where, leads))
+    return tuple(paths)
+
+
+def describe_local_paths(paths: tuple[NodeLocalPath, ...], root: str) -> list[str]:
+    """Return a warning for each node-local directory, with instructions to move it onto the volume."""
+    consequence = (
+        "which each node has for itself: after a failover those files are missing, and no restore point has them"
+    )
+    lines = []
+    for entry in paths:
+        if entry.kind == "link":
+            fix_command = f"cd {root} && rm {entry.where} && cp -a {entry.leads} {entry.where}"
+            lines.append(
+                f"{entry.where} leads to {entry.leads}, {consequence}: on the node that has them, {fix_command}"
+            )
+        elif entry.kind != "code":
+            lines.append(
+                f"{entry.kind} is {entry.leads}, {consequence}: copy them to {root}/sites/default/private (cp -a), and name "
+                f"'sites/default/private' in {entry.where}"
+            )
+    return lines
+
+
+def describe_changed_code(paths: tuple[NodeLocalPath, ...]) -> list[str]:
+    """Return a warning if a file was added to or changed in this node's copy of the release."""
+    return [
+        f"its code differs from the release, so the other nodes serve something else ({entry.leads}): "
+        "put the change into site_source and run tasks/site.py (docs/sites.md, Modules and drush)"
+        for entry in paths
+        if entry.kind == "code"
+    ]

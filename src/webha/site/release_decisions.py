@@ -1,0 +1,218 @@
+"""Decisions about unpacking, activating, rolling back and pruning releases, and about imports."""
+
+from collections.abc import Iterable, Mapping
+
+from webha.ground.verdict import Verdict, refuse
+from webha.site.decisions import IMPORT_INTERRUPTED_MESSAGE, decide_unpack
+from webha.site.state import ReleaseState, SiteState
+from webha_node.site.apps import APPS
+from webha_node.site.layout import LOCAL_SUFFIX
+
+NO_ACTIVE_NODE_MESSAGE = "no node has the virtual IP, or several have it: run tasks/status.py"
+CHECKSUM_DIGITS = 8  # number of checksum digits in a release's name
+
+
+def build_release_name(version: str | None, checksum: str, local: bool = False) -> str:
+    """Return a release's name, made of its version, checksum prefix and storage location.
+
+    ``checksum`` has the form ``sha512:…``. A release without a version is called ``site``.
+    """
+    return f"{version or 'site'}-{checksum.partition(':')[2][:CHECKSUM_DIGITS]}{LOCAL_SUFFIX if local else ''}"
+
+
+def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | None) -> str:  # noqa: PLR0911 (one return per case)
+    """Return the reason why releases cannot be changed now, or an empty string."""
+    if volume is None or site is None:
+        return "cannot read the volume"
+    if not volume.mounted:
+        return "the volume is not mounted at the docroot: run tasks/gluster.py first"
+    if site.code != "complete" or site.release is None:
+        return "the volume has no release from pyinfra-webha: run tasks/drupal.py first (a site that somebody else put there is left to its owner)"
+    if site.importing:
+        return IMPORT_INTERRUPTED_MESSAGE
+    if not site.is_installed:
+        return "the site is not installed: run tasks/drupal.py first"
+    if site.settings == "foreign" and not site.included:
+        return (
+            "settings.php is your own and does not include settings.webha.php, so the site may use another database, which would not be saved: "
+            "add the lines that tasks/drupal.py prints at its end"
+        )
+    return ""
+
+
+def decide_unpack_update(
+    volume: ReleaseState | None, site: SiteState | None, release: str, checksum: str | None
+) -> Verdict:
+    """Decide whether to unpack a release beside the active one."""
+    if (obstacle := _describe_release_obstacle(volume, site)) or volume is None or site is None:
+        return refuse(obstacle)
+    if volume.flat and checksum is not None and site.release == checksum:
+        return Verdict("nothing", f"the release {release} runs")
+    if release in volume.placed:
+        return Verdict("nothing", f"the release {release} is on the volume")
+    return Verdict("place", f"the release {release} is not on the volume")
+
+
+def decide_unpack_first_release(volume: ReleaseState | None, site: SiteState | None, release: str) -> Verdict:
+    """Decide whether to unpack ``release`` as the first release of an empty volume."""
+    if volume is not None and release in volume.placed:
+        return Verdict("nothing", f"the release {release} is on the volume")
+    verdict = decide_unpack(site, None)
+    if verdict.action == "unpack" and volume is None:
+        return refuse("cannot read the volume")
+    return Verdict("nothing", verdict.reason) if verdict.action == "mark" else verdict
+
+
+def decide_activation(  # noqa: PLR0911 (one return per case)
+    volumes: Mapping[str, ReleaseState | None], site: SiteState | None, release: str, checksum: str | None
+) -> Verdict:
+    """Decide whether to activate ``release``. The change runs on the node that has the virtual IP."""
+    unreadable_nodes = [name for name, volume in volumes.items() if volume is None]
+    if unreadable_nodes:
+        return refuse(f"cannot read the volume on {', '.join(unreadable_nodes)}")
+    states = [volume for volume in volumes.values() if volume is not None]
+    if obstacle := _describe_release_obstacle(states[0], site):
+        return refuse(obstacle)
+    if sum(volume.holds for volume in states) != 1:
+        return refuse(NO_ACTIVE_NODE_MESSAGE)
+    if states[0].unfinished:
+        return Verdict("change", "a change of the release was interrupted")
+    if states[0].flat and checksum is not None and site is not None and site.release == checksum:
+        return Verdict("nothing", f"the release {release} runs")
+    outdated_nodes = [
+        name
+        for name, volume in volumes.items()
+        if volume is not None and (volume.told != volume.running or volume.is_local_copy_missing)
+    ]
+    if states[0].running == release and not outdated_nodes:
+        return Verdict("nothing", f"the release {release} runs")
+    if states[0].running == release:
+        return Verdict(
+            "follow", f"{', '.join(outdated_nodes)} runs another release, or does not have this one on its disk"
+        )
+    return Verdict("change", f"the release {states[0].running or 'at the top of the volume'} runs")
+
+
+def decide_rollback(  # noqa: PLR0911 (one return per case)
+    volumes: Mapping[str, ReleaseState | None], site: SiteState | None, release: str | None, confirmed: bool
+) -> Verdict:
+    """Decide whether to roll back to ``release``, or to the previous release if it is None.
+
+    ``confirmed`` means that the user gave the cluster's name. The action ``restore`` also restores the database, which
+    discards everything written since the update.
+    """
+    verdict = decide_activation(volumes, site, release or "", None)
+    volume = next((state for state in volumes.values() if state is not None), None)
+    if verdict.action == "refuse" or volume is None:
+        return verdict
+    target = release or volume.before
+    if volume.unfinished:
+        return Verdict("change", "a change of the release was interrupted")
+    if release is None and volume.returned and verdict.action != "follow":
+        return Verdict("nothing", f"the release {volume.running} runs, after going back to it")
+    if target is None or (target not in volume.placed and target != volume.running):
+        available = f"are {', '.join(volume.placed)}" if volume.placed else "is none"
+        return refuse(f"there is no release {target or 'before this one'} on the volume: there {available}")
+    if target == volume.running:
+        return verdict if verdict.action == "follow" else Verdict("nothing", f"the release {target} runs")
+    if site is not None and site.app is not None and not APPS[site.app].program:
+        return Verdict("change", "its database is unknown and stays as it is")
+    if target == volume.before and not volume.schema:
+        return Verdict("change", "the database was not changed by the update")
+    if target not in volume.dumped:
+        return refuse(f"the database of the release {target} was not saved")
+    if not confirmed:
+        return refuse(
+            f"the database has changed since {target}: going back restores it as it was when {target} was replaced, and discards what was "
+            "written since (a dump of it stays beside the release): to go on, repeat with --data confirm= and the cluster's name"
+        )
+    return Verdict("restore", f"the database goes back with the release {target}")
+
+
+def select_stale_local_releases(
+    node: ReleaseState | None, volume: ReleaseState | None, obsolete: Iterable[str]
+) -> tuple[str, ...]:
+    """Return the releases to delete from a node's local disk.
+
+    These are the ``obsolete`` ones and those that the volume no longer lists.
+    """
+    if node is None or volume is None or not volume.mounted or volume.unfinished:
+        return ()
+    retained = {*volume.placed, volume.running} - set(obsolete)
+    return tuple(release for release in node.here if release not in retained)
+
+
+def find_release_problems(volumes: Mapping[str, ReleaseState | None]) -> list[str]:
+    """Return the problems with the active release, each with the affected node and its remedy.
+
+    An unmounted volume is not reported here, because the Gluster layer reports it.
+    """
+    messages = []
+    for name, volume in volumes.items():
+        if volume is None:
+            messages.append(f"{name}: unknown, which release of the site runs")
+        elif volume.mounted and volume.is_local_copy_missing:
+            messages.append(
+                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, or run tasks/site.py"
+            )
+        elif volume.mounted and volume.running is not None and volume.told != volume.running:
+            messages.append(
+                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: run tasks/site.py"
+            )
+    if any(volume is not None and volume.unfinished for volume in volumes.values()):
+        messages.append(
+            "an update of the site was interrupted: run tasks/site.py or tasks/rollback.py, which undo it first"
+        )
+    return messages
+
+
+def format_active_releases(volumes: Iterable[ReleaseState | None]) -> str:
+    """Return the names of the active releases for display.
+
+    Code stored at the top of the volume has no release name and is omitted.
+    """
+    names = {volume.running for volume in volumes if volume is not None and volume.running is not None}
+    return ", ".join(sorted(names))
+
+
+def decide_import(  # noqa: PLR0911 (one return per case)
+    volume: ReleaseState | None, site: SiteState | None, kind: str, checksum: str
+) -> Verdict:
+    """Decide whether to import a dump (``database``) or an uploads archive (``files``).
+
+    Each file is imported only once, and a dump only into an empty database.
+    """
+    if volume is None or site is None or site.code is None:
+        return refuse("cannot read the volume")
+    if checksum in volume.imported and (kind == "files" or (site.tables and not site.importing)):
+        return Verdict(
+            "nothing", f"the {kind} were already imported" if kind == "files" else "the dump was already imported"
+        )
+    if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
+        return refuse(
+            "the site has no code or no database to import into: run deploy.py with site_source and --data drupal_install=False first"
+        )
+    if kind == "database" and (not site.primary or site.tables is None):
+        return refuse("cannot tell whether the database is empty: it is not in a reachable primary component")
+    if kind == "database" and site.installing:
+        return refuse(
+            "the installation of a site has not finished: run tasks/drupal.py, or wait for the run that does it"
+        )
+    if kind == "database" and site.tables and not site.importing:
+        return refuse(
+            f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty one. Nothing was changed; "
+            "set drupal_db to another name, or drop the tables yourself"
+        )
+    if kind == "database" and not site.privileges:
+        return refuse(
+            "the site's account does not have all rights to its database, which a dump needs: run tasks/drupal.py"
+        )
+    return Verdict("bring", f"the {kind} of elsewhere")
+
+
+def select_releases_to_prune(volume: ReleaseState | None, keep: int) -> tuple[str, ...]:
+    """Return the inactive releases to delete: all but the ``keep`` newest and the previous one."""
+    if volume is None or volume.unfinished or volume.running is None:
+        return ()
+    inactive = [release for release in volume.placed if release != volume.running]
+    return tuple(release for release in inactive[keep:] if release != volume.before)

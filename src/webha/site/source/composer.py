@@ -1,0 +1,89 @@
+"""Pack a Composer-built project on the control machine into a reproducible release archive."""
+
+import io
+import os
+import tarfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from webha.formats.normalized_tar import is_escaping_link
+from webha.ground.atomic_file import write_atomically
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha_node.site.apps import DRUPAL, App, detect_app_in_directory, join_docroot_path
+
+_PLACEHOLDER_PAGE = b"""<!DOCTYPE html>
+<title>It works</title>
+<p>Your own site goes here: name it as site_source, and run tasks/site.py.</p>
+"""
+EXCLUDED_DIRS = frozenset({".git", ".ddev", "node_modules"})  # directories that no site serves
+
+
+def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
+    """Pack a project directory into an archive in ``cache``, and return the archive's path.
+
+    The archive includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
+    built.
+    """
+    if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
+        raise ReleaseError(f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first")
+    unnamed_archive = cache / f"project-{os.getpid()}.tar"
+    try:
+        with write_atomically(unnamed_archive) as temporary_path, tarfile.open(temporary_path, "w") as archive:
+            for path in _iter_project_paths(folder, _find_shared_paths(folder, app)):
+                archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has written
+                archive.inodes.clear()  # type: ignore[attr-defined]  # store hard links as regular files
+                info = archive.gettarinfo(path, f"project/{path.relative_to(folder)}")
+                info.uid = info.gid = info.mtime = 0
+                info.uname = info.gname = ""
+                if info.isfile():
+                    with path.open("rb") as file:
+                        archive.addfile(info, file)
+                elif info.issym() and is_escaping_link(str(path.relative_to(folder)), info.linkname):
+                    raise ReleaseError(
+                        f"{path} is a link that leads out of the site, to {info.linkname}: put a copy of what it leads to in its place"
+                    )
+                elif info.isdir() or info.issym():
+                    archive.addfile(info)
+        return unnamed_archive.rename(
+            cache / f"project-{compute_file_checksum(unnamed_archive).partition(':')[2][:16]}.tar"
+        )
+    except OSError as error:
+        raise ReleaseError(f"{folder} could not be packed: {error}") from error
+
+
+def _find_shared_paths(folder: Path, app: App) -> set[Path]:
+    """Return the paths in a project that do not belong in a release.
+
+    For Drupal these are the uploads of each site. For other applications they are the paths that link to the shared
+    directory, except the owner's settings files, which the first release copies there.
+    """
+    if app is DRUPAL:
+        sites = list(folder.glob("**/sites/*"))
+        return {site / "files" for site in sites} | {
+            site / "private" for site in sites if (site / "private").is_symlink()
+        }
+    detected = detect_app_in_directory(folder)
+    return (
+        set()
+        if detected is None
+        else {folder / join_docroot_path(detected[1], link) for link in app.links if link not in app.own}
+    )
+
+
+def create_placeholder_archive(cache: Path) -> Path:
+    """Create the archive of a placeholder site that explains how to deploy a real one."""
+    path = cache / "start.tar"
+    info = tarfile.TarInfo("start/index.php")
+    info.size = len(_PLACEHOLDER_PAGE)
+    with write_atomically(path) as temporary_path, tarfile.open(temporary_path, "w") as archive:
+        archive.addfile(info, io.BytesIO(_PLACEHOLDER_PAGE))
+    return path
+
+
+def _iter_project_paths(folder: Path, excluded: set[Path]) -> Iterator[Path]:
+    for path in sorted(folder.iterdir()):
+        if path.name in EXCLUDED_DIRS or path in excluded:
+            continue
+        yield path
+        if path.is_dir() and not path.is_symlink():
+            yield from _iter_project_paths(path, excluded)

@@ -1,0 +1,121 @@
+"""Choose the site's release from drupal.org's release feed, and download it.
+
+A release is downloaded to the control machine once, and is cached only if it passes verification.
+"""
+
+import os
+import shutil
+import urllib.request
+from datetime import UTC, datetime
+from functools import cache
+from http.client import HTTPException
+from pathlib import Path
+
+from webha.ground.atomic_file import write_atomically
+from webha.run.summary import add_final_note
+from webha.site.source import composer, feed
+from webha.site.source.archive import (
+    DEBIAN_SOURCE_PREFIX,
+    PackageCandidate,
+    Release,
+    ReleaseError,
+    build_configured_release,
+    verify_archive,
+)
+
+CACHE_DIR = Path(os.environ.get("XDG_CACHE_HOME", "~/.cache")).expanduser() / "pyinfra-webha"
+
+FEED_TIMEOUT_SECONDS = 10
+_MAX_FEED_BYTES = 32 << 20  # the feed was 0.7 MB in 2026
+
+
+def choose_release(
+    request: feed.ReleaseSettings,
+    debian: int,
+    url: str | None,
+    has_release: bool | None,
+    packaged: PackageCandidate | None = None,
+) -> Release | None:
+    """Return the release that the settings ask for, and report warnings about it at the end of the run.
+
+    Returns None if the volume already has a release (``has_release``) and no archive is configured. For an update of an
+    existing site, ``has_release`` is None.
+
+    ``url`` is the address of drupal.org's release feed, or None to skip the feed. Without the feed, the default release
+    is used and its age is reported; if there is no default, this is an error. ``packaged`` is apt's candidate for the
+    application's package.
+
+    Raises ReleaseError for a release that the user may not have intended.
+    """
+    if request.archive is not None:
+        if request.version is not None:
+            raise ReleaseError(
+                "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release: set one of them"
+            )
+        folder = Path(request.archive).expanduser()
+        archive = str(composer.pack_project(folder, CACHE_DIR, request.app)) if folder.is_dir() else request.archive
+        return build_configured_release(archive, request.checksum, request.app)
+    if has_release:
+        return None
+    if request.app.package:
+        return _choose_debian_release(request, packaged)
+    if not request.app.version:
+        if has_release is None:
+            raise ReleaseError("your own application has no default release: name yours (site_source)")
+        return Release(str(composer.create_placeholder_archive(CACHE_DIR)), None, request.app)
+    release_feed, reason = _fetch_feed(url) if url else (None, "drupal_feed is not set")
+    if release_feed is None:
+        release, notes = feed.choose_fallback_release(request, reason, datetime.now(tz=UTC).date())
+    else:
+        release, notes = feed.choose_from_feed(release_feed, request, debian)
+    for note in notes:
+        add_final_note(note)
+    return release
+
+
+def _choose_debian_release(request: feed.ReleaseSettings, packaged: PackageCandidate | None) -> Release:
+    if packaged is None or packaged.version is None:
+        reason = "" if packaged is None or packaged.fresh else ", and its package lists could not be updated"
+        raise ReleaseError(
+            f"apt on the first node has no package {request.app.package}{reason}: check its Debian sources, or name an archive of your own "
+            "(site_source)"
+        )
+    if not packaged.fresh:
+        add_final_note(
+            f"apt's package lists could not be updated on the first node: {request.app.title} {packaged.version} is the newest that it knows; "
+            "a newer one may be out"
+        )
+    return Release(f"{DEBIAN_SOURCE_PREFIX}{packaged.version}", None, request.app)
+
+
+@cache
+def _fetch_feed(url: str) -> tuple[feed.Feed | None, str]:
+    """Return the release feed, or None and the reason why it is unavailable.
+
+    The result is cached for the run. A failed request is retried once.
+    """
+    for _ in range(2):
+        try:
+            with urllib.request.urlopen(url, timeout=FEED_TIMEOUT_SECONDS) as response:  # noqa: S310 (the setting accepts only https)
+                return feed.parse_feed(response.read(_MAX_FEED_BYTES)), ""
+        except (OSError, HTTPException, ReleaseError) as error:
+            reason = f"{feed.FEED_HOST} could not be asked ({getattr(error, 'reason', error)})"
+    return None, reason
+
+
+def download_release(release: Release) -> Path:
+    """Return the path of the release's archive on the control machine, downloading it if needed."""
+    if not release.is_url:
+        return Path(release.archive).expanduser()
+    path = CACHE_DIR / f"{(release.checksum or '').split(':')[-1][:16]}-{Path(release.archive).name}"
+    if not path.exists():
+        try:
+            with write_atomically(path) as temporary_path:
+                with urllib.request.urlopen(release.archive, timeout=60) as response, temporary_path.open("wb") as file:  # noqa: S310 (Release.is_url allows only http and https)
+                    shutil.copyfileobj(response, file)
+                verify_archive(temporary_path, release.checksum, release.app)
+        except OSError as error:
+            raise ReleaseError(
+                f"{release.archive} cannot be fetched ({error}): download it and set drupal_archive to the file"
+            ) from error
+    return path

@@ -1,0 +1,96 @@
+"""Validate a whole database dump on the control machine before any of it is sent to a node."""
+
+import gzip
+import io
+import lzma
+import threading
+import zlib
+from collections.abc import Iterator
+from functools import cache
+from itertools import chain
+from pathlib import Path
+
+from webha.formats import dump_types
+from webha.formats.archive_listing import iter_with_progress
+from webha.formats.compression import READ_CHUNK_BYTES, open_decompressed
+from webha.ground.atomic_file import write_atomically
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.transfer.inputs import ImportFile
+from webha_node.site.dump import CREATE_TABLE_PATTERN, DATA_PATTERN, DELIMITER_PATTERN, DumpError, rewrite_dump
+
+_TAIL_BYTES = 8192
+_READ_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, UnicodeError)
+_conversion_lock = threading.Lock()
+
+
+def prepare_dump(path: Path, folder: Path) -> ImportFile:
+    """Convert a dump in any supported encoding and compression to gzipped SQL in ``folder``.
+
+    The dump is read once per run, for all nodes. Raises ReleaseError, with a remedy, if the file is not a dump or is
+    incomplete.
+    """
+    with _conversion_lock:
+        return convert_dump(path, folder)
+
+
+@cache
+def convert_dump(path: Path, folder: Path) -> ImportFile:
+    """Validate and convert a dump for :func:`prepare_dump`, and cache the result."""
+    if path.is_dir():
+        raise ReleaseError(f"{path} {dump_types.describe_dump_directory(entry.name for entry in path.iterdir())}")
+    if not path.is_file():
+        raise ReleaseError(f"{path}: no such file on the control machine")
+    checksum = compute_file_checksum(path)
+    output_path = folder / f"dump-{checksum[-16:]}.sql.gz"
+    try:
+        with (
+            open_decompressed(path) as source,
+            write_atomically(output_path) as temporary_path,
+            gzip.open(temporary_path, "wb", compresslevel=1) as target,
+            io.BufferedWriter(target, 1 << 20) as writer,
+        ):
+            writer.writelines(rewrite_dump(_iter_validated_lines(path, source)))
+            writer.flush()
+            size = target.tell()
+    except DumpError as error:
+        raise ReleaseError(f"{path} cannot be imported: {error}") from error
+    except _READ_ERRORS as error:
+        raise ReleaseError(f"{path} is damaged ({error}): dump the site's database again") from error
+    return ImportFile(output_path, checksum, unpacked=size)
+
+
+def _iter_validated_lines(path: Path, source: io.BufferedReader) -> Iterator[bytes]:
+    """Yield the dump's lines, starting at the first line of SQL, and validate them.
+
+    Raises ReleaseError or DumpError, at the latest after the last line.
+    """
+    head = source.read(READ_CHUNK_BYTES)
+    start, problem = dump_types.find_sql_start(head)
+    if problem:
+        raise ReleaseError(f"{path} {problem}")
+    detector, tail, has_tables, has_rows, in_body = dump_types.CodePageDetector(), b"", False, False, False
+    first_lines = list(io.BytesIO(head[start:]))
+    if not first_lines[-1].endswith(b"\n"):
+        first_lines[-1] += source.readline()
+    lines = iter_with_progress(chain(first_lines, source), len, path, "{mb} MB of SQL")
+    for line in lines:
+        detector.inspect_line(line)
+        tail = line[-_TAIL_BYTES:] if len(line) >= _TAIL_BYTES else (tail + line)[-_TAIL_BYTES:]
+        has_tables = has_tables or CREATE_TABLE_PATTERN.match(line) is not None
+        if (match := DELIMITER_PATTERN.match(line)) is not None:
+            in_body = match[1] != b";"  # inside the body of a trigger or routine
+        has_rows = has_rows or (not in_body and DATA_PATTERN.match(line) is not None)
+        yield line
+    problem = (
+        dump_types.describe_incomplete_dump(head, tail)
+        or detector.describe_encoding_problem(head)
+        or _describe_missing_content(has_tables, has_rows)
+    )
+    if problem:
+        raise ReleaseError(f"{path} {problem}")
+
+
+def _describe_missing_content(has_tables: bool, has_rows: bool) -> str:
+    if not has_tables:
+        return f"has no tables: dump them with their rows, {dump_types.DUMP_COMMAND}"
+    return "" if has_rows else f"has tables, but no rows: dump both, {dump_types.DUMP_COMMAND}"

@@ -1,0 +1,25 @@
+"""Input files of a site import, which are checked on the control machine before they are sent."""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from webha.site.source.archive import ReleaseError
+
+
+@dataclass(frozen=True)
+class ImportFile:
+    """A user-supplied file that is ready to be sent to a node.
+
+    ``checksum`` is that of the original file. ``unpacked`` is the number of bytes of SQL that it contains.
+    """
+
+    path: Path
+    checksum: str
+    unpacked: int = field(default=0, kw_only=True)
+
+
+def parse_import_paths(database: str | None, uploads: str | None) -> tuple[Path | None, Path | None]:
+    """Return the paths of the dump and the uploads archive. Raises ReleaseError if both are unset."""
+    if not (database or uploads):
+        raise ReleaseError("say what to import: --data database=DUMP, --data files=ARCHIVE, or both")
+    return tuple(Path(path).expanduser() if path else None for path in (database, uploads))  # type: ignore[return-value]  # always two items

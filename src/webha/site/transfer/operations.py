@@ -1,0 +1,197 @@
+"""Import and export a site, and run its drush.
+
+Each operation runs once, on the active node, where the site's writes happen.
+"""
+
+import base64
+import shlex
+import time
+from collections.abc import Iterable, Mapping
+from contextlib import nullcontext
+from pathlib import Path
+
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host
+
+from webha.galera.datadir import DATADIR
+from webha.ground import shell
+from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.run.summary import add_final_note
+from webha.site.facts import SiteReleases
+from webha.site.operations import read_site_state
+from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
+from webha.site.source.download import CACHE_DIR
+from webha.site.state import ReleaseState, SiteLocation
+from webha.site.transfer.inputs import ImportFile
+from webha.site.transfer.report import collect_table_warnings, show_import_progress
+from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
+from webha_node.site.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
+
+# Long enough to transfer a whole site over a slow link, or to write half a million uploads to the volume. A node that
+# dies is detected earlier.
+TRANSFER_TIMEOUT_SECONDS = 24 * 3600
+_DOWNLOAD_CHUNK_BYTES = 8 << 20
+
+
+@operation()
+def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
+    """Import a database dump or an archive of uploads into the site. Run this on one node only.
+
+    Does nothing if the same file was imported before. An interrupted database import starts again from the beginning.
+    Refuses if the site has no code yet, and refuses a dump if the database already has tables.
+
+    + what: ``database`` for a dump, or ``files`` for an archive of uploads
+    + path: the validated file to import, or None to do nothing
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        import_data(
+            what="database",
+            path=prepare_dump(Path("site.sql.gz"), CACHE_DIR),
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
+    """
+    if path is None:
+        host.noop(f"no {what} given")
+        return
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    if not needs_action(decide_import(volumes.get(host.name), read_site_state(where), what, path.checksum)):
+        return
+    active_node = _find_active_node(volumes)
+    all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS), f"{SCRATCH_DIR}/webha-import-{what}"
+
+    uploads = path if isinstance(path, UploadsArchive) else None
+    request = {"do": "bring", "what": what, "path": remote_path, "checksum": path.checksum}
+
+    def send_and_import() -> None:
+        with uploads.prepare_for_transfer(CACHE_DIR) if uploads else nullcontext(path.path) as file_to_send:
+            size = file_to_send.stat().st_size
+            all_nodes.run(
+                active_node,
+                require_free_space({SCRATCH_DIR: size, where.root: uploads.unpacked_bytes if uploads else 0}, what),
+                60,
+            )
+            if path.unpacked:  # a node whose disk is full leaves the cluster
+                all_nodes.run_on_all(volumes, require_free_space({DATADIR: path.unpacked}, what), 60)
+            with show_import_progress(all_nodes, active_node, remote_path, size):
+                all_nodes.run(active_node, build_upload_command(file_to_send, remote_path), TRANSFER_TIMEOUT_SECONDS)
+                output = all_nodes.call_program(
+                    active_node, "site", request | ({"files": uploads.file_count} if uploads else {})
+                )
+        warnings = (
+            describe_filename_problems(uploads.held)
+            if uploads
+            else collect_table_warnings(all_nodes, active_node, where.database)
+        )
+        for line in [*output.splitlines(), *warnings]:
+            add_final_note(line)
+
+    yield from run_or_refuse(send_and_import)
+
+
+@operation()
+def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: SiteLocation) -> Commands:
+    """Export the site's code, database and uploads to a new directory on the control machine.
+
+    Run this on one node only. Refuses if the directory already exists.
+
+    + into: the directory to create, or None to name it after the cluster and the current time
+    + name_of: name of the cluster, used in the default directory name
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        export_site(
+            into="~/site-export",
+            name_of="webha",
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
+    """
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    active_node = _find_active_node(volumes)
+    site = read_site_state(where)
+    folder = Path(into or f"export-{name_of}-{time.strftime('%Y%m%d-%H%M%S')}").expanduser()
+    if site is None or site.code != "complete" or not site.is_installed:
+        raise shell.RefusedError("there is no site to export: run tasks/status.py")
+    if folder.exists():
+        raise shell.RefusedError(f"{folder} already exists on the control machine: name another one, --data to=FOLDER")
+    all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS)
+
+    def export_and_download() -> None:
+        remote_path = all_nodes.call_program(active_node, "site", {"do": "export"}).strip().splitlines()[-1]
+        if not remote_path.startswith(f"{SCRATCH_DIR}/{EXPORT_DIR_PREFIX}"):
+            raise PyinfraError(f"{active_node} says {remote_path!r} instead of where the archives are")
+        try:
+            folder.mkdir(mode=0o700, parents=True)
+            for filename in (CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE):
+                _download_file(active_node, f"{remote_path}/{filename}", folder / filename, all_nodes)
+        finally:
+            all_nodes.run(active_node, shell.build_command("rm", "-rf", "--", remote_path), 60)
+        add_final_note(f"the site is in {folder}/: {CODE_ARCHIVE}, {DATABASE_ARCHIVE}, {UPLOADS_ARCHIVE}")
+
+    yield from run_or_refuse(export_and_download)
+
+
+@operation()
+def drush(line: str | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
+    """Run the site's own drush on the active node, as the web server's user, and print its output.
+
+    Run this on one node only.
+
+    + line: the arguments for drush, as one shell-quoted string; None is refused
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        drush(
+            line="cache:rebuild",
+            nodes=["web1", "web2", "web3"],
+            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
+    """
+    if line is None:
+        raise shell.RefusedError('say what to run: --data run="status"')
+    active_node = _find_active_node(get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip))
+    all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS)
+
+    def run_drush() -> None:
+        try:
+            add_final_note(
+                all_nodes.call_program(active_node, "site", {"do": "drush", "words": shlex.split(line)}).rstrip()
+            )
+        except ValueError as error:
+            raise PyinfraError(f"run={line!r} is not a valid command line: {error}") from error
+
+    yield from run_or_refuse(run_drush)
+
+
+def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
+    """Return the name of the node that has the virtual IP. Refuses unless exactly one node has it."""
+    active_nodes = [name for name, volume in volumes.items() if volume is not None and volume.holds]
+    if len(active_nodes) != 1:
+        raise shell.RefusedError(NO_ACTIVE_NODE_MESSAGE)
+    return active_nodes[0]
+
+
+def _download_file(name: str, remote_path: str, path: Path, all_nodes: NodeRunner) -> None:
+    """Download a file of any size from a node, and make it readable only by the current user.
+
+    The data is sent over standard output, because pyinfra's own download needs an SFTP subsystem.
+    """
+    path.touch(mode=0o600)
+    size = int(all_nodes.run(name, shell.build_command("stat", "-c", "%s", remote_path), 60))
+    with path.open("wb") as file:
+        while file.tell() < size:
+            read_command = f'tail -c +{file.tell() + 1} "$1" | head -c {_DOWNLOAD_CHUNK_BYTES} | base64 -w 76'
+            chunk = base64.b64decode(all_nodes.run(name, shell.build_script(read_command, remote_path), 600))
+            if not chunk:
+                raise PyinfraError(f"{name}: {remote_path} has {size} bytes, but only {file.tell()} arrived")
+            file.write(chunk)

@@ -1,0 +1,123 @@
+"""Validate an archive of uploads on the control machine, and locate the uploads directory in it."""
+
+import re
+import unicodedata
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from webha.formats import normalized_tar
+from webha.formats.normalized_tar import ArchiveContents
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.transfer.inputs import ImportFile
+from webha_node.site.apps import DRUPAL, WORDPRESS
+
+UPLOAD_DIR_NAMES = ("files", "uploads")  # Drupal's and WordPress's
+_PACK_HINT = "pack it with: tar -C sites/default -czf files.tar.gz files"
+_DEREFERENCE_HINT = "pack it with -h, which packs what links lead to: tar -C sites/default -hczf files.tar.gz files"
+
+_UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/files|wp-content/uploads)")
+# Only a site has these files. A bare index.php does not count, because WordPress plugins put one into their upload
+# directories.
+_SITE_FILE = re.compile(
+    rf"(?:^|/)(?:{re.escape(DRUPAL.sign)}|{re.escape(WORDPRESS.sign)}|wp-config\.php|(?:sites/[^/]+|default)/settings\.php)$"
+    r"|^(?:settings\.php|composer\.json|vendor/autoload\.php)$"
+    r"|^(?:(?:web|docroot|public|public_html)/)?(?:sites/[^/]+/files|wp-content/(?:uploads|plugins|themes))/"
+)
+
+
+@dataclass(frozen=True)
+class UploadsArchive(ImportFile):
+    """A user-supplied archive of uploads. ``held`` is the part of it that contains the uploads."""
+
+    held: ArchiveContents
+
+    @property
+    def file_count(self) -> int:
+        return sum(member.kind in ("file", "same") for member, name in self.held.members_with_paths if name)
+
+    @property
+    def unpacked_bytes(self) -> int:
+        """The number of bytes that the uploads occupy on the volume."""
+        return normalized_tar.compute_unpacked_size(self.held)
+
+    @contextmanager
+    def prepare_for_transfer(self, cache: Path) -> Iterator[Path]:
+        """Yield the path of an archive that the nodes can unpack, and delete it afterwards if it is a copy."""
+        path = normalized_tar.normalize_archive(self.held, cache, f"uploads-{self.checksum[-16:]}.tar")
+        try:
+            yield path
+        finally:
+            if path != self.path:
+                path.unlink(missing_ok=True)
+
+
+def read_uploads_archive(path: Path) -> UploadsArchive:
+    """Read and validate an archive of uploads.
+
+    Raises ReleaseError unless it holds one directory that contains only files and directories.
+    """
+    contents = _find_uploads_directory(normalized_tar.read_archive_contents(path))
+    _reject_site_files(contents)
+    links = [name for member, name in contents.members_with_paths if member.kind == "link" and name is not None]
+    if links:
+        problem = f"{links[0]} is a link" if links[0] else "the folder of uploads is a link, so it has no uploads"
+        raise ReleaseError(f"{path}: {problem}: {_DEREFERENCE_HINT}")
+    return UploadsArchive(path, compute_file_checksum(path), contents)
+
+
+def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
+    """Return the contents of the archive's uploads directory."""
+    top_level_names = {name.partition("/")[0] for name in contents.iter_names()}
+    if contents.dotted and not top_level_names & set(UPLOAD_DIR_NAMES):
+        nested = next(filter(_UPLOADS_PATH.fullmatch, contents.iter_enclosing_dirs()), None)
+        return contents.descend_into(nested or "")
+    if len(top_level_names) != 1:
+        raise ReleaseError(f"{contents.path} does not have exactly one folder of uploads: {_PACK_HINT}")
+    folder = next(
+        (
+            path
+            for path in (*top_level_names, *contents.iter_enclosing_dirs())
+            if path.rpartition("/")[2] in UPLOAD_DIR_NAMES
+        ),
+        None,
+    )
+    if folder is None:
+        raise ReleaseError(f"{contents.path} has the uploads below {min(contents.iter_names())}: {_PACK_HINT}")
+    return contents.descend_into(folder)
+
+
+def _reject_site_files(contents: ArchiveContents) -> None:
+    """Raise ReleaseError if the files that would become public include a site's code or settings."""
+    site_file = next(filter(_SITE_FILE.search, contents.iter_names()), None)
+    if site_file is None:  # detect a plain PHP application: index.php with more code beside it
+        scripts = {name for name in contents.iter_names() if name.endswith(".php") and "/" not in name}
+        site_file = min(scripts - {"index.php"}, default=None) if "index.php" in scripts else None
+    if site_file is not None:
+        raise ReleaseError(
+            f"{contents.path} contains a site, not only uploads (it has {contents.top}{site_file}), and every upload is public: {_PACK_HINT}"
+        )
+
+
+def describe_filename_problems(contents: ArchiveContents) -> list[str]:
+    """Return warnings about file names that the site may not find because they are not UTF-8 in NFC."""
+    non_utf8, decomposed = [], []
+    for name in contents.iter_names():
+        if "\udc80" <= max(name) <= "\udcff":
+            non_utf8.append(name)
+        elif not unicodedata.is_normalized("NFC", name):
+            decomposed.append(name)
+    warnings = []
+    if non_utf8:
+        example = min(non_utf8).encode(errors="surrogateescape").decode("cp1252", "replace")
+        warnings.append(
+            f"{len(non_utf8)} uploads have names that are not UTF-8 (one is like {example}) and were kept as they are: if pages miss them, "
+            "rename them on the old server (convmv -r -f cp1252 -t utf8 --notest files) and import again"
+        )
+    if decomposed:
+        warnings.append(
+            f"{len(decomposed)} uploads have letters and accents apart in their names, as a Mac writes them ({min(decomposed)}), and were kept as they are: "
+            "if pages miss them, pack them on the old server instead"
+        )
+    return warnings

@@ -1,0 +1,92 @@
+"""Conversion of the status report into the data of the HTML status page (:mod:`webha_node.monitor.page`)."""
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from webha.cluster.state import PageResponse as Answer
+from webha.status.state import ExpectedStack, NodeStatus, Report
+from webha_node.monitor.page.state import PageProblem, StatusPage
+from webha_node.monitor.watch.failovers import merge_failovers
+
+# Matches the suggested command at the end of a problem message.
+_SUGGESTED_COMMAND = re.compile(
+    r": (?:run )?((?:(?:tasks/\w+|deploy)\.py(?: --data \S+)*|(?:systemctl|journalctl|crm_mon|crm|gluster|ping) [^:,]+))$"
+)
+
+_UNKNOWN_PREFIX = "unknown, "
+
+
+def build_status_page(
+    report: Report, nodes: Mapping[str, NodeStatus | None], expected: ExpectedStack, now: float
+) -> StatusPage:
+    """Return the data for the HTML status page.
+
+    ``nodes`` holds the node statuses from which ``report`` was built.
+    """
+    statuses = {name: status for name, status in nodes.items() if status is not None}
+    active_nodes = [name for name, status in statuses.items() if status.vip.held]
+    pages = [status.vip.page for status in statuses.values()]
+    points = next((status.points for status in statuses.values() if status.points is not None), None)
+    expiry_times = [certificate.ends for status in statuses.values() for certificate in status.apache.certificate or ()]
+    notes = {
+        name: note for status in statuses.values() if status.cluster for name, note in status.cluster.notes.items()
+    }
+    return StatusPage(
+        cluster=expected.data.cluster_name,
+        at=now,
+        by="tasks/status.py",
+        nodes=expected.names,
+        layers=tuple(
+            layer_name
+            for layer_name in report.layers
+            if layer_name != "backup" or expected.data.backup_target is not None
+        ),
+        served=_is_site_served(pages, expected.data.cluster_name),
+        holder=" + ".join(active_nodes),
+        silent=frozenset(expected.names) - frozenset(statuses),
+        troubles=tuple(_list_page_problems(report, expected.names)),
+        failovers=merge_failovers(*(seen.recorded.failovers or () for seen in statuses.values())),
+        backups=expected.data.backup_target is not None,
+        point=points.last.when if points is not None and points.last is not None else None,
+        drill=points.drill.at if points is not None and points.drill is not None and not points.drill.why else None,
+        encrypted=expected.data.https != "off",
+        certificate=min(expiry_times, default=None),
+        work=(*notes.items(), *(("", lock.describe_holder(now)) for lock in report.lock.held)),
+        details={name: layer.state for name, layer in report.layers.items()},
+    )
+
+
+def _is_site_served(pages: Collection[Answer | None], site: str) -> bool | None:
+    """Return True if any node received a page of the site from the virtual IP.
+
+    If none did, return False, or None if a node's result is unknown.
+    """
+    if any(response is not None and response.is_served_by(site) for response in pages):
+        return True
+    return None if None in pages or not pages else False
+
+
+def _split_problem_message(problem: str, names: Iterable[str]) -> tuple[tuple[str, ...], str]:
+    """Return the nodes that a problem message mentions, and the message without its node prefix."""
+    for name in names:
+        if problem.startswith(f"{name}: "):
+            return (name,), problem.removeprefix(f"{name}: ")
+    return tuple(name for name in names if re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", problem)), problem
+
+
+def _list_page_problems(report: Report, names: tuple[str, ...]) -> Iterator[PageProblem]:
+    for layer_name, layer in report.layers.items():
+        for problem in layer.problems:
+            affected_nodes, text = _split_problem_message(problem, names)
+            unknown = text.startswith(_UNKNOWN_PREFIX)
+            text = text.removeprefix(_UNKNOWN_PREFIX)  # the page shows a symbol instead
+            command_match = _SUGGESTED_COMMAND.search(text)
+            command = command_match[1] if command_match else ""
+            yield PageProblem(
+                code="",
+                layer=layer_name,
+                text=text[: command_match.start()] if command_match else text,
+                nodes=affected_nodes,
+                help=f"pyinfra inventory.py {command}" if ".py" in command else command,
+                unknown=unknown,
+            )

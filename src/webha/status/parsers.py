@@ -1,0 +1,78 @@
+"""Parsers for the command output that the status fact collects from a node.
+
+A parser of plain text raises one of ``MALFORMED`` if the output has an unexpected form.
+"""
+
+import re
+from collections.abc import Callable
+from typing import TypeVar
+from xml.etree import ElementTree as ET
+
+from webha.cluster.state import PageResponse, parse_page
+from webha.ground import probe
+from webha.ground.fact import PARSE_ERRORS
+
+T = TypeVar("T")
+
+
+def parse_or_none(parse: Callable[[str], T], answer: probe.Answer) -> T | None:
+    """Return the parsed output of a command, or None if it failed or its output is malformed."""
+    try:
+        return parse(f"{answer.text}\n") if answer.ok else None
+    except PARSE_ERRORS:
+        return None
+
+
+def parse_mac_addresses(text: str, prefix: str) -> tuple[str, ...]:
+    """Return the MAC addresses, in lower case, from the lines that have exactly the given prefix."""
+    lines = [line.rpartition(" ") for line in text.split("\n") if line]
+    return tuple(mac.lower() for label, space, mac in lines if label + space == prefix)
+
+
+def parse_brick_status(text: str) -> dict[str, bool]:
+    """Parse ``gluster volume status --xml`` into a mapping from each brick to whether it is online.
+
+    The self-heal daemons, which the output also lists, are left out.
+    """
+    return {
+        f"{node.findtext('hostname')}:{node.findtext('path')}": node.findtext("status") == "1"
+        for node in ET.fromstring(text.strip()).iter("node")  # # noqa: S314 (output of a root-only command on a cluster node)
+        if (node.findtext("path") or "").startswith("/")
+    }
+
+
+def parse_heal_count(text: str) -> int:
+    """Return the largest number of pending heals on any brick.
+
+    Raise ValueError if a brick did not report its count.
+    """
+    counts = re.findall(r"^Number of entries: (\S+)$", text, re.MULTILINE)
+    if len(counts) != len(re.findall(r"^Brick ", text, re.MULTILINE)):
+        raise ValueError("a brick did not say")
+    return max(map(int, counts))
+
+
+def parse_page_response(text: str) -> PageResponse:
+    """Parse curl's three-digit HTTP status code and the site name that follows it."""
+    if not text[:3].isdigit():
+        raise ValueError(text)
+    return parse_page(text)
+
+
+def parse_disk_usage(text: str) -> dict[str, int]:
+    """Return the used space of each file system in percent, skipping those that report none."""
+    lines = (line.rsplit(" ", 1) for line in text.strip().split("\n"))
+    return {path: int(used.rstrip("%")) for path, used in lines if used[:-1].isdigit()}
+
+
+def parse_apache_config_error(answer: probe.Answer) -> str | None:
+    """Return the configuration error that ``apache2ctl -t`` reported.
+
+    The result is empty if the configuration is valid, and None if the command gave no result.
+    """
+    if answer.ok:
+        return ""
+    error_lines = [
+        line for line in answer.lines if "Syntax error" in line or not (line.startswith("AH") or ":warn]" in line)
+    ]
+    return " ".join(error_lines[:2]) if answer.status == 1 and error_lines else None

@@ -1,0 +1,22 @@
+"""Status check for the backup layer's restore points."""
+
+import time
+from collections.abc import Mapping
+
+from webha.backup.decisions import describe_last_backup, find_backup_problems
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+
+
+def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+    """Check the restore points that the nodes report, or state that backups are turned off."""
+    settings = expected.data
+    if settings.backup_target is None:
+        return LayerStatus("off, as backup_target = None wants it")
+    points_by_node, now = {name: status.points for name, status in statuses.items()}, time.time()
+    binlog_minutes = settings.backup_log_minutes if settings.galera_binlog else 0
+    return LayerStatus(
+        describe_last_backup(points_by_node, now),
+        tuple(
+            find_backup_problems(points_by_node, settings.backup_target, now, settings.backup_max_age, binlog_minutes)
+        ),
+    )

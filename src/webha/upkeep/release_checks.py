@@ -1,0 +1,116 @@
+"""Checks that decide whether a cluster can be upgraded to the next Debian release."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+from webha.ground.verdict import Verdict, refuse
+from webha.site.source.feed import MIN_PHP_BY_DRUPAL, parse_drupal_version
+from webha_node.upkeep.sources import PREVIOUS_RELEASE
+
+VERSION_BY_CODENAME = {"bookworm": 12, "trixie": 13}
+MIN_FREE_DISK_MB = 3000  # for the downloaded packages, and for files unpacked next to the old ones
+MIN_FREE_BOOT_MB = 300  # on /boot, for the next kernel (Debian's release notes for trixie)
+# The oldest Drupal version that supports each Debian release's PHP. Later versions support it too.
+MIN_DRUPAL_VERSION = {"trixie": (10, 4)}
+
+
+@dataclass(frozen=True)
+class NodeUpgradeState:
+    """The state that a node reports before a Debian release upgrade."""
+
+    release: str  # codename of the node's Debian release
+    begun: bool  # the node has a record that a cluster upgrade is in progress
+    free: int  # free megabytes on the fullest system disk
+    held: tuple[str, ...]  # packages on hold (apt-mark hold)
+    newer: tuple[str, ...]  # packages with a pending upgrade within the current release
+    hour: int  # average bytes per hour that the cluster writes to the database
+    kept: int | None  # size of Galera's write-set cache (gcache.size) in bytes; None if unknown
+    boot: int = MIN_FREE_BOOT_MB  # free megabytes on /boot
+    boot_loader: str = ""  # the reason why a GRUB upgrade would fail; empty if there is none
+
+
+def parse_target_release(release_option: object, reboot: object = None) -> str:
+    """Return the codename of the Debian release that the user gave by codename or version number.
+
+    Raises ValueError if upgrading to that release is not supported, or if ``reboot`` is False.
+    """
+    requested = str(release_option)
+    codename = next((name for name in PREVIOUS_RELEASE if requested in (name, str(VERSION_BY_CODENAME[name]))), None)
+    if codename is None:
+        supported = ", ".join(f"{name} (Debian {VERSION_BY_CODENAME[name]})" for name in PREVIOUS_RELEASE)
+        raise ValueError(f"release={requested}: there is a way to {supported} only")
+    if reboot is False:
+        raise ValueError("reboot=False does not go with release: each machine starts anew into the new Debian")
+    return codename
+
+
+def decide_release_upgrade(
+    nodes: Mapping[str, NodeUpgradeState | None],
+    to: str,
+    *,
+    drupal: Iterable[str | None] = (),
+    safe: bool = True,
+    cluster: str = "",
+) -> Verdict:
+    """Decide whether the nodes can start or resume the upgrade to the Debian release ``to``.
+
+    ``drupal`` holds the Drupal versions that the nodes report, as far as known. ``safe`` is true if a restore point
+    will be made, or the user has confirmed going without one.
+    """
+    readable = {name: state for name, state in nodes.items() if state is not None}
+    if unknown := [name for name in nodes if name not in readable]:
+        return refuse(f"{', '.join(unknown)}: cannot tell what it runs: apt-get update there, or deploy first")
+    begun = any(state.begun for state in readable.values())
+    older = {name: state for name, state in readable.items() if state.release != to}
+    if not older and not begun:
+        return Verdict("nothing", f"all nodes run Debian {VERSION_BY_CODENAME[to]}")
+    reasons = [line for name, state in older.items() for line in _find_node_problems(name, state, to, begun=begun)]
+    if not begun:
+        reasons += _find_drupal_version_problems(drupal, to)
+        if not safe:
+            reasons.append(
+                "backup_target is None, so there will be no restore point, and there is no way back: "
+                f"set it, or say that you know by --data confirm={cluster}"
+            )
+    return refuse("; ".join(reasons)) if reasons else Verdict("move", ", ".join(older) or "all nodes have it")
+
+
+def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: bool) -> list[str]:
+    if state.release != PREVIOUS_RELEASE[to]:
+        return [
+            f"{name} runs {state.release or 'an unknown release'}: only Debian {VERSION_BY_CODENAME[PREVIOUS_RELEASE[to]]} goes to {VERSION_BY_CODENAME[to]}"
+        ]
+    problems = []
+    if (
+        state.free < MIN_FREE_DISK_MB and not begun
+    ):  # on resume, packages may be downloaded already; apt checks the space
+        problems.append(f"{name} has {state.free} MB of free disk, {MIN_FREE_DISK_MB} MB are needed")
+    if state.boot < MIN_FREE_BOOT_MB and not begun:
+        problems.append(
+            f"{name} has {state.boot} MB free on /boot, {MIN_FREE_BOOT_MB} MB are needed for the next kernel: apt-get autoremove --purge there removes old ones"
+        )
+    if state.boot_loader:
+        problems.append(f"{name} {state.boot_loader}")
+    if state.held:
+        problems.append(f"{name} holds packages back: apt-mark unhold {' '.join(state.held)}")
+    if state.newer:
+        problems.append(
+            f"{name} lacks {len(state.newer)} newer packages of its own release: run tasks/upgrade.py without release first"
+        )
+    if state.kept is None and not begun:
+        problems.append(f"{name}: MariaDB does not answer: tasks/status.py says more")
+    elif state.kept is not None and state.kept <= state.hour and not begun:
+        problems.append(
+            f"{name}: Galera keeps {state.kept >> 20} MB of writes for a node that is away, and {state.hour >> 20} MB are written in an hour; a full copy "
+            f'from another version may fail: set wsrep_provider_options = {{"gcache.size": "{max(1, 2 * state.hour >> 30)}G"}} and run tasks/galera.py'
+        )
+    return problems
+
+
+def _find_drupal_version_problems(drupal: Iterable[str | None], to: str) -> list[str]:
+    versions = {number for text in drupal if text and (number := parse_drupal_version(text))}
+    return [
+        f"Drupal {number} does not support the PHP of Debian {VERSION_BY_CODENAME[to]}: update the site first (tasks/site.py)"
+        for number in sorted(versions)
+        if number.major in MIN_PHP_BY_DRUPAL and number[:2] < MIN_DRUPAL_VERSION[to]
+    ]

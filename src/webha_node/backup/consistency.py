@@ -1,0 +1,151 @@
+"""Consistent snapshots of the database and the files, taken while page requests are paused.
+
+The node that creates the restore point asks the active node to close the page gate. They communicate through file names
+in a directory on the volume. Both list the directory, because the docroot's mount caches lookups by name. The request
+is ``ID.shut`` and the answer ``ID.ready`` or ``ID.busy``; then follow ``ID.taken`` and the answer ``ID.intime`` or
+``ID.late``.
+
+The active node always reopens the gate after one second. A snapshot that was not finished by then is not consistent and
+is taken again.
+"""
+
+import threading
+import time
+import uuid
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from pathlib import Path
+
+from webha_node.backup import gate
+
+CONTROL_DIR_NAME = ".webha-backup"
+MAX_PAUSE_SECONDS = 1.0  # longest time the gate stays closed, including the wait for running requests
+ANSWER_TIMEOUT_SECONDS = 4.0  # time the active node has to answer
+MAX_SNAPSHOT_ATTEMPTS = 8
+RETRY_DELAY_SECONDS = 2.0
+_POLL_SECONDS = 0.02
+
+
+def take_consistent_snapshot(
+    folder: Path,
+    is_active_node: Callable[[], bool],
+    take_snapshot: Callable[[], None],
+    discard_snapshot: Callable[[], None],
+) -> str:
+    """Take a snapshot while page requests are paused; return "" or the reason why that failed.
+
+    An attempt that takes too long is repeated. ``discard_snapshot`` cleans up after each failed attempt, while pages
+    are served again. If all attempts fail, the snapshot is taken without a pause.
+    """
+    failure = "no attempt was made"
+    for attempt in range(MAX_SNAPSHOT_ATTEMPTS):
+        if attempt:
+            time.sleep(RETRY_DELAY_SECONDS)
+        failure = (
+            _snapshot_with_local_pause(take_snapshot)
+            if is_active_node()
+            else _snapshot_with_remote_pause(folder, take_snapshot)
+        )
+        if not failure:
+            return ""
+        print(f"database and files could not be saved at the same moment: {failure}", flush=True)
+        discard_snapshot()
+    take_snapshot()
+    return failure
+
+
+def _snapshot_with_local_pause(take_snapshot: Callable[[], None]) -> str:
+    closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2)
+    if closed_gate is None:
+        return "a request to the site did not finish in time"
+    with _reopen_gate_in_time(closed_gate):
+        take_snapshot()
+        elapsed = time.monotonic() - closed_gate.closed_at
+    return (
+        ""
+        if elapsed < MAX_PAUSE_SECONDS
+        else f"it took {elapsed:.1f} s, but pages wait for {MAX_PAUSE_SECONDS:.0f} s at most"
+    )
+
+
+@contextmanager
+def _reopen_gate_in_time(closed_gate: gate.ClosedGate) -> Generator[None]:
+    """Reopen the gate when the block ends, or after one second at the latest.
+
+    The timer covers the case that this program hangs, for example on a volume that does not respond.
+    """
+    timer = threading.Timer(max(0.0, closed_gate.closed_at + MAX_PAUSE_SECONDS - time.monotonic()), closed_gate.open)
+    timer.daemon = True
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.cancel()
+        closed_gate.open()
+
+
+def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None]) -> str:
+    request_id = uuid.uuid4().hex[:12]
+    try:
+        (folder / f"{request_id}.shut").touch()
+        answer = _wait_for_answer(folder, request_id, ("ready", "busy"))
+        if answer == "busy":
+            return "a request to the site did not finish in time"
+        if answer is None:
+            return "the holder of the virtual IP did not answer"
+        started_at = time.monotonic()
+        take_snapshot()
+        elapsed = time.monotonic() - started_at
+        (folder / f"{request_id}.taken").touch()
+        answer = _wait_for_answer(folder, request_id, ("late", "intime"))
+        return (
+            ""
+            if answer == "intime"
+            else f"it took longer than the {MAX_PAUSE_SECONDS:.0f} s that pages wait at most, {elapsed:.1f} s of them here"
+        )
+    finally:
+        for path in folder.glob(f"{request_id}.*"):
+            path.unlink(missing_ok=True)
+
+
+def _wait_for_answer(folder: Path, request_id: str, expected_answers: tuple[str, ...]) -> str | None:
+    end = time.monotonic() + ANSWER_TIMEOUT_SECONDS
+    while time.monotonic() < end:
+        file_names = {entry.name for entry in folder.iterdir()}
+        for answer in expected_answers:
+            if f"{request_id}.{answer}" in file_names:
+                return answer
+        time.sleep(_POLL_SECONDS)
+    return None
+
+
+def answer_pause_requests(folder: Path, answered_ids: set[str], is_active_node: Callable[[], bool]) -> None:
+    """Pause page requests on the active node whenever the node that makes a backup asks for it.
+
+    ``answered_ids`` holds the requests that were already handled and is updated. A pause counts only if this node still
+    has the virtual IP at its end.
+    """
+    for path in sorted(folder.glob("*.shut")):
+        request_id = path.stem
+        if request_id in answered_ids:
+            continue
+        answered_ids.add(request_id)
+        closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2)
+        if closed_gate is None:
+            (folder / f"{request_id}.busy").touch()
+            continue
+        taken = False
+        with _reopen_gate_in_time(closed_gate):
+            (folder / f"{request_id}.ready").touch()
+            while not taken and time.monotonic() < closed_gate.closed_at + MAX_PAUSE_SECONDS:
+                taken = f"{request_id}.taken" in {entry.name for entry in folder.iterdir()}
+                time.sleep(0.0 if taken else _POLL_SECONDS)
+            elapsed = time.monotonic() - closed_gate.closed_at
+            in_time = (
+                taken and elapsed < MAX_PAUSE_SECONDS and is_active_node()
+            )  # requests on another node bypass this gate
+        print(
+            f"pages waited {min(elapsed, MAX_PAUSE_SECONDS):.2f} s for a restore point"
+            + ("" if in_time else ", which was not finished in that time")
+        )
+        (folder / f"{request_id}.{'intime' if in_time else 'late'}").touch()

@@ -1,0 +1,287 @@
+"""Coordination of a backup: one node creates the restore point while the others stand by."""
+
+import fcntl
+import os
+import time
+from collections.abc import Callable, Generator, Iterable
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import IO
+
+from webha_node.backup import consistency, record, repository, staging
+from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.backup.staging import StagingArea
+from webha_node.system import sql, vip
+from webha_node.system.commands import wait_until
+
+LOCK_FILE_NAME = "lock"
+MAX_START_SPREAD_SECONDS = 60.0  # the timers of all nodes fire within this time
+ACTIVE_NODE_DELAY_SECONDS = 30.0  # head start that the active node gives the other nodes
+STANDBY_TIMEOUT_SECONDS = 12 * 3600.0  # longest time a node stands by
+# After a boot, a restore point made this long before the program started counts as the timer's, unless a backup was
+# requested since. This keeps a node that was off at the scheduled time from making a backup alone, while the active
+# node is not listening for pause requests.
+RECENT_AFTER_BOOT_SECONDS = 20 * 3600.0
+RECENT_BACKUP_SECONDS = (
+    3600.0  # the same for a node that has been up longer: an earlier manual backup does not replace the timer's
+)
+CATCH_UP_WINDOW_SECONDS = 3600.0  # time after a boot in which a timer may catch up on a missed run
+MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
+RELEASE_CHANGE_TIMEOUT_SECONDS = 900.0  # time to wait for a change of the site's release to finish
+MAX_COPY_ATTEMPTS = 3
+MOUNT_TIMEOUT_SECONDS = 90.0  # time to wait for the volume to be mounted after a boot
+MOUNT_CACHE_SECONDS = 1.5  # a node's mount may show a file this long after another node has replaced it
+_REQUEST_POLL_SECONDS = (
+    0.25  # interval between checks for pause requests; each lists a directory on the volume that serves pages
+)
+_LOCK_POLL_SECONDS = 2.0
+
+
+class RepositoryBusyError(BackupError):
+    """A timeout while waiting for another process to release the cluster-wide backup lock."""
+
+
+@dataclass(frozen=True)
+class Values:
+    """The backup program's settings: the data to back up, this node, and the retention rules."""
+
+    name: str  # this node's name
+    cluster: str
+    root: str
+    vip: str
+    brick: str
+    volume: str
+    database: str
+    user: str
+    limit: int  # upload limit in KiB per second; 0 for none
+    log_days: int  # days to keep binary logs; 0 if binary logs are off
+    keep: dict[str, str]  # restic's retention rules: period to number of snapshots
+
+    @cached_property
+    def staging_area(self) -> StagingArea:
+        return StagingArea(Path(self.root), Path(self.brick), self.volume, self.database, self.name)
+
+    @property
+    def control_dir(self) -> Path:
+        """The directory on the volume through which the nodes coordinate backups."""
+        return self.staging_area.root / consistency.CONTROL_DIR_NAME
+
+    def is_active_node(self) -> bool:
+        return vip.is_vip_local(self.vip)
+
+
+def run_on_one_node(
+    values: Values,
+    state_keys: Iterable[str],
+    job: Callable[[], object],
+    *,
+    needs_pause: bool = True,
+    is_eligible: bool = True,
+) -> None:
+    """Run ``job`` on this node, or stand by until another node has run it.
+
+    ``state_keys`` are the entries of the backup state that record the job's success or failure. ``needs_pause`` says
+    that the job needs the active node to pause page requests, and ``is_eligible`` that this node can run the job.
+    Raises BackupError if the job fails here or the wait times out.
+    """
+    started_at, answered_ids = time.time(), set[str]()
+    folder = prepare_control_dir(values, MOUNT_TIMEOUT_SECONDS)
+    last_check = 0.0
+    with (folder / LOCK_FILE_NAME).open("a") as file:
+        while time.time() < started_at + STANDBY_TIMEOUT_SECONDS:
+            if time.monotonic() >= last_check + _LOCK_POLL_SECONDS:
+                last_check = time.monotonic()
+                if _is_job_finished(values, state_keys, started_at):
+                    return
+                may_run = is_eligible and (
+                    not values.is_active_node() or time.time() > started_at + ACTIVE_NODE_DELAY_SECONDS
+                )
+                if may_run and try_lock(file):
+                    time.sleep(MOUNT_CACHE_SECONDS)
+                    if not _is_job_finished(values, state_keys, started_at):
+                        job()
+                    return
+            if needs_pause and values.is_active_node():
+                with suppress(OSError):  # the volume may hang briefly; the request is then repeated with a new ID
+                    consistency.answer_pause_requests(folder, answered_ids, values.is_active_node)
+            time.sleep(_REQUEST_POLL_SECONDS)
+    raise BackupError(f"another node has been making a restore point for {STANDBY_TIMEOUT_SECONDS / 3600:.0f} hours")
+
+
+def prepare_control_dir(values: Values, timeout: float = 0.0) -> Path:
+    """Create the control directory on the volume, accessible only to root, and return it.
+
+    Raises BackupError if the volume is not mounted within ``timeout`` seconds.
+    """
+    folder = values.control_dir
+    if not wait_until(folder.parent.is_mount, timeout, 1):
+        raise BackupError(f"{folder.parent} is not mounted here")
+    folder.mkdir(mode=0o700, exist_ok=True)
+    return folder
+
+
+def try_lock(file: IO[str]) -> bool:
+    """Lock ``file`` without waiting and return True on success. The lock is released if the node dies."""
+    try:
+        fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError:
+        return False
+    return True
+
+
+@contextmanager
+def hold_backup_lock(values: Values, timeout: float = 900.0) -> Generator[Path]:
+    """Hold the cluster-wide lock for the repository, and yield the control directory.
+
+    Raises RepositoryBusyError if another process holds the lock for more than ``timeout`` seconds.
+    """
+    folder = prepare_control_dir(values)
+    with (folder / LOCK_FILE_NAME).open("a") as file:
+        if not wait_until(lambda: try_lock(file), timeout, 0.5):
+            raise RepositoryBusyError("a restore point is being made: try again when it is finished (tasks/status.py)")
+        time.sleep(MOUNT_CACHE_SECONDS)
+        yield folder
+
+
+def _is_job_finished(values: Values, state_keys: Iterable[str], started_at: float) -> bool:
+    """Return True if some node has recently completed the job, or has failed at it.
+
+    A failure counts because it would repeat on the next node, unless its cause was local to the other node.
+    """
+    backup_state = record.read_backup_state(values.control_dir)
+    request_time = record.read_request_time(values.control_dir)
+    max_age = RECENT_AFTER_BOOT_SECONDS if get_uptime_seconds() < CATCH_UP_WINDOW_SECONDS else RECENT_BACKUP_SECONDS
+    for key in state_keys:
+        entry = backup_state.get(key, {})
+        if entry.get("tags") or (entry.get("own") and entry.get("node") != values.name):
+            continue
+        since = max(started_at - (MAX_START_SPREAD_SECONDS if key == "failed" else max_age), request_time)
+        if since <= float(entry.get("when" if key == "last" else "at", 0)) <= time.time() + MAX_CLOCK_SKEW_SECONDS:
+            return True
+    return False
+
+
+def get_uptime_seconds() -> float:
+    """Return this node's uptime in seconds.
+
+    It is measured from the start of PID 1, because one machine may host several nodes.
+    """
+    try:
+        ticks = float(Path("/proc/1/stat").read_text().rpartition(")")[2].split()[19])
+    except (OSError, ValueError, IndexError):
+        return 0.0
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
+
+
+def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
+    """Create a restore point, record the outcome on the volume, and return the restore point's ID.
+
+    The caller must hold the backup lock.
+    """
+    started_at = time.time()
+    try:
+        summary = _stage_and_upload(values, tags, started_at)
+    except Exception as error:  # after any error, the dump must be stopped and the status must show the failure
+        values.staging_area.discard_dump()
+        reason = str(error) or type(error).__name__
+        is_local = isinstance(error, LocalBackupError)
+        record.update_backup_state(
+            values.control_dir, failed={"at": time.time(), "node": values.name, "why": reason, "own": is_local}
+        )
+        raise BackupError(str(error)) from error
+    record.update_backup_state(values.control_dir, last=summary, failed=None)
+    return str(summary["point"])
+
+
+def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) -> dict[str, object]:
+    staging_area, folder = values.staging_area, values.control_dir
+    for path in folder.glob("*.*"):  # left over from a node that died
+        if path.name != record.STATE_FILE_NAME:
+            path.unlink(missing_ok=True)
+    if not repository.is_initialized():
+        raise BackupError(
+            f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no repository: is the disk or share mounted? For a new one set another backup_target, or run tasks/backup.py if there never was one"
+        )
+    repository.remove_stale_locks()
+    snapshot_times: list[float] = []
+
+    def take_snapshot() -> None:
+        staging_area.take_snapshot()
+        snapshot_times.append(time.time())
+
+    for _ in range(MAX_COPY_ATTEMPTS):
+        # A tagged backup precedes a restore. It must not wait: the broken release may be the reason for the restore.
+        release = staging_area.read_release_state() if tags else _wait_for_stable_release(staging_area)
+        staging_area.precopy_volume()
+        with desync_galera_node():
+            inconsistency = consistency.take_consistent_snapshot(
+                folder, values.is_active_node, take_snapshot, staging_area.discard_dump
+            )
+            if staging_area.read_release_state() == release:
+                backup_record = staging_area.finish_staging(values.cluster, snapshot_times[-1], inconsistency)
+                break
+            staging_area.discard_dump()
+    else:
+        raise BackupError("the site's release kept changing while its files were copied")
+    all_tags = (
+        repository.RESTORE_POINT_TAG,
+        *tags,
+        f"size={backup_record.size}",
+        *((repository.INCONSISTENT_TAG,) if inconsistency else ()),
+    )
+    restic_summary = repository.save_snapshot(
+        staging.STAGING_DIR, values.cluster, all_tags, backup_record.when, values.limit
+    )
+    summary = {
+        "at": time.time(),
+        "point": repository.find_restore_point_id(restic_summary, values.cluster),
+        "when": backup_record.when,
+        "node": values.name,
+        "why": inconsistency,
+        "tags": list(tags),
+        "seconds": round(time.time() - started_at, 1),
+        "added": restic_summary.get("data_added_packed", restic_summary.get("data_added")),
+        "size": backup_record.size,
+        "files": backup_record.files,
+        "rows": sum(backup_record.rows.values()),
+    }
+    if not tags:  # otherwise a restore follows, possibly of the oldest restore point
+        with suppress(BackupError):  # the account may be append-only
+            log_days = values.log_days or int("logs" in record.read_backup_state(folder))
+            repository.prune_snapshots(values.cluster, values.keep, log_days)
+    return summary
+
+
+def _wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]:
+    """Wait until no release change is in progress, then return the release state.
+
+    The code of one release with the database of another would not be a working site. Raises BackupError on timeout.
+    """
+    deadline = time.monotonic() + RELEASE_CHANGE_TIMEOUT_SECONDS
+    while (release_state := staging_area.read_release_state())[1]:
+        if time.monotonic() > deadline:
+            raise BackupError(
+                f"a change of the site's release was interrupted ({release_state[1]}), so no restore point is made. Run tasks/site.py or tasks/rollback.py again"
+            )
+        time.sleep(2)
+    return release_state
+
+
+@contextmanager
+def desync_galera_node() -> Generator[None]:
+    """Let this Galera node fall behind during the block without slowing down the other nodes.
+
+    Does nothing in a cluster of fewer than three members, which has no Synced node to spare.
+    """
+    size_query = "SELECT VARIABLE_VALUE FROM information_schema.global_status WHERE VARIABLE_NAME='wsrep_cluster_size'"
+    members = sql.run_query(size_query, seconds=60).stdout.strip()
+    if not members.isdigit() or int(members) < 3:  # noqa: PLR2004  # the active node and one more must stay Synced
+        yield
+        return
+    sql.run_query("SET GLOBAL wsrep_desync=ON", seconds=60)
+    try:
+        yield
+    finally:
+        sql.run_query("SET GLOBAL wsrep_desync=OFF", seconds=60)

@@ -1,0 +1,83 @@
+"""Translation of restic's error output into a readable sentence (pure functions)."""
+
+import json
+
+# Phrases by which repository.py recognises these two errors.
+NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT = "has no repository", "wrong password for this repository"
+
+_MAX_OUTPUT_CHARS = 500  # limit for quoted restic output
+# Pairs of patterns in restic's output and the message to show. The first match wins. A pattern with "&" matches only if
+# all of its parts occur.
+_ERROR_EXPLANATIONS = (
+    (
+        ("wrong password", "no key found"),
+        f"{{target}}: {WRONG_PASSWORD_TEXT}: write the one it was made with into secrets/backup_password",
+    ),
+    (
+        ("permission denied (publickey", "too many authentication failures"),
+        "{target}: that machine does not accept the cluster's key: put secrets/backup_ssh_key.pub into the account's authorized_keys",
+    ),
+    (
+        ("host key verification failed", "host key is known"),
+        "{target}: that machine's host key differs from backup_host_key: is it the right machine?",
+    ),
+    (
+        (
+            "connection refused",
+            "connection timed out",
+            "no route to host",
+            "could not resolve",
+            "no such host",
+            "i/o timeout",
+        ),
+        "{target} cannot be reached: {words}",
+    ),
+    (
+        ("invalidaccesskeyid", "signaturedoesnotmatch", "access key id you provided", "access denied", "accessdenied"),
+        "{target}: access denied with secrets/backup_s3_id and backup_s3_secret: {words}",
+    ),
+    (("no space left",), "{target} is full: make room there, or keep fewer points (backup_keep)"),
+    (("read-only file system",), "{target} is mounted read-only"),
+    (
+        ("config file&no such file", "config file&does not exist", "config file&not found"),
+        f"{{target}} {NO_REPOSITORY_TEXT}: is the disk or share mounted?",
+    ),
+    (("permission denied",), "cannot write to {target}: {words}"),
+    (("already locked",), "{target} is locked by another restic: {words}"),
+    (
+        ("ciphertext verification failed", "does not match", "invalid data", "corrupt", "repository contains errors"),
+        "{target} is damaged: {words}",
+    ),
+)
+
+
+def explain_restic_error(output: str, target: str) -> str:
+    """Return a readable error message for the output of a failed restic command."""
+    text = _flatten_output(output)
+    lowercase = text.lower()
+    for patterns, template in _ERROR_EXPLANATIONS:
+        if any(all(part in lowercase for part in pattern.split("&")) for pattern in patterns):
+            return template.format(target=target, words=_shorten_output(text))
+    return f"{target}: {_shorten_output(text) or 'restic failed without a message'}"
+
+
+def _shorten_output(output: str) -> str:
+    return (
+        output
+        if len(output) <= _MAX_OUTPUT_CHARS
+        else f"{output[: _MAX_OUTPUT_CHARS // 2]} … {output[-_MAX_OUTPUT_CHARS // 2 :]}"
+    )
+
+
+def _flatten_output(output: str) -> str:
+    """Join the messages in restic's output, some of which are JSON, into one line."""
+    messages = []
+    for line in output.splitlines():
+        try:
+            entry = json.loads(line)
+        except ValueError:
+            messages.append(line.strip())
+            continue
+        if isinstance(entry, dict) and (text := entry.get("message") or entry.get("error")):
+            messages.append(str(text.get("message") if isinstance(text, dict) else text))
+    return " ".join(" ".join(messages).split())  # a line break would cut the message off when it is passed on

@@ -1,0 +1,117 @@
+"""A temporary mariadbd that runs as root, without networking or Galera, and is deleted afterwards."""
+
+import shutil
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from webha_node.backup.repository import BackupError
+from webha_node.site.database import DUMP_OPTIONS, LOAD_VARIABLES, pipe_dump_to_client
+from webha_node.system.commands import run
+
+_START_TIMEOUT_SECONDS = 120.0
+
+
+class ScratchDatabase:
+    """A client for one database on the temporary server that listens on ``socket``."""
+
+    def __init__(self, socket: Path, database: str) -> None:
+        self._connection_options = ("--no-defaults", "--protocol=socket", f"--socket={socket}", "--user=root")
+        self._client = ("mariadb", *self._connection_options, "--binary-mode", "-N", "-B", database)
+        self._database = database
+
+    def run_query(self, statement: str, timeout: float = 3600.0) -> str:
+        """Run an SQL statement and return its output. Raises BackupError if it fails."""
+        result = run(*self._client, "-e", statement, seconds=timeout)
+        if result.returncode != 0:
+            raise BackupError(f"error from the scratch database: {result.stderr.strip()[-300:]}")
+        return result.stdout
+
+    def load_dump(self, dump: Path) -> None:
+        """Load an SQL dump the way the cluster would. Raises BackupError if it fails."""
+        with dump.open("rb") as lines:
+            failure = pipe_dump_to_client(lines, self._client)
+        if "ERROR 1197 " in failure:  # exceeds max_binlog_cache_size, which simulates Galera's limit here
+            failure = "one of its statements is larger than Galera's limit for a transaction: raise wsrep_max_ws_size on all nodes"
+        if failure:
+            raise BackupError(f"{dump.name} cannot be loaded: {failure[-300:]}")
+
+    def write_dump(self, path: Path) -> None:
+        """Dump the whole database to ``path`` in a restore point's format. Raises BackupError if it fails."""
+        command = ("mariadb-dump", *self._connection_options, *DUMP_OPTIONS, self._database)
+        write_command_output(path, "the scratch database cannot be dumped", *command)
+
+
+def write_command_output(path: Path, error_prefix: str, *command: str) -> None:
+    """Run a command and write its standard output to ``path``.
+
+    If the command fails, raise BackupError with ``error_prefix`` and the end of its standard error.
+    """
+    with path.open("wb") as file:
+        result = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.PIPE, check=False)
+    if result.returncode != 0:
+        raise BackupError(f"{error_prefix}: {result.stderr.decode('utf-8', 'replace').strip()[-300:]}")
+
+
+def _build_transaction_limit_options(max_transaction_bytes: int) -> tuple[str, ...]:
+    """Return the mariadbd options that simulate Galera's limit on the size of a transaction.
+
+    A write set corresponds to a transaction's entry in the binary log, so the limit is set on the binary log cache.
+    Only the newest logs are kept.
+    """
+    return (
+        *("--log-bin=write-sets", "--binlog-format=ROW", f"--max-binlog-cache-size={max_transaction_bytes}"),
+        *("--max-binlog-size=64M", "--binlog-expire-logs-seconds=1"),
+        "--loose-slave-connections-needed-for-purge=0",  # since 11.4, logs are otherwise kept until a replica has read them
+    )
+
+
+@contextmanager
+def run_scratch_server(
+    folder: Path, database: str, charset: str, collation: str, max_transaction_bytes: int = 0
+) -> Iterator[ScratchDatabase]:
+    """Run a temporary mariadbd below ``folder``, with an empty database set up like the site's.
+
+    Like Galera, the server rejects transactions larger than ``max_transaction_bytes`` (0 for no limit). Raises
+    BackupError if the server does not start.
+    """
+    data, socket, log = folder / "mysql", folder / "mysql.sock", folder / "mysql.log"
+    data.mkdir(mode=0o700)
+    install_result = run(
+        "mariadb-install-db",
+        "--no-defaults",
+        "--user=root",
+        f"--datadir={data}",
+        "--skip-test-db",
+        seconds=_START_TIMEOUT_SECONDS,
+    )
+    if install_result.returncode != 0:
+        raise BackupError(
+            f"cannot make a scratch database: {(install_result.stderr + install_result.stdout).strip()[-300:]}"
+        )
+    command = (
+        *("nice", "-n", "15", "mariadbd", "--no-defaults", "--user=root", "--skip-networking", "--event-scheduler=OFF"),
+        *(f"--datadir={data}", f"--socket={socket}", f"--pid-file={folder}/mysql.pid", f"--log-error={log}"),
+        *(f"--{name.replace('_', '-')}={value}" for name, value in LOAD_VARIABLES.items()),
+        *("--wsrep-on=OFF", f"--tmpdir={folder}", "--plugin-load=", "--innodb-buffer-pool-size=128M"),
+        *("--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"),
+        *(_build_transaction_limit_options(max_transaction_bytes) if max_transaction_bytes else ("--skip-log-bin",)),
+    )
+    create_statement = f"CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET {charset} COLLATE {collation}"
+    with subprocess.Popen(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    ) as server:
+        try:
+            deadline = time.monotonic() + _START_TIMEOUT_SECONDS
+            while run("mariadb", "--no-defaults", f"--socket={socket}", "-e", create_statement).returncode != 0:
+                if server.poll() is not None or time.monotonic() > deadline:
+                    log_tail = log.read_text(errors="replace")[-300:] if log.exists() else "nothing"
+                    raise BackupError(f"the scratch database does not start: {log_tail}")
+                time.sleep(0.2)
+            yield ScratchDatabase(socket, database)
+        finally:
+            server.kill()
+            server.wait()
+            shutil.rmtree(data, ignore_errors=True)

@@ -1,0 +1,41 @@
+"""Shutdown hook that waits for the virtual IP to move away and then stops the Gluster bricks.
+
+It runs when webha-handover.service stops, which at shutdown is before MariaDB, Gluster and the network stop. Pacemaker
+is being stopped at the same time, and gets at most a minute to hand over the virtual IP. A brick that exits while the
+network is still up notifies its clients, whereas one that is cut off with the network would make every client wait.
+"""
+
+import time
+from dataclasses import dataclass
+
+from webha_node.system import maintenance
+from webha_node.system.commands import run, wait_until
+from webha_node.system.vip import is_vip_local
+
+HANDOVER_TIMEOUT_SECONDS = 60.0  # Time allowed for the virtual IP to move.
+COMMAND_TIMEOUT_SECONDS = 20.0  # Commands are slow while the whole machine is shutting down.
+EXIT_NO_MATCH = 1  # pgrep(1): no process matched
+BRICK_PROCESS_NAME = "glusterfsd"
+BRICK_EXIT_CHECKS, BRICK_EXIT_POLL_SECONDS = 10, 0.3  # How long a brick gets to exit before it is killed.
+
+
+@dataclass(frozen=True)
+class Values:
+    """Settings of the shutdown hook: the virtual IP."""
+
+    vip: str
+
+
+def main(values: Values) -> None:
+    """Wait for the virtual IP to move away, then stop the bricks if the machine is shutting down."""
+    timeout = 0 if maintenance.is_enabled() else HANDOVER_TIMEOUT_SECONDS  # Nothing moves in maintenance mode.
+    wait_until(lambda: not is_vip_local(values.vip), timeout, 0.1)
+    if run("systemctl", "is-system-running", seconds=COMMAND_TIMEOUT_SECONDS).stdout.strip() != "stopping":
+        return  # Only this unit was stopped.
+    if run("pkill", "-TERM", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS).returncode == EXIT_NO_MATCH:
+        return
+    for _ in range(BRICK_EXIT_CHECKS):
+        if run("pgrep", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS).returncode == EXIT_NO_MATCH:
+            return
+        time.sleep(BRICK_EXIT_POLL_SECONDS)
+    run("pkill", "-KILL", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS)

@@ -1,0 +1,285 @@
+"""Daemon that publishes this node's readiness to serve the site as a Pacemaker node attribute.
+
+It repeatedly checks the volume (a stat, a read and a write), MariaDB, MariaDB's disk and Apache. Each check has its own
+thread, because a process that waits for a dead file system cannot be killed. The virtual IP prefers the node with the
+highest score. It therefore moves away from a node that is not ready, and if no node is ready, the least broken one
+keeps serving.
+"""
+
+import http.client
+import os
+import re
+import stat
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+
+from webha_node.site import layout, webroot
+from webha_node.system import attributes, readiness, sql
+from webha_node.system.commands import run
+from webha_node.system.vip import is_handover_requested
+
+MYSQL_DATA_DIR = "/var/lib/mysql"
+MIN_FREE_MB = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.
+READY_SCORE = attributes.MAX_READY_SCORE
+SCORE_PER_SERVICE = 250  # On a node that is not ready, each working service adds this much to the score.
+CONFIRMATION_COUNT = 2  # Consecutive failed or successful checks needed to change a status.
+WRITE_TEST_INTERVAL_SECONDS = 5.0
+REPUBLISH_SECONDS = 10.0
+MAX_RESPONSE_BYTES = 4096
+GALERA_STATUS_QUERY = (
+    "SHOW GLOBAL STATUS WHERE Variable_name IN "
+    "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size','wsrep_flow_control_paused_ns')"
+)
+
+
+@dataclass(frozen=True)
+class Values:
+    """Settings of the readiness daemon."""
+
+    name: str
+    nodes: int  # The number of nodes in the cluster.
+    root: str
+    health_port: int
+    interval: float  # Seconds between two runs of the same check.
+    patience: float  # Timeout of a check in seconds; longer than the cluster stalls when it loses a node.
+
+
+class CheckFailedError(Exception):
+    """A readiness check completed and found a problem."""
+
+
+class CheckStatus:
+    """The debounced status of one readiness check.
+
+    The status is unknown (None) until ``confirm`` consecutive results agree, or until a check times out.
+    """
+
+    def __init__(self, timeout: float, confirm: int = CONFIRMATION_COUNT) -> None:
+        self.timeout, self.confirm = timeout, confirm
+        self.started_at: float | None = None  # When the check that is now running began.
+        self.problem: str | None = None
+        self._successes = self._failures = 0
+        self._healthy: bool | None = None
+
+    def record_start(self, now: float) -> None:
+        self.started_at = now
+
+    def record_result(self, now: float, problem: str | None) -> None:
+        """Record that a check has finished; ``problem`` is None if it succeeded."""
+        timed_out = self.started_at is not None and now - self.started_at > self.timeout
+        self.started_at = None
+        if problem is None and not timed_out:
+            self._successes, self._failures = self._successes + 1, 0
+            if self._successes >= self.confirm:
+                self._healthy, self.problem = True, None
+        elif problem is not None:
+            self._successes, self._failures = 0, self._failures + 1
+            if self._failures >= self.confirm:
+                self._healthy, self.problem = False, problem
+
+    def is_healthy(self, now: float) -> bool | None:
+        """Return True if the check passes, False if it fails or hangs, and None if that is not known yet."""
+        if self.started_at is not None and now - self.started_at > self.timeout:
+            self._successes, self._healthy = 0, False
+            self.problem = f"no answer since {now - self.started_at:.0f} s"
+        return self._healthy
+
+
+def compute_score(service_results: list[bool | None], can_accept_writes: bool | None) -> int | None:
+    """Return the readiness score, or None while any result is still unknown.
+
+    ``can_accept_writes`` is True if the database has enough disk space and is not in a minority component.
+    """
+    if None in (*service_results, can_accept_writes):
+        return None
+    return (
+        READY_SCORE
+        if can_accept_writes and all(service_results)
+        else SCORE_PER_SERVICE * sum(map(bool, service_results))
+    )
+
+
+class ReadinessChecks:
+    """The individual readiness checks, each of which raises an exception if it finds a problem."""
+
+    def __init__(self, values: Values) -> None:
+        self.values, self.last_write_at = values, float("-inf")
+        self.connection = sql.PersistentConnection(lifetime=20)
+        self.is_minority: tuple[float, int] | None = None  # Start time and size, while Galera is in a minority.
+        self.galera_status: dict[str, str] = {}  # Status variables from the last query; empty if it failed.
+
+    def check_volume(self) -> None:
+        """Check that the docroot is mounted, readable and writable."""
+        root = self.values.root
+        parent_stat = os.stat(os.path.dirname(root))  # noqa: PTH116, PTH120 (few system calls: each may hang)
+        if os.stat(root).st_dev == parent_stat.st_dev:  # noqa: PTH116
+            raise CheckFailedError(f"the volume is not mounted at {root}")
+        try:
+            with open(f"{root}/.webha-release", "rb") as file:  # noqa: PTH123
+                file.read(64)
+        except FileNotFoundError:
+            return  # There is no site yet. Write nothing, because the file would be mistaken for foreign content.
+        _check_current_release(f"{root}/.webha-current")
+        if time.monotonic() - self.last_write_at >= WRITE_TEST_INTERVAL_SECONDS:
+            with open(f"{root}/.webha-ready.{self.values.name}", "w") as file:  # noqa: PTH123
+                file.write(f"{time.time():.0f}\n")
+                file.flush()
+                os.fsync(file.fileno())
+            self.last_write_at = time.monotonic()
+            if not os.path.exists(f"{root}/.webha-release"):  # noqa: PTH110 (a reset has just erased the site)
+                os.unlink(f"{root}/.webha-ready.{self.values.name}")  # noqa: PTH108 (few system calls)
+
+    def check_database(self) -> None:
+        """Check that MariaDB is a synced member of the primary component.
+
+        A server that rejects the login passes: it does answer, and nothing more can be learned about it.
+        """
+        result = self.connection.query(GALERA_STATUS_QUERY, seconds=self.values.patience + 5)
+        if result.returncode != 0:
+            self.is_minority, self.galera_status = None, {}
+            if sql.find_login_error(result.stderr):
+                return
+            raise CheckFailedError((result.stderr.strip().splitlines() or ["mariadbd does not answer"])[-1])
+        state = dict(line.split("\t", 1) for line in result.stdout.splitlines())
+        self.galera_status = dict(state)
+        state.pop("wsrep_flow_control_paused_ns", None)
+        size = state.pop("wsrep_cluster_size", "")
+        expected = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Synced", "wsrep_ready": "ON"}
+        is_minority = state == expected and size.isdigit() and 2 * int(size) <= self.values.nodes
+        self.is_minority = ((self.is_minority or (time.monotonic(),))[0], int(size)) if is_minority else None
+        if state != expected:
+            raise CheckFailedError("galera: " + ", ".join(state.values()))
+
+    def describe_galera_minority(self, now: float) -> str | None:
+        """Return a message if Galera's component has lacked a majority of the nodes for some time.
+
+        Another component may then have the majority and accept writes as well. The condition must persist, for two
+        reasons. When members stop one after another, the last one keeps serving, and the readiness checks of the
+        stopped nodes must detect their failure first. Also, a returning node shows up in the component here before it
+        is Synced.
+        """
+        component, values = self.is_minority, self.values
+        if component is None or now - component[0] <= values.patience + CONFIRMATION_COUNT * values.interval:
+            return None
+        return f"{component[1]} of {values.nodes} nodes in its component"
+
+    def check_free_space(self) -> None:
+        """Check that the database's disk has enough free space."""
+        disk = os.statvfs(MYSQL_DATA_DIR)
+        free_mb = disk.f_bavail * disk.f_frsize // 1_000_000
+        if free_mb < MIN_FREE_MB:
+            raise CheckFailedError(f"{free_mb} MB free in {MYSQL_DATA_DIR}, but {MIN_FREE_MB} are needed")
+
+    def check_web_server(self) -> None:
+        """Check that Apache answers and that it executes PHP.
+
+        Without its PHP module, Apache returns the source code of a page with status 200.
+        """
+        connection = http.client.HTTPConnection("127.0.0.1", self.values.health_port, timeout=self.values.patience + 5)
+        try:
+            connection.request("GET", "/?alive")
+            response = connection.getresponse()
+            body = response.read(MAX_RESPONSE_BYTES)
+        finally:
+            connection.close()
+        if response.status == http.client.SERVICE_UNAVAILABLE:
+            raise CheckFailedError("Apache answers 503: it cannot reach PHP-FPM")
+        if response.status != http.client.OK:
+            raise CheckFailedError(f"Apache answers {response.status}")
+        if body.strip() != b"alive":
+            raise CheckFailedError(
+                "Apache answers without PHP" if b"<?php" in body else "the health page is not from pyinfra-webha"
+            )
+
+
+def _check_current_release(link: str) -> None:
+    """Check that the current release exists, that Apache serves it, and that Apache can read it.
+
+    A release that is stored on this node's own disk may be missing. Apache neither owns the files nor is in their
+    group, so it relies on the permissions for other users.
+    """
+    try:
+        target = os.readlink(link)  # noqa: PTH115 (few system calls: each may hang)
+    except FileNotFoundError:
+        target = ""  # The code is at the top level of the volume.
+    local_dir = str(layout.LOCAL_RELEASES_DIR)
+    release = target.removeprefix(f"{local_dir}/").partition("/")[0] if target.startswith("/") else ""
+    webroot_target = os.readlink(webroot.get_document_root())  # noqa: PTH115
+    if (
+        webroot_target.startswith(f"{local_dir}/{webroot.LINK_DIRS_NAME}/")
+        and webroot_target != f"{local_dir}/{webroot.LINK_DIRS_NAME}/{release}"
+    ):
+        raise CheckFailedError(f"Apache still serves the release {webroot_target.rpartition('/')[2]}")
+    if not release:
+        return
+    for path in (target, *map(str, PurePosixPath(target).parents)):
+        try:
+            mode = os.stat(path).st_mode  # noqa: PTH116
+        except FileNotFoundError:
+            raise CheckFailedError("the current release is not on this node's disk") from None
+        if not mode & stat.S_IXOTH:
+            raise CheckFailedError(f"Apache cannot read the current release: {path} has mode {mode & 0o7777:o}")
+
+
+def run_check_forever(check: Callable[[], None], status: CheckStatus, interval: float) -> None:
+    while True:
+        status.record_start(time.monotonic())
+        try:
+            check()
+            problem = None
+        except (CheckFailedError, OSError, http.client.HTTPException, ValueError) as error:
+            problem = str(error) or type(error).__name__
+        status.record_result(time.monotonic(), problem)
+        time.sleep(interval)
+
+
+def publish_score(score_value: int) -> bool:
+    """Publish the readiness score, and return False if Pacemaker is not running; the caller retries."""
+    return run(*attributes.build_ready_score_command(score_value)).returncode == 0
+
+
+def main(values: Values) -> None:
+    """Run the readiness checks forever, and publish the score to Pacemaker whenever it changes."""
+    checks = ReadinessChecks(values)
+    checks_by_name = {
+        "volume": checks.check_volume,
+        "database": checks.check_database,
+        "web server": checks.check_web_server,
+        "disk": checks.check_free_space,
+    }
+    statuses = {name: CheckStatus(values.patience) for name in checks_by_name}
+    for name, check in checks_by_name.items():
+        threading.Thread(target=run_check_forever, args=(check, statuses[name], values.interval), daemon=True).start()
+    published_score, published_at, last_summary, report_written_at = None, 0.0, "", 0.0
+    while True:
+        now = time.monotonic()
+        *service_results, has_free_space = [status.is_healthy(now) for status in statuses.values()]
+        minority_problem = checks.describe_galera_minority(now)
+        current_score = (
+            0
+            if is_handover_requested()
+            else compute_score(
+                service_results, None if has_free_space is None else has_free_space and not minority_problem
+            )
+        )
+        if current_score is not None:
+            problems = {name: status.problem for name, status in statuses.items() if status.problem}
+            problems |= {"database": minority_problem} if minority_problem else {}
+            message = (
+                f"not ready ({current_score}): " + "; ".join(map(": ".join, problems.items())) if problems else "ready"
+            )
+            summary = re.sub(r"since \d+ s|\d+ MB free", "", message)
+            if summary != last_summary:
+                last_summary, report_written_at = summary, 0.0
+                print(message, flush=True)
+            if now - report_written_at > readiness.WRITE_INTERVAL_SECONDS:
+                readiness.write_report(readiness.ReadinessReport(current_score, problems, checks.galera_status))
+                report_written_at = now
+            if (current_score != published_score or now - published_at > REPUBLISH_SECONDS) and publish_score(
+                current_score
+            ):
+                published_score, published_at = current_score, now
+        time.sleep(values.interval / 4)

@@ -1,0 +1,1 @@
+"""Monitoring and repair of the node's GlusterFS mount and brick."""

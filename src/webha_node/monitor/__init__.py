@@ -1,0 +1,1 @@
+"""Health monitoring on a node: checks, alerts, the status page and metrics."""

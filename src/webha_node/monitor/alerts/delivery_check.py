@@ -1,0 +1,48 @@
+"""The program ``node.pyz alert``, which sends a test message through every configured channel.
+
+It prints JSON that maps each channel to whether the message was delivered and to the server's response.
+"""
+
+import json
+import sys
+import time
+from dataclasses import dataclass
+
+from webha_node.monitor.alerts import channels
+from webha_node.monitor.alerts.channels import SendError
+from webha_node.monitor.alerts.message import Message
+
+
+@dataclass(frozen=True)
+class Values:
+    """The program's only setting: this node's name."""
+
+    name: str
+
+
+def main(values: Values) -> None:
+    """Send the test message. Exit with status 1 and an error if this node has no channel configured."""
+    try:
+        configured = channels.read_channels()
+    except OSError as error:
+        sys.exit(f"refused: {error}")
+    if not configured.names:
+        sys.exit("refused: no mail address and no webhook is set on this node: run tasks/watch.py")
+    now = time.time()
+    message = Message(
+        id=f"{values.name}-{now:.0f}-test",
+        kind="test",
+        at=now,
+        cluster=configured.cluster,
+        node=values.name,
+        summary=f"test message from {values.name}",
+        text=f"Nothing is wrong. {values.name} can tell you when something is.",
+    )
+    print(json.dumps({name: _try_send_message(configured, name, message) for name in configured.names}))
+
+
+def _try_send_message(configured: channels.Channels, channel: str, message: Message) -> tuple[bool, str]:
+    try:
+        return True, configured.send(channel, message)
+    except SendError as error:
+        return False, str(error)

@@ -1,0 +1,194 @@
+"""Pure functions that derive the problems to report from a node's measurements.
+
+An unknown value is not treated as a problem here, because it may be known a minute later.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from webha_node.monitor.state import Failover, Measurements, Problem
+from webha_node.system.readiness import ReadinessReport
+
+MIN_FREE_RATIO = 0.05  # Galera and Gluster need free disk space to keep working.
+DAY_SECONDS = 86400.0
+CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS  # Time before expiry. The status task warns earlier.
+MAX_DRILL_AGE_SECONDS = 8 * DAY_SECONDS  # Drills run weekly; one more day is allowed.
+MAX_UPGRADE_DELAY_SECONDS = 3 * DAY_SECONDS  # One skipped day is not a problem yet.
+HOUR_SECONDS, FLAPPING_FAILOVER_COUNT = 3600.0, 4  # This many failovers within an hour are not a coincidence.
+_STATUS_COMMAND = "pyinfra inventory.py tasks/status.py"
+# Maps each check of webha-ready to its layer, its problem code and a command that shows more on that node.
+_READINESS_PROBLEMS = {
+    "volume": ("gluster", "volume", "systemctl restart webha-docroot.service; journalctl -u webha-docroot"),
+    "database": ("galera", "database", "journalctl -u mariadb -u webha-galera-keeper"),
+    "web server": ("apache", "web-server", "crm_mon -1rf; journalctl -u webha-ready"),
+    "disk": ("galera", "database-disk", "df -h /var/lib/mysql"),
+}
+_BACKUP_PROBLEM_CODES = ("backup-failed", "backup-none", "backup-old", "drill-failed", "drill-old")
+
+
+@dataclass(frozen=True)
+class MonitorSnapshot:
+    """All the inputs from which problems are derived.
+
+    None means that a value is unknown or does not apply.
+
+    - ``seen``: the measurements.
+    - ``volume``: the name of the Gluster volume.
+    - ``away``: the nodes that are not members.
+    - ``departed``: the nodes that left cleanly.
+    - ``served``: True if a member holds the virtual IP and serves the site.
+    - ``findings``: the report of webha-ready.
+    - ``failed``: the failed systemd units.
+    - ``points``: the cluster's record of its restore points.
+    - ``point_age``: the maximum age of the last restore point in seconds, or 0 if restore points are off.
+    - ``https``: True if the site has a certificate.
+    - ``silent``: the members that publish no report.
+    - ``failovers``: the most recent failovers.
+    - ``maintenance``: True in maintenance mode, when Pacemaker moves nothing.
+    - ``upgrades``: since when Debian's upgrades have been waiting for this node's turn, and why.
+    - ``answering``: the MAC addresses that answer for the virtual IP.
+    """
+
+    seen: Measurements
+    volume: str = ""
+    away: tuple[str, ...] = ()
+    departed: frozenset[str] = frozenset()
+    served: bool | None = None
+    findings: ReadinessReport | None = None
+    failed: tuple[str, ...] | None = ()
+    points: Mapping[str, Any] | None = field(default_factory=dict)
+    point_age: float = 0.0
+    https: bool = False
+    silent: tuple[str, ...] = ()
+    failovers: tuple[Failover, ...] = ()
+    maintenance: bool = False
+    upgrades: tuple[float, str] | None = None
+    answering: tuple[str, ...] | None = ()
+
+
+def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
+    """Return the codes of the problems that cannot be checked right now and so may still exist."""
+    measurements = facts.seen
+    unknown = {
+        ("node-away", "node-left", "no-quorum"): measurements.quorum is None,
+        ("site-down",): facts.served is None,
+        (*(code for _, code, _ in _READINESS_PROBLEMS.values()), "galera-donor"): facts.findings is None,
+        ("address-shared",): facts.answering is None,
+        ("disk-full",): not measurements.disk_free,
+        ("unit-failed",): facts.failed is None,
+        ("brick-away",): measurements.bricks_up is None,
+        ("gluster-heal",): measurements.files_to_heal is None,
+        ("certificate",): facts.https and measurements.certificate_expires is None,
+        _BACKUP_PROBLEM_CODES: facts.point_age > 0 and facts.points is None,
+    }
+    return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
+
+
+def is_donor_message(message: str) -> bool:
+    """Return True if a webha-ready message says only that Galera is the donor of a state transfer."""
+    return set(message.removeprefix("galera: ").split(", ")) == {"Donor/Desynced", "Primary", "ON"}
+
+
+def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
+    """Yield each current problem once; ``now`` is the Unix time."""
+    yield from _find_cluster_problems(facts, now)
+    yield from _find_node_problems(facts, now)
+    yield from _find_volume_problems(facts)
+    if (
+        facts.seen.certificate_expires is not None
+        and facts.seen.certificate_expires - now < CERTIFICATE_WARNING_SECONDS
+    ):
+        days_left = (facts.seen.certificate_expires - now) / DAY_SECONDS
+        message = (
+            f"the site's certificate ends in {days_left:.0f} days"
+            if days_left > 0
+            else "the site's certificate has ended"
+        )
+        yield Problem("certificate", "apache", message, "pyinfra inventory.py tasks/apache.py")
+    if facts.point_age:
+        yield from _find_backup_problems(facts)
+
+
+def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
+    for name in facts.away:
+        if name in facts.departed:
+            yield Problem(
+                "node-left", "cluster", f"{name} left the cluster in order", f"crm_mon -1rf; ping {name}", name
+            )
+        else:
+            yield Problem("node-away", "cluster", f"{name} is not in the cluster", f"crm_mon -1rf; ping {name}", name)
+    if facts.seen.quorum is False:
+        yield Problem("no-quorum", "cluster", "this node is not in the majority, so it does not serve", "crm_mon -1rf")
+    elif facts.served is False:
+        yield Problem("site-down", "vip", "no node has the virtual IP and serves", "crm_mon -1rf")
+    for name in facts.silent:
+        message = f"{name} is in the cluster, and says nothing of itself"
+        yield Problem("node-silent", "hosts", message, f"ssh {name} systemctl restart webha-watch", name)
+    if (
+        sum(failover.code != "planned" and now - failover.at < HOUR_SECONDS for failover in facts.failovers)
+        >= FLAPPING_FAILOVER_COUNT
+    ):
+        message = f"the virtual IP has moved {FLAPPING_FAILOVER_COUNT} times within an hour"
+        yield Problem("address-restless", "vip", message, _STATUS_COMMAND)
+    if facts.answering is not None and len(facts.answering) > 1:
+        message = f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): visitors may reach the wrong one"
+        yield Problem("address-shared", "vip", message, _STATUS_COMMAND)
+    if facts.maintenance:
+        message = "maintenance mode is on: failed resources are neither restarted nor moved"
+        yield Problem("maintenance", "cluster", message, "crm configure property maintenance-mode=false")
+
+
+def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
+    if facts.findings is None:
+        yield Problem(
+            "readiness", "vip", "webha-ready does not say whether this node could serve", "journalctl -u webha-ready"
+        )
+    for check, detail in (facts.findings.wrong if facts.findings is not None else {}).items():
+        layer, code, help_command = _READINESS_PROBLEMS.get(check, ("hosts", check, _STATUS_COMMAND))
+        if is_donor_message(detail):
+            code = "galera-donor"
+        yield Problem(code, layer, f"{check}: {detail}", help_command)
+    if facts.seen.overloaded:
+        message = "overloaded: visitors get 503 because all PHP workers are busy"
+        yield Problem("overload", "apache", message, "tail /var/log/apache2/access.log; top")
+    for directory, free_ratio in facts.seen.disk_free.items():
+        if free_ratio < MIN_FREE_RATIO:
+            yield Problem(
+                "disk-full", "hosts", f"{directory} is {1 - free_ratio:.0%} full", f"df -h {directory}", directory
+            )
+    for unit in facts.failed or ():
+        yield Problem("unit-failed", "hosts", f"{unit} has failed", f"journalctl -u {unit}", unit)
+    if facts.upgrades is not None and now - facts.upgrades[0] > MAX_UPGRADE_DELAY_SECONDS:
+        days = (now - facts.upgrades[0]) / DAY_SECONDS
+        message = f"Debian's own upgrades have waited for {days:.0f} days: {facts.upgrades[1]}"
+        yield Problem("upgrades-wait", "hosts", message, _STATUS_COMMAND)
+
+
+def _find_volume_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
+    measurements = facts.seen
+    if measurements.bricks_up is not None and measurements.bricks_up < measurements.bricks - len(facts.away):
+        message = f"the docroot is connected to {measurements.bricks_up} of {measurements.bricks} bricks"
+        yield Problem("brick-away", "gluster", message, "gluster volume status")
+    if measurements.files_to_heal:
+        message = f"{measurements.files_to_heal} files of this node's brick are missing or old on another one"
+        yield Problem("gluster-heal", "gluster", message, f"gluster volume heal {facts.volume} info")
+
+
+def _find_backup_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
+    measurements, backup_record = facts.seen, facts.points or {}
+    if isinstance(failed := backup_record.get("failed"), Mapping):
+        message = f"the last backup failed: {failed.get('why')}"
+        yield Problem("backup-failed", "backup", message, "pyinfra inventory.py tasks/backup.py")
+    if "begun" in backup_record and not backup_record.keys() & {"last", "failed"}:
+        yield Problem("backup-none", "backup", "no restore point was made yet", "pyinfra inventory.py tasks/backup.py")
+    if measurements.restore_point_age is not None and measurements.restore_point_age > facts.point_age:
+        message = f"the last restore point is {measurements.restore_point_age / 3600:.0f} hours old"
+        yield Problem("backup-old", "backup", message, "pyinfra inventory.py tasks/backup.py")
+    drill = backup_record.get("drill")
+    if isinstance(drill, Mapping) and drill.get("why"):
+        message = f"the last restore point could not be restored on trial: {drill['why']}"
+        yield Problem("drill-failed", "backup", message, "pyinfra inventory.py tasks/drill.py")
+    elif measurements.drill_age is not None and measurements.drill_age > MAX_DRILL_AGE_SECONDS:
+        message = f"no restore point was tried for {measurements.drill_age / DAY_SECONDS:.0f} days"
+        yield Problem("drill-old", "backup", message, "pyinfra inventory.py tasks/drill.py")

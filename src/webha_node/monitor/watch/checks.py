@@ -1,0 +1,185 @@
+"""The individual checks of webha-watch, of which cheap ones run often and expensive ones rarely.
+
+Any check may hang, in which case only its own result becomes unknown.
+"""
+
+import os
+import re
+import socket
+import ssl
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Generic, TypeVar
+
+from webha_node.backup import consistency, record
+from webha_node.system.commands import capture_stdout, run
+
+T = TypeVar("T")
+# The directories that hold the system, the database, the logs and the volume.
+MONITORED_DIRS = ("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp", "/var/lib/mysql", "/var/lib/glusterd")  # noqa: S108 (not used for temporary files)
+STALE_AFTER_INTERVALS = 3  # A result expires if its check has not finished again within this many intervals.
+STALE_SLACK_SECONDS = 15.0  # Added to that time.
+MAX_RETRY_SECONDS = 60.0  # A check without a result is repeated after at most this long.
+OVERLOAD_MARKER = Path("/run/webha-php/overloaded")  # prepend.php touches this when a request gets no PHP worker.
+OVERLOAD_SECONDS = 60
+_NOT_AFTER_PATTERN = re.compile(r"notAfter=(.+)")
+_ARP_REPLY_PATTERN = re.compile(r"reply from \S+ \[([0-9a-f:]+)\]")
+
+
+class PeriodicCheck(Generic[T]):
+    """A check that calls ``probe`` every ``interval`` seconds in its own thread."""
+
+    def __init__(self, probe: Callable[[], T | None], interval: float) -> None:
+        """Set up the check, with no result yet."""
+        self.probe, self.interval = probe, interval
+        self._result: T | None = None
+        self._finished_at, self._last_error = float("-inf"), ""
+
+    def start(self) -> None:
+        """Start the check's background thread."""
+        threading.Thread(target=self._run_forever, daemon=True).start()
+
+    def run_once(self) -> None:
+        """Run the check once and store its result, which is None if the check fails."""
+        result, error_message = None, ""
+        try:
+            result = self.probe()
+        except (OSError, ValueError, KeyError, TypeError, subprocess.SubprocessError) as error:
+            error_message = f"unknown for now: {error}"
+        if error_message and error_message != self._last_error:
+            print(error_message, flush=True)
+        self._result, self._finished_at, self._last_error = result, time.monotonic(), error_message
+
+    def _run_forever(self) -> None:
+        while True:
+            self.run_once()
+            time.sleep(self.interval if self._result is not None else min(self.interval, MAX_RETRY_SECONDS))
+
+    def get_latest_result(self) -> T | None:
+        """Return the latest result of the check, or None if it is too old."""
+        return (
+            self._result
+            if time.monotonic() - self._finished_at <= STALE_AFTER_INTERVALS * self.interval + STALE_SLACK_SECONDS
+            else None
+        )
+
+
+def measure_free_space(directories: Iterable[str]) -> dict[str, float]:
+    """Return the free fraction of each file system that holds one of ``directories``.
+
+    Each file system is listed under the first of its directories that exists.
+    """
+    by_device: dict[int, tuple[str, float]] = {}
+    for directory in directories:
+        try:
+            dir_stat, disk = Path(directory).stat(), os.statvfs(directory)
+        except FileNotFoundError:
+            continue
+        usable_blocks = (
+            disk.f_blocks - disk.f_bfree + disk.f_bavail
+        )  # Excludes blocks reserved for root, as df(1) does.
+        # A directory that the systemd unit hides appears as an empty directory from /run without any permissions
+        # (systemd.exec(5), InaccessiblePaths=).
+        if dir_stat.st_dev not in by_device and usable_blocks and dir_stat.st_mode & 0o777:
+            by_device[dir_stat.st_dev] = directory, round(disk.f_bavail / usable_blocks, 4)
+    return dict(by_device.values())
+
+
+def is_gluster_mounted(root: str, mounts: str) -> bool:
+    """Return True if ``mounts``, the text of /proc/mounts, shows GlusterFS mounted at ``root``."""
+    return any(line.split()[1:3] == [root, "fuse.glusterfs"] for line in mounts.splitlines())
+
+
+def count_connected_bricks(root: str) -> tuple[int, int] | None:
+    """Return the number of bricks to which the docroot's client is connected, and the total number.
+
+    The client reports this in the mount's virtual .meta directory, which exists only when it is accessed by name.
+    """
+    for state_file in sorted(Path(root, ".meta/graphs/active").glob("*-replicate-*/private")):
+        if children := re.findall(r"^child_up\[\d+\] = (-?\d+)", state_file.read_text(), re.MULTILINE):
+            return children.count("1"), len(children)
+    return None
+
+
+def count_pending_heals(brick: str) -> int | None:
+    """Return the number of files on this brick that another brick lacks.
+
+    This is the number that ``gluster volume heal VOLUME statistics heal-count`` reports, but it needs neither glusterd
+    nor its lock.
+    """
+    index = Path(brick, ".glusterfs/indices/xattrop")
+    return sum(not name.startswith("xattrop-") for name in os.listdir(index)) if index.is_dir() else None  # noqa: PTH208 (only names are needed)
+
+
+def read_backup_record(root: str) -> Mapping[str, object]:
+    """Return the cluster's record of its restore points; raise OSError if the volume is not mounted."""
+    if not Path(root).is_mount():
+        raise FileNotFoundError(f"{root} is not mounted")
+    return record.read_backup_state(Path(root, consistency.CONTROL_DIR_NAME))
+
+
+def is_overloaded(now: float) -> bool:
+    """Return True if Apache recently turned a visitor away; ``now`` is the Unix time."""
+    try:
+        return now - OVERLOAD_MARKER.stat().st_mtime < OVERLOAD_SECONDS
+    except OSError:
+        return False
+
+
+def list_failed_units() -> tuple[str, ...] | None:
+    """Return the failed systemd units, or None if systemd does not answer."""
+    output = capture_stdout("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
+    return None if output is None else parse_failed_units(output)
+
+
+def parse_failed_units(output: str) -> tuple[str, ...]:
+    """Return the unit names in the output of ``systemctl list-units``, without login sessions.
+
+    A failed session is harmless, and stays in the list.
+    """
+    names = (line.split()[0] for line in output.splitlines() if line.strip())
+    return tuple(name for name in names if not re.fullmatch(r"session-\w+\.scope", name))
+
+
+def find_vip_mac_addresses(vip: str) -> tuple[str, ...] | None:
+    """Return the MAC addresses that answer ARP requests for the virtual IP.
+
+    The result is empty on the active node, which is probed by the other nodes instead.
+    """
+    route = re.search(r" dev (\S+)", capture_stdout("ip", "-4", "route", "get", vip) or "")
+    if route is None:
+        return None
+    if route[1] == "lo":
+        return ()
+    # With -b, arping(8) broadcasts every request, so that a second machine receives it too. Exit code 1 means that
+    # there were fewer replies than requests.
+    result = run("arping", "-b", "-c", "2", "-w", "2", "-I", route[1], vip)
+    return (
+        tuple(sorted(set(_ARP_REPLY_PATTERN.findall(result.stdout.lower())))) if result.returncode in (0, 1) else None
+    )
+
+
+def fetch_certificate_expiry(name: str, port: int = 443) -> float | None:
+    """Return the Unix time at which the certificate that the local Apache serves for ``name`` expires."""
+    context = ssl.create_default_context()
+    context.check_hostname, context.verify_mode = (
+        False,
+        ssl.CERT_NONE,
+    )  # The certificate is only inspected, not trusted.
+    with (
+        socket.create_connection(("127.0.0.1", port), timeout=10) as plain,
+        context.wrap_socket(plain, server_hostname=name) as encrypted,
+    ):
+        certificate = encrypted.getpeercert(binary_form=True)
+    result = subprocess.run(
+        ("openssl", "x509", "-inform", "DER", "-noout", "-enddate"),
+        input=certificate,
+        capture_output=True,
+        timeout=10,
+        check=False,
+    )
+    match = _NOT_AFTER_PATTERN.search(result.stdout.decode(errors="replace"))
+    return ssl.cert_time_to_seconds(match[1].strip()) if match else None

@@ -1,0 +1,115 @@
+"""The history of recent failovers: which node took the virtual IP from which, and why.
+
+The new active node records each failover, and the other nodes learn of it from that node's report. All nodes therefore
+have the same history, even for periods when they were off.
+"""
+
+import json
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from webha_node.monitor.alerts.events import NODE_DELAY_SECONDS, NODE_DOWN_CODES, NodeReport
+from webha_node.monitor.state import Failover, Problem
+from webha_node.system import files
+
+HISTORY_PATH = Path("/var/lib/webha/failovers")
+MAX_FAILOVERS = 5
+CAUSE_SEARCH_SECONDS = 60.0  # How long after a failover its cause is still looked for.
+
+
+def merge_failovers(*histories: Iterable[Failover]) -> tuple[Failover, ...]:
+    """Merge failover histories and return the most recent entries, oldest first.
+
+    If a failover appears more than once, a copy that has a cause is preferred.
+    """
+    by_key: dict[tuple[float, str], Failover] = {}
+    for failover in (failover for history in histories for failover in history):
+        if failover.code or (failover.at, failover.to) not in by_key:
+            by_key[failover.at, failover.to] = failover
+    return tuple(sorted(by_key.values(), key=lambda failover: failover.at)[-MAX_FAILOVERS:])
+
+
+def find_failover_cause(
+    former: str, problems: Iterable[Problem], reports: Mapping[str, NodeReport], planned: Collection[str]
+) -> tuple[str, str]:
+    """Return the problem code and message that explain why the virtual IP left the node ``former``.
+
+    Both are empty if the cause is unknown.
+    """
+    if former in planned:
+        return "planned", f"{former} was taken out of service"
+    reported_problems = reports[former].problems if former in reports else ()
+    absence_problems = [problem for problem in problems if problem.about == former and problem.code in NODE_DOWN_CODES]
+    return next(
+        (
+            (problem.code, problem.text)
+            for problem in (*absence_problems, *reported_problems)
+            if problem.code in NODE_DELAY_SECONDS
+        ),
+        ("", ""),
+    )
+
+
+def parse_failovers(text: str) -> tuple[Failover, ...]:
+    """Parse the text of the failover history file; empty text gives an empty history.
+
+    Raises ValueError or TypeError if the text is invalid.
+    """
+    return tuple(Failover(**entry) for entry in json.loads(text.strip() or "[]"))
+
+
+class FailoverHistory:
+    """The recent failovers that the node ``name`` knows of."""
+
+    def __init__(self, name: str) -> None:
+        """Load the history from disk, where it survives reboots."""
+        self.name = name
+        self._was_active = False
+        self._last_active_node = ""  # The other node that last reported holding the virtual IP.
+        try:
+            self.entries = parse_failovers(HISTORY_PATH.read_text(encoding="utf-8"))
+        except (OSError, ValueError, TypeError):
+            self.entries = ()
+
+    def update_history(
+        self,
+        reports: Mapping[str, NodeReport],
+        problems: Iterable[Problem],
+        planned: Collection[str],
+        *,
+        holds: bool,
+        now: float,
+    ) -> tuple[Failover, ...]:
+        """Merge the other members' histories, record a failover to this node, and return the result.
+
+        ``reports`` are the other members' reports, and ``planned`` are the nodes that are out of service. ``holds`` is
+        True if this node holds the virtual IP.
+        """
+        history = merge_failovers(self.entries, *(report.failovers for report in reports.values()))
+        former = history[-1].to if history else self._last_active_node
+        if holds and not self._was_active and former not in ("", self.name):
+            history = merge_failovers(history, [Failover(round(now, 1), self.name, former)])
+        if (
+            history
+            and history[-1].to == self.name
+            and not history[-1].code
+            and now - history[-1].at < CAUSE_SEARCH_SECONDS
+        ):
+            code, text = find_failover_cause(history[-1].former, problems, reports, planned)
+            history = (*history[:-1], replace(history[-1], code=code, text=text))
+        self._was_active = holds
+        self._last_active_node = next(
+            (name for name, report in reports.items() if report.holds), self._last_active_node
+        )
+        if history != self.entries:
+            self.entries = history
+            self._save_history()
+        return history
+
+    def _save_history(self) -> None:
+        try:
+            HISTORY_PATH.parent.mkdir(parents=True, exist_ok=True)
+            files.write_atomically(HISTORY_PATH, json.dumps([asdict(failover) for failover in self.entries], indent=1))
+        except OSError as error:  # The disk is full, which is reported elsewhere.
+            print(f"cannot write {HISTORY_PATH}: {error}", flush=True)

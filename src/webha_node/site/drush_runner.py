@@ -1,0 +1,71 @@
+"""Run the site's own drush on this node as the web server's user."""
+
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+
+from webha_node.site import layout
+from webha_node.site.layout import ChangeError
+
+WEB_SERVER_USER = "www-data"  # owns the uploads
+# The command is killed when this process ends for any reason, so a rollback never starts while the command is still
+# changing the database.
+RUN_AS_WEB_SERVER = (
+    "setpriv",
+    f"--reuid={WEB_SERVER_USER}",
+    f"--regid={WEB_SERVER_USER}",
+    "--init-groups",
+    "--pdeathsig=KILL",
+    "--",
+)
+DRUSH_PATHS = ("vendor/bin/drush", "vendor/drush/drush/drush")
+DRUSH_MISSING_MESSAGE = "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), then run tasks/site.py"
+MAX_ERROR_CHARS = 600  # how much of the end of drush's output is shown
+
+
+def find_drush(release_dir: Path) -> Path | None:
+    """Return the path of drush in a release's directory, or None if the release has none."""
+    return next((release_dir / path for path in DRUSH_PATHS if (release_dir / path).is_file()), None)
+
+
+def build_drush_command(drush_path: Path, root: Path, host: str, arguments: Sequence[str]) -> tuple[str, ...]:
+    """Return the command line that runs drush on the code served from ``root``.
+
+    drush builds links from ``--uri``, which is set to ``host`` unless the arguments already include it.
+    """
+    uri = () if any(argument.startswith("--uri") for argument in arguments) else (f"--uri=http://{host}",)
+    return (*RUN_AS_WEB_SERVER, "php", "-d", "memory_limit=512M", str(drush_path), f"--root={root}", *uri, *arguments)
+
+
+def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
+    """Run the current release's drush with the given arguments, and return its exit status.
+
+    Its output goes to this process's standard output. Raises ChangeError if the release has no drush.
+    """
+    release_dir = layout.get_code_dir(root, layout.get_current_release(root))
+    drush_path = find_drush(release_dir)
+    if drush_path is None:
+        raise ChangeError(DRUSH_MISSING_MESSAGE)
+    _, served_dir = layout.detect_app_and_served_dir(
+        release_dir
+    )  # the real path: drush does not find Drupal in a docroot of symlinks
+    command_line = build_drush_command(drush_path, served_dir, host, arguments)
+    return subprocess.run(command_line, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False).returncode
+
+
+def run_updatedb(drush_path: Path, root: Path, host: str, seconds: float) -> None:
+    """Run ``drush updatedb``; raise ChangeError with the end of its output if it fails."""
+    process = subprocess.run(
+        build_drush_command(drush_path, root, host, ("updatedb", "--yes", "--no-interaction")),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors="replace",
+        timeout=seconds,
+        check=False,
+    )
+    if process.returncode != 0:
+        raise ChangeError(
+            f"drush updatedb ended with {process.returncode}: {' '.join(process.stdout.split())[-MAX_ERROR_CHARS:]}"
+        )

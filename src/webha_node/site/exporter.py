@@ -1,0 +1,139 @@
+"""Export the site's code, database and uploads as three archives that only root can read."""
+
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from webha_node.site import apps, database, layout
+from webha_node.site.apps import App
+from webha_node.site.importer import UPLOADS_STAGING_DIR, detect_current_app, has_managed_header, list_uploads
+from webha_node.site.layout import ChangeError
+
+CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE = "code.tar.gz", "database.sql.gz", "files.tar.gz"
+EXPORT_DIR_PREFIX = "webha-export."
+_TAR_PATTERN_OPTIONS = ("--anchored", "--no-wildcards-match-slash")  # patterns match whole paths
+
+
+def create_export_archives(root: Path, database_name: str) -> Path:
+    """Write the archives of the code, database and uploads, and return their directory.
+
+    Managed settings files contain secrets and are left out; a deploy creates them again. The dump is a consistent
+    snapshot, so a file uploaded just after it is exported without its database row. Raises ChangeError.
+    """
+    folder = Path(tempfile.mkdtemp(prefix=EXPORT_DIR_PREFIX, dir="/var/tmp"))
+    try:
+        database.dump_database(database_name, folder / DATABASE_ARCHIVE)
+        _pack_entries(
+            folder / UPLOADS_ARCHIVE,
+            root / detect_current_app(root).uploads,
+            "files",
+            [upload.name for upload in list_uploads(root)],
+        )
+        _pack_code(root, folder / CODE_ARCHIVE)
+    except BaseException:
+        shutil.rmtree(folder)
+        raise
+    return folder
+
+
+def _pack_code(root: Path, path: Path) -> None:
+    """Pack the current release, the owner's files in the docroot, and the shared directory.
+
+    The shared directory (Drupal's ``sites``) is packed without the uploads.
+    """
+    release, app = layout.get_current_release(root), detect_current_app(root)
+    release_dir = layout.get_code_dir(root, release)
+    _, served_dir = layout.detect_app_and_served_dir(release_dir)
+    tar_path, served_prefix = path.with_suffix(""), str(Path("site", served_dir.relative_to(release_dir)))
+    link_excludes = [f"--exclude={served_dir.relative_to(release_dir.parent)}/{link}" for link in app.links]
+    release_paths = (f"{release_dir.name}/{entry}" for entry in _list_exportable_names(release_dir, app))
+    _run_tar(
+        "-c",
+        "-f",
+        str(tar_path),
+        *_build_tar_rename_option(release_dir.name, "site"),
+        *link_excludes,
+        "-C",
+        str(release_dir.parent),
+        *release_paths,
+    )
+    if release is not None and (
+        owner_names := [entry for entry in _list_exportable_names(root, app) if not (root / entry).is_symlink()]
+    ):
+        owner_paths = (f"{root.name}/{entry}" for entry in owner_names)
+        _run_tar(
+            "-r",
+            "-f",
+            str(tar_path),
+            *_build_tar_rename_option(root.name, served_prefix),
+            "-C",
+            str(root.parent),
+            *owner_paths,
+        )
+    if app is apps.DRUPAL:  # Drupal's settings.php may be the owner's own file
+        managed_settings = () if _is_foreign_settings_file(root / app.settings) else ("default/settings.php",)
+        sites_excludes = [
+            f"--exclude=sites/{pattern}"
+            for pattern in ("*/files", f"*/{UPLOADS_STAGING_DIR}", "*/settings.webha.php", *managed_settings)
+        ]
+        _run_tar(
+            "-r",
+            "-f",
+            str(tar_path),
+            *_build_tar_rename_option("sites", f"{served_prefix}/sites"),
+            *sites_excludes,
+            "-C",
+            str(root),
+            "sites",
+        )
+    for name in app.own:
+        if (root / app.shared / name).exists():
+            _run_tar(
+                "-r",
+                "-f",
+                str(tar_path),
+                *_build_tar_rename_option(app.shared, served_prefix),
+                "-C",
+                str(root),
+                f"{app.shared}/{name}",
+            )
+    process = subprocess.run(("gzip", "-1", str(tar_path)), capture_output=True, check=False, text=True)
+    if process.returncode != 0:
+        raise ChangeError(f"the code could not be packed: {process.stderr.strip()}")
+
+
+def _list_exportable_names(folder: Path, app: App) -> list[str]:
+    names = sorted(entry.name for entry in folder.iterdir())
+    return [
+        name for name in names if not name.startswith(".webha-") and name not in (layout.BUNDLED_SHARED_DIR, app.shared)
+    ]
+
+
+def _is_foreign_settings_file(settings: Path) -> bool:
+    return settings.is_file() and not has_managed_header(settings.read_text(errors="replace"))
+
+
+def _pack_entries(path: Path, folder: Path, prefix: str, names: list[str]) -> None:
+    members = [f"{folder.name}/{name}" for name in names] or ["-T", "/dev/null"]
+    _run_tar(
+        "-c", "-z", "-f", str(path), *_build_tar_rename_option(folder.name, prefix), "-C", str(folder.parent), *members
+    )
+
+
+def _build_tar_rename_option(folder: str, new_name: str) -> tuple[str, ...]:
+    """Return the tar option that renames the top-level directory without changing symlink targets."""
+    return (f"--transform=flags=r;s,^{folder}\\(/\\|$\\),{new_name}\\1,",)
+
+
+def _run_tar(*arguments: str) -> None:
+    """Run tar, and raise ChangeError if it fails.
+
+    Exit status 1 with "file changed as we read it" is normal on a live site and is not a failure. The archive then has
+    the file as it was read.
+    """
+    process = subprocess.run(
+        ("tar", *_TAR_PATTERN_OPTIONS, *arguments), capture_output=True, check=False, text=True, errors="replace"
+    )
+    if process.returncode > 1 or (process.returncode == 1 and "file changed as we read it" not in process.stderr):
+        raise ChangeError(f"tar failed: {process.stderr.strip()}")

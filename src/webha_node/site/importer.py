@@ -1,0 +1,210 @@
+"""Import an existing site: its dump into an empty database, and its uploads onto the volume.
+
+This runs on the active node, where the site writes. The checksums of imported files are recorded on the volume, so that
+nothing is imported twice. A marker table exists while the database is being imported; after an interruption, the
+database is emptied and the import starts again.
+"""
+
+import gzip
+import json
+import os
+import re
+import shutil
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from webha_node.site import apps, database, import_checks, layout, progress, release_store, sequences, system_versioning
+from webha_node.site.application import Application
+from webha_node.site.apps import App
+from webha_node.site.collations import make_collation_mapper
+from webha_node.site.drush_runner import WEB_SERVER_USER
+from webha_node.site.dump import rewrite_dump
+from webha_node.site.layout import ChangeError
+from webha_node.site.login import Login, open_temporary_login
+from webha_node.system.files import rewrite_keeping_permissions, write_atomically
+
+IMPORT_RECORD_FILE = ".webha-releases/imported.json"
+# The session settings that mysqldump writes first. Dumps without them (--compact, DBeaver) still rely on them: 0 stays
+# 0 in an AUTO_INCREMENT column, and tables can come in any order.
+SESSION_INIT_SQL = "SET SESSION sql_mode='NO_AUTO_VALUE_ON_ZERO', foreign_key_checks=0"
+_UNSUPPORTED_SYNTAX_HINT = (
+    "Only another server or version knows this: change it there, and dump again without a compatibility mode"
+)
+# Advice for a statement that MariaDB refuses, by error number.
+HINTS_BY_ERROR = dict.fromkeys(import_checks.ACCESS_DENIED_ERRORS, import_checks.OTHER_DATABASE_HINT) | {
+    "1146": "The dump has only a part of the database, or a sequence behind its table, as phpMyAdmin writes it: dump all of it, with mariadb-dump",
+    "4089": "phpMyAdmin writes sequences as tables: dump with mariadb-dump",
+    "1305": "The dump lacks functions or procedures: dump again with --routines",
+    "1064": _UNSUPPORTED_SYNTAX_HINT,
+    "1901": _UNSUPPORTED_SYNTAX_HINT,
+}
+_DEFAULT_HINT = "If another program than mysqldump made the dump, make it with that"  # phpMyAdmin drops columns that it does not know
+INSTALL_MARKER_TABLE = "webha_installing"  # marker table that exists while the installer is running
+IMPORT_MARKER_TABLE = "webha_importing"  # marker table that exists until the import is complete
+UPLOADS_STAGING_DIR = ".webha-files"  # staging directory next to the uploads, used during an import
+SETTINGS_INCLUDE = """
+// Added by pyinfra-webha (tasks/import_site.py): this cluster's database and addresses.
+include $app_root . '/' . $site_path . '/settings.webha.php';
+"""
+
+
+def read_import_checksums(root: Path) -> dict[str, str]:
+    """Return the checksums of completed imports, under the keys ``database`` and ``files``."""
+    try:
+        record = json.loads((root / IMPORT_RECORD_FILE).read_text())
+    except FileNotFoundError:
+        return {}
+    return {str(key): str(value) for key, value in record.items()}
+
+
+def record_import(root: Path, kind: str, checksum: str) -> None:
+    """Record the checksum of a completed import of ``database`` or ``files``."""
+    (root / IMPORT_RECORD_FILE).parent.mkdir(mode=0o755, exist_ok=True)
+    write_atomically(root / IMPORT_RECORD_FILE, json.dumps(read_import_checksums(root) | {kind: checksum}))
+
+
+def import_database(site: Application, database_name: str, path: Path, checksum: str) -> None:
+    """Import a gzipped dump into the empty database, run pending updates, and print a summary.
+
+    The client logs in with the site's own account. A foreign dump therefore cannot change anything outside that
+    database, and its views, triggers and routines later run with that account's privileges. Raises ChangeError.
+    """
+    if _count_tables(database_name, INSTALL_MARKER_TABLE) > 0:
+        raise ChangeError(
+            f"the installation of a site into the database {database_name} has not finished: run tasks/drupal.py"
+        )
+    if _count_tables(database_name) > 0 and _count_tables(database_name, IMPORT_MARKER_TABLE) == 0:
+        raise ChangeError(f"the database {database_name} is not empty any more")
+    database.drop_all_objects(database_name)
+    database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
+    with open_temporary_login(site.account) as login:
+        value_warnings = _load_foreign_dump(database_name, path, login)
+        sequences.convert_tables_to_sequences(database_name)
+        messages = [
+            *import_checks.describe_imported_objects(database_name, IMPORT_MARKER_TABLE),
+            *value_warnings,
+            *import_checks.find_view_and_trigger_problems(database_name, login),
+        ]
+    _add_settings_include(site.root)
+    release = layout.get_current_release(site.root) or ""
+    check = site.check_database(release)
+    if check.wrong:
+        raise ChangeError("the code does not run with this database: " + "; ".join(check.wrong))
+    if check.updates:
+        print(f"{len(check.updates)} updates of the database")
+        site.run_database_updates(release)
+    site.rebuild_caches(release)
+    database.run_sql(f"DROP TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}`")
+    record_import(site.root, "database", checksum)
+    print("\n".join(messages))
+
+
+def import_uploads(root: Path, archive: Path, checksum: str, files: int | None = None) -> None:
+    """Unpack an archive of uploads, owned by the web server, without overwriting existing files.
+
+    ``files`` is the expected number of files. If a different number arrives on the volume, none is imported and
+    ChangeError is raised. Raises LayoutError if a member of the archive points outside its directory.
+    """
+    uploads_dir = root / detect_current_app(root).uploads
+    staging_dir = uploads_dir.with_name(UPLOADS_STAGING_DIR)
+    shutil.rmtree(staging_dir, ignore_errors=True)
+    staging_dir.mkdir()
+    try:
+        release_store.unpack_archive(archive, staging_dir, WEB_SERVER_USER, links=False)
+        unpacked_count = sum(len(names) for _, _, names in os.walk(staging_dir))
+        if files is not None and unpacked_count != files:
+            raise ChangeError(
+                f"{unpacked_count} of {files} uploads arrived on the volume, so none was imported: run this again"
+            )
+        skipped_count = _move_missing_files(staging_dir, uploads_dir)
+    finally:
+        shutil.rmtree(staging_dir, ignore_errors=True)
+    print(
+        f"{unpacked_count - skipped_count} uploads were imported"
+        + (f", {skipped_count} already existed and were not changed" if skipped_count else "")
+    )
+    record_import(root, "files", checksum)
+
+
+def _move_missing_files(source_dir: Path, target_dir: Path) -> int:
+    """Move the entries that the target directory lacks, and return the number that already existed.
+
+    A missing directory is moved as a whole.
+    """
+    skipped_count = 0
+    for path in sorted(source_dir.iterdir()):
+        target = target_dir / path.name
+        if not os.path.lexists(target):
+            path.rename(target)
+        elif path.is_dir() and target.is_dir() and not target.is_symlink():
+            skipped_count += _move_missing_files(path, target)
+        else:
+            skipped_count += 1
+    return skipped_count
+
+
+def _load_foreign_dump(database_name: str, path: Path, login: Login) -> list[str]:
+    """Rewrite and load the dump, and return messages about the values that MariaDB altered."""
+    with tempfile.TemporaryFile() as warnings, path.open("rb") as compressed_file, gzip.open(compressed_file) as lines:
+        rewritten_lines = system_versioning.rewrite_row_end_timestamps(
+            rewrite_dump(lines, make_collation_mapper()), system_versioning.query_max_timestamp()
+        )
+        tracked_lines = progress.track_read_progress(rewritten_lines, compressed_file, path)
+        command = (*login.words, "--show-warnings", f"--init-command={SESSION_INIT_SQL}", database_name)
+        problem = database.load_dump(tracked_lines, command, login.environment, warnings)
+        if problem:
+            error_match = re.match(r"ERROR (\d+) ", problem)
+            hint = f". {HINTS_BY_ERROR.get(error_match[1], _DEFAULT_HINT)}" if error_match else ""
+            raise ChangeError(f"the dump could not be imported: {problem}{hint}")
+        warnings.seek(0)
+        return import_checks.describe_changed_values(warnings)
+
+
+def _add_settings_include(root: Path) -> None:
+    """Append an include of the cluster's settings to a foreign settings.php (Drupal only).
+
+    The rest of the file is left unchanged.
+    """
+    if detect_current_app(root) is not apps.DRUPAL:
+        return
+    path = root / apps.DRUPAL.settings
+    text = path.read_text(errors="surrogateescape")
+    if has_managed_header(text) or any(_is_settings_include(line) for line in text.splitlines()):
+        return
+    has_closing_tag = text.rstrip().endswith("?>")
+    rewrite_keeping_permissions(path, text.rstrip() + ("\n<?php" if has_closing_tag else "") + "\n" + SETTINGS_INCLUDE)
+
+
+def has_managed_header(settings: str) -> bool:
+    """Return True if the text of a settings.php has this project's header.
+
+    The header is webha.ground.manifest.MANAGED_HEADER.
+    """
+    return any("Written by pyinfra-webha" in line for line in settings.splitlines()[:3])
+
+
+def _is_settings_include(line: str) -> bool:
+    return "settings.webha.php" in line and not line.lstrip().startswith(("#", "*", "//"))
+
+
+def _count_tables(database_name: str, table: str = "") -> int:
+    table_filter = f" AND table_name='{table}'" if table else ""
+    return int(
+        database.run_sql(
+            f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{database_name}'{table_filter}"
+        )
+    )
+
+
+def list_uploads(root: Path) -> Iterator[Path]:
+    """Yield the top-level entries of the uploads directory, except those the application regenerates."""
+    app = detect_current_app(root)
+    for path in sorted((root / app.uploads).iterdir()):
+        if path.name not in app.made:
+            yield path
+
+
+def detect_current_app(root: Path) -> App:
+    release = layout.get_current_release(root)
+    return apps.DRUPAL if release is None else layout.detect_app(layout.get_release_dir(root, release))

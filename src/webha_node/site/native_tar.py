@@ -1,0 +1,64 @@
+"""Unpack a release onto the local disk with ``tar``, and check the result afterwards.
+
+``tar`` takes half as long as Python's tarfile module.
+"""
+
+import os
+import stat
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+from webha_node.site.layout import LayoutError
+
+_GZIP_MAGIC, _TAR_MAGIC, _TAR_MAGIC_OFFSET = b"\x1f\x8b", b"ustar", 257
+
+
+def can_read_archive(archive: Path) -> bool:
+    """Return True if the archive is a plain or gzipped tar file, which tar reads on every Debian.
+
+    bzip2 and xz are separate packages that a node may lack.
+    """
+    with archive.open("rb") as file:
+        header = file.read(_TAR_MAGIC_OFFSET + len(_TAR_MAGIC))
+    return header.startswith(_GZIP_MAGIC) or header[_TAR_MAGIC_OFFSET:] == _TAR_MAGIC
+
+
+def unpack_archive(archive: Path, into: Path) -> list[tuple[Path, str]]:
+    """Unpack the contents of the archive's top-level directory; return its symlinks and their targets.
+
+    The files are owned by root, and nobody else can write to them. GNU tar writes nothing outside ``into``: it refuses
+    ``..``, and creates symlinks that could point outside last. The directory stays inaccessible to other users until
+    the caller has checked the symlinks. Raises LayoutError.
+    """
+    into.chmod(0o700)
+    options = ("--no-same-owner", "--no-same-permissions", "--touch")
+    command = ("tar", "-x", "-f", str(archive), "-C", str(into), "--strip-components=1", *options)
+    process = subprocess.run(command, capture_output=True, check=False, text=True, errors="replace")
+    if process.returncode != 0:
+        first_error = process.stderr.strip().partition("\n")[
+            0
+        ]  # "tar: NAME: Cannot open: WHY"; later errors follow from it
+        raise LayoutError(
+            f"the release could not be unpacked in {into.parent}: {first_error.rpartition(': ')[2]} ({first_error})"
+        )
+    return list(_fix_modes_and_list_symlinks(str(into)))
+
+
+def _fix_modes_and_list_symlinks(folder: str) -> Iterator[tuple[Path, str]]:
+    """Set files and directories to mode 644 or 755, and yield each symlink with its target.
+
+    Raises LayoutError for any other file type.
+    """
+    for entry in list(os.scandir(folder)):
+        mode = entry.stat(follow_symlinks=False).st_mode
+        if stat.S_ISLNK(mode):
+            yield Path(entry), str(Path(entry).readlink())
+            continue
+        if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
+            raise LayoutError(f"{entry.name} of the archive is neither a file, a folder nor a link")
+        desired_mode = 0o755 if stat.S_ISDIR(mode) or mode & stat.S_IXUSR else 0o644
+        if stat.S_IMODE(mode) != desired_mode:
+            Path(entry).chmod(desired_mode)
+        if stat.S_ISDIR(mode):
+            yield from _fix_modes_and_list_symlinks(entry.path)

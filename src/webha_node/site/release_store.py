@@ -1,0 +1,283 @@
+"""Add a release next to the current one, on the volume or the local disk, and remove old ones."""
+
+import os
+import re
+import shutil
+import tarfile
+from collections.abc import Iterable, Iterator
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from contextlib import suppress
+from functools import lru_cache, partial
+from io import BytesIO
+from pathlib import Path, PurePosixPath
+from typing import IO, Any
+
+from webha_node.site import htaccess, layout, local_releases, native_tar, progress
+from webha_node.site.apps import App
+from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
+from webha_node.system.files import create_files_as
+
+# Creating a file on the volume takes a dozen round trips, so several are written at once
+# (docs/decisions/0005-docroot.md).
+WRITER_THREADS = 8
+_MAX_BUFFERED_FILES = 50 * WRITER_THREADS  # files held in memory at a time; those above the next limit are streamed
+_MAX_BUFFERED_FILE_BYTES = 1 << 18
+
+
+def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any]) -> None:
+    """Unpack ``archive`` as a new release, and copy over the current modules and themes that it lacks.
+
+    Does nothing if the release exists. A release whose unpacking was interrupted is written again, and one that does
+    not fit leaves nothing behind. Raises LayoutError, OSError or tarfile.TarError.
+    """
+    if is_release_on_volume(root, release):
+        return
+    release_dir = layout.get_release_dir(root, release)
+    partial_dir = release_dir.with_name(f".{release}.part")
+    shutil.rmtree(partial_dir, ignore_errors=True)
+    partial_dir.mkdir(parents=True)
+    try:
+        _unpack_release(archive, partial_dir, on_volume=not release.endswith(layout.LOCAL_SUFFIX))
+    except LayoutError:
+        shutil.rmtree(partial_dir, ignore_errors=True)
+        raise
+    except OSError as error:
+        shutil.rmtree(partial_dir, ignore_errors=True)
+        raise LayoutError(f"the release could not be unpacked in {release_dir.parent}: {error.strerror}") from error
+    _move_bundled_shared_files_aside(partial_dir)
+    shutil.rmtree(release_dir, ignore_errors=True)
+    partial_dir.rename(release_dir)
+    layout.link_shared_paths(root, release)
+    copy_current_extensions(root, release_dir, str(metadata.get("archive", "")))
+    if release.endswith(layout.LOCAL_SUFFIX):
+        metadata = metadata | {local_releases.CHECKSUM_KEY: local_releases.publish_to_volume(root, release)}
+    app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    layout.write_release_metadata(
+        root, release, metadata | {htaccess.METADATA_KEY: htaccess.find_ignored_directives(served_dir, app)}
+    )
+
+
+def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:
+    if on_volume or not native_tar.can_read_archive(archive):
+        unpack_archive(archive, partial_dir, on_volume=on_volume)
+        return
+    for path, target in native_tar.unpack_archive(archive, partial_dir):
+        _require_symlink_inside(partial_dir, path, target)
+    partial_dir.chmod(0o755)
+
+
+def _move_bundled_shared_files_aside(partial_dir: Path) -> None:
+    """Move the release's own version of the shared files aside, to make room for the symlinks.
+
+    The shared directory is created from these files if this is the first release.
+    """
+    app, served_dir = layout.detect_app_and_served_dir(partial_dir)
+    for name in app.left:
+        (served_dir / name).unlink(missing_ok=True)
+    for name, shared_name in app.links.items():
+        if os.path.lexists(served_dir / name) and not (served_dir / name).is_symlink():
+            destination = partial_dir / BUNDLED_SHARED_DIR / shared_name
+            destination.parent.mkdir(parents=True, exist_ok=True)
+            (served_dir / name).rename(destination)
+    with suppress(FileNotFoundError):
+        (partial_dir / BUNDLED_SHARED_DIR).chmod(0o700)  # holds the settings of the site's previous host
+
+
+def is_release_on_volume(root: Path, release: str) -> bool:
+    """Return True if the volume has the complete release, or its archive for a local-disk release."""
+    has_metadata = (root / RELEASES_DIR / f"{release}.json").exists()
+    return has_metadata and (
+        not release.endswith(layout.LOCAL_SUFFIX) or local_releases.get_archive_path(root, release).exists()
+    )
+
+
+def unpack_archive(
+    archive: Path, into: Path, owner: str | None = None, links: bool = True, on_volume: bool = True
+) -> None:
+    """Unpack the contents of the archive's top-level directory into ``into``.
+
+    The files belong to ``owner``, by default root, and nobody else can write to them. Symlinks must point inside the
+    archive, and are refused altogether unless ``links`` is set. Files are written in parallel only with ``on_volume``,
+    because on a local disk the threads would wait for each other. Raises LayoutError.
+    """
+    pending_writes: set[Future[None]] = set()
+    symlinks: list[tuple[Path, str]] = []
+    # Cached, because each mkdir of an existing directory is a round trip to all bricks.
+    ensure_directory = lru_cache(maxsize=64)(partial(_create_directory, owner=owner))
+    if owner is not None:
+        shutil.chown(into, owner, owner)
+    with (
+        archive.open("rb") as archive_file,
+        tarfile.open(fileobj=archive_file) as tar,
+        ThreadPoolExecutor(WRITER_THREADS) as writers,
+    ):
+        for relative_path, member in progress.track_read_progress(_iterate_safe_members(tar), archive_file, archive):
+            path = into / relative_path
+            if member.isdir():
+                ensure_directory(path)
+            elif member.issym():
+                symlinks.append((path, member.linkname))
+            else:
+                ensure_directory(path.parent)
+                pending_writes |= _extract_file(tar, member, path, owner, writers if on_volume else None)
+            if len(pending_writes) >= _MAX_BUFFERED_FILES:
+                finished_writes, pending_writes = wait(pending_writes, return_when=FIRST_COMPLETED)
+                _wait_for_futures(finished_writes)
+        _wait_for_futures(pending_writes)
+    if symlinks and not links:
+        raise LayoutError(
+            f"the archive has symbolic links ({symlinks[0][0].relative_to(into)}): uploads may have files and folders only"
+        )
+    _create_symlinks(into, symlinks)
+
+
+def _create_directory(path: Path, owner: str | None) -> None:
+    with create_files_as(owner):
+        path.mkdir(mode=0o755, parents=True, exist_ok=True)
+
+
+def _extract_file(
+    tar: tarfile.TarFile, member: tarfile.TarInfo, path: Path, owner: str | None, writers: ThreadPoolExecutor | None
+) -> set[Future[None]]:
+    """Write an archive member to ``path``, or queue the write; return the queued future, if any."""
+    file = tar.extractfile(member) or BytesIO()
+    mode = 0o755 if member.mode & 0o100 else 0o644
+    if member.size > _MAX_BUFFERED_FILE_BYTES:
+        _write_file(path, file, mode, owner)
+    elif writers is None:
+        _write_file(path, file.read(), mode, owner)
+    else:
+        return {writers.submit(_write_file, path, file.read(), mode, owner)}
+    return set()
+
+
+def _create_symlinks(into: Path, symlinks: Iterable[tuple[Path, str]]) -> None:
+    """Create the symlinks, and check that each stays inside ``into``, even through other symlinks.
+
+    Call this after all files are written, so that no file is written through a symlink.
+    """
+    for path, target in symlinks:
+        _require_symlink_inside(into, path, target)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.symlink_to(target)
+    for path, target in symlinks:
+        _require_symlink_inside(into, path, target)
+
+
+def _require_symlink_inside(into: Path, path: Path, target: str) -> None:
+    """Raise LayoutError if the symlink at ``path`` points outside ``into``."""
+    real_root, normalized_target = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
+    if (
+        normalized_target.startswith(("..", "/"))
+        or not path.parent.resolve().is_relative_to(real_root)
+        or not path.resolve().is_relative_to(real_root)
+    ):
+        raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
+
+
+def _iterate_safe_members(tar: tarfile.TarFile) -> Iterator[tuple[PurePosixPath, tarfile.TarInfo]]:
+    """Yield each archive member with its path below the archive's top-level directory.
+
+    Raises LayoutError for a path that leads outside it, and for a special file or hard link.
+    """
+    for member in tar:
+        tar.members.clear()  # type: ignore[attr-defined]  # tarfile caches every member that it has read
+        relative_path = PurePosixPath(member.name.partition("/")[2])
+        if ".." in relative_path.parts or relative_path.is_absolute():
+            raise LayoutError(f"{member.name} of the archive reaches out of its folder")
+        if not (member.isdir() or member.isfile() or member.issym()):
+            raise LayoutError(f"{member.name} of the archive is neither a file, a folder nor a link")
+        if relative_path.parts:
+            yield relative_path, member
+
+
+def _wait_for_futures(futures: Iterable[Future[None]]) -> None:
+    for future in futures:
+        future.result()
+
+
+def _write_file(path: Path, content: bytes | IO[bytes], mode: int, owner: str | None) -> None:
+    with (
+        create_files_as(owner),
+        os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as file,
+    ):
+        if isinstance(content, bytes):
+            file.write(content)
+        else:
+            shutil.copyfileobj(content, file, 1 << 20)
+
+
+def copy_current_extensions(root: Path, release_dir: Path, archive: str = "") -> None:
+    """Copy the current code's modules, themes and libraries into a core-only release that lacks them.
+
+    A project that has modules of its own is considered complete.
+    """
+    app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    release = layout.get_current_release(root)
+    if layout.has_flat_layout(root):
+        current_dir = root
+    elif release is not None:
+        _, current_dir = layout.detect_app_and_served_dir(layout.get_release_dir(root, release))
+    else:
+        return
+    if is_core_only(served_dir, app, archive):
+        for kind, name in list_extensions(current_dir, app):
+            if not (served_dir / kind / name).exists():
+                (served_dir / kind).mkdir(parents=True, exist_ok=True)
+                if (current_dir / kind / name).is_dir():
+                    shutil.copytree(current_dir / kind / name, served_dir / kind / name, symlinks=True)
+                else:
+                    shutil.copy(current_dir / kind / name, served_dir / kind / name)
+                _normalize_modes(served_dir / kind / name)
+
+
+def _normalize_modes(top: Path) -> None:
+    """Set copied code to mode 644 or 755, removing write access for others and setuid or setgid bits."""
+    if top.is_file() and not top.is_symlink():
+        top.chmod(0o644)
+    for folder, _, files in os.walk(top):
+        Path(folder).chmod(0o755)
+        for name in files:
+            path = Path(folder, name)
+            if not path.is_symlink():
+                path.chmod(0o755 if path.stat().st_mode & 0o100 else 0o644)
+
+
+def remove_release(root: Path, release: str) -> None:
+    """Remove a release and its database dump; raise LayoutError if it is the current release.
+
+    The metadata is removed first, so that a partly removed release no longer counts as present.
+    """
+    if release == layout.get_current_release(root):
+        raise LayoutError(f"the release {release} runs")
+    release_dir = layout.get_release_dir(root, release)
+    for suffix in ("json", "sql.gz", "tar.gz"):
+        (root / RELEASES_DIR / f"{release}.{suffix}").unlink(missing_ok=True)
+    release_dir.with_name(f"{release}.json").unlink(missing_ok=True)
+    with ThreadPoolExecutor(WRITER_THREADS) as removers:
+        folders = [Path(directory) for directory, _, _ in os.walk(release_dir)]
+        _wait_for_futures([removers.submit(_remove_files_in_directory, directory) for directory in folders])
+    shutil.rmtree(release_dir, ignore_errors=True)
+
+
+def _remove_files_in_directory(folder: Path) -> None:
+    for path in list(folder.iterdir()):
+        if path.is_symlink() or not path.is_dir():
+            path.unlink()
+
+
+def is_core_only(served_dir: Path, app: App, archive: str) -> bool:
+    """Return True if a release contains only the application's core, without extensions.
+
+    If the application's core ships with extensions of its own, the name of the ``archive`` decides.
+    """
+    return re.fullmatch(app.bare, archive) is not None if app.bare else not list(list_extensions(served_dir, app))
+
+
+def list_extensions(served_dir: Path, app: App) -> Iterator[tuple[str, str]]:
+    """Yield the directory and name of each module, theme or other extension that is not part of core."""
+    for kind in app.added:
+        if (served_dir / kind).is_dir():
+            for entry in sorted((served_dir / kind).iterdir()):
+                if (entry.is_dir() or app.core) and not re.fullmatch(app.core, entry.name):
+                    yield kind, entry.name

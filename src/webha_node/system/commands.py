@@ -1,0 +1,50 @@
+"""Helpers to run commands that may hang or be missing, and to wait for a condition."""
+
+import os
+import subprocess
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+EXIT_TIMED_OUT = 124  # The same exit code as timeout(1).
+ENGLISH_LOCALE_ENV = {"LC_ALL": "C.UTF-8", "LANGUAGE": ""}  # Overrides the machine's locale.
+
+
+def run(
+    *argv: str, seconds: float | None = 5.0, stdin_text: str | None = None, env: Mapping[str, str] | None = None
+) -> subprocess.CompletedProcess[str]:
+    """Run a command with a timeout of ``seconds``, and return its output and exit code.
+
+    If the command times out or cannot be started, the exit code is 124 and stderr gives the reason. ``stdin_text`` is
+    its standard input. ``env`` is added to this process's environment.
+    """
+    stdin: dict[str, Any] = {"stdin": subprocess.DEVNULL} if stdin_text is None else {"input": stdin_text}
+    try:
+        return subprocess.run(
+            argv,
+            capture_output=True,
+            text=True,
+            timeout=seconds,
+            check=False,
+            **stdin,
+            errors="replace",
+            env={**os.environ, **ENGLISH_LOCALE_ENV, **(env or {})},
+        )
+    except (subprocess.TimeoutExpired, OSError) as error:
+        return subprocess.CompletedProcess(argv, EXIT_TIMED_OUT, "", str(error))
+
+
+def capture_stdout(*argv: str, seconds: float = 5.0) -> str | None:
+    """Run a command and return its standard output, or None if it failed."""
+    result = run(*argv, seconds=seconds)
+    return result.stdout if result.returncode == 0 else None
+
+
+def wait_until(condition: Callable[[], bool], seconds: float, step: float) -> bool:
+    """Poll ``condition`` every ``step`` seconds; return False if it is still false after ``seconds``."""
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() >= deadline:
+            return False
+        time.sleep(step)
+    return True

@@ -1,0 +1,69 @@
+"""File helpers: atomic writes, checksums and ownership.
+
+A reader sees either the old or the new content of an atomically written file, even after a power cut.
+"""
+
+import ctypes
+import hashlib
+import os
+import pwd
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+_LIBC = ctypes.CDLL(None)
+
+
+def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int, int] = (-1, -1)) -> None:
+    """Write ``text`` to ``path`` atomically, with the given mode regardless of the umask.
+
+    ``owner`` is a user ID and a group ID, by default those of this process. Raises OSError.
+    """
+    temp_path = path.with_name(f".{path.name}.new")
+    descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with os.fdopen(descriptor, "w", encoding="utf-8", errors="surrogateescape") as file:
+        os.fchown(descriptor, *owner)
+        os.fchmod(descriptor, mode)
+        file.write(text)
+        file.flush()
+        os.fsync(descriptor)
+    temp_path.replace(path)
+
+
+def rewrite_keeping_permissions(path: Path, text: str) -> None:
+    """Replace the content of an existing file atomically, keeping its owner and mode. Raises OSError."""
+    file_stat = path.stat()
+    write_atomically(path, text, file_stat.st_mode & 0o7777, (file_stat.st_uid, file_stat.st_gid))
+
+
+def ensure_readable_directory(directory: Path) -> None:
+    """Create a directory if necessary, and make it world-readable so that PHP can open its files.
+
+    The first process that needs the directory after boot creates it. With the umask of MariaDB or another daemon, other
+    users would have no access to it.
+    """
+    directory.mkdir(exist_ok=True)
+    directory.chmod(0o755)
+
+
+def compute_sha256(path: Path) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+@contextmanager
+def create_files_as(owner: str | None) -> Iterator[None]:
+    """Make ``owner`` the owner of the files that this thread creates inside the block (setfsuid(2)).
+
+    This avoids a chown, which on the Gluster volume costs half as much as creating the file.
+    """
+    account = pwd.getpwnam(owner) if owner else None
+    if account:
+        _LIBC.setfsgid(account.pw_gid)
+        _LIBC.setfsuid(account.pw_uid)
+    try:
+        yield
+    finally:
+        if account:
+            _LIBC.setfsuid(os.geteuid())
+            _LIBC.setfsgid(os.getegid())
