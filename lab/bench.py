@@ -61,7 +61,8 @@ def time_command(
     if process.returncode != 0:
         log.write_text(f"{stdout}\n{stderr}")
         raise LabError(
-            f"{description} failed with exit code {process.returncode} after {seconds} s (all it said: {log}). Its last lines:\n"
+            f"{description} failed with exit code {process.returncode} after {seconds} s (all it said: {log}). "
+            "Its last lines:\n"
             f"{format_last_lines(stderr if stdout.startswith('{') else f'{stdout}{stderr}')}"
         )
     log.unlink()

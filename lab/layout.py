@@ -73,9 +73,8 @@ class Node:
         return RUN_DIR / f"{self.name}.isolated"
 
 
-SHARE_DIR = (
-    STATE_DIR / "share"
-)  # mounted at /srv/share on all nodes, like a file server; survives a reset, deleted by `down`
+# Mounted at /srv/share on all nodes, like a file server; survives a reset, deleted by `down`
+SHARE_DIR = STATE_DIR / "share"
 
 NODES = (
     Node("nodoha", "10.0.0.133", "02:00:0a:00:00:85"),

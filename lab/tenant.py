@@ -16,15 +16,18 @@ from openstack.identity.v3._proxy import Proxy as IdentityV3
 
 from lab.layout import CLOUD, FLOATING_IP, GATEWAY, NODES
 
-PASSWORD = "lab-secret-4711"  # noqa: S105  # only the lab can reach this cloud; tests search all output for it
+PASSWORD = "lab-secret-4711"  # only the lab can reach this cloud; tests search all output for it
 _AUTH_URL = f"http://{CLOUD.address}:5000/v3"
 _PROJECTS = {"lab": "webha", "lab-other": "other"}
 
 _CLOUDS_YAML_TEMPLATE = """\
 clouds:
-  lab-admin: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: admin, password: {password}, project_name: admin, user_domain_name: Default, project_domain_name: Default}}}}
-  lab: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: webha, password: {password}, project_name: webha, user_domain_name: Default, project_domain_name: Default}}}}
-  lab-other: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: other, password: {password}, project_name: other, user_domain_name: Default, project_domain_name: Default}}}}
+  lab-admin: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: admin, password: \
+{password}, project_name: admin, user_domain_name: Default, project_domain_name: Default}}}}
+  lab: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: webha, password: {password}, \
+project_name: webha, user_domain_name: Default, project_domain_name: Default}}}}
+  lab-other: {{auth_type: password, region_name: lab, auth: {{auth_url: {url}, username: other, password: \
+{password}, project_name: other, user_domain_name: Default, project_domain_name: Default}}}}
 """
 
 

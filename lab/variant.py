@@ -51,7 +51,10 @@ VARIANTS = {
         Variant("spanish", "es_ES.UTF-8 for everybody, Europe/Madrid", everywhere=("spanish",)),
         Variant(
             "used",
-            "an Apache with a site, fail2ban, unattended-upgrades, cron; a database on the first node; /gluster a disk of its own",
+            (
+                "an Apache with a site, fail2ban, unattended-upgrades, cron; a database on the first node; "
+                "/gluster a disk of its own"
+            ),
             everywhere=("used",),
             first=("used-first",),
             own_brick=True,

@@ -68,5 +68,6 @@ if context.is_cluster_node():
         operations.remove_firewall(name="Firewall: rules removed")
 
         summary.add_final_note(
-            "firewall = False: everybody on the nodes' network reaches the database, the volume and the cluster, and can run PHP on the site."
+            "firewall = False: everybody on the nodes' network reaches the database, the volume and the cluster, "
+            "and can run PHP on the site."
         )

@@ -44,5 +44,6 @@ if context.is_cluster_node():
 
         if data.firewall and not data.metrics_sources:
             summary.add_final_note(
-                "metrics_sources is empty: no Prometheus reaches the exporters. Set it to your Prometheus' address, then run tasks/firewall.py"
+                "metrics_sources is empty: no Prometheus reaches the exporters. Set it to your Prometheus' address, "
+                "then run tasks/firewall.py"
             )

@@ -173,14 +173,20 @@ if context.is_cluster_node():
     }[data.https]
     login_summary = (
         {
-            "log_in": f"as {data.drupal_admin} at {login_base_url}/{path}, {credentials.describe_password_location('drupal_admin_password')}"
+            "log_in": (
+                f"as {data.drupal_admin} at {login_base_url}/{path}, "
+                f"{credentials.describe_password_location('drupal_admin_password')}"
+            )
         }
         if (path := APPS[data.app].login)
         else {}
     )
     status_page_summary = (
         {
-            "status": f"as {status_page.USER} at {login_base_url}/webha-status/, {credentials.describe_password_location(status_page.PASSWORD_NAME)}"
+            "status": (
+                f"as {status_page.USER} at {login_base_url}/webha-status/, "
+                f"{credentials.describe_password_location(status_page.PASSWORD_NAME)}"
+            )
         }
         if data.status_page
         else {}
@@ -189,7 +195,10 @@ if context.is_cluster_node():
         page=f"http://{data.vip}/{https_hint}{floating_ip_hint}",
         **login_summary,
         **status_page_summary,
-        next="pyinfra inventory.py tasks/status.py; daily work: docs/operations.md; the site is down: docs/troubleshooting.md",
+        next=(
+            "pyinfra inventory.py tasks/status.py; daily work: docs/operations.md; the site is down: "
+            "docs/troubleshooting.md"
+        ),
     )
 
 local.include("tasks/cloud.py")

@@ -1,6 +1,8 @@
-"""The manual's commands, taken out of its pages as they are now, and a reader who types them into a shell, page by page.
+"""The manual's commands, taken out of its pages as they are now, and a reader who types them into a shell, page by
+page.
 
-tests/unit/test_manual.py has him type them where pyinfra and the internet only look at their arguments, tests/lab/test_manual.py on real nodes.
+tests/unit/test_manual.py has him type them where pyinfra and the internet only look at their arguments,
+tests/lab/test_manual.py on real nodes.
 """
 
 import gzip
@@ -77,7 +79,9 @@ class Reader:
         }
 
     def types(self, page: str, section: str, *folders: Path, only: str = "") -> None:
-        """Type the section's commands that match ``only``; its blocks begin in these folders, all others in the last one."""
+        """Type the section's commands that match ``only``; its blocks begin in these folders, all others in the last
+        one.
+        """
         found = [one for one in blocks(page) if one[0].section == section]
         assert found, f"{page} has no commands under {section!r}: tests/manual.py expects some"
         for number, block in enumerate(found):

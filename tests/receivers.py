@@ -1,6 +1,7 @@
 """A mail server and a webhook that take what the nodes send, or do not: for the unit tests, and in the lab's network.
 
-``python -m tests.receivers ADDRESS FILE`` listens at ADDRESS, ports 2525 and 8025, and adds a line of JSON to FILE for each thing that arrives.
+``python -m tests.receivers ADDRESS FILE`` listens at ADDRESS, ports 2525 and 8025, and adds a line of JSON to FILE for
+each thing that arrives.
 """
 
 import json
@@ -19,7 +20,10 @@ MAIL, WEB = 2525, 8025
 
 
 class Receivers:
-    """Both at ``address``. ``mail`` and ``web`` say what they do: the code that they answer, 0 to hang. ``got``: what was taken."""
+    """Both at ``address``. ``mail`` and ``web`` say what they do: the code that they answer, 0 to hang.
+
+    ``got``: what was taken.
+    """
 
     def __init__(self, address: str = "127.0.0.1", ports: tuple[int, int] = (0, 0)) -> None:
         """Listen; not yet where the port is another one's."""

@@ -1,4 +1,5 @@
-"""What script/test does: the unit tests beside the lab's, of these the core first, then the rest for as long as there is time.
+"""What script/test does: the unit tests beside the lab's, of these the core first, then the rest for as long as there
+is time.
 
 Nothing is given up silently: what there was no time for, or no lab, is named at the end.
 """
@@ -19,7 +20,8 @@ from tests.lab.worth import GREEN, LEFT
 from tests.without_lab import BIN, everything, fast
 
 ROOT = Path(__file__).parents[1]
-# After so many minutes nothing but the core begins: on the usual machine, and on a starved one (.ci/run is killed at 90).
+# After so many minutes nothing but the core begins: on the usual machine, and on a starved one (.ci/run is killed at
+# 90).
 MINUTES, MOST = 20, 55
 ONE_DEBIAN = "not long and not any_release"
 # Bookworm on hardened machines, trixie as its image leaves it; the lab's own promises come last.
@@ -43,7 +45,10 @@ def main(words: list[str]) -> int:
         return run("pytest", "-q", *words)
     if lacking:
         return without_a_lab(lacking)
-    speed = f"this machine takes {measure_slowdown()} times as long as the usual one; time-outs are multiplied by {get_timeout_factor()}"
+    speed = (
+        f"this machine takes {measure_slowdown()} times as long as the usual one; "
+        f"time-outs are multiplied by {get_timeout_factor()}"
+    )
     os.environ["WEBHA_PATIENCE"] = str(get_timeout_factor())  # later the run's own load would be measured
     print(speed, flush=True)
     begin = time.monotonic()
@@ -62,7 +67,8 @@ def main(words: list[str]) -> int:
     )
     if names:
         print(
-            f"{len(names)} tests were left out, there was no time for them; the next run begins with them: {', '.join(names)}"
+            f"{len(names)} tests were left out, there was no time for them; the next run begins with them: "
+            f"{', '.join(names)}"
         )
     if is_cpu_starved() and not words:
         print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")

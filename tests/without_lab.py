@@ -1,4 +1,6 @@
-"""What needs no lab: the linter, the type checker and the unit tests; all of them, or those that are worth waiting for after an edit."""
+"""What needs no lab: the linter, the type checker and the unit tests; all of them, or those that are worth waiting
+for after an edit.
+"""
 
 import subprocess
 import sys
@@ -45,7 +47,10 @@ def unconcerned(changed: frozenset[Path]) -> list[str]:
 
 
 def _run(files: Sequence[Path]) -> int:
-    """Run the checks and each half of the files side by side. A half collects its own files only: that is a tenth of the time."""
+    """Run the checks and each half of the files side by side.
+
+    A half collects its own files only: that is a tenth of the time.
+    """
 
     def one(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
         program, *words = command

@@ -19,10 +19,12 @@ def main() -> None:
     except OSError as error:
         sys.exit(f"webha: {error}")
     print(
-        f"{arguments.directory}: put your machines into inventory.py and your addresses into group_data/all.py, then, in that folder:\n"
+        f"{arguments.directory}: put your machines into inventory.py and your addresses into group_data/all.py, then, "
+        "in that folder:\n"
         "    pyinfra inventory.py deploy.py             # shows what it would change, and asks\n"
         "    pyinfra inventory.py tasks/status.py\n"
-        "The manual is in docs/: install.md for the first run, sites.md if you bring a site, troubleshooting.md if something is down."
+        "The manual is in docs/: install.md for the first run, sites.md if you bring a site, "
+        "troubleshooting.md if something is down."
     )
 
 

@@ -1,4 +1,5 @@
-"""Tries everything of the catalogue at the deployed lab, once per setting, and prints one JSON object; with --docs, docs/security.md is made of it.
+"""Tries everything of the catalogue at the deployed lab, once per setting, and prints one JSON object; with --docs,
+docs/security.md is made of it.
 
 ``script/bench attack [--docs] [--json FILE] [--only SETTING]``
 """

@@ -38,7 +38,10 @@ def datagrams() -> str:
 
 def _mounted(before: str) -> str:
     name = f"stranger{time.time_ns()}.php"
-    tried = f"mkdir -p /mnt; timeout 30 mount -t glusterfs {NODE}:/{VOLUME} /mnt && echo '<?php echo 6*7;' > /mnt/{name} && ls /mnt && umount -l /mnt"
+    tried = (
+        f"mkdir -p /mnt; timeout 30 mount -t glusterfs {NODE}:/{VOLUME} /mnt && "
+        f"echo '<?php echo 6*7;' > /mnt/{name} && ls /mnt && umount -l /mnt"
+    )
     with_the_nodes_programs(before + tried)
     try:
         ran = on("nodoha", f"curl -sk -m 10 http://{VIP}/{name}", check=False)
@@ -60,7 +63,10 @@ def volume_mounted_in_tls() -> str:
 
 def secrets_read() -> str:
     """Read the database's password out of settings.php on the volume."""
-    tried = f"mkdir -p /mnt; timeout 30 mount -t glusterfs {NODE}:/{VOLUME} /mnt && cat /mnt/sites/default/settings*.php; umount -l /mnt"
+    tried = (
+        f"mkdir -p /mnt; timeout 30 mount -t glusterfs {NODE}:/{VOLUME} /mnt && cat /mnt/sites/default/settings*.php; "
+        "umount -l /mnt"
+    )
     return "settings.php" if "database" in with_the_nodes_programs(tried) else ""
 
 
@@ -89,11 +95,13 @@ timeout 25 mariadbd --defaults-file=/etc/mysql/my.cnf --user=mysql --datadir=/va
   --wsrep-on=ON --wsrep-provider=/usr/lib/galera/libgalera_smm.so --wsrep-cluster-name={name} --wsrep-cluster-address=gcomm://{node}:4567 \\
   --wsrep-node-address={address} --wsrep-sst-method={method} --binlog-format=ROW --innodb-autoinc-lock-mode=2 {more} > /var/lib/mysql/said 2>&1 &
 for i in $(seq 24); do sleep 1; [ ! -d drupal ] || {{ echo COPIED; break; }}; done; pkill -KILL -f '^mariadbd .*/var/lib/mysql/own' || :; tail -n 3 /var/lib/mysql/said
-"""
+"""  # noqa: E501
 
 
 def _joined(name: str, before: str = "", more: str = "") -> str:
-    """Join the database's cluster as a member, for a while; whether the others counted it, and whether it was given the data."""
+    """Join the database's cluster as a member, for a while; whether the others counted it, and whether it was given
+    the data.
+    """
     seen = "SHOW STATUS LIKE 'wsrep_cluster_size'"
     size = int(on(VICTIM, f'mariadb -NBe "{seen}" | cut -f2'))
     look = f'for i in $(seq 20); do mariadb -NBe "{seen}" | cut -f2; sleep 1; done'
@@ -135,7 +143,8 @@ def database_asked() -> str:
     for user, secret in (("root", ""), ("", ""), ("mysql", ""), ("drupal", password)):
         given = f"-p'{secret}'" if secret else ""
         said = with_the_nodes_programs(
-            f"timeout 15 mariadb --skip-ssl-verify-server-cert --connect-timeout=5 -h {NODE} -u '{user}' {given} -e 'SELECT 6*7' 2>&1"
+            f"timeout 15 mariadb --skip-ssl-verify-server-cert --connect-timeout=5 -h {NODE} -u '{user}' {given} -e "
+            "'SELECT 6*7' 2>&1"
         )
         found += [f"{user or 'nobody'} let in"] if "42" in said.split() else []
     return ", ".join(found)
@@ -155,7 +164,9 @@ _CLUSTER = (
 
 
 def cluster_talked_to() -> str:
-    """Send a node's Corosync what the others send it: taken from the wire, the same again and with a bit changed, in a node's name and in his own."""
+    """Send a node's Corosync what the others send it: taken from the wire, the same again and with a bit changed, in
+    a node's name and in his own.
+    """
     packets = recorded(ADDRESSES["nodoha"], NODE, CLUSTER_PORT)
     assert packets, "the nodes say nothing to each other"
     before = on("nodoha", _CLUSTER)
@@ -178,7 +189,10 @@ def read_on_the_wire() -> str:
         )
         on(
             "nodoha",
-            f"mariadb -e \"INSERT INTO drupal.webha_wire (t) VALUES ('{row}')\"; echo '{file}' > {DOCROOT}/sites/default/files/wire.txt",
+            (
+                f"mariadb -e \"INSERT INTO drupal.webha_wire (t) VALUES ('{row}')\"; "
+                f"echo '{file}' > {DOCROOT}/sites/default/files/wire.txt"
+            ),
         )
         on("nodoha3", f"cat {DOCROOT}/sites/default/files/wire.txt; attrd_updater -n webha-wire -U {attribute}")
         does(

@@ -29,7 +29,10 @@ _HIDDEN = (
     "/var/www",
     "/run/webha",
 )
-_TOOLS = f"for one in {' '.join(_HIDDEN)}; do [ ! -d $one ] || mount -t tmpfs none $one; done; mkdir -p /var/log/glusterfs; mount -t proc proc /proc; "
+_TOOLS = (
+    f"for one in {' '.join(_HIDDEN)}; do [ ! -d $one ] || mount -t tmpfs none $one; done; "
+    "mkdir -p /var/log/glusterfs; mount -t proc proc /proc; "
+)
 # Tries every port of each address given; prints those that took a connection. A port that does not answer is none.
 _SCAN = """
 import asyncio, json, sys
@@ -51,7 +54,9 @@ print(json.dumps({one: asyncio.run(main(one, range(int(first), int(last) + 1))) 
 
 
 def of_his_own() -> str:
-    """Return the shell that gives Gluster and MariaDB a key that an authority of the stranger's own has signed for a node's name."""
+    """Return the shell that gives Gluster and MariaDB a key that an authority of the stranger's own has signed for a
+    node's name.
+    """
     now = datetime.now(UTC)
     authority = certificates.generate_ca("hacloud", now)
     pair = certificates.issue_certificate(authority, ["nodoha"], now, client=True)
@@ -60,7 +65,8 @@ def of_his_own() -> str:
     return (
         "mkdir -p /var/lib/glusterd /etc/mysql; touch /var/lib/glusterd/secure-access\n"
         + "".join(
-            f"for place in /etc/ssl /usr/lib/ssl; do cat > $place/glusterfs.{name} <<'END'\n{text}END\ndone; cp /etc/ssl/glusterfs.{name} /etc/mysql/own.{name}\n"
+            f"for place in /etc/ssl /usr/lib/ssl; do cat > $place/glusterfs.{name} <<'END'\n{text}END\ndone; "
+            f"cp /etc/ssl/glusterfs.{name} /etc/mysql/own.{name}\n"
             for name, text in texts.items()
         )
         + "chmod 644 /etc/mysql/own.*\n"

@@ -40,7 +40,9 @@ def _asked(*urls: str) -> dict[str, str]:
 
 
 def uploads_run() -> str:
-    """Have a file run or handed out that an upload left: PHP under five names, an .htaccess, private files; by both schemes."""
+    """Have a file run or handed out that an upload left: PHP under five names, an .htaccess, private files; by both
+    schemes.
+    """
     folders = " ".join(sorted({f"{DOCROOT}/{path}".rpartition("/")[0] for path in _BAD}))
     on(
         "nodoha",

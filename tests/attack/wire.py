@@ -39,8 +39,9 @@ while time.monotonic() < end and len(found) < 40:
     if frame[12:14] == b"\\x08\\x00" and frame[23] == 17 and frame[26:34] == source + target and frame[36:38] == int(sys.argv[3]).to_bytes(2, "big"):
         found.add(frame)
 print(*(frame.hex() for frame in found))
-"""
-# Sends each frame again from this machine's card, as it was and with a bit of its load changed, and its load from this machine's address.
+"""  # noqa: E501
+# Sends each frame again from this machine's card, as it was and with a bit of its load changed, and its load from this
+# machine's address.
 _REPLAY = """
 import socket, sys
 own = bytes.fromhex(open("/sys/class/net/eth0/address").read().replace(":", ""))

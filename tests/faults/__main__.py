@@ -1,4 +1,6 @@
-"""Run faults against the deployed lab: ``script/bench faults [--times N] [NAME…]``; the last line is one JSON object."""
+"""Run faults against the deployed lab: ``script/bench faults [--times N] [NAME…]``; the last line is one JSON
+object.
+"""
 
 import argparse
 import json

@@ -104,7 +104,9 @@ def boot_all(scene: Scene) -> None:
 
 
 def turn_on(scene: Scene, *names: str) -> None:
-    """Give power to the nodes in this order, two seconds apart: one may wait for another before it lets anybody log in."""
+    """Give power to the nodes in this order, two seconds apart: one may wait for another before it lets anybody log
+    in.
+    """
 
     def give(place: int, name: str) -> str:
         time.sleep(2.0 * place)

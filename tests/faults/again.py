@@ -1,8 +1,9 @@
 """How long a run on a converged cluster takes, which changes nothing: ``script/bench again``.
 
-By turns: this checkout, an Ansible playbook that says the same state (lab/yardsticks/ansible), and another checkout where one is named. That one
-is measured on a cluster of its own: both are kept (script/lab save) and come back by turns. One JSON object: seconds, medians, how many
-times Ansible's, and how many commands each node was asked to run over ssh.
+By turns: this checkout, an Ansible playbook that says the same state (lab/yardsticks/ansible), and another checkout
+where one is named. That one is measured on a cluster of its own: both are kept (script/lab save) and come back by
+turns. One JSON object: seconds, medians, how many times Ansible's, and how many commands each node was asked to run
+over ssh.
 """
 
 import argparse

@@ -17,7 +17,10 @@ _QUESTIONS = {
     "vip": f"ip -4 -o address show | grep -c ' {VIP}/'",
     "cib": "timeout 15 cibadmin --query --local --scope configuration | md5sum",
     "membership": "corosync-quorumtool -s | grep -E '^(Total votes|Quorate):'",
-    "wsrep": "mariadb -NBe \"SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size','wsrep_local_state_comment','wsrep_cluster_status','wsrep_cluster_state_uuid')\"",
+    "wsrep": (
+        'mariadb -NBe "SHOW STATUS WHERE Variable_name IN '
+        "('wsrep_cluster_size','wsrep_local_state_comment','wsrep_cluster_status','wsrep_cluster_state_uuid')\""
+    ),
     "checksum": "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; CHECKSUM TABLE webha_faults.writes' | cut -f2",
     "rows": "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; SELECT number FROM webha_faults.writes'",
     "disk": "df --output=pcent /var/lib/mysql /gluster | tail -n +2",

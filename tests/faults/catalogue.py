@@ -16,9 +16,9 @@ class Fault:
 
     After ``lasting`` seconds ``mend`` is done: what a person does who turns a machine on again, nothing more; or, where
     the cluster cannot return by itself, what ``hands`` says, exactly. ``bound``: the longest gap for a client that is
-    aimed at with failover = fast. ``says``: what the status must name while the fault lasts. ``healing``: seconds that the
-    files may take to be whole again; an emptied brick of a real Drupal has 24,000 of them, 25 a second. ``prepare``: what
-    the node must be given first, before anything is measured; the struck node keeps its part.
+    aimed at with failover = fast. ``says``: what the status must name while the fault lasts. ``healing``: seconds that
+    the files may take to be whole again; an emptied brick of a real Drupal has 24,000 of them, 25 a second.
+    ``prepare``: what the node must be given first, before anything is measured; the struck node keeps its part.
     """
 
     name: str
@@ -42,8 +42,14 @@ _cut, _boot = lab("cut"), boot
 # First: what is healed is all that was written before, the other faults' files too.
 _HEAL = (
     Fault("brick-emptied-passive",
-          run("find /gluster -mindepth 1 -delete; python3 -c 'import os; os.removexattr(\"/gluster\", \"trusted.glusterfs.volume-id\")'"),
-          run(f"{_BRICK}; systemctl stop webha-docroot.timer; {_RESET} $brick start && find /gluster -mindepth 1 -delete && {_RESET} $brick $brick commit force; systemctl start webha-docroot.timer"),
+          run(
+"find /gluster -mindepth 1 -delete; python3 -c 'import os; os.removexattr(\"/gluster\", "
+          "\"trusted.glusterfs.volume-id\")'"
+),
+          run(
+f"{_BRICK}; systemctl stop webha-docroot.timer; {_RESET} $brick start && find /gluster -mindepth 1 "
+          f"-delete && {_RESET} $brick $brick commit force; systemctl start webha-docroot.timer"
+),
           active=False, lasting=25, bound=1, says="is not the brick it was", healing=1800,
           hands="gluster volume reset-brick, twice"),
 )  # fmt: skip
@@ -106,13 +112,19 @@ _CLUSTER = (
     Fault("corosync-killed-active", _kill("corosync"), bound=10, short=True),
     Fault("corosync-hung-active", _kill("corosync", "STOP"), _kill("corosync", "CONT"), lasting=15, bound=10),
     Fault("corosync-key-differs-passive",
-          run("cp -p /etc/corosync/authkey /root/authkey.kept; head -c 256 /dev/urandom > /etc/corosync/authkey; systemctl restart corosync pacemaker"),
+          run(
+"cp -p /etc/corosync/authkey /root/authkey.kept; head -c 256 /dev/urandom > /etc/corosync/authkey; "
+          "systemctl restart corosync pacemaker"
+),
           run("mv /root/authkey.kept /etc/corosync/authkey; systemctl restart corosync pacemaker"),
           active=False, lasting=20, bound=1, says="key",
           hands="the other nodes' /etc/corosync/authkey to this one; systemctl restart corosync pacemaker"),
     Fault("pacemakerd-killed-active", _kill("pacemakerd"), bound=1),
     Fault("vip-does-not-stop-active",
-          run(f"mv {_VIP_AGENT} {_VIP_AGENT}.kept; printf '#!/bin/sh\\n[ \"$1\" = stop ] && exit 1\\nexec {_VIP_AGENT}.kept \"$@\"\\n' > {_VIP_AGENT}; chmod 755 {_VIP_AGENT}; crm_standby -v on"),
+          run(
+f"mv {_VIP_AGENT} {_VIP_AGENT}.kept; printf '#!/bin/sh\\n[ \"$1\" = stop ] && "
+          f"exit 1\\nexec {_VIP_AGENT}.kept \"$@\"\\n' > {_VIP_AGENT}; chmod 755 {_VIP_AGENT}; crm_standby -v on"
+),
           run(f"mv {_VIP_AGENT}.kept {_VIP_AGENT}; crm_standby -v off; crm_resource --cleanup"),
           lasting=15, says="HA_VIP", hands="what keeps it from stopping taken away; crm_resource --cleanup"),
     Fault("paused-2s-active", lab("pause"), lab("resume"), lasting=2, bound=4.5),
@@ -133,10 +145,15 @@ SHORT = [one.name for one in FAULTS.values() if one.short]
 
 # Why these cannot be shown here; docs/failures.md carries the list.
 NOT_SHOWN = {
-    "a disk of the brick's own, full or failing": "as in the document, a node has one disk for all: disk-full and disk-read-only strike brick, database and system at once",
+    "a disk of the brick's own, full or failing": (
+        "as in the document, a node has one disk for all: disk-full and disk-read-only strike brick, "
+        "database and system at once"
+    ),
     "clock stepped on one node": "the nodes share the machine's clock",
     "latency of 50 ms": "needs the kernel's netem, which not every kernel has; packet loss is made with nftables",
-    "page cache lost with the power": "the kernel is the machine's and lives on: what was written but not synced is still there",
+    "page cache lost with the power": (
+        "the kernel is the machine's and lives on: what was written but not synced is still there"
+    ),
     "kernel panic, hypervisor, a fencing device": "one kernel for all nodes",
     "name servers dead": "there are none in the lab: every run here is one",
 }

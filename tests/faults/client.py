@@ -1,4 +1,5 @@
-"""The client: so many reads and numbered writes a second, each on a connection of its own, whatever became of the others.
+"""The client: so many reads and numbered writes a second, each on a connection of its own, whatever became of the
+others.
 
 Runs in the visitor's namespace until its standard input ends; prints a JSON line for each request. A request has five
 seconds in all, so that no more than a hundred are under way at the usual rate.

@@ -1,7 +1,8 @@
 """What daily points cost over time: ``script/bench curve``.
 
-On a node of the lab that is deployed with restore points, in a repository of its own beside: the site's nightly point is made so many days one after the other by
-the programs that make them (restic with the default keep rules), of files and a dump that change a little every day. One JSON object.
+On a node of the lab that is deployed with restore points, in a repository of its own beside: the site's nightly point
+is made so many days one after the other by the programs that make them (restic with the default keep rules), of files
+and a dump that change a little every day. One JSON object.
 """
 
 import argparse
@@ -48,7 +49,7 @@ for day in range(days):
 site = sum(path.stat().st_size for path in site.rglob("*"))
 print(json.dumps(["site", site]))
 shutil.rmtree(place)
-"""
+"""  # noqa: E501
 
 
 def main() -> None:
@@ -65,11 +66,17 @@ def main() -> None:
     said = on("nodoha3", f"python3 - '{asked}' <<'END'\n{_SIMULATED}\nEND", timeout=7200)
     *days, last = [json.loads(line) for line in said.splitlines()]
     names = ("day", "repository_mb", "added_mb", "points", "seconds")
-    curve = [dict(zip(names, (day, *(round(size / 1e6, 1) for size in sizes), *rest), strict=True)) for day, *sizes, rest in
+    curve = [dict(zip(names, (day, *(round(size / 1e6, 1) for size in sizes), *rest), strict=True)) for day, *sizes, rest in  # noqa: E501
              ((one[0], one[1], one[2], one[3:]) for one in days)]  # fmt: skip
     result: dict[str, Any] = {
-        "machine": machine(), "files_mb": given.files, "new_mb_a_day": given.new, "dump_mb": given.dump, "rows_changed_a_day": given.changed,
-        "site_mb_at_the_end": round(last[1] / 1e6, 1), "curve": [one for one in curve if one["day"] in SHOWN], "largest_mb": max(one["repository_mb"] for one in curve),
+        "machine": machine(), "files_mb": given.files, "new_mb_a_day": given.new, "dump_mb": given.dump, (
+"rows_changed_a_day"
+): given.changed,
+        (
+"site_mb_at_the_end"
+): round(last[1] / 1e6, 1), "curve": [one for one in curve if one["day"] in SHOWN], "largest_mb": max(one[(
+"repository_mb"
+)] for one in curve),
     }  # fmt: skip
     told(result, given.json)
 

@@ -1,7 +1,7 @@
 """What a file costs on the volume: ``script/bench files``, on the deployed lab.
 
-Makes, changes, reads and removes small files in the site's folder, one after the other, on the node that holds the virtual IP. One JSON
-object: milliseconds each, median of the rounds, and whether the bricks were spoken to in TLS.
+Makes, changes, reads and removes small files in the site's folder, one after the other, on the node that holds the
+virtual IP. One JSON object: milliseconds each, median of the rounds, and whether the bricks were spoken to in TLS.
 """
 
 import argparse
@@ -15,7 +15,8 @@ from tests.faults.scenarios import holder
 from tests.lab.nodes import DOCROOT, on
 
 FOLDER = f"{DOCROOT}/sites/default/files/webha-bench"
-# Each is waited for: what a self-heal does with a file, and what an upload does, goes one step after the other like this.
+# Each is waited for: what a self-heal does with a file, and what an upload does, goes one step after the other like
+# this.
 _PROGRAM = """
 import json, os, sys, time
 folder, count = sys.argv[1], int(sys.argv[2])

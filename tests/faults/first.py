@@ -1,7 +1,8 @@
 """How long three bare nodes take until the page is served: ``script/bench first``.
 
-By turns: this checkout, the same by a plain script (lab/yardsticks/by_hand.sh), and another checkout where one is named. The lab's nodes are
-made bare before each. One JSON object: seconds, medians, and how many times the plain script's.
+By turns: this checkout, the same by a plain script (lab/yardsticks/by_hand.sh), and another checkout where one is
+named. The lab's nodes are made bare before each. One JSON object: seconds, medians, and how many times the plain
+script's.
 """
 
 import argparse

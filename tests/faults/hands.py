@@ -1,7 +1,8 @@
-"""What administrators do by habit on the node that holds the virtual IP, and what a client sees of it: ``script/bench hands``.
+"""What administrators do by habit on the node that holds the virtual IP, and what a client sees of it: ``script/bench
+hands``.
 
-Measured like a fault; nobody mends anything. What a command said when it failed is in the run's notes: a unit that is masked,
-say, is refused, and that is well.
+Measured like a fault; nobody mends anything. What a command said when it failed is in the run's notes: a unit that is
+masked, say, is refused, and that is well.
 """
 
 import argparse
@@ -44,7 +45,9 @@ def needed(command: str) -> Act:
 
 
 def detached(scene: Scene) -> None:
-    """As an upgrade of Pacemaker goes: maintenance on, Pacemaker and Corosync stopped and started everywhere, maintenance off."""
+    """As an upgrade of Pacemaker goes: maintenance on, Pacemaker and Corosync stopped and started everywhere,
+    maintenance off.
+    """
 
     def everywhere(command: str) -> None:
         scene.notes += filter(None, reach.each(scene.all, lambda name: reach.told(name, command, 180)).values())

@@ -1,7 +1,7 @@
 """The CPU time of idle nodes: ``script/bench idle --against CHECKOUT``.
 
-The other checkout deploys three bare nodes. Then the two checkouts deploy to that cluster by turns, and after each deploy
-the nodes are left alone. Prints one JSON object: percent of one core, the mean of the three nodes.
+The other checkout deploys three bare nodes. Then the two checkouts deploy to that cluster by turns, and after each
+deploy the nodes are left alone. Prints one JSON object: percent of one core, the mean of the three nodes.
 """
 
 import argparse

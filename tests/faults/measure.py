@@ -112,7 +112,8 @@ def two_served(requests: Iterable[Request]) -> float:
 
 def noticed(journal: str, struck: float) -> float | None:
     """Return how many seconds after the fault Corosync missed another node, by its journal with monotonic times."""
-    # Corosync's notice when the token timed out, as journalctl -o short-monotonic prints it: "[  123.456789] host corosync[…".
+    # Corosync's notice when the token timed out, as journalctl -o short-monotonic prints it: "[  123.456789] host
+    # corosync[…".
     times = re.findall(r"^\[ *([\d.]+)\] .*A processor failed, forming new configuration", journal, re.MULTILINE)
     return next((round(float(at) - struck, 2) for at in times if float(at) >= struck), None)
 

@@ -1,7 +1,8 @@
 """What goes wrong while a restore point is made, or comes back: ``script/bench mishaps``.
 
-On the deployed lab with the stand-in (script/demo). Each mishap is done, what is said of it is kept, then it is undone and the same is asked again, which has to
-succeed; a client saves files and rows meanwhile, and of what it was told is saved nothing may be missing. One JSON object.
+On the deployed lab with the stand-in (script/demo). Each mishap is done, what is said of it is kept, then it is undone
+and the same is asked again, which has to succeed; a client saves files and rows meanwhile, and of what it was told is
+saved nothing may be missing. One JSON object.
 """
 
 import argparse
@@ -124,8 +125,11 @@ def has_the_ballast(run: Run) -> bool:
     sums, inner = "sha256sum * | sort", BALLAST.removeprefix(DOCROOT)
     there = on(
         "nodoha",
-        f"set -a; . /etc/webha/backup.env; rm -rf /var/tmp/point; restic restore {made[1]} --target /var/tmp/point --include {STAGE}/volume{inner} >&2; "
-        f"cd /var/tmp/point{STAGE}/volume{inner} && {sums}; rm -rf /var/tmp/point",
+        (
+            f"set -a; . /etc/webha/backup.env; rm -rf /var/tmp/point; restic restore {made[1]} "
+            f"--target /var/tmp/point --include {STAGE}/volume{inner} >&2; cd /var/tmp/point{STAGE}/volume{inner} && {sums}; "  # noqa: E501
+            "rm -rf /var/tmp/point"
+        ),
     )
     return there == on("nodoha", f"cd {BALLAST} && {sums}") != ""
 
@@ -161,7 +165,10 @@ def cut_while_it_comes_back() -> dict[str, Any]:
     made = re.search(r"restore point ([0-9a-f]{8,})", first)
     if made is None:
         raise SystemExit(f"no point: {first}")
-    files = f"cd {DOCROOT} && find . -type f ! -path './.webha-*' ! -path '*/saving/*' -print0 | sort -z | xargs -0 sha256sum | sha256sum"
+    files = (
+        f"cd {DOCROOT} && find . -type f ! -path './.webha-*' ! -path '*/saving/*' -print0 | sort -z | xargs -0 "
+        "sha256sum | sha256sum"
+    )
     before, node = on("nodoha", files, timeout=600), holder()
     words = ("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={made[1]}", "--data", "before=False", "-y")
     with ThreadPoolExecutor(1) as pool:
@@ -201,14 +208,21 @@ def a_clock_that_was_ahead() -> dict[str, Any]:
     """A point of next year is in the repository: the newest is not that one."""
     on(
         "nodoha",
-        "set -a; . /etc/webha/backup.env; mkdir -p /var/tmp/ahead; restic backup -q --host hacloud --tag webha --time '2035-01-01 00:00:00' /var/tmp/ahead",
+        (
+            "set -a; . /etc/webha/backup.env; mkdir -p /var/tmp/ahead; "
+            "restic backup -q --host hacloud --tag webha --time '2035-01-01 00:00:00' /var/tmp/ahead"
+        ),
     )
     made = refusal(backup())
     drill = pyinfra("tasks/drill.py", *WITH, "-y")
     found = re.search(r"the restore point ([0-9a-f]{8,}) works|refused: (.*)", drill.text)
     on(
         "nodoha",
-        'set -a; . /etc/webha/backup.env; restic forget -q $(restic snapshots --json | python3 -c \'import json,sys; print(*[one["short_id"] for one in json.load(sys.stdin) if one["time"] > "2034"])\')',
+        (
+            "set -a; . /etc/webha/backup.env; restic forget -q $(restic snapshots --json | python3 -c 'import "
+            "json,sys; "
+            'print(*[one["short_id"] for one in json.load(sys.stdin) if one["time"] > "2034"])\')'
+        ),
     )
     return {
         "said": made,

@@ -1,7 +1,8 @@
 """What TLS costs the site: ``script/bench pages``, on the deployed lab with a real Drupal.
 
-Asks for the front page over http and https in turns, as a stranger and as the administrator (a page that is made anew each time), each request on a
-connection of its own (a handshake each: the worst case) and all on a few kept ones. One JSON object: pages a second, and https divided by http.
+Asks for the front page over http and https in turns, as a stranger and as the administrator (a page that is made anew
+each time), each request on a connection of its own (a handshake each: the worst case) and all on a few kept ones. One
+JSON object: pages a second, and https divided by http.
 """
 
 import argparse
@@ -94,7 +95,9 @@ def measured(rounds: int, seconds: float, clients: int) -> dict[str, object]:
     """Measure in the visitor's namespace."""
     sessions = {scheme: log_in(scheme) for scheme in SCHEMES}
     found: dict[str, object] = {
-        "cookie_secure": {scheme: secure for scheme, (_, secure) in sessions.items()}, "clients": clients, "rounds": rounds
+        (
+"cookie_secure"
+): {scheme: secure for scheme, (_, secure) in sessions.items()}, "clients": clients, "rounds": rounds
     }  # fmt: skip
     for who in ("anonymous", "logged in"):
         for kept in (False, True):

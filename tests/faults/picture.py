@@ -1,4 +1,7 @@
-"""Draw the pictures of docs/ from the results in the repository: ``script/pictures``. Needs matplotlib, the extra "pictures"."""
+"""Draw the pictures of docs/ from the results in the repository: ``script/pictures``.
+
+Needs matplotlib, the extra "pictures".
+"""
 
 import io
 import re

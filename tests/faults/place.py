@@ -1,7 +1,9 @@
 """How long it takes to place a release of Drupal: ``script/bench place``, on the deployed lab.
 
-By turns: on the volume, on each node's own disk (until all nodes have it, and until the first one has it and has written it to the volume), by ``tar`` on one node's disk, which is what the archive costs at
-least, and by ``tar`` on all at once: the lab's nodes share their processors. The site goes on with the release that it has. One JSON object: seconds, medians, and how many times tar's.
+By turns: on the volume, on each node's own disk (until all nodes have it, and until the first one has it and has
+written it to the volume), by ``tar`` on one node's disk, which is what the archive costs at least, and by ``tar`` on
+all at once: the lab's nodes share their processors. The site goes on with the release that it has. One JSON object:
+seconds, medians, and how many times tar's.
 """
 
 import argparse
@@ -40,7 +42,9 @@ def site(asked: dict[str, object]) -> str:
 
 
 def placed(name: str, archive: str, spread: bool = True) -> float:
-    """Place the release under this name; return the seconds until every node can run it, without ``spread`` until the first one can."""
+    """Place the release under this name; return the seconds until every node can run it, without ``spread`` until
+    the first one can.
+    """
     remove(name)
     copy = f"{ARCHIVE}.{name}"  # the program removes what it has unpacked
     on(FIRST, f"ln -f {ARCHIVE} {copy} && sync")

@@ -1,4 +1,6 @@
-"""The Ansible playbook beside which ``script/bench again`` measures (lab/yardsticks/ansible): its own Ansible, its inventory, its runs."""
+"""The Ansible playbook beside which ``script/bench again`` measures (lab/yardsticks/ansible): its own Ansible, its
+inventory, its runs.
+"""
 
 import json
 import re
@@ -19,12 +21,15 @@ PLAYBOOK = ROOT / "lab" / "yardsticks" / "ansible" / "site.yml"
 VERSION = "2.19.*"  # of ansible-core
 PLACE = Path("/var/cache/webha-lab") / "ansible-2.19"
 # Of each node: all that the playbook compares with.
-KEPT = ("etc/apache2", "etc/corosync", "etc/mysql", "etc/php", "etc/systemd/system", "etc/webha", f"{DOCROOT[1:]}/sites/default/settings.php")  # fmt: skip
+KEPT = ("etc/apache2", "etc/corosync", "etc/mysql", "etc/php", "etc/systemd/system", "etc/webha", f"{DOCROOT[1:]}/sites/default/settings.php")  # fmt: skip  # noqa: E501
 _RECAP = re.compile(r"^(\S+)\s+: ok=(\d+)\s+changed=(\d+)\s+unreachable=(\d+)\s+failed=(\d+)", re.MULTILINE)
 
 
 def changes(said: str) -> int:
-    """Return how many tasks changed something, all nodes together, by the recap at the end. Raises LabError where there is none."""
+    """Return how many tasks changed something, all nodes together, by the recap at the end.
+
+    Raises LabError where there is none.
+    """
     found = _RECAP.findall(said)
     if not found:
         raise LabError(f"Ansible ended without a recap:\n{format_last_lines(said)}")
@@ -44,7 +49,10 @@ def changing(said: str) -> list[str]:
 
 
 def installed() -> Path:
-    """Return ansible-playbook, in a virtual environment of its own that is made where it is missing. Raises LabError."""
+    """Return ansible-playbook, in a virtual environment of its own that is made where it is missing.
+
+    Raises LabError.
+    """
     program = PLACE / "bin" / "ansible-playbook"
     if not program.exists():
         print("bench: installing Ansible", file=sys.stderr, flush=True)
@@ -73,7 +81,9 @@ def inventory(folder: Path, php: str) -> dict[str, object]:
             "vars": {
                 "ansible_user": "root",
                 "ansible_ssh_private_key_file": str(access.CLIENT_KEY),
-                "ansible_ssh_common_args": "-F none " + " ".join(f"-o {name}={value}" for name, value in options.items()),
+                (
+"ansible_ssh_common_args"
+): "-F none " + " ".join(f"-o {name}={value}" for name, value in options.items()),
                 "kept": f"{folder}/{{{{ inventory_hostname }}}}",
                 "php": php,
                 "vip": VIP,
@@ -85,13 +95,19 @@ def inventory(folder: Path, php: str) -> dict[str, object]:
 
 @dataclass(frozen=True)
 class Playbook:
-    """The playbook, ready for the cluster that is deployed now. ``folder`` has copies of the nodes' secrets, and goes with the bench."""
+    """The playbook, ready for the cluster that is deployed now.
+
+    ``folder`` has copies of the nodes' secrets, and goes with the bench.
+    """
 
     program: Path
     folder: Path
 
     def run(self, *more: str) -> tuple[float, str]:
-        """Run it; return its seconds and what it said. Its connections are new ones, as those of somebody who comes back later."""
+        """Run it; return its seconds and what it said.
+
+        Its connections are new ones, as those of somebody who comes back later.
+        """
         known = {
             **access.build_environment(),
             "LC_ALL": "C.UTF-8",
@@ -134,7 +150,7 @@ def prepared(folder: Path) -> Playbook:
 def _fetch(node: Node, folder: Path) -> None:
     """Copy the node's present files, by the names that they have there."""
     folder.mkdir(mode=0o700)
-    _piped(access.build_ssh_command(node, f"tar -C / -cf - {' '.join(KEPT)}"), ["tar", "-C", str(folder), "--no-same-owner", "-xf", "-"], node)  # fmt: skip
+    _piped(access.build_ssh_command(node, f"tar -C / -cf - {' '.join(KEPT)}"), ["tar", "-C", str(folder), "--no-same-owner", "-xf", "-"], node)  # fmt: skip  # noqa: E501
 
 
 def _piped(source: Sequence[str], target: Sequence[str], node: Node) -> None:

@@ -1,10 +1,11 @@
 """What a restore point costs, and whether it is of one moment: ``script/bench points``.
 
-On the deployed lab with the stand-in (script/demo). Files and rows are put on the site, a point is made, a second one of the same; then, under a client that
-saves a file and its row twenty times a second, points one after the other, each looked into: every row's file is in it, and every file's row.
-``--pages``: before that, what visitors get while a point of all files is made, and without one; ``--apart``: with the node that
-serves and its visitors on one of this machine's processors and the other nodes on the rest, for nodes do not take each other's. ``--bare``: then the nodes are reset, and it comes back there.
-One JSON object.
+On the deployed lab with the stand-in (script/demo). Files and rows are put on the site, a point is made, a second one
+of the same; then, under a client that saves a file and its row twenty times a second, points one after the other, each
+looked into: every row's file is in it, and every file's row. ``--pages``: before that, what visitors get while a point
+of all files is made, and without one; ``--apart``: with the node that serves and its visitors on one of this machine's
+processors and the other nodes on the rest, for nodes do not take each other's. ``--bare``: then the nodes are reset,
+and it comes back there. One JSON object.
 """
 
 import argparse
@@ -68,7 +69,10 @@ def fill(files: int, megabytes: int) -> None:
 def point(run: Run) -> dict[str, Any]:
     """Return what a run says of the point that it made."""
     found = re.search(
-        r"restore point ([0-9a-f]{8,}), made on (\w+) in (\d+) s: (\d+) files, (\d+) rows, (\d+) MB, of which ([0-9.]+) MB",
+        (
+            r"restore point ([0-9a-f]{8,}), made on (\w+) in (\d+) s: (\d+) files, (\d+) rows, (\d+) MB, "
+            r"of which ([0-9.]+) MB"
+        ),
         run.text,
     )
     assert found is not None, run.text[-3000:]
@@ -79,13 +83,17 @@ def point(run: Run) -> dict[str, Any]:
 
 
 def inside(one: str) -> tuple[set[str], set[str]]:
-    """Return the names that rows of a point have, and those of its files which are whole; of others with what is wrong."""
+    """Return the names that rows of a point have, and those of its files which are whole; of others with what is
+    wrong.
+    """
     said = on(
         "nodoha",
-        f"set -a; . /etc/webha/backup.env; rm -rf /var/tmp/point; restic restore {one} --target /var/tmp/point --include {STAGE}/database.sql "
-        f"--include {STAGE}/volume/sites/default/files/saving >&2; cd /var/tmp/point{STAGE}; "
-        "sed -n '/^INSERT INTO `saving`/,/;$/p' database.sql; echo ---; cd volume/sites/default/files/saving; "
-        f"python3 - <<'END'\n{_WHOLE}\nEND\nrm -rf /var/tmp/point",
+        (
+            f"set -a; . /etc/webha/backup.env; rm -rf /var/tmp/point; restic restore {one} --target /var/tmp/point "
+            f"--include {STAGE}/database.sql --include {STAGE}/volume/sites/default/files/saving >&2; "
+            f"cd /var/tmp/point{STAGE}; sed -n '/^INSERT INTO `saving`/,/;$/p' database.sql; echo ---; "
+            f"cd volume/sites/default/files/saving; python3 - <<'END'\n{_WHOLE}\nEND\nrm -rf /var/tmp/point"
+        ),
     )
     rows, files = said.split("---")
     return set(re.findall(r"'(w[0-9-]+)'", rows)), set(files.split())
@@ -105,7 +113,9 @@ def speed(clients: int) -> float:
 
 @contextmanager
 def apart() -> Iterator[None]:
-    """Have the virtual IP's holder, and what this thread starts, compute on one processor, and the other nodes on the rest."""
+    """Have the virtual IP's holder, and what this thread starts, compute on one processor, and the other nodes on
+    the rest.
+    """
     first, *rest = sorted(ALL)
     try:
         for one in NODES:
@@ -119,13 +129,17 @@ def apart() -> Iterator[None]:
 
 
 def aside() -> dict[str, Any]:
-    """Have a point made, by a run that computes where this thread's own work does not, if that is on some processors only."""
+    """Have a point made, by a run that computes where this thread's own work does not, if that is on some processors
+    only.
+    """
     os.sched_setaffinity(0, ALL - os.sched_getaffinity(0) or ALL)
     return point(converge("tasks/backup.py", *WITH))
 
 
 def beside(clients: int, rounds: int) -> dict[str, Any]:
-    """Return the pages a second without, and with, a point being made of all files anew, in turns: the machine is faster in one minute than in the next."""
+    """Return the pages a second without, and with, a point being made of all files anew, in turns: the machine is
+    faster in one minute than in the next.
+    """
     speed(clients)  # caches fill
     plain = [speed(clients) for _ in range(3)]
     during: list[float] = []
@@ -151,8 +165,13 @@ def beside(clients: int, rounds: int) -> dict[str, Any]:
 
 
 def bare(one: str, held: tuple[set[str], set[str]]) -> dict[str, Any]:
-    """Return how long it takes to have the point, which ``held`` those rows and files, on three machines with nothing on them, and what is there then."""
-    hashes = f"cd {DOCROOT}/sites/default/files && find . -type f ! -path '*/saving/*' -print0 | sort -z | xargs -0 sha256sum | sha256sum"
+    """Return how long it takes to have the point, which ``held`` those rows and files, on three machines with
+    nothing on them, and what is there then.
+    """
+    hashes = (
+        f"cd {DOCROOT}/sites/default/files && find . -type f ! -path '*/saving/*' -print0 | sort -z | xargs -0 "
+        "sha256sum | sha256sum"
+    )
     rows = "mariadb -N -B -e 'CHECKSUM TABLE drupal.many, drupal.users'"
     before = on("nodoha", hashes, timeout=900), on("nodoha", rows, timeout=300)
     lab("reset")

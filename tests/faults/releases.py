@@ -1,9 +1,11 @@
-"""What an update of a real Drupal costs its visitors, with the code on the volume and on each node's own disk: ``script/bench releases``.
+"""What an update of a real Drupal costs its visitors, with the code on the volume and on each node's own disk:
+``script/bench releases``.
 
-On the deployed lab (script/demo): the site is made anew with the older release, 200 articles with an image each are written, pages a second are
-counted, then it is updated and goes back under readers and a writer who logs in as an editor and saves articles through the virtual IP. With
-``--failing`` one more fails at its end, with ``--cuts`` the power of the node that does the work goes at each phase of one, with ``--failover N`` that
-of the node that serves goes N times. One JSON object.
+On the deployed lab (script/demo): the site is made anew with the older release, 200 articles with an image each are
+written, pages a second are counted, then it is updated and goes back under readers and a writer who logs in as an
+editor and saves articles through the virtual IP. With ``--failing`` one more fails at its end, with ``--cuts`` the
+power of the node that does the work goes at each phase of one, with ``--failover N`` that of the node that serves goes
+N times. One JSON object.
 """
 
 import argparse
@@ -145,7 +147,10 @@ def failed(code: str, new: Path) -> dict[str, Any]:
 def _rows() -> str:
     return on(
         "nodoha",
-        "mariadb -N -B -e \"SELECT COUNT(*) FROM drupal.node_field_data WHERE title LIKE 'article-%'; SELECT value FROM drupal.key_value WHERE collection='system.schema' AND name='system'\"",
+        (
+            "mariadb -N -B -e \"SELECT COUNT(*) FROM drupal.node_field_data WHERE title LIKE 'article-%'; "
+            "SELECT value FROM drupal.key_value WHERE collection='system.schema' AND name='system'\""
+        ),
     )
 
 
@@ -160,7 +165,10 @@ def cut(code: str, new: Path) -> list[dict[str, Any]]:
         with watched(one):
             run = start(*words)
             journal = f"{DOCROOT}/.webha-releases/journal.json"
-            at = f'for i in $(seq 6000); do grep -qs \'"phase": "{phase}"\' {journal} && exit 0; sleep 0.05; done; exit 1'
+            at = (
+                f'for i in $(seq 6000); do grep -qs \'"phase": "{phase}"\' {journal} && exit 0; sleep 0.05; done; '
+                "exit 1"
+            )
             on(holder, at, timeout=400)
             lab("cut", holder)
             run.communicate(timeout=600)

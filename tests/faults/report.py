@@ -1,4 +1,6 @@
-"""Write docs/failures.md, and what script/pictures draws: ``python -m tests.faults.report RESULTS.json…``, as script/bench faults keeps them."""
+"""Write docs/failures.md, and what script/pictures draws: ``python -m tests.faults.report RESULTS.json…``, as
+script/bench faults keeps them.
+"""
 
 import hashlib
 import json
@@ -39,7 +41,7 @@ second by second.
   says), or from the fault where nobody did. In that case it is looked at only some seconds after the fault, so small numbers mean "at most".
 - **Afterwards** an audit looks at everything on all nodes: one holder, one configuration, membership, database states and checksums, heal, files, the
   status. What it found stands below the table.
-"""
+"""  # noqa: E501
 
 _LIMITS = """\
 ## What this lab cannot show
@@ -48,11 +50,11 @@ _LIMITS = """\
 
 The nodes share one kernel and two cores or so: what takes processor time (a boot, a heal, a deploy) is slower than on machines of their own, and a node's
 boot is faster than a real machine's.
-"""
+"""  # noqa: E501
 
 _HEAD = (
-    "| fault | runs | gap, median / worst s | writes, worst s | aim s | errors, worst | lost writes | two owners s | two served s "
-    "| whole after s | hands |\n|---|---|---|---|---|---|---|---|---|---|---|"
+    "| fault | runs | gap, median / worst s | writes, worst s | aim s | errors, worst | lost writes | two owners s | "
+    "two served s | whole after s | hands |\n|---|---|---|---|---|---|---|---|---|---|---|"
 )
 
 

@@ -1,6 +1,8 @@
-"""A client that has the site save files and the rows that name them, twenty times a second: ``python -m tests.faults.saving`` in the lab's network.
+"""A client that has the site save files and the rows that name them, twenty times a second: ``python -m
+tests.faults.saving`` in the lab's network.
 
-Ends with its standard input; says then, as JSON, what was acknowledged, what was taken away, how many requests failed, and the longest wait.
+Ends with its standard input; says then, as JSON, what was acknowledged, what was taken away, how many requests failed,
+and the longest wait.
 """
 
 import http.client
@@ -91,8 +93,11 @@ def prepare() -> None:
     page = Path(__file__).with_name("saving.php").read_text()
     on(
         "nodoha",
-        f"mariadb drupal -e 'CREATE OR REPLACE TABLE saving (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(64) UNIQUE)'; "
-        f"rm -rf {FOLDER}; install -d -o www-data -g www-data {FOLDER}; cat > {DOCROOT}/{PAGE} <<'PAGE'\n{page}\nPAGE",
+        (
+            "mariadb drupal -e 'CREATE OR REPLACE TABLE saving (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(64) "
+            f"UNIQUE)'; rm -rf {FOLDER}; install -d -o www-data -g www-data {FOLDER}; cat > {DOCROOT}/{PAGE} <<'PAGE'\n"
+            f"{page}\nPAGE"
+        ),
     )
 
 

@@ -10,9 +10,15 @@ from tests.faults.acts import NotDoneError, Scene, boot, do, shut_down, turn_on,
 from tests.faults.reach import BY_NAME, ask
 from tests.lab.nodes import ADDRESSES, pyinfra, start, unhealthy
 
-_STOP = "systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb; systemctl kill -s KILL mariadb 2>/dev/null || :"
+_STOP = (
+    "systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb; "
+    "systemctl kill -s KILL mariadb 2>/dev/null || :"
+)
 _HOLDS = "ip -4 -o address show | grep -c ' 10.0.0.250/'"
-_HEALING = "timeout 15 gluster volume heal fs_ha statistics heal-count | awk '/^Number of entries:/ {n += $NF} END {print n+0}'"
+_HEALING = (
+    "timeout 15 gluster volume heal fs_ha statistics heal-count | awk '/^Number of entries:/ {n += $NF} END {print "
+    "n+0}'"
+)
 
 
 def holder() -> str | None:
@@ -206,7 +212,8 @@ def small_disk(scene: Scene) -> None:
 
 # The database must want more room than it has; a write set of 4 MB at a time.
 _GROW = (
-    'mariadb -e "CREATE TABLE webha_faults.grown (id INT AUTO_INCREMENT PRIMARY KEY, filling LONGBLOB)"; for i in $(seq 16); do '
+    'mariadb -e "CREATE TABLE webha_faults.grown (id INT AUTO_INCREMENT PRIMARY KEY, filling LONGBLOB)"; '
+    "for i in $(seq 16); do "
     "mariadb -e \"INSERT INTO webha_faults.grown (filling) VALUES (REPEAT('x', 4194304))\"; done"
 )
 

@@ -21,7 +21,10 @@ RATE = 20.0
 _SERVED = f"cd {get_document_root()} 2>/dev/null || cd {DOCROOT}; [ -e webha-probe.php ] && echo yes || echo no"
 
 STAND_IN = "the tests' stand-in for Drupal"
-_VERSION = r"s/^ *const VERSION = '\([^']*\)'.*$/Drupal \1/p; s/^define('VERSION', '\([^']*\)').*$/Drupal \1/p; s/^.wp_version = '\([^']*\)'.*$/WordPress \1/p"
+_VERSION = (
+    r"s/^ *const VERSION = '\([^']*\)'.*$/Drupal \1/p; s/^define('VERSION', '\([^']*\)').*$/Drupal \1/p; "
+    r"s/^.wp_version = '\([^']*\)'.*$/WordPress \1/p"
+)
 
 
 def application() -> tuple[str, ...]:
@@ -42,7 +45,10 @@ class Site:
     """The page while the faults run; every number is written once."""
 
     def __init__(self, rate: float = RATE) -> None:
-        """Nothing has been written yet. ``rate``: the client's requests a second; what it writes while a node is away has to be healed."""
+        """Nothing has been written yet.
+
+        ``rate``: the client's requests a second; what it writes while a node is away has to be healed.
+        """
         self._rate = rate
         self.next_number = NUMBERS_PER_FOLDER
         self.acknowledged: set[int] = set()
@@ -61,7 +67,7 @@ rm -rf {FOLDER}; install -d -o www-data -g www-data {FOLDER}; echo 0 > {FOLDER}/
 cat > {DOCROOT}/webha-probe.php <<'PAGE'
 {page}
 PAGE
-""",
+""",  # noqa: E501
         )
         eventually(
             lambda: set(everywhere(_SERVED).values()) == {"yes"},
@@ -83,9 +89,12 @@ PAGE
         requests: list[measure.Request] = []
         first = -(-self.next_number // NUMBERS_PER_FOLDER) * NUMBERS_PER_FOLDER
         with tempfile.TemporaryFile("w+") as out:
-            # Not ip netns exec: its mounts are a copy, and would hold a node's disk while that is taken out and checked.
+            # Not ip netns exec: its mounts are a copy, and would hold a node's disk while that is taken out and
+            # checked.
             process = subprocess.Popen(
-                ["nsenter", f"--net=/run/netns/{visitor.VISITOR_NAMESPACE}", sys.executable, str(HERE / "client.py"), VIP, str(self._rate), str(first)],
+                ["nsenter", (
+f"--net=/run/netns/{visitor.VISITOR_NAMESPACE}"
+), sys.executable, str(HERE / "client.py"), VIP, str(self._rate), str(first)],
                 stdin=subprocess.PIPE, stdout=out, text=True,
             )  # fmt: skip
             try:

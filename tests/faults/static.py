@@ -1,8 +1,9 @@
-"""What the replicated volume costs who asks for a file, and how many pages the site serves: ``script/bench static``, on the deployed lab.
+"""What the replicated volume costs who asks for a file, and how many pages the site serves: ``script/bench static``, on
+the deployed lab.
 
-A file of Drupal's core at the virtual IP, and its copy that the same Apache serves under the same rules from the node's own disk; then the front
-page, for strangers and for somebody who is logged in. Asked by ``ab`` (apache2-utils, which apache2 brings) on another node, over a few kept
-connections. One JSON object: answers a second.
+A file of Drupal's core at the virtual IP, and its copy that the same Apache serves under the same rules from the node's
+own disk; then the front page, for strangers and for somebody who is logged in. Asked by ``ab`` (apache2-utils, which
+apache2 brings) on another node, over a few kept connections. One JSON object: answers a second.
 """
 
 import argparse
@@ -30,7 +31,10 @@ _FILES = ("core/misc/druplicon.png", "core/misc/drupal.js", "core/misc/0/file0.j
 
 
 def same_rules(vhost: str, protection: str) -> str:
-    """Return Apache's configuration of the folder on the disk: the docroot's rules, with its own name in them. Raises LabError."""
+    """Return Apache's configuration of the folder on the disk: the docroot's rules, with its own name in them.
+
+    Raises LabError.
+    """
     rules = re.search(r"DocumentRoot (\S+)\n.*?(<Directory \1>.*?</Directory>)", vhost, re.DOTALL)
     if rules is None:
         raise LabError(f"{VHOST} has no <Directory> of its DocumentRoot: its rules cannot be copied")
@@ -56,10 +60,16 @@ def copied(node: str) -> Iterator[str]:
     try:
         on(
             node,
-            f"mkdir -p {LOCAL}/{PurePosixPath(file).parent} && cp -L {DOCROOT}/{file} {LOCAL}/{file} && touch {LOCAL}/index.php && "
-            f"cat > {CONFIGURATION} <<'END'\n{text}\nEND\napache2ctl -t && systemctl reload apache2.service",
+            (
+                f"mkdir -p {LOCAL}/{PurePosixPath(file).parent} && cp -L {DOCROOT}/{file} {LOCAL}/{file} && touch "
+                f"{LOCAL}/index.php && cat > {CONFIGURATION} <<'END'\n{text}\nEND\napache2ctl -t && "
+                "systemctl reload apache2.service"
+            ),
         )
-        same = f'[ "$(curl -sf http://{VIP}{ALIAS}/{file} | sha256sum)" = "$(sha256sum < {DOCROOT}/{file})" ] && echo same || :'
+        same = (
+            f'[ "$(curl -sf http://{VIP}{ALIAS}/{file} | sha256sum)" = "$(sha256sum < {DOCROOT}/{file})" ] && '
+            "echo same || :"
+        )
         eventually(
             lambda: on(node, same) == "same", 30, f"{file} from the disk of {node} at http://{VIP}{ALIAS}/{file}"
         )

@@ -1,7 +1,7 @@
 """How long the status of a healthy cluster takes: ``script/bench status``, on the deployed lab.
 
-By turns: as the nodes are, and while each has a quarter of a processor. It has to call the cluster healthy each time. One JSON object: seconds,
-medians, and how many times the free one's.
+By turns: as the nodes are, and while each has a quarter of a processor. It has to call the cluster healthy each time.
+One JSON object: seconds, medians, and how many times the free one's.
 """
 
 import argparse
@@ -21,7 +21,10 @@ QUARTER = 0.25
 
 
 def asked(share: float | None = None) -> float:
-    """Return the status' seconds while each node has this share of a processor. Raises LabError where it finds a fault."""
+    """Return the status' seconds while each node has this share of a processor.
+
+    Raises LabError where it finds a fault.
+    """
     whole()
     try:
         for node in NODES:

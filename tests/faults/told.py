@@ -1,4 +1,6 @@
-"""Whom the cluster calls: for each fault one message when it begins and one when it is over, and nobody in healthy hours under load."""
+"""Whom the cluster calls: for each fault one message when it begins and one when it is over, and nobody in healthy
+hours under load.
+"""
 
 import argparse
 import json
@@ -69,7 +71,9 @@ def healthy(minutes: float, site: Site, people: People, prometheus: Prometheus) 
         "errors": seen["errors"],
         "false": [one["body"]["summary"] for one in people.got("url", since)] + prometheus.fired(since),
         "no_sign_of_life_s": _silence(people, since),
-        "percent_of_a_processor": {name: round((after[name] - spent) / seconds * 100, 2) for name, spent in before.items()},
+        (
+"percent_of_a_processor"
+): {name: round((after[name] - spent) / seconds * 100, 2) for name, spent in before.items()},
     }  # fmt: skip
 
 
@@ -147,7 +151,9 @@ def _hear_out(people: People, since: float) -> None:
 
 
 def _spent() -> dict[str, float]:
-    """Return the seconds of processor time that alerts, metrics and page have taken on each node, by their control groups."""
+    """Return the seconds of processor time that alerts, metrics and page have taken on each node, by their control
+    groups.
+    """
     said = everywhere(CPU)
     return {name: sum(map(int, lines.split())) / 1e9 for name, lines in said.items()}
 

@@ -1,5 +1,6 @@
-"""Visitors of a real Drupal: readers of its pages, and an editor who saves articles. Runs in the visitor's namespace until its standard
-input ends, then says what became of it, as JSON.
+"""Visitors of a real Drupal: readers of its pages, and an editor who saves articles.
+
+Runs in the visitor's namespace until its standard input ends, then says what became of it, as JSON.
 """
 
 import http.client
@@ -19,7 +20,9 @@ MORE = 200  # articles
 
 
 class Traffic:
-    """What was asked and answered: when each good answer came, those that were none, and the titles that were acknowledged."""
+    """What was asked and answered: when each good answer came, those that were none, and the titles that were
+    acknowledged.
+    """
 
     def __init__(self) -> None:
         """Nothing yet."""

@@ -1,4 +1,6 @@
-"""One run of one fault: strike, wait, mend, wait until all is whole again, look at everything; and repair what is not."""
+"""One run of one fault: strike, wait, mend, wait until all is whole again, look at everything; and repair what is
+not.
+"""
 
 import subprocess
 import time
@@ -137,13 +139,17 @@ _RESTORE = (
     "for p in mariadbd apache2 corosync glusterfsd glusterd glusterfs pacemakerd; do pkill -CONT -x $p; done;"
     "rm -f /var/webha-full /etc/apache2/conf-enabled/zz-broken.conf; systemctl stop webha-hog 2>/dev/null;"
     "f=/usr/lib/ocf/resource.d/heartbeat/IPaddr2; [ ! -e $f.kept ] || mv $f.kept $f;"
-    "[ ! -e /root/authkey.kept ] || { mv /root/authkey.kept /etc/corosync/authkey; systemctl restart corosync pacemaker; };"
+    "[ ! -e /root/authkey.kept ] || { mv /root/authkey.kept /etc/corosync/authkey; "
+    "systemctl restart corosync pacemaker; };"
     "systemctl reset-failed; systemctl start --no-block glusterd corosync pacemaker mariadb; crm_standby -v off"
 )
 
 
 def repair(failover: str) -> str:
-    """Do everything that a person would: cables, power, daemons, the deploy. Return what is still wrong, "" if nothing is."""
+    """Do everything that a person would: cables, power, daemons, the deploy.
+
+    Return what is still wrong, "" if nothing is.
+    """
     visitor.remove_guest(visitor.STRANGER)
     for name in ADDRESSES:
         reach.verb("undrop", name)

@@ -1,4 +1,6 @@
-"""How many commands each node is asked to run over ssh, as its own sshd counts them: each is a round trip and a process or more."""
+"""How many commands each node is asked to run over ssh, as its own sshd counts them: each is a round trip and a
+process or more.
+"""
 
 import re
 from collections.abc import Iterator

@@ -1,4 +1,6 @@
-"""Contenders that are measured by turns, so that what else the machine does meets all of them; medians and ratios of it."""
+"""Contenders that are measured by turns, so that what else the machine does meets all of them; medians and ratios of
+it.
+"""
 
 import subprocess
 import sys
@@ -35,13 +37,17 @@ def compared(found: Mapping[str, Sequence[float]], yardstick: str) -> dict[str, 
     base = middle[yardstick]
     return {
         "median": {name: round(value, 2) for name, value in middle.items()},
-        "ratio": {f"{name} / {yardstick}": round(value / base, 2) for name, value in middle.items() if name != yardstick and base},
+        "ratio": {(
+f"{name} / {yardstick}"
+): round(value / base, 2) for name, value in middle.items() if name != yardstick and base},
         "all": {name: list(each) for name, each in found.items()},
     }  # fmt: skip
 
 
 def slowness() -> float:
-    """Return how many times slower than the project's usual machine this one is now (lab/patience.py); below 1: faster."""
+    """Return how many times slower than the project's usual machine this one is now (lab/patience.py); below 1:
+    faster.
+    """
     done = subprocess.run(
         [sys.executable, "-m", "lab.patience"], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True
     )

@@ -1,8 +1,9 @@
 """A cluster that an older checkout has deployed gets this one: ``script/bench upgraded --against CHECKOUT``.
 
-The older one deploys, with the code on the volume, and makes a restore point. Then, under a client: this checkout's deploy, tasks/site.py that
-moves the code to the nodes' disks, and tasks/rollback.py. The old point comes back while the code is on the volume, and while it is on the
-disks. One JSON object: of each run its seconds and failed requests; files that the deploy moved; pages a second at each stage.
+The older one deploys, with the code on the volume, and makes a restore point. Then, under a client: this checkout's
+deploy, tasks/site.py that moves the code to the nodes' disks, and tasks/rollback.py. The old point comes back while the
+code is on the volume, and while it is on the disks. One JSON object: of each run its seconds and failed requests; files
+that the deploy moved; pages a second at each stage.
 """
 
 import argparse
@@ -33,7 +34,10 @@ from tests.lab.restorepoints import CONFIRM
 LOCAL = ("--data", "site_code=local")
 MARK = f"{DOCROOT}/sites/default/files/upgraded.txt"
 # Of the brick: a file that is renamed, or written anew, has another line. Not what visitors and restore points write.
-FILES = "cd /gluster; find . \\( -name .glusterfs -o -name .webha-backup -o -path ./sites/default/files \\) -prune -o -printf '%i %p\\n'"
+FILES = (
+    "cd /gluster; find . \\( -name .glusterfs -o -name .webha-backup -o -path ./sites/default/files \\) -prune -o "
+    "-printf '%i %p\\n'"
+)
 SECONDS, CLIENTS = 5, 4
 
 
@@ -46,7 +50,9 @@ def take_secrets(other: Path) -> None:
 
 
 def pages(times: int) -> dict[str, Any]:
-    """Return pages a second, for strangers and for somebody who is logged in: medians, after a round that does not count."""
+    """Return pages a second, for strangers and for somebody who is logged in: medians, after a round that does not
+    count.
+    """
     server, cookie = holder(), session()
     if cookie is None:
         return {}  # the stand-in's pages say nothing of Drupal's
@@ -70,7 +76,10 @@ def visited(site: Site, *words: str) -> dict[str, Any]:
 
 
 def restored(point: str) -> dict[str, Any]:
-    """Spoil an upload and a table, and have the older checkout's point bring both back. Raises LabError where it does not."""
+    """Spoil an upload and a table, and have the older checkout's point bring both back.
+
+    Raises LabError where it does not.
+    """
     before = code_on()
     on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e 'DELETE FROM upgraded'")
     seconds, _ = time_pyinfra_run("tasks/restore.py", "-y", *WITH, *CONFIRM, "--data", f"point={point}")
@@ -92,7 +101,9 @@ def older(other: Path, times: int) -> dict[str, Any]:
 
 
 def upgraded(site: Site) -> dict[str, Any]:
-    """Deploy with this checkout; return what the client saw, which files are not as they were, and what a second run changes."""
+    """Deploy with this checkout; return what the client saw, which files are not as they were, and what a second run
+    changes.
+    """
     before = set(on("nodoha", FILES).splitlines())
     result = visited(site, "deploy.py")
     moved = sorted(line.partition(" ")[2] for line in before - set(on("nodoha", FILES).splitlines()))

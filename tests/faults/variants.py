@@ -1,7 +1,7 @@
 """The deploy on machines that are not as an image leaves them: ``script/bench variants``.
 
-For each kind (lab/variant.py) from bare: a first run, a second, the status, the short set of faults under a client, a reset, a
-run once more. What a run refuses there and a person has to do first is done and stands in the result.
+For each kind (lab/variant.py) from bare: a first run, a second, the status, the short set of faults under a client, a
+reset, a run once more. What a run refuses there and a person has to do first is done and stands in the result.
 """
 
 import argparse

@@ -1,6 +1,8 @@
-"""Which release answers, and for how long: asked through the virtual IP ten times a second, from the visitor's namespace, until standard input ends.
+"""Which release answers, and for how long: asked through the virtual IP ten times a second, from the visitor's
+namespace, until standard input ends.
 
-Each node's PHP says which code it runs (a page of ours at the docroot's top). Prints JSON: the releases one after the other, with seconds.
+Each node's PHP says which code it runs (a page of ours at the docroot's top). Prints JSON: the releases one after the
+other, with seconds.
 """
 
 import http.client
@@ -30,7 +32,10 @@ def page() -> Iterator[None]:
 
 
 def runs(seen: Sequence[tuple[float, str]]) -> list[tuple[str, float]]:
-    """Return what answered, one after the other, with the seconds from its first to its last answer. Answers that were none are left out."""
+    """Return what answered, one after the other, with the seconds from its first to its last answer.
+
+    Answers that were none are left out.
+    """
     found: list[tuple[str, float, float]] = []
     for at, version in seen:
         if not version:

@@ -1,4 +1,5 @@
-"""Who holds the virtual IP, and who stands still, read from outside the nodes every 20 ms: no node can hide it or be late.
+"""Who holds the virtual IP, and who stands still, read from outside the nodes every 20 ms: no node can hide it or be
+late.
 
 All namespaces share one kernel and one clock. A thread per node enters the node's network namespace; a node that is
 switched off loses its namespace, one that boots has a new one.

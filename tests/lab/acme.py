@@ -1,4 +1,6 @@
-"""An ACME server of the lab's (Debian's pebble, on loopback), and certbot as an administrator runs it on the control machine."""
+"""An ACME server of the lab's (Debian's pebble, on loopback), and certbot as an administrator runs it on the control
+machine.
+"""
 
 import json
 import os
@@ -19,7 +21,10 @@ DIRECTORY, MANAGEMENT, NAMES = 14000, 15000, 8055  # the server's ports; of the 
 DNS = "127.0.0.1:8053"
 PACKAGES = ("pebble", "certbot")
 # What an administrator's DNS takes from certbot's hook.
-PROOF = f'curl -s -d "{{\\"host\\":\\"_acme-challenge.$CERTBOT_DOMAIN.\\",\\"value\\":\\"$CERTBOT_VALIDATION\\"}}" http://127.0.0.1:{NAMES}/set-txt'
+PROOF = (
+    f'curl -s -d "{{\\"host\\":\\"_acme-challenge.$CERTBOT_DOMAIN.\\",\\"value\\":\\"$CERTBOT_VALIDATION\\"}}" '
+    f"http://127.0.0.1:{NAMES}/set-txt"
+)
 
 
 def install() -> None:
@@ -77,7 +82,9 @@ def running(folder: Path) -> Iterator[Acme]:
         (folder / name).write_text(text)
     (folder / "pebble.json").write_text(json.dumps({"pebble": {
         "listenAddress": f"127.0.0.1:{DIRECTORY}", "managementListenAddress": f"127.0.0.1:{MANAGEMENT}",
-        "certificate": str(folder / "cert.pem"), "privateKey": str(folder / "key.pem"), "httpPort": 5002, "tlsPort": 5001,
+        (
+"certificate"
+): str(folder / "cert.pem"), "privateKey": str(folder / "key.pem"), "httpPort": 5002, "tlsPort": 5001,
     }}))  # fmt: skip
     names = [
         "pebble-challtestsrv",

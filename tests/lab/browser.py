@@ -26,7 +26,7 @@ _READ_CACHE_HEADER = "return fetch('/', {cache: 'no-store'}).then(response => re
 _POST_TO_WORDPRESS = """const [path, body] = arguments;
 return fetch('/wp-admin/admin-ajax.php?action=rest-nonce').then(response => response.text())
   .then(nonce => fetch('/wp-json/wp/v2/' + path, {method: 'POST', headers: {'X-WP-Nonce': nonce}, body: new URLSearchParams(body)}))
-  .then(response => response.status)"""
+  .then(response => response.status)"""  # noqa: E501
 
 
 class Browser(Chrome):

@@ -21,7 +21,10 @@ class Client:
                 "run",
                 "sh",
                 "-c",
-                f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {scale_timeout(5)} -w '%{{http_code}} ' {self._url}; sleep {scale_timeout(0.04)}; done",
+                (
+                    f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {scale_timeout(5)} -w "
+                    f"'%{{http_code}} ' {self._url}; sleep {scale_timeout(0.04)}; done"
+                ),
                 check=False,
             )
             self.asked += 10

@@ -1,7 +1,8 @@
 """The lab as fixtures, and which of its tests run, in which order. These tests own the machine's lab.
 
-A test names the state that it needs (``needs``, see tests/lab/states.py) and leaves it as it was, or says that it ``spoils`` it: then, and
-after a failure, the next module begins with a cluster that was kept. So any one runs alone, in any order.
+A test names the state that it needs (``needs``, see tests/lab/states.py) and leaves it as it was, or says that it
+``spoils`` it: then, and after a failure, the next module begins with a cluster that was kept. So any one runs alone, in
+any order.
 """
 
 import json

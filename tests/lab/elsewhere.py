@@ -1,4 +1,6 @@
-"""An inventory of three other machines, of names and addresses that are not the document's: the lab's own nodes after :func:`tests.lab.test_worst_elsewhere.moved`."""
+"""An inventory of three other machines, of names and addresses that are not the document's: the lab's own nodes
+after :func:`tests.lab.test_worst_elsewhere.moved`.
+"""
 
 from os import environ
 

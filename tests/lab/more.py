@@ -1,4 +1,6 @@
-"""An inventory of the lab's machines, spare ones among them: ``WEBHA_LAB_NODES`` has their names and addresses, "nodoha=10.0.0.133 …"."""
+"""An inventory of the lab's machines, spare ones among them: ``WEBHA_LAB_NODES`` has their names and addresses,
+"nodoha=10.0.0.133 …".
+"""
 
 from os import environ
 

@@ -18,7 +18,7 @@ for file in *.deb; do
 done > Packages
 echo 'deb [trusted=yes] file:/srv/newer ./' > /etc/apt/sources.list.d/newer.list
 apt-get -q update > /dev/null
-"""
+"""  # noqa: E501
 
 
 def offer(number: int = 1, names: tuple[str, ...] = PACKAGES) -> None:

@@ -53,7 +53,9 @@ class Run:
 
 
 def lab(*words: str, timeout: float = 300, check: bool = True) -> str:
-    """Do what ``script/lab WORDS`` does, without a new Python for what tests do by the thousand; return what it printed."""
+    """Do what ``script/lab WORDS`` does, without a new Python for what tests do by the thousand; return what it
+    printed.
+    """
     verb, *rest = words
     environment = None
     if verb == "run":
@@ -63,7 +65,7 @@ def lab(*words: str, timeout: float = 300, check: bool = True) -> str:
     else:
         line = [sys.executable, "-P", "-m", "lab", *words]
     done = subprocess.run(
-        line, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=scale_timeout(timeout), check=False
+        line, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=scale_timeout(timeout), check=False  # noqa: E501
     )  # fmt: skip
     assert not check or done.returncode == 0, f"script/lab {' '.join(words)}: {done.stdout}{done.stderr}"
     return done.stdout
@@ -98,10 +100,15 @@ def converge(*arguments: str, inventory: str = "inventory.py", **environment: st
 
 
 def agree(*arguments: str) -> str:
-    """Run pyinfra as a person does, who sees the changes and presses Enter; it must succeed. Returns what it printed."""
+    """Run pyinfra as a person does, who sees the changes and presses Enter; it must succeed.
+
+    Returns what it printed.
+    """
     line = network.build_hub_command("pyinfra", "inventory.py", *arguments)
     done = subprocess.run(
-        line, cwd=ROOT, input="\n", env=access.build_environment(), capture_output=True, text=True, timeout=scale_timeout(1200), check=False
+        line, cwd=ROOT, input=(
+"\n"
+), env=access.build_environment(), capture_output=True, text=True, timeout=scale_timeout(1200), check=False
     )  # fmt: skip
     assert done.returncode == 0, (done.stdout + done.stderr)[-6000:]
     return done.stdout + done.stderr
@@ -131,7 +138,11 @@ def holder() -> str:
 
 
 # Where a deploy puts anything, and where packages, their scripts and their daemons do.
-_ROOMS = "/ -xdev ( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /usr/share -o -path /usr/lib -o -path /var/cache/apt -o -path /var/lib/apt -o -path /var/lib/dpkg -o -path /var/lib/systemd -o -path /var/log/journal -o -path /var/tmp ) -prune -o -print"
+_ROOMS = (
+    "/ -xdev ( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /usr/share -o -path "
+    "/usr/lib -o -path /var/cache/apt -o -path /var/lib/apt -o -path /var/lib/dpkg -o -path /var/lib/systemd -o -path "
+    "/var/log/journal -o -path /var/tmp ) -prune -o -print"
+)
 
 
 def listing() -> dict[str, set[str]]:
@@ -146,7 +157,8 @@ def host(name: str) -> Host:
     config = Path(f"/run/webha-lab/{name}.ssh_config")
     config.write_text(
         "Host *\n  ProxyCommand ip netns exec webha-lab socat - TCP4:%h:%p\n  StrictHostKeyChecking yes\n"
-        "  UserKnownHostsFile /run/webha-lab/known_hosts\n  IdentityFile /var/lib/webha-lab/keys/id_ed25519\n  LogLevel ERROR\n"
+        "  UserKnownHostsFile /run/webha-lab/known_hosts\n  IdentityFile /var/lib/webha-lab/keys/id_ed25519\n"
+        "  LogLevel ERROR\n"
         f"  SetEnv WEBHA_LAB=1\n  ControlPath {access.get_control_socket_path(_BY_NAME[name])}\n"
     )
     return testinfra.get_host(f"ssh://root@{ADDRESSES[name]}", ssh_config=str(config), controlpersist=0)
@@ -166,7 +178,8 @@ def page() -> str:
 
 
 _STATE = (
-    "mariadb -NBe \"SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size','wsrep_local_state_comment','wsrep_cluster_status')\" | cut -f2;"
+    'mariadb -NBe "SHOW STATUS WHERE Variable_name IN '
+    "('wsrep_cluster_size','wsrep_local_state_comment','wsrep_cluster_status')\" | cut -f2;"
     f"findmnt -n -o FSTYPE --mountpoint {DOCROOT}; timeout 5 stat -t {DOCROOT}/index.php >/dev/null && echo readable"
 )
 

@@ -1,6 +1,7 @@
 """Runs on a node: puts rendered files, a folder each case, through the programs that read them in earnest.
 
-``parsers.py FOLDER`` prints JSON: by case and file, what its program refused, and by case what two of them read of the values.
+``parsers.py FOLDER`` prints JSON: by case and file, what its program refused, and by case what two of them read of the
+values.
 """
 
 import json
@@ -9,8 +10,14 @@ import subprocess
 import sys
 from pathlib import Path
 
-INI = "$read = parse_ini_file($argv[1], false, INI_SCANNER_NORMAL); echo json_encode($read, JSON_THROW_ON_ERROR); exit($read === false ? 1 : 0);"
-SETTINGS = "$app_root = '/nowhere'; $site_path = 'x'; include $argv[1]; echo json_encode($settings['trusted_host_patterns'], JSON_THROW_ON_ERROR);"
+INI = (
+    "$read = parse_ini_file($argv[1], false, INI_SCANNER_NORMAL); echo json_encode($read, JSON_THROW_ON_ERROR); "
+    "exit($read === false ? 1 : 0);"
+)
+SETTINGS = (
+    "$app_root = '/nowhere'; $site_path = 'x'; include $argv[1]; echo json_encode($settings['trusted_host_patterns'], "
+    "JSON_THROW_ON_ERROR);"
+)
 UNITS = {".service", ".timer", ".mount"}
 APACHE = {
     "webha.conf": "sites-available",

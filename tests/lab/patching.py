@@ -1,6 +1,7 @@
 """Importing pyinfra's command line makes gevent replace much of the standard library. In the lab's tests it must not.
 
-They need real threads, which enter a node's network namespace each. The pyinfra command that they start has gevent as users do.
+They need real threads, which enter a node's network namespace each. The pyinfra command that they start has gevent as
+users do.
 """
 
 import subprocess

@@ -27,7 +27,10 @@ STARTED = 125  # seconds after a boot in which a node tells nobody
 
 
 class People:
-    """Who gets the messages; ``file``: a line for each. Without ``namespace`` and ``address``: at the gateway, to which no packet gets lost."""
+    """Who gets the messages; ``file``: a line for each.
+
+    Without ``namespace`` and ``address``: at the gateway, to which no packet gets lost.
+    """
 
     def __init__(self, file: Path, namespace: str = HUB_NAMESPACE, address: str = GATEWAY) -> None:
         self.file = file

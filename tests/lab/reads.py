@@ -21,7 +21,9 @@ def changed_since(commit: str) -> frozenset[Path]:
 
 
 def distance(test: Path, changed: frozenset[Path]) -> int:
-    """Return by how many imports the nearest of the changed files is away from the test, or from a task that it runs."""
+    """Return by how many imports the nearest of the changed files is away from the test, or from a task that it
+    runs.
+    """
     starts = [test, *(ROOT / name for name in _TASK.findall(test.read_text()))]
     return min((_steps(start, ROOT / one) for start in starts if start.is_file() for one in changed), default=FAR)
 

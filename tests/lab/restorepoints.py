@@ -36,7 +36,10 @@ def status(data: tuple[str, ...] = WITH) -> dict[str, Any]:
         "run",
         "sh",
         "-c",
-        f"pyinfra inventory.py tasks/status.py {shlex.join(data)} --data report=/tmp/webha-points.json >&2; cat /tmp/webha-points.json",
+        (
+            f"pyinfra inventory.py tasks/status.py {shlex.join(data)} --data report=/tmp/webha-points.json >&2; "
+            "cat /tmp/webha-points.json"
+        ),
     )
     return dict(json.loads(run)["layers"]["backup"])
 

@@ -1,7 +1,8 @@
 """A release with Drupal's entry points, for where neither a real one nor drupal.org is at hand. It is no Drupal.
 
 What the deploy touches is there and works: the installer's ``install_drupal``, settings.php's database, a front page
-from rows of the cluster, cron, updates of the database, the maintenance mode. ``python tests/lab/standin.py FILE`` writes it as a tar archive.
+from rows of the cluster, cron, updates of the database, the maintenance mode. ``python tests/lab/standin.py FILE``
+writes it as a tar archive.
 """
 
 import io
@@ -60,7 +61,7 @@ namespace {
     }
     return true;
 }
-""",
+""",  # noqa: E501
     "index.php": r"""<?php
 require __DIR__ . '/autoload.php';
 try {
@@ -123,9 +124,11 @@ function update_do_one($module, $number, $after, &$context) {
     }
     \Drupal::state()->set('schema', $number);
 }
-""",
+""",  # noqa: E501
     "core/install.php": "<?php echo 'the web installer';\n",
-    "core/lib/Drupal.php": "<?php // const VERSION = '@version@'; the class is in vendor/autoload.php of this stand-in\n",
+    "core/lib/Drupal.php": (
+        "<?php // const VERSION = '@version@'; the class is in vendor/autoload.php of this stand-in\n"
+    ),
     "sites/default/default.settings.php": "<?php\n",
     "sites/default/default.services.yml": "parameters: {}\n",
     "robots.txt": "User-agent: *\n",
@@ -137,7 +140,7 @@ SETTINGS = """<?php
 // Of the place where the site was.
 $databases['default']['default'] = ['database' => 'old_site', 'username' => 'old', 'password' => 'old', 'host' => 'db.old.example'];
 $settings['hash_salt'] = 'theirs';
-"""
+"""  # noqa: E501
 DRUSH = r"""#!/usr/bin/env php
 <?php
 echo get_current_user(), ' ', implode(' ', array_slice($argv, 1)), PHP_EOL;
@@ -165,9 +168,11 @@ def write(
     docroot: str = "",
     more: Mapping[str, str] | None = None,
 ) -> Path:
-    """Write the archive to ``path``; the same bytes every time. ``schema``: how many updates of the database it has had; they may fail.
+    """Write the archive to ``path``; the same bytes every time. ``schema``: how many updates of the database it has
+    had; they may fail.
 
-    ``docroot``: as composer lays a project out, its served folder, with vendor beside it; ``more``: further files, by their place in the project.
+    ``docroot``: as composer lays a project out, its served folder, with vendor beside it; ``more``: further files, by
+    their place in the project.
     """
     up, inner = ("/..", f"{docroot}/") if docroot else ("", "")
     values = {
@@ -197,7 +202,9 @@ def write(
 
 
 def project(path: Path, version: str) -> Path:
-    """Write the archive of a project as composer builds it, with settings of its own and drush; its database is tests/unit/site/mysql8.sql."""
+    """Write the archive of a project as composer builds it, with settings of its own and drush; its database is
+    tests/unit/site/mysql8.sql.
+    """
     own = {"web/sites/default/settings.php": SETTINGS, "vendor/bin/drush": DRUSH, "composer.json": "{}"}
     return write(path, version, schema=1, docroot="web", more=own)
 

@@ -1,4 +1,6 @@
-"""What the lab's nodes are when a test begins, and how they become it: by what is there, by a saved cluster, or by a deploy."""
+"""What the lab's nodes are when a test begins, and how they become it: by what is there, by a saved cluster, or by a
+deploy.
+"""
 
 import os
 import shutil
@@ -93,7 +95,8 @@ class Machines:
     def keep(self) -> None:
         """Keep the cluster for all tests that follow.
 
-        After a loss of all nodes Pacemaker waits 20 s for others before it elects a coordinator (pacemaker-controld(7)); here 5 s do.
+        After a loss of all nodes Pacemaker waits 20 s for others before it elects a coordinator
+        (pacemaker-controld(7)); here 5 s do.
         """
         nodes.on("nodoha", "crm_attribute --type crm_config --name dc-deadtime --update 5s")
         nodes.lab("save", self.save)

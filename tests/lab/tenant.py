@@ -50,7 +50,8 @@ def ask(code: str, cloud: str = "lab") -> Any:
 def ports(cloud: str = "lab") -> dict[str, dict[str, Any]]:
     """Name to what matters of every port of the project that an address of the cluster has."""
     listed = ask(
-        "[(p.id, p.name, p.fixed_ips[0]['ip_address'], p.allowed_address_pairs, p.tags, p.security_group_ids, p.description)"
+        "[(p.id, p.name, p.fixed_ips[0]['ip_address'], p.allowed_address_pairs, p.tags, p.security_group_ids, "
+        "p.description)"
         " for p in n.ports()]",
         cloud,
     )

@@ -1,4 +1,6 @@
-"""A certificate by ACME, renewed: docs/security.md's way with certbot on the control machine, against the lab's own authority."""
+"""A certificate by ACME, renewed: docs/security.md's way with certbot on the control machine, against the lab's own
+authority.
+"""
 
 import shlex
 from collections.abc import Iterator
@@ -25,7 +27,10 @@ def server(tmp_path: Path) -> Iterator[acme.Acme]:
 def shown(server: acme.Acme, folder: Path) -> str:
     """The serial number of what the virtual IP shows to a visitor who knows the authority."""
     (folder / "root.pem").write_text(server.root)
-    ask = f"curl -s -o /dev/null -m 10 --cacert {folder}/root.pem --resolve {NAME}:443:{VIP} -w '%{{http_code}}' https://{NAME}/"
+    ask = (
+        f"curl -s -o /dev/null -m 10 --cacert {folder}/root.pem --resolve {NAME}:443:{VIP} -w '%{{http_code}}' "
+        f"https://{NAME}/"
+    )
     assert lab("run", "sh", "-c", ask) == "200"
     serial = (
         f"openssl s_client -connect {VIP}:443 -servername {NAME} </dev/null 2>/dev/null | openssl x509 -noout -serial"

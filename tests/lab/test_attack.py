@@ -1,4 +1,6 @@
-"""What comes of everything that a stranger tries: nothing (tests/attack; with the document's settings: script/bench attack)."""
+"""What comes of everything that a stranger tries: nothing (tests/attack; with the document's settings: script/bench
+attack).
+"""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,6 +1,7 @@
 """A database of somebody's on a bare machine: refused in a sentence before anything changes, and still there after.
 
-What a sentence says of it needs no lab (tests/unit/refusals); here is where it lies, as real programs and file systems have it.
+What a sentence says of it needs no lab (tests/unit/refusals); here is where it lies, as real programs and file systems
+have it.
 """
 
 from collections.abc import Iterator
@@ -18,7 +19,7 @@ apt-get -q update && apt-get -q -y install --no-install-recommends mariadb-serve
 systemctl start mariadb
 mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (1), (2), (3)'
 systemctl stop mariadb
-"""
+"""  # noqa: E501
 ORDERS = "systemctl start mariadb; mariadb -NBe 'SELECT COUNT(*) FROM shop.orders'; systemctl stop mariadb"
 
 
@@ -32,8 +33,8 @@ def _shop() -> None:
 def _untouched(_shop: None) -> Iterator[None]:
     """Nothing on any node may differ after the test: no package, no file, no unit."""
     command = (
-        "dpkg-query -W | sha256sum; find /etc /usr/local /srv /gluster /data /var/www -type f -exec sha256sum {} + 2>/dev/null | sort; "
-        "ls /; systemctl is-active mariadb || true"
+        "dpkg-query -W | sha256sum; find /etc /usr/local /srv /gluster /data /var/www -type f -exec sha256sum {} + "
+        "2>/dev/null | sort; ls /; systemctl is-active mariadb || true"
     )
     before = everywhere(command)
     yield
@@ -68,7 +69,10 @@ class TestSomebodysDatabase:
         real = on("nodoha2", f"readlink -m {file}")  # my.cnf is a link of Debian's alternatives
         on(
             "nodoha2",
-            f"[ ! -e {real} ] || cp -a {real} /root/kept; mv /var/lib/mysql /srv/db; printf '[mysqld]\\ndatadir = /srv/db\\n' >> {real}",
+            (
+                f"[ ! -e {real} ] || cp -a {real} /root/kept; mv /var/lib/mysql /srv/db; "
+                f"printf '[mysqld]\\ndatadir = /srv/db\\n' >> {real}"
+            ),
         )
         if runs:
             on("nodoha2", "systemctl start mariadb")
@@ -79,14 +83,19 @@ class TestSomebodysDatabase:
         finally:
             on(
                 "nodoha2",
-                f"systemctl stop mariadb; mv /srv/db /var/lib/mysql; rm {real}; [ ! -e /root/kept ] || mv /root/kept {real}",
+                (
+                    f"systemctl stop mariadb; mv /srv/db /var/lib/mysql; rm {real}; [ ! -e /root/kept ] || "
+                    f"mv /root/kept {real}"
+                ),
             )
 
     def test_is_seen_on_a_disk_of_its_own(self) -> None:
         on(
             "nodoha2",
-            "mv /var/lib/mysql /srv/kept; mkdir /var/lib/mysql; mount -t tmpfs -o size=400m tmpfs /var/lib/mysql; mkdir -m 700 /var/lib/mysql/lost+found; "
-            "cp -a /srv/kept/. /var/lib/mysql/; chown mysql: /var/lib/mysql",
+            (
+                "mv /var/lib/mysql /srv/kept; mkdir /var/lib/mysql; mount -t tmpfs -o size=400m tmpfs /var/lib/mysql; "
+                "mkdir -m 700 /var/lib/mysql/lost+found; cp -a /srv/kept/. /var/lib/mysql/; chown mysql: /var/lib/mysql"
+            ),
         )
         try:
             assert "nodoha2: has databases of its own (shop)" in refused("tasks/galera.py")

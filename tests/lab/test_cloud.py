@@ -1,4 +1,7 @@
-"""The OpenStack step against the lab's real Keystone and Neutron. The nodes' packets are the lab's, the API is Neutron's."""
+"""The OpenStack step against the lab's real Keystone and Neutron.
+
+The nodes' packets are the lab's, the API is Neutron's.
+"""
 
 import subprocess
 
@@ -80,7 +83,10 @@ def test_the_step_asks_little_when_nothing_is_to_do() -> None:
 def test_the_fact_shows_in_pyinfra() -> None:
     shown = lab(
         "run", "sh", "-c",
-        "pyinfra inventory.py --limit control fact webha.cloud.facts.OpenStackProject cloud=lab addresses=10.0.0.250 2>&1",
+        (
+"pyinfra inventory.py --limit control fact webha.cloud.facts.OpenStackProject cloud=lab addresses=10.0.0.250 "
+        "2>&1"
+),
     )  # fmt: skip
     assert "vip-hacloud" in shown
 

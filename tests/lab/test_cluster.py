@@ -25,7 +25,10 @@ def managed() -> Iterator[str]:
 
 
 def test_a_restart_of_networkd_leaves_the_virtual_ip_where_it_is(managed: str) -> None:
-    """As each update of systemd does it. Debian 13 takes the address off without what the deploy places; 12 does not in a container."""
+    """As each update of systemd does it.
+
+    Debian 13 takes the address off without what the deploy places; 12 does not in a container.
+    """
     assert "VIP: readiness, guard and handover files" in converge("tasks/vip.py").changed
     assert on(managed, f"grep -c KeepConfiguration=yes {NETWORK}.d/webha.conf") == "1"
     with Client() as client:
@@ -75,7 +78,10 @@ def test_a_change_of_the_configuration_passes_while_the_status_changes_all_the_t
     attribute = "attrd_updater -n webha-test"
     on(
         "nodoha2",
-        f"(for i in $(seq 600); do {attribute} -U $i; sleep 0.2; done) > /dev/null 2>&1 & echo $! > /run/webha-test.pid",
+        (
+            f"(for i in $(seq 600); do {attribute} -U $i; sleep 0.2; done) > /dev/null 2>&1 & echo $! > "
+            "/run/webha-test.pid"
+        ),
     )
     try:
         changed = converge("tasks/cluster.py").changed

@@ -1,4 +1,6 @@
-"""The deployed cluster: what stands on every node, that a second run changes nothing, that one datum changes one thing."""
+"""The deployed cluster: what stands on every node, that a second run changes nothing, that one datum changes one
+thing.
+"""
 
 import shlex
 
@@ -23,7 +25,9 @@ from tests.lab.nodes import (
 
 pytestmark = pytest.mark.needs("deployed")
 UNITS = (
-    *("mariadb", "corosync", "pacemaker", "glusterd", MOUNT, "webha-docroot.timer", "webha-cron.timer", "webha-firewall"),
+    *("mariadb", "corosync", "pacemaker", "glusterd", MOUNT, (
+"webha-docroot.timer"
+), "webha-cron.timer", "webha-firewall"),
     *("webha-ready", "webha-guard", "webha-handover", "webha-galera-keeper", "webha-aside", "webha-watch"),
 )  # fmt: skip
 
@@ -116,7 +120,8 @@ class TestTheCluster:
 
     def test_replicates_a_row(self, first: Host) -> None:
         first.check_output(
-            "mariadb -e 'CREATE TABLE drupal.webha_probe (n INT PRIMARY KEY); INSERT INTO drupal.webha_probe VALUES (42)'"
+            "mariadb -e 'CREATE TABLE drupal.webha_probe (n INT PRIMARY KEY); "
+            "INSERT INTO drupal.webha_probe VALUES (42)'"
         )
         try:
             assert (
@@ -190,8 +195,9 @@ class TestAnotherRun:
     @pytest.mark.long
     def test_that_is_dry_writes_nothing(self) -> None:
         look = (
-            "cibadmin -Q -A //configuration; cat /var/lib/mysql/grastate.dat; gluster volume info; gluster peer status; "
-            "find /etc /usr/local /var/spool /gluster/index.php /gluster/sites/default -xdev -printf '%p %T@ %C@ %m %U\\n' | sort"
+            "cibadmin -Q -A //configuration; cat /var/lib/mysql/grastate.dat; gluster volume info; gluster peer "
+            "status; find /etc /usr/local /var/spool /gluster/index.php /gluster/sites/default -xdev -printf '%p %T@ "
+            "%C@ %m %U\\n' | sort"
         )
         before = everywhere(look)
         changed = [
@@ -280,5 +286,6 @@ class TestOneDatum:
             assert "primitive theirs" in live
         finally:
             first.check_output(
-                "crm_resource -r WebServer --meta -d target-role; crm resource stop theirs; sleep 2; crm configure delete theirs"
+                "crm_resource -r WebServer --meta -d target-role; crm resource stop theirs; sleep 2; "
+                "crm configure delete theirs"
             )

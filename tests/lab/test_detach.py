@@ -15,7 +15,9 @@ HELD = f"ip -4 -o address show | grep -cF ' {VIP}/' || :"
 def maintenance(here: str, value: str) -> None:
     on(here, f"crm_attribute -q -n maintenance-mode -v {value}")
     eventually(
-        lambda: set(everywhere(f"grep -c 'maintenance-mode. value=.{value}' /var/lib/pacemaker/cib/cib.xml || :").values()) == {"1"},
+        lambda: set(everywhere(
+f"grep -c 'maintenance-mode. value=.{value}' /var/lib/pacemaker/cib/cib.xml || :"
+).values()) == {"1"},
         20, f"maintenance-mode={value} on every disk",
     )  # fmt: skip
 

@@ -1,4 +1,7 @@
-"""The first run, on bare nodes: step by step on one Debian, all at once on the other. The other tests begin with what it leaves."""
+"""The first run, on bare nodes: step by step on one Debian, all at once on the other.
+
+The other tests begin with what it leaves.
+"""
 
 from pathlib import Path
 

@@ -40,7 +40,7 @@ def enters(name: str, port: int) -> bool:
 
 
 def _answers_at(address: str, port: int) -> bool:
-    return "SSH-2.0" in lab("run", "sh", "-c", f"sleep 2 | timeout 4 socat - TCP4:{address}:{port},connect-timeout=3", check=False)  # fmt: skip
+    return "SSH-2.0" in lab("run", "sh", "-c", f"sleep 2 | timeout 4 socat - TCP4:{address}:{port},connect-timeout=3", check=False)  # fmt: skip  # noqa: E501
 
 
 @contextmanager
@@ -60,9 +60,11 @@ def moved(name: str, there: str, back: str) -> Iterator[None]:
             "rm /etc/ssh/sshd_config.d/port.conf; systemctl reload ssh",
         ),
         (
-            "mkdir -p /etc/systemd/system/ssh.socket.d; printf '[Socket]\\nListenStream=\\nListenStream=2222\\n' > "
-            "/etc/systemd/system/ssh.socket.d/port.conf; systemctl daemon-reload; systemctl -q disable --now ssh.service; "
-            "systemctl -q enable --now ssh.socket",
+            (
+                "mkdir -p /etc/systemd/system/ssh.socket.d; printf '[Socket]\\nListenStream=\\nListenStream=2222\\n' > "
+                "/etc/systemd/system/ssh.socket.d/port.conf; systemctl daemon-reload; "
+                "systemctl -q disable --now ssh.service; systemctl -q enable --now ssh.socket"
+            ),
             "rm -r /etc/systemd/system/ssh.socket.d; systemctl daemon-reload; systemctl -q disable --now ssh.socket; "
             "systemctl -q enable --now ssh.service",
         ),
@@ -82,7 +84,7 @@ def test_a_node_whose_logs_were_cleaned_serves_after_a_power_cut() -> None:
     lab("boot", "nodoha3")
     on("nodoha2", f"rm -rf {LOGS}; pkill -KILL corosync; pkill -KILL -x apache2; umount -l {DOCROOT}")
     whole(180)
-    assert {name: said.count("/var/log") for name, said in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip
+    assert {name: said.count("/var/log") for name, said in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip  # noqa: E501
 
 
 def test_a_port_that_another_program_has_is_named_before_anything_changes() -> None:
@@ -100,8 +102,10 @@ def test_a_port_that_another_program_has_is_named_before_anything_changes() -> N
 def test_a_folder_that_its_owner_closed_stays_closed_and_the_owners_rules_count(tmp_path: Path) -> None:
     on(
         "nodoha",
-        f"cd {DOCROOT}; mkdir -p staff tools; echo 'Require all denied' > staff/.htaccess; echo x | tee staff/a.html > tools/a.html; "
-        "echo '<?php echo 6 * 7;' > tools/a.php",
+        (
+            f"cd {DOCROOT}; mkdir -p staff tools; echo 'Require all denied' > staff/.htaccess; "
+            "echo x | tee staff/a.html > tools/a.html; echo '<?php echo 6 * 7;' > tools/a.php"
+        ),
     )
 
     def get(path: str) -> str:
@@ -145,11 +149,14 @@ def test_a_table_without_a_key_is_named_before_it_stops_the_site_and_so_is_who_h
 def test_keepalived_beside_is_named_and_its_protocol_can_be_let_in() -> None:
     """Two that do not hear each other both take the address."""
     for name, priority in (("nodoha2", 100), ("nodoha3", 50)):
-        on(name, "apt-get -q update; DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends keepalived", timeout=600)  # fmt: skip
+        on(name, "apt-get -q update; DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends keepalived", timeout=600)  # fmt: skip  # noqa: E501
         device = on(name, f"ip -o route get {VIP} | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'")
         on(
             name,
-            f"cat > /etc/keepalived/keepalived.conf <<'E'\n{KEEPALIVED % (device, priority)}E\nsystemctl restart keepalived",
+            (
+                f"cat > /etc/keepalived/keepalived.conf <<'E'\n{KEEPALIVED % (device, priority)}E\n"
+                "systemctl restart keepalived"
+            ),
         )
 
     def holders() -> list[str]:

@@ -137,7 +137,10 @@ def test_off_leaves_nothing_and_comes_back() -> None:
 THEIRS = "/etc/apache2/sites-enabled/www-ssl.conf"
 OTHERS = {
     "a site called": (
-        f"printf '<VirtualHost *:443>\\nServerName {NAME}\\nSSLEngine on\\nSSLCertificateFile /etc/apache2/webha-site.pem\\n</VirtualHost>\\n' > {THEIRS}",
+        (
+            f"printf '<VirtualHost *:443>\\nServerName {NAME}\\nSSLEngine on\\nSSLCertificateFile "
+            f"/etc/apache2/webha-site.pem\\n</VirtualHost>\\n' > {THEIRS}"
+        ),
         f"rm {THEIRS}",
     ),
     "port 443 is in use by python3": (

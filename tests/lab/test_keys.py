@@ -17,10 +17,14 @@ KEYS = "cat /etc/mysql/webha-node.pem /etc/ssl/glusterfs.pem /etc/apache2/webha-
 GALERA = (
     "mariadb -NBe \"SHOW VARIABLES LIKE 'wsrep_provider_options'\" | tr ';' '\\n' | grep -c 'socket.ssl = YES' || :"
 )
-CLEAR = "grep -h 'ssl-enabled' /var/lib/glusterd/vols/fs_ha/trusted-fs_ha.tcp-fuse.vol | sort -u; cat /run/webha/glusterd.management"
+CLEAR = (
+    "grep -h 'ssl-enabled' /var/lib/glusterd/vols/fs_ha/trusted-fs_ha.tcp-fuse.vol | sort -u; "
+    "cat /run/webha/glusterd.management"
+)
 
 
-# Sees each process that begins within a minute, as anybody on the node does, until it is told to end; prints the command lines.
+# Sees each process that begins within a minute, as anybody on the node does, until it is told to end; prints the
+# command lines.
 _WATCH = """
 import os, time
 from pathlib import Path

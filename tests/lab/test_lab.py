@@ -106,7 +106,10 @@ def test_packages_come_through_the_gateway_and_nothing_else_does():
 
 
 def test_the_cloud_user_has_sudo_and_nobody_a_password():
-    login = 'ssh -F none -i "$WEBHA_SSH_KEY" -o UserKnownHostsFile="$WEBHA_SSH_KNOWN_HOSTS" -o BatchMode=yes {} debian@nodoha2'
+    login = (
+        'ssh -F none -i "$WEBHA_SSH_KEY" -o UserKnownHostsFile="$WEBHA_SSH_KNOWN_HOSTS" -o BatchMode=yes {} '
+        "debian@nodoha2"
+    )
     assert lab("run", "sh", "-c", login.format("") + " sudo -n id -u").stdout == "0\n"
     assert lab("run", "sh", "-c", login.format("-o PubkeyAuthentication=no") + " true", check=False).returncode == 255
 

@@ -1,4 +1,6 @@
-"""A table that is larger than what Galera takes in one transaction: saved, tried, lost and brought back, whoever made its dump."""
+"""A table that is larger than what Galera takes in one transaction: saved, tried, lost and brought back, whoever
+made its dump.
+"""
 
 from collections.abc import Iterator
 
@@ -11,7 +13,8 @@ from tests.lab.restorepoints import CONFIRM, point, share
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
 LIMIT, ROWS, ROW = 4 << 20, 200, 65536  # bytes of a transaction; a table of 13 MB
-# Dumps as points of before have them: Debian 13's mariadb-dump makes one transaction of a table where nobody says otherwise.
+# Dumps as points of before have them: Debian 13's mariadb-dump makes one transaction of a table where nobody says
+# otherwise.
 FORMER = "/usr/local/bin/mariadb-dump"
 FORMERLY = f"""cat > {FORMER} <<'END' && chmod 755 {FORMER}
 #!/bin/sh

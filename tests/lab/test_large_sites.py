@@ -1,4 +1,7 @@
-"""A site with many uploads: it is imported, and a machine of it is replaced, while visitors read. `-rP` shows the figures."""
+"""A site with many uploads: it is imported, and a machine of it is replaced, while visitors read.
+
+`-rP` shows the figures.
+"""
 
 import gzip
 import io
@@ -147,7 +150,8 @@ def test_a_site_of_5_gb_and_100000_files_is_imported(tmp_path: Path) -> None:
         assert run.code == 0, run.text[-3000:]
         largest = dict(sorted(most.items(), key=lambda one: -one[1])[:5])
         print(
-            f"{what}: {time.monotonic() - begun:.0f} s for {path.stat().st_size // MEGABYTE} MB; MB on a node: {largest}"
+            f"{what}: {time.monotonic() - begun:.0f} s for {path.stat().st_size // MEGABYTE} MB; MB on a node: "
+            f"{largest}"
         )
         assert most.get("python3", 0) < 150, most
     here = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss // 1024

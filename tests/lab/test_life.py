@@ -57,7 +57,9 @@ class TestReboot:
 @pytest.mark.long
 class TestOneLayer:
     def test_is_reset_alone_and_deployed_again(self) -> None:
-        """After a corosync that was killed on the holder, too: Pacemaker then stops a resource that it did not start."""
+        """After a corosync that was killed on the holder, too: Pacemaker then stops a resource that it did not
+        start.
+        """
         holder = next(name for name, said in everywhere(HELD).items() if said)
         on(holder, "pkill -KILL -x corosync")
         whole(60)

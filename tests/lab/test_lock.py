@@ -1,4 +1,6 @@
-"""Two runs of the converged cluster from two folders: one has the lock, the other is told who; and what a killed one leaves."""
+"""Two runs of the converged cluster from two folders: one has the lock, the other is told who; and what a killed one
+leaves.
+"""
 
 import json
 import os

@@ -1,4 +1,5 @@
-"""The manual's commands, typed on real nodes as a reader types them: tests/manual.py has the order, what he fills in and what is left out.
+"""The manual's commands, typed on real nodes as a reader types them: tests/manual.py has the order, what he fills in
+and what is left out.
 
 `-rP` shows all that he saw. While it runs: tail -f /tmp/pytest-of-root/pytest-current/manual*/typed
 """

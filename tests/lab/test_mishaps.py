@@ -1,4 +1,6 @@
-"""What goes wrong while a restore point is made, or comes back: said in a sentence, nothing lost, and the next one succeeds."""
+"""What goes wrong while a restore point is made, or comes back: said in a sentence, nothing lost, and the next one
+succeeds.
+"""
 
 import re
 from collections.abc import Iterator

@@ -1,4 +1,6 @@
-"""A site of somebody's, as composer builds it, comes from elsewhere with its database and its uploads, and goes out again."""
+"""A site of somebody's, as composer builds it, comes from elsewhere with its database and its uploads, and goes out
+again.
+"""
 
 import io
 import tarfile
@@ -60,7 +62,10 @@ def test_it_comes_in_with_its_own_settings_by_two_commands(files: Path) -> None:
     assert settings.startswith(SETTINGS.strip())
     assert "include $app_root . '/' . $site_path . '/settings.webha.php';" in settings
     assert settings.endswith("640:www-data")
-    asked = "SELECT value FROM drupal.state WHERE name IN ('drush', 'said', 'schema') ORDER BY name; SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='drupal' AND engine<>'InnoDB'"
+    asked = (
+        "SELECT value FROM drupal.state WHERE name IN ('drush', 'said', 'schema') ORDER BY name; "
+        "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='drupal' AND engine<>'InnoDB'"
+    )
     assert set(everywhere(f'mariadb -N -B -e "{asked}"').values()) == {
         "1\nCOLLATE utf8mb4_0900_ai_ci ENGINE=MyISAM\n1\n0"
     }

@@ -1,4 +1,7 @@
-"""From Debian 12 to 13: node by node while the site serves, or new machines and a restore point. The lab's cluster ends with it."""
+"""From Debian 12 to 13: node by node while the site serves, or new machines and a restore point.
+
+The lab's cluster ends with it.
+"""
 
 import os
 import signal
@@ -21,8 +24,8 @@ DATABASES = "mariadb -N -e \"SHOW STATUS LIKE 'wsrep_cluster_size'\" | cut -f2"
 MIRROR_GONE = "/etc/apt/apt.conf.d/99gone"
 INSTALLED = "grep -c ' upgrade ' /var/log/dpkg.log || :"
 LEFT = (
-    "ls /var/lib/webha/upgrade /etc/systemd/system/mariadb.service.d/00-webha-upgrade.conf /usr/sbin/policy-rc.d 2>/dev/null || :; "
-    "mariadb-upgrade --check-if-upgrade-is-needed > /dev/null && echo 'tables of before' || :; "
+    "ls /var/lib/webha/upgrade /etc/systemd/system/mariadb.service.d/00-webha-upgrade.conf /usr/sbin/policy-rc.d "
+    "2>/dev/null || :; mariadb-upgrade --check-if-upgrade-is-needed > /dev/null && echo 'tables of before' || :; "
     "gluster --mode=script volume get all cluster.op-version | grep -c 110000"
 )
 

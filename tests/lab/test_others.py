@@ -41,7 +41,10 @@ def test_a_settings_php_of_somebodys_stays(own_settings: str, data: tuple[str, .
     assert (
         on(
             "nodoha2",
-            f'php -r \'$app_root = "{DOCROOT}"; $site_path = "sites/default"; require "{SETTINGS}"; echo $databases["default"]["default"]["database"];\'',
+            (
+                f'php -r \'$app_root = "{DOCROOT}"; $site_path = "sites/default"; require "{SETTINGS}"; '
+                'echo $databases["default"]["default"]["database"];\''
+            ),
         )
         == "drupal"
     )

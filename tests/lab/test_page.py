@@ -1,4 +1,6 @@
-"""The status page on real nodes: who gets it, that it tells a failover with its cause, and that nothing is left of it."""
+"""The status page on real nodes: who gets it, that it tells a failover with its cause, and that nothing is left of
+it.
+"""
 
 import json
 from pathlib import Path

@@ -73,7 +73,10 @@ def test_mail_leaves_by_the_relay_as_apaches_php_and_crons_send_it() -> None:
                 f"rm -f /run/mail.seen; systemd-run -q --unit=theirs-{kind} python3 -c {quote(RELAY)}; sleep 1",
             )
             folder = on("nodoha", f"echo /etc/php/*/{kind}/conf.d")
-            sent = f'PHP_INI_SCAN_DIR={folder} runuser -u www-data -- php -r \'exit(mail("ana@example.org", "Hello", "From {kind}") ? 0 : 1);\''
+            sent = (
+                f'PHP_INI_SCAN_DIR={folder} runuser -u www-data -- php -r \'exit(mail("ana@example.org", "Hello", '
+                f'"From {kind}") ? 0 : 1);\''
+            )
             on("nodoha", sent, timeout=60)
             eventually(
                 lambda: on("nodoha", "test -s /run/mail.seen && echo there || :") == "there", 10, "the relay has it"

@@ -1,4 +1,6 @@
-"""Restore points of database and files on real nodes: made under writes, tried, damaged, and brought back whole and in parts."""
+"""Restore points of database and files on real nodes: made under writes, tried, damaged, and brought back whole and
+in parts.
+"""
 
 import re
 from typing import Any
@@ -91,7 +93,10 @@ def test_all_of_it_comes_back_and_what_was_there_is_a_point_first() -> None:
     tables = everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users, drupal.saving'")
     on(
         "nodoha",
-        f"rm -rf {DOCROOT}/core {DOCROOT}/sites/default/files/*; mariadb drupal -e 'DROP TABLE users; DELETE FROM saving'",
+        (
+            f"rm -rf {DOCROOT}/core {DOCROOT}/sites/default/files/*; mariadb drupal -e 'DROP TABLE users; "
+            "DELETE FROM saving'"
+        ),
     )
     run = converge("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={made}")
     assert "the previous state is saved as the restore point" in run.text
@@ -110,7 +115,10 @@ def test_all_of_it_comes_back_and_what_was_there_is_a_point_first() -> None:
 def test_a_flipped_byte_is_found() -> None:
     converge("tasks/backup.py", *WITH)
     pack = on("nodoha", f"find {TARGET}/data -type f -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2")
-    flip = f"python3 -c \"f = open('{pack}', 'r+b'); f.seek(5000); b = f.read(1)[0]; f.seek(5000); f.write(bytes([b ^ 1]))\""
+    flip = (
+        f"python3 -c \"f = open('{pack}', 'r+b'); f.seek(5000); b = f.read(1)[0]; f.seek(5000); "
+        'f.write(bytes([b ^ 1]))"'
+    )
     on("nodoha", f"chmod u+w {pack}; {flip}")
     said = refused("tasks/drill.py", *WITH)
     assert "is damaged" in said

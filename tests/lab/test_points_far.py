@@ -41,7 +41,10 @@ def test_another_machine_is_reached_by_ssh_and_a_second_password_opens_it(far: t
     public = (ROOT / "secrets/backup_ssh_key.pub").read_text().strip()
     on(
         "nodoha3",
-        f"echo 'restrict,command=\"internal-sftp\" {public}' > /srv/keeper/.ssh/authorized_keys; chown keeper /srv/keeper/.ssh/*",
+        (
+            f"echo 'restrict,command=\"internal-sftp\" {public}' > /srv/keeper/.ssh/authorized_keys; "
+            "chown keeper /srv/keeper/.ssh/*"
+        ),
     )
     wrong = [
         *data[:3],

@@ -66,7 +66,10 @@ def test_a_dropped_table_comes_back_as_it_was_the_second_before(logged: tuple[st
     converge("tasks/restore.py", *logged, *CONFIRM, *until, "--data", "part=database")
     assert on(
         "nodoha2",
-        f"{DRUPAL} 'SELECT COUNT(*) FROM large; SELECT w FROM words ORDER BY w NOT LIKE 0x73656525; SHOW EVENTS' | cut -f1-2",
+        (
+            f"{DRUPAL} 'SELECT COUNT(*) FROM large; SELECT w FROM words ORDER BY w NOT LIKE 0x73656525; "
+            "SHOW EVENTS' | cut -f1-2"
+        ),
     ) == ("30000\nsee GTID 0-1-99\nñ€😀\ndrupal\tyearly")
     # Written and answered before that second, and begun before it: of what was under way both are right.
     sure = {name for _, end, name, _ in log if end <= second} - {

@@ -1,4 +1,6 @@
-"""What nobody gets of the site, whatever virtual host reaches it; whose page it is; and habits around systemd's unit of Apache."""
+"""What nobody gets of the site, whatever virtual host reaches it; whose page it is; and habits around systemd's unit
+of Apache.
+"""
 
 import re
 import time
@@ -54,7 +56,10 @@ def uploads() -> Iterator[None]:
     files = "; ".join(f"echo '{text}' > {DOCROOT}/{path}" for path, text in SECRETS.items() if text)
     on(
         "nodoha",
-        f"mkdir -p {folders}; {files}; for f in deep/a.css deep/config_guide.pdf deep/private/a.jpg deep/acme.inc.pdf; do echo public > {FILES}/$f; done",
+        (
+            f"mkdir -p {folders}; {files}; for f in deep/a.css deep/config_guide.pdf deep/private/a.jpg "
+            f"deep/acme.inc.pdf; do echo public > {FILES}/$f; done"
+        ),
     )
     on("nodoha", f"printf '{DENIED}' > {FILES}/a_modules_own/.htaccess; chown -R www-data: {FILES}")
     yield
@@ -97,7 +102,10 @@ class TestProtection:
 
 def test_a_site_of_somebodys_that_sorts_first_gets_its_own_name_alone_and_the_status_knows_ours() -> None:
     here = holder()
-    site = "<VirtualHost *:80>\\nServerName intranet.example\\nDocumentRoot /srv/intranet\\n<Directory /srv/intranet>\\nRequire all granted\\n</Directory>\\n</VirtualHost>\\n"
+    site = (
+        "<VirtualHost *:80>\\nServerName intranet.example\\nDocumentRoot /srv/intranet\\n<Directory "
+        "/srv/intranet>\\nRequire all granted\\n</Directory>\\n</VirtualHost>\\n"
+    )
     with configured(
         here, "000-intranet.conf", site, "mkdir -p /srv/intranet; echo intranet > /srv/intranet/index.html"
     ):

@@ -1,4 +1,6 @@
-"""What a run says and leaves as it is: data that a daemon does not take, changes that a live cluster does not take, a root that is shut out."""
+"""What a run says and leaves as it is: data that a daemon does not take, changes that a live cluster does not take,
+a root that is shut out.
+"""
 
 import pytest
 

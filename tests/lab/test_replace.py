@@ -1,4 +1,7 @@
-"""A node loses its disk, and one command gives its place to a bare machine; the cluster grows and shrinks. A client reads and writes meanwhile."""
+"""A node loses its disk, and one command gives its place to a bare machine; the cluster grows and shrinks.
+
+A client reads and writes meanwhile.
+"""
 
 import signal
 import subprocess
@@ -24,7 +27,7 @@ systemctl stop webha-docroot.timer webha-docroot.service mariadb; pkill glusterf
 find /gluster /var/lib/mysql -mindepth 1 -delete; chown root: /var/lib/mysql; mkdir -m 700 /gluster/lost+found /var/lib/mysql/lost+found
 python3 -c 'import os; [os.removexattr("/gluster", one) for one in os.listxattr("/gluster") if one.startswith("trusted.")]'
 systemctl start webha-docroot.timer
-"""
+"""  # noqa: E501
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
 
@@ -136,7 +139,9 @@ def kill_at(sign: str, name: str) -> None:
 
 
 def test_another_node_is_lost_in_the_middle(site: Site) -> None:
-    """While the new machine joins, and while its brick is filled: the run ends and says what to do, and nothing is lost."""
+    """While the new machine joins, and while its brick is filled: the run ends and says what to do, and nothing is
+    lost.
+    """
     name, other = "nodoha3", "nodoha2"
     for sign in ("Galera: nodes join one by one", "Gluster: new machine's brick"):
         with site.client() as requests:
@@ -204,7 +209,10 @@ def test_three_nodes_become_five_and_three_again(site: Site) -> None:
 
 
 def test_a_lost_machine_is_replaced_by_one_of_another_name_and_address(site: Site) -> None:
-    """The last test of this module: the cluster is another one then. The old machine comes back at the end, and is nobody's any more."""
+    """The last test of this module: the cluster is another one then.
+
+    The old machine comes back at the end, and is nobody's any more.
+    """
     lab("cut", "nodoha2")
     time.sleep(10)
     lab("renew", "nodoha4")

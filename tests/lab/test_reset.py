@@ -15,7 +15,9 @@ pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils]
 
 
 def of_nobody(name: str, paths: set[str]) -> list[str]:
-    """Return those of the paths that neither a package which is still installed owns nor dpkg and its helpers wrote themselves."""
+    """Return those of the paths that neither a package which is still installed owns nor dpkg and its helpers wrote
+    themselves.
+    """
     kept = (
         "/var/log/",
         "/var/lib/ucf/",
@@ -45,9 +47,12 @@ class TestFromBareAgain:
         assert kept == "# theirs\n# theirs\ninstall ok installed"
         on("nodoha2", f"rm -r /etc/apache2 {theirs[1]}; rmdir $(dirname {theirs[1]})")
         look = (
-            "dpkg-query -W -f='${db:Status-Abbrev} ${Package}\\n' | grep -E 'mariadb|galera|corosync|pacemaker|gluster|apache2|php' || true;"
-            f"ls -d /etc/mysql /var/lib/mysql /etc/corosync /var/lib/pacemaker /var/lib/glusterd /gluster {DOCROOT} /etc/apache2 2>/dev/null || true;"
-            "ls -d /etc/php /var/lib/apache2 /var/log/mysql /usr/local/lib/webha /etc/webha /var/lib/webha 2>/dev/null || true;"
+            "dpkg-query -W -f='${db:Status-Abbrev} ${Package}\\n' | grep -E "
+            "'mariadb|galera|corosync|pacemaker|gluster|apache2|php' || true;"
+            f"ls -d /etc/mysql /var/lib/mysql /etc/corosync /var/lib/pacemaker /var/lib/glusterd /gluster {DOCROOT} "
+            "/etc/apache2 2>/dev/null || true;"
+            "ls -d /etc/php /var/lib/apache2 /var/log/mysql /usr/local/lib/webha /etc/webha /var/lib/webha "
+            "2>/dev/null || true;"
             "grep -rl pyinfra-webha /etc || true; systemctl --failed --no-legend"
         )
         left = everywhere(look)

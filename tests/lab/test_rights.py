@@ -45,30 +45,42 @@ def test_a_daemon_has_what_it_needs_and_no_more(unit: str) -> None:
 # What the programs do in earnest, the rare ways too; each must pass with the unit's own settings.
 _NEEDED = {
     GUARD_UNIT: (
-        "attrd_updater -n webha-test -U 1 -d 0 && ip address add 192.0.2.9/32 dev lo && ip address del 192.0.2.9/32 dev lo"
+        "attrd_updater -n webha-test -U 1 -d 0 && ip address add 192.0.2.9/32 dev lo && "
+        "ip address del 192.0.2.9/32 dev lo"
         " && ss -H -t -K dst 192.0.2.9 && grep -q LOCAL /proc/net/fib_trie && head -c 9 /var/lib/pacemaker/cib/cib.xml"
         " && arping -q -c 2 -w 3 -I $(ip -4 -o route get 10.0.0.135 | sed 's/.* dev \\([^ ]*\\).*/\\1/') 10.0.0.135"
-        " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; ctypes.CDLL(\"libvotequorum.so.8\")'"
+        " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; "
+        'ctypes.CDLL("libvotequorum.so.8")\''
     ),
     READY_UNIT: (
-        "attrd_updater -n webha-test -U 1 -d 0 && mariadb --no-defaults -e 'SELECT 1' && runuser -u mysql -- mariadb --no-defaults -e 'SELECT 1'"
-        f" && echo x > {DOCROOT}/.webha-test && rm {DOCROOT}/.webha-test && stat /var/lib/mysql && curl -sf 'http://127.0.0.1:8081/?alive'"
+        "attrd_updater -n webha-test -U 1 -d 0 && mariadb --no-defaults -e 'SELECT 1' && "
+        "runuser -u mysql -- mariadb --no-defaults -e 'SELECT 1'"
+        f" && echo x > {DOCROOT}/.webha-test && rm {DOCROOT}/.webha-test && stat /var/lib/mysql && "
+        "curl -sf 'http://127.0.0.1:8081/?alive'"
     ),
     SELF_ISOLATION_UNIT: (
         "systemctl restart webha-cron.timer && systemctl stop webha-cron.timer && systemctl start webha-cron.timer"
-        " && systemctl kill -s CONT corosync.service && head -c 9 /var/lib/pacemaker/cib/cib.xml && tail -c 9 /var/log/corosync/corosync.log"
+        " && systemctl kill -s CONT corosync.service && head -c 9 /var/lib/pacemaker/cib/cib.xml && "
+        "tail -c 9 /var/log/corosync/corosync.log"
     ),
     KEEPER_UNIT: (
-        "attrd_updater -n webha-test -p -U 1 && crm_node -n && crm_node -p && attrd_updater -n webha-test -A -Q && systemctl reset-failed mariadb.service"
-        " && runuser -u mysql -- sh -c 'mariadbd --version && head -c 9 /etc/mysql/webha-node.pem && mktemp -u' && mariadb --no-defaults -e 'SELECT 1'"
+        "attrd_updater -n webha-test -p -U 1 && crm_node -n && crm_node -p && attrd_updater -n webha-test -A -Q && "
+        "systemctl reset-failed mariadb.service"
+        " && runuser -u mysql -- sh -c 'mariadbd --version && head -c 9 /etc/mysql/webha-node.pem && mktemp -u' && "
+        "mariadb --no-defaults -e 'SELECT 1'"
         " && cd /var/lib/mysql && cp grastate.dat webha-test && chown mysql: webha-test && rm webha-test"
-        " && systemctl kill -s CONT mariadb.service && kill -0 $(systemctl show -P MainPID mariadb) && head -c 9 /proc/$(systemctl show -P MainPID mariadb)/cmdline"
+        " && systemctl kill -s CONT mariadb.service && kill -0 $(systemctl show -P MainPID mariadb) && "
+        "head -c 9 /proc/$(systemctl show -P MainPID mariadb)/cmdline"
     ),
     WATCH_UNIT: (
-        "attrd_updater -n webha-test -p -U 1 && attrd_updater -n webha-test -A -Q && head -c 9 /var/lib/pacemaker/cib/cib.xml"
-        " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; ctypes.CDLL(\"libvotequorum.so.8\")'"
-        f" && ls /gluster/.glusterfs/indices/xattrop && cat {DOCROOT}/.meta/graphs/active/*-replicate-0/private && head -c 9 /etc/webha/alerts.json"
-        " && touch /run/webha-test /var/lib/webha-test && rm /run/webha-test /var/lib/webha-test && systemctl list-units --failed && openssl version"
+        "attrd_updater -n webha-test -p -U 1 && attrd_updater -n webha-test -A -Q && "
+        "head -c 9 /var/lib/pacemaker/cib/cib.xml"
+        " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; "
+        'ctypes.CDLL("libvotequorum.so.8")\''
+        f" && ls /gluster/.glusterfs/indices/xattrop && cat {DOCROOT}/.meta/graphs/active/*-replicate-0/private && "
+        "head -c 9 /etc/webha/alerts.json"
+        " && touch /run/webha-test /var/lib/webha-test && rm /run/webha-test /var/lib/webha-test && "
+        "systemctl list-units --failed && openssl version"
         " && ip -4 route get 10.0.0.135 && arping -q -b -c 2 -w 3 -I eth0 10.0.0.135"
     ),
 }

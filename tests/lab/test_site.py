@@ -1,4 +1,6 @@
-"""The site's code is updated and goes back, under a visitor: with and without updates of the database, and where they fail."""
+"""The site's code is updated and goes back, under a visitor: with and without updates of the database, and where
+they fail.
+"""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -52,7 +54,10 @@ def test_a_release_follows_the_one_that_was_deployed(tmp_path: Path) -> None:
     """Its code lies at the volume's top, which is nobody's to change while it is served; what else lies there stays."""
     on(
         "nodoha",
-        f"echo proof > {DOCROOT}/google1.html; mkdir -p {DOCROOT}/modules/mine; echo '<?php' > {DOCROOT}/modules/mine/mine.module",
+        (
+            f"echo proof > {DOCROOT}/google1.html; mkdir -p {DOCROOT}/modules/mine; "
+            f"echo '<?php' > {DOCROOT}/modules/mine/mine.module"
+        ),
     )
     second = archive(tmp_path, "2.0.0", schema())
     with Client() as client:
@@ -102,13 +107,18 @@ def test_pages_stay_away_while_a_database_is_put_back_and_not_when_that_has_died
     holder = next(
         one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "1"
     )
-    restoring = f"import os\nfrom webha_node.site.application import block_pages_during_restore as away\nwith away(): os.system({asked!r})"
+    restoring = (
+        "import os\nfrom webha_node.site.application import block_pages_during_restore as away\nwith away(): "
+        f"os.system({asked!r})"
+    )
     assert on(holder, f"chmod 770 /run/webha; PYTHONPATH={NODE_ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
     assert on(holder, f"printf 4194304 > {note}; {asked}; rm {note}") == "200"  # no process has that number
 
 
 def test_its_code_moves_to_each_nodes_own_disk(tmp_path: Path) -> None:
-    """By the same one link, and back as fast; a node whose disk has lost it fetches it from the volume before it is ready again."""
+    """By the same one link, and back as fast; a node whose disk has lost it fetches it from the volume before it is
+    ready again.
+    """
     release = archive(tmp_path, "6.0.0", schema())
     converge("tasks/site.py", *release, "--data", "site_code=volume")
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)

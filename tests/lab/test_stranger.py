@@ -1,4 +1,6 @@
-"""What a machine in the nodes' network reaches that is no node and has no key: by default nothing but ssh and the page."""
+"""What a machine in the nodes' network reaches that is no node and has no key: by default nothing but ssh and the
+page.
+"""
 
 import subprocess
 import time
@@ -91,7 +93,8 @@ def test_corosyncs_port_takes_nothing_from_outside() -> None:
     assert as_stranger("python3", "-c", DATAGRAM, NODE, "5405").strip() == "refused"
 
 
-# Answers the first datagram from the port that was asked, and from another one. How much of each came is said by who asked.
+# Answers the first datagram from the port that was asked, and from another one. How much of each came is said by who
+# asked.
 ANSWERS = """
 import socket, sys
 here, other = (socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(2))

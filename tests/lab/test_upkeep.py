@@ -1,4 +1,6 @@
-"""Planned work while a client reads and writes twenty times a second: nothing acknowledged is lost, and nobody sees an error."""
+"""Planned work while a client reads and writes twenty times a second: nothing acknowledged is lost, and nobody sees
+an error.
+"""
 
 import itertools
 import os
@@ -42,7 +44,10 @@ SERVES = "pgrep -x apache2 || :"
 
 @contextmanager
 def visited(failed: float = 0, gap: float = GAP) -> Iterator[None]:
-    """Have the site visited meanwhile; say what the visitor saw. ``failed``: the share of requests that may get no answer."""
+    """Have the site visited meanwhile; say what the visitor saw.
+
+    ``failed``: the share of requests that may get no answer.
+    """
     site = Site()
     visitor.connect_guest()
     try:

@@ -1,4 +1,6 @@
-"""The web tier on real nodes: PHP-FPM's failures, shared state, maintenance mode, diverging code, and the handler switch."""
+"""The web tier on real nodes: PHP-FPM's failures, shared state, maintenance mode, diverging code, and the handler
+switch.
+"""
 
 import json
 import sys

@@ -73,7 +73,7 @@ from webha.run import context
 names = [one.name for one in context.nodes()]
 gluster.volume(name="Their volume", volume="fs_ha", nodes=names, brick="/gluster", root="/var/www/html/drupal", options={},
                _sudo=True, _if=context.on_first)
-""",
+""",  # noqa: E501
     "fails.py": """
 from pyinfra.operations import server
 from webha.run import context

@@ -141,7 +141,10 @@ def test_what_nobody_gets(path: str) -> None:
 def test_what_a_plugin_keeps_among_the_uploads_is_its_own() -> None:
     on(
         "nodoha",
-        f"mkdir -p {SHARED}/uploads/kept; echo 'deny from all' > {SHARED}/uploads/kept/.htaccess; echo x > {SHARED}/uploads/kept/a.txt; echo y > {SHARED}/uploads/b.txt",
+        (
+            f"mkdir -p {SHARED}/uploads/kept; echo 'deny from all' > {SHARED}/uploads/kept/.htaccess; "
+            f"echo x > {SHARED}/uploads/kept/a.txt; echo y > {SHARED}/uploads/b.txt"
+        ),
     )
     assert (status_of("wp-content/uploads/kept/a.txt"), status_of("wp-content/uploads/b.txt")) == ("403", "200")
 
@@ -164,11 +167,13 @@ def newer(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("wordpress") / "newer.tar.gz"
     on(
         "nodoha",
-        "rm -rf /var/tmp/newer; mkdir /var/tmp/newer; cd /var/tmp/newer; cp -a $(dirname $(readlink -f "
-        f"{DOCROOT}/index.php)) wordpress; find wordpress -type l -delete; "
-        "v=wordpress/wp-includes/version.php; n=$(sed -n 's/^.wp_db_version = \\([0-9]*\\);/\\1/p' $v); "
-        "sed -i \"s/^.wp_version = .*/\\$wp_version = '99.1';/; s/^.wp_db_version = .*/\\$wp_db_version = $((n + 1));/\" $v; "
-        "tar -czf /root/newer.tar.gz wordpress; cd /; rm -rf /var/tmp/newer",
+        (
+            "rm -rf /var/tmp/newer; mkdir /var/tmp/newer; cd /var/tmp/newer; cp -a $(dirname $(readlink -f "
+            f"{DOCROOT}/index.php)) wordpress; find wordpress -type l -delete; v=wordpress/wp-includes/version.php; "
+            "n=$(sed -n 's/^.wp_db_version = \\([0-9]*\\);/\\1/p' $v); sed -i \"s/^.wp_version = .*/\\$wp_version = "
+            "'99.1';/; s/^.wp_db_version = .*/\\$wp_db_version = $((n + 1));/\" $v; "
+            "tar -czf /root/newer.tar.gz wordpress; cd /; rm -rf /var/tmp/newer"
+        ),
     )
     path.write_bytes((NODES[0].root / "root/newer.tar.gz").read_bytes())
     on("nodoha", "rm /root/newer.tar.gz")
@@ -249,8 +254,9 @@ def test_a_docroot_of_ones_own_takes_its_place(tmp_path: Path) -> None:
     (site / "public").mkdir(parents=True)
     (site / "public/cron.php").write_text("<?php file_put_contents(__DIR__ . '/files/cron', 'ran');")
     (site / "public/index.php").write_text(
-        "<?php $w = require __DIR__ . '/webha.php'; $db = new mysqli($w['host'], $w['username'], $w['password'], $w['database'], 0, $w['unix_socket']); "
-        "file_put_contents(__DIR__ . '/files/written', 'x'); echo 'mine ', $db->query('SELECT 42')->fetch_row()[0], ' ', file_get_contents(__DIR__ . '/files/written');"
+        "<?php $w = require __DIR__ . '/webha.php'; $db = new mysqli($w['host'], $w['username'], $w['password'], "
+        "$w['database'], 0, $w['unix_socket']); file_put_contents(__DIR__ . '/files/written', 'x'); echo 'mine ', "
+        "$db->query('SELECT 42')->fetch_row()[0], ' ', file_get_contents(__DIR__ . '/files/written');"
     )
     converge("tasks/site.py", *own, "--data", f"site_source={site}")
     assert page() == "mine 42 x"

@@ -18,13 +18,17 @@ NEW = ("--data", f"vip={VIP}", "--data", "cluster_name=elsewhere", "--data", "ga
 
 
 def moved() -> None:
-    """Have the lab's bare nodes be others; the old addresses stay, as the way by which this test looks at them, and nothing is sent from them."""
+    """Have the lab's bare nodes be others; the old addresses stay, as the way by which this test looks at them, and
+    nothing is sent from them.
+    """
     for node, (name, address) in MOVED.items():
         on(
             node,
-            f"dev=$(ip -o route get 10.0.0.1 | sed 's/.* dev \\([^ ]*\\) .*/\\1/'); ip address add {address}/24 dev $dev; "
-            f"ip route replace 10.0.0.0/24 dev $dev proto kernel scope link src {address}; ip route replace default via 10.0.0.1 dev $dev src {address}; "
-            f"hostname {name}; echo {name} > /etc/hostname",
+            (
+                f"dev=$(ip -o route get 10.0.0.1 | sed 's/.* dev \\([^ ]*\\) .*/\\1/'); ip address add {address}/24 "
+                f"dev $dev; ip route replace 10.0.0.0/24 dev $dev proto kernel scope link src {address}; ip route "
+                f"replace default via 10.0.0.1 dev $dev src {address}; hostname {name}; echo {name} > /etc/hostname"
+            ),
         )
 
 

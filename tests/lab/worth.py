@@ -1,5 +1,5 @@
-"""Which of the lab's tests come first: the core, which always runs; then those near to what was changed, those that the last run had no
-time for, and the most valuable.
+"""Which of the lab's tests come first: the core, which always runs; then those near to what was changed, those that
+the last run had no time for, and the most valuable.
 """
 
 import json

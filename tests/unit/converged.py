@@ -1,4 +1,6 @@
-"""A converged cluster that answers as real nodes did, for whole runs over the fake connector: what was sent to which node, in order."""
+"""A converged cluster that answers as real nodes did, for whole runs over the fake connector: what was sent to which
+node, in order.
+"""
 
 import re
 import shlex
@@ -95,7 +97,9 @@ def _of_the_lock(command: str) -> str:
 
 @dataclass
 class Cluster:
-    """What the nodes say. ``files``: (node, path) to what lies there; ``before``: called with the node and the text before each command."""
+    """What the nodes say. ``files``: (node, path) to what lies there; ``before``: called with the node and the text
+    before each command.
+    """
 
     files: dict[tuple[str, str], File] = field(default_factory=dict)
     sent: list[tuple[str, str]] = field(default_factory=list)
@@ -251,7 +255,9 @@ def _learning(cluster: Cluster) -> Iterator[None]:
 
 
 class Beginnings(BaseStateCallback):
-    """Calls ``tell`` with the name of each operation as it begins on the nodes, when all that is asked before was asked."""
+    """Calls ``tell`` with the name of each operation as it begins on the nodes, when all that is asked before was
+    asked.
+    """
 
     def __init__(self, tell: Callable[[str], None]) -> None:
         self.tell = tell

@@ -33,10 +33,11 @@ _executing = cache(get_execution_connectors)
 
 @contextmanager
 def quick() -> Iterator[None]:
-    """Answer pyinfra's questions about itself, which it asks for each operation, as the standard library does, but at once.
+    """Answer pyinfra's questions about itself, which it asks for each operation, as the standard library does, but at
+    once.
 
-    From a test's deep stack, ``inspect`` alone would take more time than all else together: it looks for the source of each frame,
-    of which pyinfra takes the file's name and the line.
+    From a test's deep stack, ``inspect`` alone would take more time than all else together: it looks for the source of
+    each frame, of which pyinfra takes the file's name and the line.
     """
     with ExitStack() as stack:
         for module, name, value in (

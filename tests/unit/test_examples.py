@@ -53,7 +53,10 @@ def test_the_cloud_comes_with_the_virtual_ip_from_the_package() -> None:
 
 
 def test_a_layer_is_imported_without_pyinfra_and_has_a_deploy() -> None:
-    program = f"import sys, webha\nfor one in {LAYERS}: __import__(f'webha.{{one}}'); assert callable(getattr(webha, one).deploy)\n"
+    program = (
+        f"import sys, webha\nfor one in {LAYERS}: __import__(f'webha.{{one}}'); assert callable(getattr(webha, "
+        "one).deploy)\n"
+    )
     done = subprocess.run(
         [sys.executable, "-c", f"{program}assert 'pyinfra' not in sys.modules"],
         capture_output=True,

@@ -1,4 +1,6 @@
-"""Every fact fed with what no daemon promises: a value, or unknown in a sentence; never a traceback, never "nothing there"."""
+"""Every fact fed with what no daemon promises: a value, or unknown in a sentence; never a traceback, never "nothing
+there".
+"""
 
 import re
 from contextlib import suppress
@@ -14,18 +16,28 @@ modest = settings(
     max_examples=200, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
 )
 ERRORS = (
-    *("sh: 1: gluster: not found", "bash: mariadb: orden no encontrada", "Permiso denegado", "timeout: no se pudo ejecutar la orden"),
+    *("sh: 1: gluster: not found", "bash: mariadb: orden no encontrada", "Permiso denegado", (
+"timeout: no se pudo ejecutar la orden"
+)),
     "System has not been booted with systemd as init system (PID 1). Can't operate.",
-    *("ERROR 1698 (28000): Access denied for user 'root'@'localhost'", "dpkg-query: Fehler: Datenbank gesperrt", "Último acceso: hoy"),
-    *("@@webha-begin unit", "@@webha-end unit 0", "@@webha-end x y", "@@webha-begin ", "|@@webha-begin os", "@@webha-end clock"),
-    *("\x00\x01\x1b[31m\ufffd", "", " ", "=", "\t", ": ", "<?xml version='1.0'?>", "<cib>", "{}", "null", "-1", "9" * 400, "nan", "a b c d e", "%"),
+    *((
+"ERROR 1698 (28000): Access denied for user 'root'@'localhost'"
+), "dpkg-query: Fehler: Datenbank gesperrt", "Último acceso: hoy"),
+    *("@@webha-begin unit", (
+"@@webha-end unit 0"
+), "@@webha-end x y", "@@webha-begin ", "|@@webha-begin os", "@@webha-end clock"),
+    *((
+"\x00\x01\x1b[31m\ufffd"
+), "", " ", "=", "\t", ": ", "<?xml version='1.0'?>", "<cib>", "{}", "null", "-1", "9" * 400, "nan", "a b c d e", "%"),
 )  # fmt: skip
 SEEDS = [(suite, name) for suite in CONVERGED for name in FACTS if (CAPTURED / suite / f"{name}.txt").exists()]
 
 
 @st.composite
 def outputs(draw):
-    """Draw a fact and what its command printed somewhere, with lines gone, doubled, replaced, cut, or of others between."""
+    """Draw a fact and what its command printed somewhere, with lines gone, doubled, replaced, cut, or of others
+    between.
+    """
     suite, name = draw(st.sampled_from(SEEDS))
     lines = text(suite, name).splitlines()
     for _ in range(draw(st.integers(1, 4))):

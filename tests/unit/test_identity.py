@@ -1,4 +1,6 @@
-"""All nodes have an operation in common where pyinfra tells operations apart by their arguments, too (docs/decisions/0001-pyinfra-3.10.md)."""
+"""All nodes have an operation in common where pyinfra tells operations apart by their arguments, too
+(docs/decisions/0001-pyinfra-3.10.md).
+"""
 
 import sys
 from typing import Any

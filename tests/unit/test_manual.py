@@ -1,4 +1,6 @@
-"""The manual's commands in their order, typed on a machine without nodes: the folder, the files and the tasks that they name are there."""
+"""The manual's commands in their order, typed on a machine without nodes: the folder, the files and the tasks that
+they name are there.
+"""
 
 import os
 import sys

@@ -19,8 +19,14 @@ from .galera.test_galera import BARE, OTHER, OURS, WAS_MEMBER, stopped, synced
 from .site.test_drupal import site
 from .stubs import NAMES
 
-FRESH = "d .\nd mysql\nd sys\nd performance_schema\nf ibdata1\nf undo001\nf ib_logfile0\nf aria_log.00000001\nf debian-11.8.flag"
-MEMBER = f"{FRESH}\nf grastate.dat\nf gvwstate.dat\nf galera.cache\nf tc.log\nf ddl_recovery.log\nf donor_galera_info\nf ibtmp1"
+FRESH = (
+    "d .\nd mysql\nd sys\nd performance_schema\nf ibdata1\nf undo001\nf ib_logfile0\nf aria_log.00000001\n"
+    "f debian-11.8.flag"
+)
+MEMBER = (
+    f"{FRESH}\nf grastate.dat\nf gvwstate.dat\nf galera.cache\nf tc.log\nf ddl_recovery.log\nf donor_galera_info\n"
+    "f ibtmp1"
+)
 
 
 @pytest.mark.parametrize(

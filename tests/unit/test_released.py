@@ -1,6 +1,8 @@
-"""What version 0.2.0 offered goes on working. released/0.2.0.txt has it, one name a line; a failure says which lines are gone.
+"""What version 0.2.0 offered goes on working. released/0.2.0.txt has it, one name a line; a failure says which lines
+are gone.
 
-A renamed operation, fact, argument or setting stays as an alias. Leave a line out only where a release that says so breaks it.
+A renamed operation, fact, argument or setting stays as an alias. Leave a line out only where a release that says so
+breaks it.
 """
 
 import inspect
@@ -102,7 +104,9 @@ def test_a_folder_of_then_is_deployed(own: Path) -> None:
 
 
 def test_the_address_of_a_node_is_another_one_than_that_of_its_login(own: Path) -> None:
-    """The two fields of the inventory that are this package's: ``address`` and, where there is none, ``ssh_hostname``."""
+    """The two fields of the inventory that are this package's: ``address`` and, where there is none,
+    ``ssh_hostname``.
+    """
     nodes = [
         (name, {"ssh_hostname": f"10.9.9.{number}", "address": f"10.0.0.13{number}"})
         for number, name in enumerate(NAMES)

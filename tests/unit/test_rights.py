@@ -11,8 +11,9 @@ from .prepared import planned
 from .stubs import NAMES, ROOT
 
 UNITS = [one for one in (ROOT / "templates").rglob("*.service.j2") if "User=" not in one.read_text()]
-# The last three run in Debian's own units and programs: mariadb.service, before it stops, apt-daily-upgrade.service, and apt. What upkeep
-# does a person does at root's prompt. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
+# The last three run in Debian's own units and programs: mariadb.service, before it stops, apt-daily-upgrade.service,
+# and apt. What upkeep does a person does at root's prompt. "release" runs in a transient unit, whose sandbox
+# webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {"release", "site", "alert", "upkeep", "departure", "upgrades", "upgrade-hook"}
 
 
@@ -45,7 +46,9 @@ def test_a_unit_has_the_capabilities_and_sockets_of_its_program_alone(units, pat
 
 
 def test_a_tree_of_mounts_is_made_for_daemons_alone(units):
-    """What mounts for all, or runs at a boot or a shutdown, when such a tree may not be made, lives in the machine's."""
+    """What mounts for all, or runs at a boot or a shutdown, when such a tree may not be made, lives in the
+    machine's.
+    """
     shared = {
         template for template, texts in units.items() for text in texts if "NoNew" in text and "ProtectS" not in text
     }

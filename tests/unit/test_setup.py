@@ -1,4 +1,6 @@
-"""script/setup with a Python and a dpkg that only write down what they are asked: each command installs what it needs, once."""
+"""script/setup with a Python and a dpkg that only write down what they are asked: each command installs what it
+needs, once.
+"""
 
 import shutil
 import subprocess

@@ -141,7 +141,10 @@ def test_a_maker_that_comes_second_takes_the_firsts_secret(directory, monkeypatc
 
 
 def test_concurrent_makers_agree(directory):
-    code = "import sys, pathlib; from webha.secrets.credentials import get_or_create_secret as secret; sys.stdin.read(); print(secret('drupal_token', pathlib.Path(sys.argv[1])))"
+    code = (
+        "import sys, pathlib; from webha.secrets.credentials import get_or_create_secret as secret; sys.stdin.read(); "
+        "print(secret('drupal_token', pathlib.Path(sys.argv[1])))"
+    )
     makers = [
         subprocess.Popen(
             [sys.executable, "-c", code, directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True

@@ -19,7 +19,9 @@ OWN = ("galera/galera.cnf.j2", "metrics/exporter.service.conf.j2")  # with the n
 
 @pytest.fixture(scope="module")
 def rendered():
-    """By template, then by node: every text that was rendered there, by default, and of what only another application has."""
+    """By template, then by node: every text that was rendered there, by default, and of what only another
+    application has.
+    """
     found = {}
     for node, template, _, text in planned("deploy.py").rendered:
         found.setdefault(template, {}).setdefault(node, []).append(text)

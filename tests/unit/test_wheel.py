@@ -1,4 +1,6 @@
-"""What a release on PyPI consists of: an sdist from which the wheel can be built, and a wheel that works without this repository."""
+"""What a release on PyPI consists of: an sdist from which the wheel can be built, and a wheel that works without
+this repository.
+"""
 
 import os
 import shutil

@@ -59,7 +59,9 @@ def _package() -> None:
 
 @pytest.fixture(scope="session")
 def cluster(request: pytest.FixtureRequest, _package: None) -> Cluster:
-    """The parameter is SUITE-KIND. Only trixie-cloud is bare and gets WEBHA_DRUPAL_ARCHIVE; the others have their packages."""
+    """The parameter is SUITE-KIND. Only trixie-cloud is bare and gets WEBHA_DRUPAL_ARCHIVE; the others have their
+    packages.
+    """
     suite, kind = request.param.split("-")
     is_bare = request.param == "trixie-cloud"
     variant = PLAIN if is_bare else PACKAGED

@@ -20,7 +20,8 @@ on_bookworm_cloud = pytest.mark.parametrize("cluster", ["bookworm-cloud"], indir
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 # Emulated, an initramfs with all drivers takes six minutes to build.
 USE_SMALL_INITRAMFS = "echo MODULES=dep > /etc/initramfs-tools/conf.d/lab; sync"
-# A package of the test's own, whose next version depends on a kernel of Debian 12's 6.12 series, as Debian's linux-image-* do.
+# A package of the test's own, whose next version depends on a kernel of Debian 12's 6.12 series, as Debian's
+# linux-image-* do.
 OFFER_KERNEL = r"""
 set -e
 echo 'deb [trusted=yes] file:/srv/kernel ./' > /etc/apt/sources.list.d/kernel.list
@@ -34,7 +35,7 @@ next=$(apt-cache pkgnames linux-image- | sed -n 's/^linux-image-\(6\.12\..*-clou
 build ${next%%+*} linux-image-$next
 { cat tree/DEBIAN/control; printf 'Filename: ./kernel.deb\nSize: %s\nSHA256: %s\n' $(stat -c %s kernel.deb) $(sha256sum < kernel.deb | cut -d' ' -f1); } > Packages
 sync; echo $next
-"""
+"""  # noqa: E501
 
 
 def wait_until_healthy(cluster: Cluster) -> None:

@@ -5,7 +5,10 @@ import json
 from webha.ground.manifest import MANAGED_HEADER
 from webha.settings.schema import Settings
 
-ALERTS_DISABLED_MESSAGE = "alert_mail and alert_url are None: nobody is told when a node fails. docs/monitoring.md has the two lines that change it."
+ALERTS_DISABLED_MESSAGE = (
+    "alert_mail and alert_url are None: nobody is told when a node fails. "
+    "docs/monitoring.md has the two lines that change it."
+)
 
 
 def render_channels_file(settings: Settings) -> str:

@@ -103,7 +103,10 @@ class Apache(Probe[state.ApacheState]):
                 "confs": "ls /etc/apache2/conf-enabled 2>/dev/null || true",
                 "unit": SHOW_APACHE_UNIT_COMMAND,
                 "status": f"{probe.CURL_WITHOUT_PROXY} -s -f -m 5 'http://127.0.0.1:{health_port}/server-status?auto'",
-                "reloaded": f'[ "$(cat {RELOAD_MARKER} 2>/dev/null)" != "$(cat {APACHE_PID_FILE} 2>/dev/null)" ] || stat -c %Y {RELOAD_MARKER} 2>/dev/null || true',
+                "reloaded": (
+                    f'[ "$(cat {RELOAD_MARKER} 2>/dev/null)" != "$(cat {APACHE_PID_FILE} 2>/dev/null)" ] || '
+                    f"stat -c %Y {RELOAD_MARKER} 2>/dev/null || true"
+                ),
                 "changed": "find /etc/apache2 /etc/php ! -type d -printf '%T@\\n' 2>/dev/null | sort -n | tail -n 1",
                 "now": "date +%s",
             }

@@ -38,7 +38,10 @@ def reload_fpm(debian: int) -> Commands:
     unit, pid_file = get_fpm_unit(debian), f"/run/php/php{version}-fpm.pid"
     yield shell.build_script(_RELOAD_SCRIPT, version, unit, SOCKET)
     yield shell.build_wait_command(
-        f'[ -e {pid_file} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer {pid_file})" ]',
+        (
+            f'[ -e {pid_file} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer '
+            f'{pid_file})" ]'
+        ),
         60,
         "PHP-FPM to read its configuration",
         f"journalctl -q -n 15 --no-pager -o cat -u {unit}",

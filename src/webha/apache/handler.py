@@ -63,7 +63,8 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     if data.php_handler is None and len(current) > 1:
         handlers = ", ".join(f"{name} has {node.handler}" for name, node in deployed.items())
         raise ValueError(
-            f"a switch of the PHP handler was interrupted ({handlers}): set php_handler to the one you want and run this again"
+            f"a switch of the PHP handler was interrupted ({handlers}): "
+            "set php_handler to the one you want and run this again"
         )
     obstacle = _find_fpm_obstacle(data, rules)
     default = min(current, default=MOD_PHP if obstacle else FPM)
@@ -85,7 +86,10 @@ def _find_fpm_obstacle(data: Settings, rules: str) -> str:
     """Describe a setting that works only with mod_php, or return an empty string if there is none."""
     if match := _MOD_PHP_DIRECTIVE.search(rules):
         line = rules.count("\n", 0, match.start()) + 1
-        return f"{data.apache_rules}, line {line} (apache_rules): {match[1]} does not work with PHP-FPM. Move the value to php_settings"
+        return (
+            f"{data.apache_rules}, line {line} (apache_rules): {match[1]} does not work with PHP-FPM. "
+            "Move the value to php_settings"
+        )
     if module := next(filter(_MOD_PHP_MODULE.fullmatch, data.apache_modules), None):
         return f"apache_modules has {module}, which does not work with PHP-FPM. Remove it"
     return ""

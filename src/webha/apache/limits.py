@@ -14,7 +14,8 @@ def upload_limit_warning(settings: Mapping[str, str | float | None]) -> str:
     if upload_bytes is None or not post_bytes or upload_bytes <= post_bytes:  # a post_max_size of 0 means no limit
         return ""
     return (
-        f"php_settings: upload_max_filesize is {upload}, but post_max_size is {post}, so no upload larger than that gets in: set post_max_size "
+        f"php_settings: upload_max_filesize is {upload}, but post_max_size is {post}, "
+        "so no upload larger than that gets in: set post_max_size "
         f'to "{upload}", too'
     )
 

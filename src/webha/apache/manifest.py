@@ -14,10 +14,11 @@ APACHE_DROP_IN = get_drop_in_path(APACHE_UNIT)
 TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
 PREPEND_SCRIPT_PATH = f"{PROGRAM_DIR}/prepend.php"
 PHP_RUNTIME_DIR = "/run/webha-php"  # lock files of prepend.php and the page cache
+# /var/log/apache2 has the same mode and owner as in Debian's package
 TMPFILES_DIRS = {
     "/var/log/apache2": "0750 root adm",
     PHP_RUNTIME_DIR: "0700 www-data www-data",
-}  # /var/log/apache2 has the same mode and owner as in Debian's package
+}
 
 
 def get_php_ini_path(debian: int, *, fpm: bool = False) -> str:
@@ -76,7 +77,8 @@ def build_apache_manifest(debian: int) -> Component:
         "[ ! -e /etc/apache2/sites-enabled/webha.conf ] || pkill -x apache2 || :; "
         f"[ ! -e {get_fpm_pools_path(debian)} ] || systemctl stop {get_fpm_unit(debian)} || :; "
         # Debian's unit registers its socket as an alternative, and leaves the link behind when it stops.
-        "[ -e /etc/alternatives/php-fpm.sock ] || rm -f /etc/alternatives/php-fpm.sock /var/lib/dpkg/alternatives/php-fpm.sock",
+        "[ -e /etc/alternatives/php-fpm.sock ] || rm -f /etc/alternatives/php-fpm.sock "
+        "/var/lib/dpkg/alternatives/php-fpm.sock",
         folders=(
             "/etc/apache2",
             "/etc/php",

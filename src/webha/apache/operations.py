@@ -102,7 +102,10 @@ def sites(
         host.noop("virtual hosts and modules are as set")
 
 
-_TERMINATE_SCRIPT = f"pid=$(cat {APACHE_PID_FILE}); kill -TERM $pid; for i in $(seq 150); do [ -d /proc/$pid ] || break; sleep 0.2; done"
+_TERMINATE_SCRIPT = (
+    f"pid=$(cat {APACHE_PID_FILE}); kill -TERM $pid; for i in $(seq 150); do [ -d /proc/$pid ] || break; sleep 0.2; "
+    "done"
+)
 _RESTARTED_CONDITION = f"! systemctl -q is-active pacemaker || {{ {APACHE_RUNNING_CONDITION}; }}"
 
 
@@ -139,7 +142,8 @@ def reload_apache(health_port: int) -> Commands:
         # and PHP's opcache creates a file there on each reload.
         yield shell.build_script(
             f"apache2ctl -t 2>/dev/null || apache2ctl -t; sleep 1.1; {{ {APACHE_RUNNING_CONDITION}; }} || exit 0; "
-            f"kill -USR1 $(cat {APACHE_PID_FILE}); mkdir -p $(dirname {RELOAD_MARKER}); cp {APACHE_PID_FILE} {RELOAD_MARKER}"
+            f"kill -USR1 $(cat {APACHE_PID_FILE}); mkdir -p $(dirname {RELOAD_MARKER}); "
+            f"cp {APACHE_PID_FILE} {RELOAD_MARKER}"
         )
 
 

@@ -133,7 +133,8 @@ def build_sendmail_setting(relay: str | None, sender: str) -> dict[str, str]:
         return {}
     if quote(sender) != sender:
         raise ValueError(
-            f"drupal_admin_mail {sender!r} has characters that the mail command (site_mail_relay) cannot take: use a plainer address"
+            f"drupal_admin_mail {sender!r} has characters that the mail command (site_mail_relay) cannot take: "
+            "use a plainer address"
         )
     server, _, port = relay.partition(":")
     command = ["/usr/bin/msmtp", f"--host={server}", f"--port={port or 25}", f"--from={sender}", "--timeout=20"]

@@ -40,7 +40,7 @@ named=$(check -S 2>/dev/null |
 ours=$(printf '%s\n' "$named" | sed -n 's#\([^ ]*\) .*/webha\.conf$#\1#p')
 theirs=$(printf '%s\n' "$named" | grep -v '/webha\.conf$' | sed -n "s#^$ours .*/#sites-enabled/#p" | head -n 1)
 [ -z "$theirs" ] || { echo "$theirs is a site called $ours at port 443, too: take it away, or set https to off"; exit 1; }
-"""
+"""  # noqa: E501
 
 # An invalid file would keep Apache from starting on every node. Apache's runtime directory does not exist until Apache
 # has run once since boot.
@@ -71,7 +71,8 @@ _FPM_CHECK_SCRIPT = """
 _TLS_CHECK_SCRIPT = """
 command -v openssl >/dev/null || { echo "openssl is not installed: it belongs to apache_packages"; exit 1; }
 folder=$(mktemp -d)
-openssl s_server -cert "$1" -key "$1" -cert_chain "$1" -unix "$folder/socket" > "$folder/said" 2>&1 < /dev/null & server=$!
+openssl s_server -cert "$1" -key "$1" -cert_chain "$1" -unix "$folder/socket" > "$folder/said" 2>&1 < /dev/null & \
+server=$!
 trap 'kill $server 2>/dev/null || :; rm -rf "$folder"' EXIT
 for i in $(seq 100); do
   [ ! -S "$folder/socket" ] || exit 0

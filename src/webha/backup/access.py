@@ -48,8 +48,9 @@ def build_ssh_files(target: str, host_key: str | None) -> dict[str, str]:
         return {}
     if host_key is None:
         raise ValueError(
-            f"backup_host_key is None, so any machine that answers as {server.host} would be trusted. Set it to that machine's public key: "
-            f"ssh-keyscan -t ed25519 {server.host} shows one, compare it with the machine's own (/etc/ssh/ssh_host_ed25519_key.pub)"
+            f"backup_host_key is None, so any machine that answers as {server.host} would be trusted. Set it to that "
+            f"machine's public key: ssh-keyscan -t ed25519 {server.host} shows one, "
+            "compare it with the machine's own (/etc/ssh/ssh_host_ed25519_key.pub)"
         )
     private_key = read_or_create_secret_file(SSH_KEY_SECRET_NAME, _generate_ssh_key) + "\n"
     public_key = load_pem_private_key(private_key.encode(), None).public_key()

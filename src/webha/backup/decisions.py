@@ -48,14 +48,19 @@ def _find_repository_init_problems(states: Mapping[str, BackupState | None], tar
         yield f"cannot read {target} on {', '.join(unknown)}"
     if absent := [name for name, target_state in target_states.items() if target_state == "absent"]:
         yield (
-            f"{', '.join(absent)}: {target} (backup_target) does not exist: mount the disk or share on all nodes, with that folder in it"
+            f"{', '.join(absent)}: {target} (backup_target) does not exist: mount the disk or share on all nodes, "
+            "with that folder in it"
         )
     if lacking and len(lacking) < len(target_states):
         yield (
-            f"{target} is not the same folder on all nodes: {', '.join(lacking)} see no repository there. All nodes must mount the same disk or share"
+            f"{target} is not the same folder on all nodes: {', '.join(lacking)} see no repository there. "
+            "All nodes must mount the same disk or share"
         )
     if lacking and any(state.begun == target or (not state.begun and state.last) for state in known.values()):
-        yield f"restore points were made, but {target} has no repository: is the disk or share mounted? For a new repository name another folder"
+        yield (
+            f"restore points were made, but {target} has no repository: "
+            "is the disk or share mounted? For a new repository name another folder"
+        )
     if filled := [name for name, state in target_states.items() if state == "filled"]:
         yield f"{filled[0]}: {target} has files, but no repository: set backup_target to an empty folder"
     if read_only := [name for name, state in known.items() if not state.writable]:
@@ -79,10 +84,14 @@ def decide_restore(
         warning = (
             "This replaces the current site with the restore point"
             if site.mounted and site.tables is not None
-            else "This replaces any current site with the restore point; this node cannot tell whether there is one (its docroot is not mounted, or its MariaDB is in no reachable primary component: tasks/status.py)"
+            else (
+                "This replaces any current site with the restore point; this node cannot tell whether there is one "
+                "(its docroot is not mounted, or its MariaDB is in no reachable primary component: tasks/status.py)"
+            )
         )
         return refuse(
-            f"{warning}. To go on, repeat with --data confirm={cluster}; the current state is saved as a restore point first"
+            f"{warning}. To go on, repeat with --data confirm={cluster}; "
+            "the current state is saved as a restore point first"
         )
     return Verdict("replace", "asked for")
 
@@ -134,10 +143,14 @@ def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: fl
         return
     if now - state.last.when > max_age_hours * _HOUR_SECONDS:
         yield (
-            f"the last restore point is {format_age(now - state.last.when)} old (backup_max_age is {max_age_hours:g} hours): run tasks/backup.py"
+            f"the last restore point is {format_age(now - state.last.when)} old (backup_max_age is {max_age_hours:g} "
+            "hours): run tasks/backup.py"
         )
     if state.last.when > now + MAX_CLOCK_SKEW_SECONDS:
-        yield f"{state.last.node}: the last restore point is dated {format_age(state.last.when - now)} in the future: is that node's clock right?"
+        yield (
+            f"{state.last.node}: the last restore point is dated {format_age(state.last.when - now)} in the future: "
+            "is that node's clock right?"
+        )
     if state.last.why:
         yield f"the last restore point's database and files are from different moments: {state.last.why}"
 
@@ -148,7 +161,10 @@ def _find_drill_problems(state: BackupState, now: float) -> Iterator[str]:
     elif state.drill.why:
         yield f"{state.drill.node}: the last drill failed: {state.drill.why}"
     elif state.drill.at > now + MAX_CLOCK_SKEW_SECONDS:
-        yield f"{state.drill.node}: the last drill is dated {format_age(state.drill.at - now)} in the future: is that node's clock right? Run tasks/drill.py"
+        yield (
+            f"{state.drill.node}: the last drill is dated {format_age(state.drill.at - now)} in the future: "
+            "is that node's clock right? Run tasks/drill.py"
+        )
     elif now - state.drill.at > MAX_DRILL_AGE_SECONDS:
         yield f"the last drill was {format_age(now - state.drill.at)} ago: run tasks/drill.py"
 
@@ -162,13 +178,19 @@ def _find_binlog_problems(
         binlog_backup = state.logs.get(name)
         if binlog_backup is None or not binlog_backup.at:
             yield (
-                f"{name}: its binary logs were never saved, but should be every {binlog_interval_minutes} minutes (galera_binlog)"
+                (
+                    f"{name}: its binary logs were never saved, but should be every {binlog_interval_minutes} minutes "
+                    "(galera_binlog)"
+                )
                 + (f": {binlog_backup.why}" if binlog_backup else "")
             )
         elif binlog_backup.why:
             yield f"{name}: its binary logs could not be saved: {binlog_backup.why}"
         elif now - binlog_backup.at > MAX_MISSED_BINLOG_BACKUPS * binlog_interval_minutes * _MINUTE_SECONDS:
-            yield f"{name}: its binary logs were last saved {format_age(now - binlog_backup.at)} ago, but should be every {binlog_interval_minutes} minutes: journalctl -u {LOGS_SERVICE} there"
+            yield (
+                f"{name}: its binary logs were last saved {format_age(now - binlog_backup.at)} ago, "
+                f"but should be every {binlog_interval_minutes} minutes: journalctl -u {LOGS_SERVICE} there"
+            )
 
 
 def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -> str:
@@ -180,7 +202,10 @@ def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -
         f", drill {format_age(now - state.drill.at)} ago" if state.drill is not None and not state.drill.why else ""
     )
     last = state.last
-    return f"last point {last.point}, {format_age(now - last.when)} ago ({last.files} files, {last.rows} rows, {last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"
+    return (
+        f"last point {last.point}, {format_age(now - last.when)} ago ({last.files} files, {last.rows} rows, "
+        f"{last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"
+    )
 
 
 def describe_restore_point(point: Mapping[str, Any], now: float) -> str:

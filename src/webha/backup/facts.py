@@ -17,8 +17,8 @@ from webha_node.backup.record import STATE_FILE_NAME
 class RestorePoints(Probe[BackupState]):
     """The backup history and the state of the backup target, as seen from this node.
 
-    Returns a :class:`webha.backup.state.BackupState` and needs root. The repository itself is not opened, because that needs
-    its password and takes time.
+    Returns a :class:`webha.backup.state.BackupState` and needs root. The repository itself is not opened, because that
+    needs its password and takes time.
 
     + root: the docroot, where the volume is mounted
     + target: the location of the repository (``backup_target``)
@@ -33,10 +33,14 @@ class RestorePoints(Probe[BackupState]):
 
     def command(self, root: str, target: str) -> str:
         quoted_root, quoted_target = quote(root), quote(target)
-        enter_volume = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . >/dev/null || exit 1"
+        enter_volume = (
+            f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . "
+            ">/dev/null || exit 1"
+        )
         classify_target = (
-            f"timeout 5 test -d {quoted_target}; there=$?; [ $there -le 1 ] || exit 1; if [ $there = 1 ]; then echo absent; elif timeout 5 test -e {quoted_target}/config; then echo repository; "
-            f"elif [ -z \"$(timeout 5 ls -A {quoted_target} | grep -vx 'lost+found')\" ]; then echo empty; else echo filled; fi"
+            f"timeout 5 test -d {quoted_target}; there=$?; [ $there -le 1 ] || exit 1; if [ $there = 1 ]; then echo "
+            f'absent; elif timeout 5 test -e {quoted_target}/config; then echo repository; elif [ -z "$(timeout 5 ls '
+            f"-A {quoted_target} | grep -vx 'lost+found')\" ]; then echo empty; else echo filled; fi"
         )
         state = (
             f"{enter_volume}; [ ! -e {CONTROL_DIR_NAME}/{STATE_FILE_NAME} ] || cat {CONTROL_DIR_NAME}/{STATE_FILE_NAME}"

@@ -123,8 +123,8 @@ def restic_repository(
             if created and not is_remote_target(target):  # never remove a repository that existed before
                 all_nodes.run(host.name, shell.build_script(_REMOVE_REPOSITORY_SCRIPT, target), 60)
             raise PyinfraError(
-                f"{target} is not the same folder on all nodes: {', '.join(nodes_without_access)} do not see what {host.name} writes there. "
-                "All nodes must mount the same disk or share"
+                f"{target} is not the same folder on all nodes: {', '.join(nodes_without_access)} do not see what "
+                f"{host.name} writes there. All nodes must mount the same disk or share"
             )
         add_final_note(PASSWORD_NOTICE.format(where=password))
 
@@ -169,8 +169,9 @@ def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation)
         backup_state = _start_backup_and_wait(names, where, all_nodes)
         last = backup_state["last"]
         add_final_note(
-            f"restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: {last['files']} files, {last['rows']} rows, "
-            f"{last['size'] / 1e6:.0f} MB, of which {(last['added'] or 0) / 1e6:.1f} MB were new in {target}"
+            f"restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: {last['files']} "
+            f"files, {last['rows']} rows, {last['size'] / 1e6:.0f} MB, of which {(last['added'] or 0) / 1e6:.1f} MB "
+            f"were new in {target}"
         )
         if last["why"]:
             add_final_note(f"its database and files are from different moments: {last['why']}")
@@ -185,7 +186,10 @@ def _start_backup_and_wait(names: list[str], where: SiteLocation, all_nodes: Nod
         f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
     )
     read_state_script = f'cat "$1"/{STATE_FILE_NAME} 2>/dev/null || echo "{{}}"'
-    request_script = f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{REQUEST_FILE_NAME}; mv "$1"/.{REQUEST_FILE_NAME} "$1"/{REQUEST_FILE_NAME}; cat "$1"/{REQUEST_FILE_NAME}; {read_state_script}'
+    request_script = (
+        f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{REQUEST_FILE_NAME}; '
+        f'mv "$1"/.{REQUEST_FILE_NAME} "$1"/{REQUEST_FILE_NAME}; cat "$1"/{REQUEST_FILE_NAME}; {read_state_script}'
+    )
     time_text, state_json = (
         all_nodes.run(host.name, shell.build_script(request_script, folder), 60).strip().split("\n", 1)
     )
@@ -260,7 +264,8 @@ def restore_backup(
     """
     if target is None:
         raise shell.RefusedError(
-            f"{BACKUPS_DISABLED_MESSAGE}, and none can be restored: set backup_target to the repository in group_data/all.py"
+            f"{BACKUPS_DISABLED_MESSAGE}, and none can be restored: set backup_target to the repository in "
+            "group_data/all.py"
         )
     settings_only = wish.get("part") == "settings"  # settings are only extracted for reference, never applied
     verdict = decisions.decide_restore(

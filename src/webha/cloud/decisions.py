@@ -52,7 +52,10 @@ class DesiredCloud:
     @property
     def description(self) -> str:
         """The description of the port and the floating IP that are created for the virtual IP."""
-        return f"Virtual IP of the cluster {self.cluster}: keeps the address reserved and carries the floating IP. Made by pyinfra-webha"
+        return (
+            f"Virtual IP of the cluster {self.cluster}: keeps the address reserved and carries the floating IP. "
+            "Made by pyinfra-webha"
+        )
 
 
 def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredCloud:
@@ -140,8 +143,8 @@ def _describe_missing_network(cloud: Cloud, desired: DesiredCloud, names: Mappin
     ]
     if nodes_without_port:
         return (
-            f"no port of the project holds the address of {', '.join(nodes_without_port)}: are the instances in another project or cloud? "
-            "Set openstack_cloud to theirs"
+            f"no port of the project holds the address of {', '.join(nodes_without_port)}: "
+            "are the instances in another project or cloud? Set openstack_cloud to theirs"
         )
     restricted = f" (openstack_network is {desired.network!r})" if desired.network is not None else ""
     return (

@@ -50,8 +50,8 @@ def _require_takeover_allowed(cloud: Cloud, desired: DesiredCloud, floating: Flo
         return
     port_label = f"port {current_port.label}" if current_port else f"port {floating.port}"
     raise ValueError(
-        f"the floating IP {floating.address} is associated with {floating.fixed} ({port_label}): choose another floating_ip, "
-        "or set floating_ip_takeover = True to take it from there"
+        f"the floating IP {floating.address} is associated with {floating.fixed} ({port_label}): "
+        "choose another floating_ip, or set floating_ip_takeover = True to take it from there"
     )
 
 
@@ -101,7 +101,10 @@ def _build_allocate_request(cloud: Cloud, desired: DesiredCloud, port: Port) -> 
     if desired.floating_ip is not None:
         body["floating_ip_address"] = desired.floating_ip
     return NeutronRequest(
-        f"allocate {f'the floating IP {desired.floating_ip}' if desired.floating_ip else 'a floating IP'} and associate it with {desired.vip}",
+        (
+            f"allocate {f'the floating IP {desired.floating_ip}' if desired.floating_ip else 'a floating IP'} and "
+            f"associate it with {desired.vip}"
+        ),
         "POST",
         "/floatingips",
         {"floatingip": body},

@@ -39,14 +39,17 @@ SDK_MISSING_MESSAGE = (
     "openstacksdk is not installed on this machine, and the OpenStack step needs it: pip install 'openstacksdk>=4.0,<5'"
 )
 PASSWORD_MISSING_MESSAGE = (
-    'cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, as password: "…" '
+    "cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, "
+    'as password: "…" '
     "(for envvars: set OS_PASSWORD)"
 )
 API_TIMEOUT_SECONDS = 20  # for each API request
 
 _REMEDIES = {  # keyed by Neutron's error type
     "OverQuota": "free one, or ask the cloud's administrator for more",
-    "ExternalGatewayForFloatingIPNotFound": "give the router of the nodes' subnet a gateway in the external network, then run this again",
+    "ExternalGatewayForFloatingIPNotFound": (
+        "give the router of the nodes' subnet a gateway in the external network, then run this again"
+    ),
     "IpAddressInUse": "another project's machine may hold the address: choose another vip",
     "IpAddressAlreadyAllocated": "another project's machine may hold the address: choose another vip",
     "RevisionNumberConstraintFailed": "somebody changed it at the same moment: run this again",
@@ -62,11 +65,17 @@ def describe_cloud_error(error: Exception, cloud: str) -> str:
     message = " ".join(str(error).split())
     match error:
         case sdk.ServiceDisabledException() | auth.EndpointNotFound():
-            explanation = f"offers no network service in this region ({message}): is region_name in clouds.yaml one of its regions?"
+            explanation = (
+                f"offers no network service in this region ({message}): is region_name in clouds.yaml one of its "
+                "regions?"
+            )
         case sdk.ConfigException() if "not a valid region" in message:
             explanation = f"has no such region: {message} Mend region_name in clouds.yaml"
         case sdk.ConfigException() if "was not found" in message:
-            explanation = "is not in clouds.yaml (of those in ., ~/.config/openstack and /etc/openstack only the first is read): add it, or set openstack_cloud"
+            explanation = (
+                "is not in clouds.yaml (of those in ., ~/.config/openstack and /etc/openstack only the first is "
+                "read): add it, or set openstack_cloud"
+            )
         case auth.Unauthorized():
             explanation = "refuses the user or the password: correct them in clouds.yaml"
         case auth.MissingRequiredOptions() | sdk.ConfigException():

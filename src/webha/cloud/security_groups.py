@@ -41,12 +41,13 @@ def find_managed_group(cloud: Cloud, desired: DesiredCloud) -> SecurityGroup | N
     matches = [group for group in cloud.groups if group.name == desired.security_group]
     if len(matches) > 1:
         raise ValueError(
-            f"{len(matches)} security groups are named {desired.security_group!r}: choose another openstack_security_group"
+            f"{len(matches)} security groups are named {desired.security_group!r}: "
+            "choose another openstack_security_group"
         )
     if matches and not is_managed_group(matches[0], desired):
         raise ValueError(
-            f"the security group {desired.security_group!r} is there and not ours (no tag {desired.tag}): its rules are not touched. "
-            "Choose another openstack_security_group"
+            f"the security group {desired.security_group!r} is there and not ours (no tag {desired.tag}): "
+            "its rules are not touched. Choose another openstack_security_group"
         )
     return matches[0] if matches else None
 

@@ -43,13 +43,15 @@ def _describe_disabled_objects(peer: ClusterNodeState, resource_ids: Collection[
     problems = []
     if status.maintenance:
         problems.append(
-            "maintenance-mode is on, so failed resources are neither restarted nor moved: crm configure property maintenance-mode=false"
+            "maintenance-mode is on, so failed resources are neither restarted nor moved: "
+            "crm configure property maintenance-mode=false"
         )
     if status.stopped:
         problems.append("stop-all-resources is on: crm configure property stop-all-resources=false")
     if status.asymmetric:
         problems.append(
-            "symmetric-cluster is off, so resources run only where a constraint allows it: crm configure property symmetric-cluster=true"
+            "symmetric-cluster is off, so resources run only where a constraint allows it: "
+            "crm configure property symmetric-cluster=true"
         )
     problems += [
         f"{node.name} is in standby: crm node online {node.name}"
@@ -70,7 +72,8 @@ def _describe_disabled_objects(peer: ClusterNodeState, resource_ids: Collection[
             not instance.managed and not set(instance.nodes) & nodes_in_maintenance for instance in instances
         ):
             problems.append(
-                f"{resource_id} is unmanaged, so Pacemaker neither moves nor restarts it: crm resource manage {resource_id}"
+                f"{resource_id} is unmanaged, so Pacemaker neither moves nor restarts it: "
+                f"crm resource manage {resource_id}"
             )
     problems += [
         f"{constraint.resource} needs the ticket {constraint.ticket}, which is not granted ({constraint.id}): "
@@ -93,7 +96,10 @@ def _find_overriding_constraints(peer: ClusterNodeState, resource_ids: Collectio
         return []
     overrides = [
         (
-            f"{placement.resource} must {'not ' if placement.ban else ''}run on {placement.node} ({placement.id}), whether that node is ready or not: crm resource clear {placement.resource}",
+            (
+                f"{placement.resource} must {'not ' if placement.ban else ''}run on {placement.node} ({placement.id}), "
+                f"whether that node is ready or not: crm resource clear {placement.resource}"
+            ),
             placement,
         )
         for placement in (*peer.preferences, *status.bans)
@@ -104,8 +110,11 @@ def _find_overriding_constraints(peer: ClusterNodeState, resource_ids: Collectio
     }
     overrides += [
         (
-            f"{placement.resource} prefers {placement.node} by {'INFINITY' if placement.score == INFINITY else placement.score} ({placement.id}), which outweighs "
-            f"whether a node is ready: crm configure delete {placement.id}, or a score below {SCORE_PER_SERVICE}",
+            (
+                f"{placement.resource} prefers {placement.node} by "
+                f"{'INFINITY' if placement.score == INFINITY else placement.score} ({placement.id}), which outweighs "
+                f"whether a node is ready: crm configure delete {placement.id}, or a score below {SCORE_PER_SERVICE}"
+            ),
             placement,
         )
         for placement in peer.preferences
@@ -115,7 +124,10 @@ def _find_overriding_constraints(peer: ClusterNodeState, resource_ids: Collectio
     ]
     overrides += [
         (
-            f"{placement.resource} must not run on {placement.node} ({placement.id}), whether that node is ready or not: crm configure delete {placement.id}",
+            (
+                f"{placement.resource} must not run on {placement.node} ({placement.id}), "
+                f"whether that node is ready or not: crm configure delete {placement.id}"
+            ),
             placement,
         )
         for placement in status.bans

@@ -41,7 +41,8 @@ def find_merge_conflicts(live: Cib, desired: DesiredCib) -> list[str]:
         )
         if member_ids and member_ids != [clone.of]:
             problems.append(
-                f"{clone.id} contains your own {member_ids[0]}, but pyinfra-webha needs that name: crm configure rename {clone.id} NAME"
+                f"{clone.id} contains your own {member_ids[0]}, but pyinfra-webha needs that name: "
+                f"crm configure rename {clone.id} NAME"
             )
     for primitive in desired.primitives:
         wrappers = references.find_enclosing_resources(root, primitive.id)
@@ -51,7 +52,8 @@ def find_merge_conflicts(live: Cib, desired: DesiredCib) -> list[str]:
                 wrapper.tag != "group" or primitive.id in clone_id_by_primitive or len(wrappers) > 1
             ):
                 problems.append(
-                    f"{primitive.id} is in your own {wrapper.tag} {wrapper_id}, where it cannot run as it must: {_suggest_unwrap_command(wrapper, primitive.id)}"
+                    f"{primitive.id} is in your own {wrapper.tag} {wrapper_id}, where it cannot run as it must: "
+                    f"{_suggest_unwrap_command(wrapper, primitive.id)}"
                 )
     return problems
 

@@ -48,16 +48,17 @@ def find_placement_problems(status: CrmStatus, cloned_id: str, singleton_id: str
     if missing:
         problems.append(f"{cloned_id} does not run on {', '.join(missing)}: crm_mon -1rf")
     problems += [
-        f"{instance.id} {'is blocked' if instance.blocked else 'has failed'} on {', '.join(instance.nodes) or 'a node'}: crm_mon -1rf"
+        f"{instance.id} {'is blocked' if instance.blocked else 'has failed'} on "
+        f"{', '.join(instance.nodes) or 'a node'}: crm_mon -1rf"
         for instance in status.get_instances(singleton_id) + status.get_instances(cloned_id)
         if instance.failed or instance.blocked
     ]
     return problems
 
 
-def classify_existing_cluster(
+def classify_existing_cluster(  # noqa: PLR0911  # one return per case
     peer: ClusterNodeState | None, desired_name: str, peers: ClusterNodeStates | None = None
-) -> Verdict:  # noqa: PLR0911  # one return per case
+) -> Verdict:
     """Decide whether a node's existing cluster is kept (managed), removed (Debian's) or refused.
 
     A cluster is managed if this project wrote its corosync.conf. If it is running or has a CIB, it must also be named
@@ -78,7 +79,8 @@ def classify_existing_cluster(
     foreign = sorted(names - {desired_name, DEBIAN_DEFAULT_CLUSTER_NAME})
     if foreign and (is_in_use or not peer.has_managed_config):
         return refuse(
-            f"this node belongs to the cluster {foreign[0]!r}, not to {desired_name!r}: remove it from that cluster first, or set cluster_name"
+            f"this node belongs to the cluster {foreign[0]!r}, not to {desired_name!r}: "
+            "remove it from that cluster first, or set cluster_name"
         )
     is_managed = _is_managed_cluster(peer, desired_name, peers or {})
     if not is_managed and (problem := _describe_foreign_cluster(peer)):
@@ -129,14 +131,20 @@ def _describe_foreign_cluster(peer: ClusterNodeState) -> str:
     """
     foreign = [resource_id for resource_id in peer.resources if resource_id not in vip.CIB_OBJECT_IDS]
     if foreign:
-        return f"this node has a cluster with resources that pyinfra-webha did not make ({', '.join(foreign)}): delete them there first"
+        return (
+            f"this node has a cluster with resources that pyinfra-webha did not make ({', '.join(foreign)}): "
+            "delete them there first"
+        )
     if not peer.shipped and (peer.configuration or peer.is_running):
         return (
-            "this node has a corosync.conf that neither pyinfra-webha nor Debian's package wrote: stop that cluster and move the file "
-            "away first"
+            "this node has a corosync.conf that neither pyinfra-webha nor Debian's package wrote: "
+            "stop that cluster and move the file away first"
         )
     if peer.resources:
-        return "this node has a cluster whose resources have our names, but which pyinfra-webha did not make: remove that cluster first"
+        return (
+            "this node has a cluster whose resources have our names, but which pyinfra-webha did not make: "
+            "remove that cluster first"
+        )
     return ""
 
 
@@ -149,8 +157,10 @@ def decide_key_source(peers: ClusterNodeStates) -> ClusterVerdict:
     if len(set(key_by_node.values())) > 1:
         return ClusterVerdict(
             "refuse",
-            f"{', '.join(sorted(key_by_node))} have different Corosync keys: on the node with the wrong one, stop Corosync and remove "
-            "/etc/corosync/authkey, then run this again",
+            (
+                f"{', '.join(sorted(key_by_node))} have different Corosync keys: on the node with the wrong one, "
+                "stop Corosync and remove /etc/corosync/authkey, then run this again"
+            ),
         )
     if key_by_node:
         return ClusterVerdict("carry", f"all nodes use the key of {min(key_by_node)}", source=min(key_by_node))
@@ -193,8 +203,8 @@ def _needs_full_cluster_stop(setting: str) -> bool:
 
 def _describe_full_stop_required(differing: Iterable[str]) -> str:
     return (
-        f"{', '.join(differing)} changed: nodes with different values do not see each other, so this cannot be done node by "
-        "node. Stop Pacemaker and Corosync on all nodes, then run this again"
+        f"{', '.join(differing)} changed: nodes with different values do not see each other, "
+        "so this cannot be done node by node. Stop Pacemaker and Corosync on all nodes, then run this again"
     )
 
 
@@ -240,8 +250,9 @@ def find_inventory_mismatches(peers: Mapping[str, ClusterNodeState | None], node
         if peer is not None and peer.is_running_managed_config and peer.running_configuration:
             names_by_nodelist.setdefault(parse_nodelist(peer.running_configuration), []).append(name)
     return problems + [
-        f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, but the inventory has {_format_nodes(inventory_nodes)}: correct "
-        f"inventory.py, or run '{CHANGE_NODES_COMMAND}': it takes new machines in, and lets those leave that are off"
+        f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, but the inventory has "
+        f"{_format_nodes(inventory_nodes)}: correct inventory.py, or run '{CHANGE_NODES_COMMAND}': "
+        "it takes new machines in, and lets those leave that are off"
         for running_nodes, names in names_by_nodelist.items()
         if running_nodes and set(running_nodes) != set(inventory_nodes)
     ]

@@ -40,12 +40,22 @@ class Cluster(Probe[state.ClusterNodeState]):
                 "installed": "command -v corosync && command -v pacemakerd",
                 "units": "systemctl show -p ActiveState --value corosync.service pacemaker.service",
                 "key": f"[ ! -e {AUTHKEY_PATH} ] || sha256sum < {AUTHKEY_PATH}",
-                "running key": f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_KEY_DIGEST_PATH)}; fi",
+                "running key": (
+                    f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_KEY_DIGEST_PATH)}; fi"
+                ),
                 "configuration": _build_read_file_command(COROSYNC_CONF_PATH),
-                "running configuration": f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_CONF_PATH)}; fi",
+                "running configuration": (
+                    f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_CONF_PATH)}; fi"
+                ),
                 "cib": _build_read_file_command(CIB_PATH),
-                "shipped": f"dpkg-query -W -f='${{Conffiles}}' corosync 2>/dev/null | grep -qF \" {COROSYNC_CONF_PATH} $(md5sum < {COROSYNC_CONF_PATH} 2>/dev/null | cut -d' ' -f1)\" && echo yes || :",
-                "status": "if systemctl is-active -q pacemaker; then timeout 10 crm_mon --one-shot --inactive --output-as=xml; else exit 1; fi",
+                "shipped": (
+                    f"dpkg-query -W -f='${{Conffiles}}' corosync 2>/dev/null | grep -qF \" {COROSYNC_CONF_PATH} "
+                    f"$(md5sum < {COROSYNC_CONF_PATH} 2>/dev/null | cut -d' ' -f1)\" && echo yes || :"
+                ),
+                "status": (
+                    "if systemctl is-active -q pacemaker; then timeout 10 crm_mon --one-shot --inactive "
+                    "--output-as=xml; else exit 1; fi"
+                ),
             }
         )
 

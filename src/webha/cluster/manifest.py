@@ -15,11 +15,15 @@ LOG_DIRECTORIES = {  # mode, owner and group as Debian's packages create them
     "/var/log/pacemaker": "0770 hacluster haclient",
 }
 _CIB_DIRECTORY = "/var/lib/pacemaker/cib"
-BACK_UP_CIB_COMMAND = f"[ ! -e {_CIB_DIRECTORY}/cib.xml ] || install -m 600 {_CIB_DIRECTORY}/cib.xml /var/backups/webha-cib-$(date +%Y%m%d-%H%M%S).xml"
+BACK_UP_CIB_COMMAND = (
+    f"[ ! -e {_CIB_DIRECTORY}/cib.xml ] || install -m 600 {_CIB_DIRECTORY}/cib.xml /var/backups/webha-cib-$(date "
+    "+%Y%m%d-%H%M%S).xml"
+)
 # A shell condition that is true if all resources have managed ids, and false if the CIB cannot be read.
 _ONLY_MANAGED_RESOURCES_CHECK = (
     "python3 -c 'import sys; from xml.etree import ElementTree as E; "
-    'sys.exit(any(one.get("id") not in sys.argv[2:] for one in E.parse(sys.argv[1]).find("configuration/resources")))\' '
+    'sys.exit(any(one.get("id") not in sys.argv[2:] for one in '
+    'E.parse(sys.argv[1]).find("configuration/resources")))\' '
     f"{_CIB_DIRECTORY}/cib.xml {' '.join(vip.CIB_OBJECT_IDS)} 2>/dev/null"
 )
 OBSOLETE_CIB_IDS = ("webha-node-lost",)  # a Pacemaker alert that reported lost nodes until version 0.2
@@ -40,7 +44,8 @@ DAEMONS = Component(
         TMPFILES_PATH,
     ),
     # Stopping the daemons also stops foreign resources, which this project must not stop in any other way.
-    stop=f"systemctl stop pacemaker.service corosync.service || :; rm -f {detach.COROSYNC_RESULT_PATH}; {_ONLY_MANAGED_RESOURCES_CHECK} || {{ {BACK_UP_CIB_COMMAND}; }}; "
+    stop=f"systemctl stop pacemaker.service corosync.service || :; rm -f {detach.COROSYNC_RESULT_PATH}; "
+    f"{_ONLY_MANAGED_RESOURCES_CHECK} || {{ {BACK_UP_CIB_COMMAND}; }}; "
     # The last path belongs to Debian 12's log daemon, whose package leaves it behind.
     f"rm -rf {_CIB_DIRECTORY}/* /var/lib/corosync/ringid_* {AUTHKEY_PATH} /var/lib/heartbeat/log_daemon",
     folders=(

@@ -163,7 +163,10 @@ def _build_online_wait_command(names: Iterable[str], seconds: int) -> StringComm
         f'printf \'%s\' "$s" | grep -q \'<node name="{name}".* online="true".* pending="false"\'' for name in names
     )
     return shell.build_wait_command(
-        f"s=$(timeout 10 crm_mon -1 --output-as=xml) && {conditions} && printf '%s' \"$s\" | grep -q 'with_quorum=\"true\"'",
+        (
+            f"s=$(timeout 10 crm_mon -1 --output-as=xml) && {conditions} && "
+            "printf '%s' \"$s\" | grep -q 'with_quorum=\"true\"'"
+        ),
         seconds,
         f"{', '.join(names)} to be online with quorum",
         _DIAGNOSTICS_COMMAND,
@@ -193,7 +196,8 @@ def activate_configuration(seconds: int = 120) -> Commands:
         host.noop(verdict.reason)
     elif "authkey" in verdict.differing:
         yield shell.build_refusal(
-            "Corosync runs with another key than the one on disk: 'tasks/rotate.py --data part=corosync' gives all nodes a new one while they run"
+            "Corosync runs with another key than the one on disk: 'tasks/rotate.py --data part=corosync' gives all "
+            "nodes a new one while they run"
         )
     elif verdict.action == "reload":
         yield shell.build_script(
@@ -201,7 +205,8 @@ def activate_configuration(seconds: int = 120) -> Commands:
         )
     else:
         yield shell.build_script(
-            f"corosync -t -c {COROSYNC_CONF_PATH}; systemctl stop pacemaker corosync; systemctl start corosync pacemaker"
+            f"corosync -t -c {COROSYNC_CONF_PATH}; systemctl stop pacemaker corosync; "
+            "systemctl start corosync pacemaker"
         )
         yield _build_online_wait_command([host.name], seconds)
 
@@ -326,7 +331,10 @@ def wait_for_resources(everywhere: str, once: str, nodes: Iterable[str], seconds
     # at that point waits 3 s for ARP to fail.
     is_starting = f"timeout 10 crm_mon -1 --resource {once} 2>/dev/null | grep -q ' Starting '"
     yield shell.build_wait_command(
-        f'[ "$({count_instances.format(everywhere)})" = {len(names)} ] && [ "$({count_instances.format(once)})" = 1 ] && ! {is_starting}',
+        (
+            f'[ "$({count_instances.format(everywhere)})" = {len(names)} ] && '
+            f'[ "$({count_instances.format(once)})" = 1 ] && ! {is_starting}'
+        ),
         seconds,
         f"{everywhere} to run on all nodes and {once} on one",
         _DIAGNOSTICS_COMMAND,
@@ -372,9 +380,15 @@ def site_reachable(
         # next one.
         page_check = PAGE_CHECK_COMMAND.format(seconds=_FIRST_PAGE_TIMEOUT_SECONDS, url=f"--connect-timeout 15 {url}")
         yield shell.build_wait_command(
-            f'case "$({page_check})" in [{"12345" if empty else "1234"}]??" {site} "*|"503 {site} maintenance") true;; *) false;; esac',
+            (
+                f'case "$({page_check})" in [{"12345" if empty else "1234"}]??" {site} "*|"503 {site} maintenance") '
+                "true;; *) false;; esac"
+            ),
             seconds,
-            f"a page of this site at {url} (if another site answers there: run tasks/apache.py, then 'apachectl -S' on its holder)",
+            (
+                f"a page of this site at {url} (if another site answers there: run tasks/apache.py, "
+                "then 'apachectl -S' on its holder)"
+            ),
             f"{PAGE_CHECK_COMMAND.format(seconds=15, url=url)}; {_DIAGNOSTICS_COMMAND}",
         )
     if not failing_urls:

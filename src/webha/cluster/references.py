@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from xml.etree import ElementTree as ET
 
+# Every kind this project has created
 _MANAGED_TAGS = (
     "primitive",
     "clone",
@@ -15,7 +16,7 @@ _MANAGED_TAGS = (
     "rsc_colocation",
     "rsc_order",
     "alert",
-)  # every kind this project has created
+)
 _WRAPPER_TAGS = ("group", "clone", "master", "bundle")  # resources that contain other resources
 _REFERENCE_TAGS = ("obj_ref", "resource_ref", "role")  # elements whose ``id`` refers to another object
 _EXTERNAL_ID_TAGS = ("acl_target", "node")  # elements whose ``id`` is a user or node, not a configuration object
@@ -124,7 +125,8 @@ def describe_removal_blockers(root: ET.Element, ids: Iterable[str]) -> list[str]
         if reference not in set(find_dangling_references(root))
     ):
         problems.append(
-            f"{owner} refers to values of {target}, which will be removed: give it its own with crm configure edit {owner}"
+            f"{owner} refers to values of {target}, which will be removed: "
+            f"give it its own with crm configure edit {owner}"
         )
     return problems
 

@@ -13,7 +13,10 @@ from webha_node.system.ssh_ports import parse_ssh_ports as ssh_ports
 
 FILE_EXISTS_STATUS = 3  # the probe's exit status if the rules file exists
 _LIST_TABLE_COMMAND = f"nft -s -t list table {NFT_TABLE}"  # omits the contents of sets, which change
-_TABLE_LOADED_SCRIPT = f"command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; printf '%s\\n' \"$tables\" | grep -qx 'table {NFT_TABLE}'"
+_TABLE_LOADED_SCRIPT = (
+    "command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; "
+    f"printf '%s\\n' \"$tables\" | grep -qx 'table {NFT_TABLE}'"
+)
 # Lists the rules file as the kernel represents it, by loading it into an empty network namespace.
 _LIST_EXPECTED_COMMAND = f"unshare -n sh -c 'nft -f {RULES_FILE} && {_LIST_TABLE_COMMAND}'"
 # With the raw_diag kernel module, ss names a raw socket after its protocol: "icmp6", "udp" or "???" (iproute2,
@@ -54,7 +57,10 @@ class FirewallState(Probe[Firewall]):
                 "installed": "command -v nft",
                 "text": f"[ ! -e {RULES_FILE} ] || {{ cat {RULES_FILE} && exit {FILE_EXISTS_STATUS}; }}",
                 "loaded": _TABLE_LOADED_SCRIPT,
-                "in force": f'meant=$({_LIST_EXPECTED_COMMAND}) && is=$({_LIST_TABLE_COMMAND}) || exit 2; [ "$meant" = "$is" ] || exit 1',
+                "in force": (
+                    f"meant=$({_LIST_EXPECTED_COMMAND}) && is=$({_LIST_TABLE_COMMAND}) || exit 2; "
+                    '[ "$meant" = "$is" ] || exit 1'
+                ),
                 "unit": f"systemctl show -p UnitFileState {UNIT}",
                 "ssh": SHOW_SSH_CONFIG_SCRIPT,
                 "sockets": _LIST_SOCKETS_COMMAND,

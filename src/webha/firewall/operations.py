@@ -31,17 +31,24 @@ cat > $new
 nft -c -f $new || {{ echo "nft refuses these rules, nothing was changed" >&2; exit 1; }}
 case $2 in
   file) cp {RULES_FILE} $before;;
-  *) printf 'table {NFT_TABLE}\\ndelete table {NFT_TABLE}\\n' > $before; [ "$2" = none ] || nft -s -t list table {NFT_TABLE} >> $before;;
+  *) printf 'table {NFT_TABLE}\\ndelete table {NFT_TABLE}\\n' > $before; [ "$2" = none ] || \
+nft -s -t list table {NFT_TABLE} >> $before;;
 esac
-nft -c -f $before || {{ echo "what filters here now cannot be brought back by nft, so nothing was changed: nft list table {NFT_TABLE}" >&2; exit 1; }}
-systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; systemctl reset-failed {_ROLLBACK_UNIT}.service 2>/dev/null || :
+nft -c -f $before || {{ echo "what filters here now cannot be brought back by nft, so nothing was changed: \
+nft list table {NFT_TABLE}" >&2; exit 1; }}
+systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; systemctl reset-failed {_ROLLBACK_UNIT}.service \
+2>/dev/null || :
 systemd-run -q --collect --unit={_ROLLBACK_UNIT} --on-active="$1" --timer-property=AccuracySec=100ms nft -f $before
 nft -f $new
 """
-_ROLLBACK_SCRIPT = f"nft -f {RUNTIME_DIR}/firewall.before; systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before"
+_ROLLBACK_SCRIPT = (
+    f"nft -f {RUNTIME_DIR}/firewall.before; systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; "
+    f"rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before"
+)
 # A connection made after the node has already rolled back proves nothing about the new rules.
 _CONFIRM_RULES_SCRIPT = f"""
-systemctl -q is-active {_ROLLBACK_UNIT}.timer || {{ echo "the node took the former rules back before this run came in: run it again" >&2; exit 1; }}
+systemctl -q is-active {_ROLLBACK_UNIT}.timer || {{ echo "the node took the former rules back before this run came \
+in: run it again" >&2; exit 1; }}
 systemctl -q stop {_ROLLBACK_UNIT}.timer; rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before
 """
 _CLOSE_CONNECTION_SCRIPT = 'ss -K state established dst "$1" dport = :"$2" sport = :"$3" > /dev/null'
@@ -135,9 +142,9 @@ def firewall_rules(
     if errors:
         yield shell.build_script(_ROLLBACK_SCRIPT)
         raise shell.RefusedError(
-            f"the new rules blocked new ssh connections ({errors[0]}), so the old ones were restored: "
-            f"ssh_sources is {', '.join(sources)} and sshd's port there {', '.join(map(str, state.ssh)) or 'unknown'}; is the machine that you run "
-            "this from among them, as the node sees it?"
+            f"the new rules blocked new ssh connections ({errors[0]}), so the old ones were restored: ssh_sources is "
+            f"{', '.join(sources)} and sshd's port there {', '.join(map(str, state.ssh)) or 'unknown'}; "
+            "is the machine that you run this from among them, as the node sees it?"
         )
     yield shell.build_script(_CONFIRM_RULES_SCRIPT)
     yield build_write_command(rules_file)
@@ -156,7 +163,8 @@ def firewall_rules(
         summary.add_final_note(f"{host.name}: closed connections that the new rules forbid: {listed}")
     if blocked_listeners := decisions.describe_blocked_listeners(state, allow_rules):
         summary.add_final_note(
-            f"{host.name}: {', '.join(blocked_listeners)} can now be reached from the machine itself only; firewall_open in group_data opens what others need"
+            f"{host.name}: {', '.join(blocked_listeners)} can now be reached from the machine itself only; "
+            "firewall_open in group_data opens what others need"
         )
 
 

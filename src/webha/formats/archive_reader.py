@@ -197,6 +197,6 @@ def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:
         return raw.decode()
     except UnicodeDecodeError:
         raise ReleaseError(
-            f"{path} has names in a code page of Windows, which it does not name (one is like {info.filename!r}): pack it with tar -czf where the files "
-            "are, or with 7-Zip in the format tar"
+            f"{path} has names in a code page of Windows, which it does not name (one is like {info.filename!r}): "
+            "pack it with tar -czf where the files are, or with 7-Zip in the format tar"
         ) from None

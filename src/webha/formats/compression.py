@@ -65,7 +65,8 @@ def open_decompressed(path: Path) -> Generator[io.BufferedReader]:
 def _open_zstd(path: Path) -> Generator[IO[bytes]]:
     if shutil.which("zstd") is None:
         raise ReleaseError(
-            f"{path} is compressed with zstd, which this machine does not have: apt-get install zstd, or compress it with gzip"
+            f"{path} is compressed with zstd, which this machine does not have: apt-get install zstd, "
+            "or compress it with gzip"
         )
     command = ("zstd", "-dcq", "--", str(path))
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:  # noqa: S603 (this machine's own zstd)
@@ -89,15 +90,17 @@ def _open_dump_in_zip(path: Path) -> Generator[IO[bytes]]:
             dumps = [name for name in names if re.search(r"\.sql(\.\w+)?$", name, re.IGNORECASE)] or names
             if len(dumps) != 1:
                 raise ReleaseError(
-                    f"{path} has {len(dumps)} files ({', '.join(dumps[:3])}…): unzip it, and name the one with the site's database. If each has one table, export the database as one file"
+                    f"{path} has {len(dumps)} files ({', '.join(dumps[:3])}…): unzip it, and name the one with the "
+                    "site's database. If each has one table, export the database as one file"
                 )
             with archive.open(dumps[0]) as file:
                 yield file
+    # truncated, encrypted or an unsupported compression method
     except (
         zipfile.BadZipFile,
         NotImplementedError,
         RuntimeError,
-    ) as error:  # truncated, encrypted or an unsupported compression method
+    ) as error:
         raise ReleaseError(f"{path} cannot be unpacked here ({error}): unzip it, and name the file in it") from error
 
 
@@ -133,5 +136,6 @@ def _reject_garbled_text(text: str) -> None:
             except UnicodeError:
                 continue
             raise DumpError(
-                f"it has {match[0]!r} where {original!r} was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql instead of >"
+                f"it has {match[0]!r} where {original!r} was meant: Windows PowerShell changed it. "
+                "Dump again with --result-file=site.sql instead of >"
             )

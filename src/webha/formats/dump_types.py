@@ -11,7 +11,10 @@ from webha.formats import sql_dialects
 DUMP_COMMAND = "mysqldump --single-transaction --routines DATABASE | gzip > site.sql.gz"
 _START_SERVER_HINT = "start that server, and dump it"
 # https://dev.mysql.com/doc/workbench/en/wb-migration.html
-_MIGRATE_HINT = f"copy that database into a MariaDB or MySQL first (MySQL Workbench's Migration Wizard does it), and dump that: {DUMP_COMMAND}"
+_MIGRATE_HINT = (
+    "copy that database into a MariaDB or MySQL first (MySQL Workbench's Migration Wizard does it), and dump that: "
+    f"{DUMP_COMMAND}"
+)
 # Signatures of other file types, each with a description and a remedy.
 _OTHER_FILE_TYPES = (
     (rb"SQLite format 3\0", "a database of SQLite", _MIGRATE_HINT),
@@ -52,7 +55,10 @@ _OTHER_FILE_TYPES = (
 # The start of a dump's first statement or comment. Program output, such as warnings or a password prompt, may precede
 # it.
 _SQL_START = re.compile(
-    rb"^[ \t]*(?:Enter password: *\r?\n?)?(--[ \t\r\n-]|#|/\*|(?:CREATE|DROP|INSERT|REPLACE|SET|START TRANSACTION|BEGIN|LOCK TABLES|USE|ALTER|TRUNCATE|DELIMITER)\b)",
+    (
+        rb"^[ \t]*(?:Enter password: *\r?\n?)?(--[ \t\r\n-]|#|/\*|(?:CREATE|DROP|INSERT|REPLACE|SET|START "
+        rb"TRANSACTION|BEGIN|LOCK TABLES|USE|ALTER|TRUNCATE|DELIMITER)\b)"
+    ),
     re.IGNORECASE | re.MULTILINE,
 )
 _MAX_PREAMBLE_LINES = 20  # of program output before the SQL
@@ -132,7 +138,10 @@ def describe_dump_directory(names: Iterable[str]) -> str:
     if {"sql", "txt"} <= extensions:
         return f"is a dump of mysqldump --tab: dump it again without --tab, {DUMP_COMMAND}"
     if sum(name.lower().endswith(".sql") for name in filenames) > 1:
-        return f"has several dumps: if each has one table (MySQL Workbench), dump the database again as one file, {DUMP_COMMAND}"
+        return (
+            "has several dumps: if each has one table (MySQL Workbench), dump the database again as one file, "
+            f"{DUMP_COMMAND}"
+        )
     return "is a folder: name the dump in it"
 
 
@@ -167,8 +176,8 @@ class CodePageDetector:
         ):
             return ""
         return (
-            "is not in UTF-8, as it says, but in an old code page: an editor saved it so, and letters like ñ would be lost. "
-            "Take the dump as it was made, or convert it: iconv -f windows-1252 -t utf-8 OLD > NEW"
+            "is not in UTF-8, as it says, but in an old code page: an editor saved it so, and letters like ñ would be "
+            "lost. Take the dump as it was made, or convert it: iconv -f windows-1252 -t utf-8 OLD > NEW"
         )
 
 

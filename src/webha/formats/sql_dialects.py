@@ -10,7 +10,10 @@ _MYSQL_SYNTAX = re.compile(
 _FOREIGN_SYNTAX = (
     (
         "SQL Server",
-        rb"\[dbo\]|\bdbo\.\w|^GO\s*$|\]\s*\[n?(int|bigint|varchar|text)\]|\bIDENTITY\s*\(\d+, *\d+\)|^SET (IDENTITY_INSERT|ANSI_NULLS)\b|Type\s*: SQL Server",
+        (
+            rb"\[dbo\]|\bdbo\.\w|^GO\s*$|\]\s*\[n?(int|bigint|varchar|text)\]|\bIDENTITY\s*\(\d+, "
+            rb"*\d+\)|^SET (IDENTITY_INSERT|ANSI_NULLS)\b|Type\s*: SQL Server"
+        ),
     ),
     (
         "Oracle",
@@ -22,7 +25,8 @@ _FOREIGN_SYNTAX = (
     ),
     (
         "PostgreSQL",
-        rb"PostgreSQL|^COPY .* FROM stdin;|^CREATE TABLE (IF NOT EXISTS )?\"?public\"?\.|\bpg_catalog\.|\bnextval\(''|''::\w|\bOWNER TO\b"
+        rb"PostgreSQL|^COPY .* FROM stdin;|^CREATE TABLE (IF NOT EXISTS "
+        rb")?\"?public\"?\.|\bpg_catalog\.|\bnextval\(''|''::\w|\bOWNER TO\b"
         rb"|^SET (statement_timeout|standard_conforming_strings)\b",
     ),
     ("DB2", rb"\bDB2LOOK\b|\bORGANIZE BY ROW\b"),

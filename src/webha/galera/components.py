@@ -23,9 +23,9 @@ def describe_split_brain(members: GaleraNodeStates) -> str:
     others = sorted(name for component in components[1:] for name in component)
     where = f"On {', '.join(others)}, the smaller side," if has_largest else "Decide whose data to keep; on the others,"
     return (
-        f"{len(components)} primary components: {listing}. Each accepts writes that the others never get. {where} one node at a time: "
-        f"'systemctl stop mariadb; rm {DATADIR}/grastate.dat; systemctl start mariadb'. It takes a full copy, and what was written "
-        "only there since the split is lost (dump it first if you need it)"
+        f"{len(components)} primary components: {listing}. Each accepts writes that the others never get. {where} one "
+        f"node at a time: 'systemctl stop mariadb; rm {DATADIR}/grastate.dat; systemctl start mariadb'. "
+        "It takes a full copy, and what was written only there since the split is lost (dump it first if you need it)"
     )
 
 

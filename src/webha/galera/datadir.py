@@ -5,7 +5,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 DATADIR = "/var/lib/mysql"
-MANAGED_DATABASE_COMMENT = "Made by pyinfra-webha"  # The COMMENT on databases that this project creates. It is stored in db.opt, so state transfers copy it.
+# The COMMENT on databases that this project creates. It is stored in db.opt, so state transfers copy it.
+MANAGED_DATABASE_COMMENT = "Made by pyinfra-webha"
 
 _SYSTEM_DATABASES = {"mysql", "performance_schema", "sys", "information_schema"}
 # The files of MariaDB 10.11 and 11.8, galera-4 26.4 and wsrep_sst_*. The suffixes .incomplete and .~rec~, and this

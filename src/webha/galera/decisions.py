@@ -36,12 +36,13 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
     running = sorted(name for name, member in known.items() if member.is_running)
     if running:
         return refuse(
-            f"mariadbd runs on {', '.join(running)} without a primary component. Bootstrapping would make a second cluster, so it was "
-            f"not done. See 'journalctl -u mariadb' there. {describe_recovery_options(members)}"
+            f"mariadbd runs on {', '.join(running)} without a primary component. Bootstrapping would make a second "
+            f"cluster, so it was not done. See 'journalctl -u mariadb' there. {describe_recovery_options(members)}"
         )
     if any(member.grastate and member.grastate.has_history for member in known.values()):
         return refuse(
-            f"the nodes hold data of an existing cluster, so no new one is bootstrapped. {describe_recovery_options(members)}"
+            "the nodes hold data of an existing cluster, so no new one is bootstrapped. "
+            f"{describe_recovery_options(members)}"
         )
     if message := describe_unknown_age_problem(members):
         return refuse(message)
@@ -57,9 +58,10 @@ def describe_root_lockout(name: str, member: GaleraNodeState | None) -> str:
         return ""
     statement = "ALTER USER root@localhost IDENTIFIED VIA unix_socket ACCOUNT UNLOCK"
     return (
-        f"root cannot log in to MariaDB through the socket on {name} ({member.shut_out}), so nothing here can check or repair it; the "
-        f"database itself may be healthy. On that node: runuser -u mysql -- mariadb -u mysql -e '{statement}', or run that statement "
-        "after 'mariadb -p' (answer yes where mysql_secure_installation asks about unix_socket)"
+        f"root cannot log in to MariaDB through the socket on {name} ({member.shut_out}), so nothing here can check "
+        "or repair it; the database itself may be healthy. On that node: runuser -u mysql -- mariadb -u mysql -e "
+        f"'{statement}', or run that statement after 'mariadb -p' (answer yes where mysql_secure_installation asks "
+        "about unix_socket)"
     )
 
 
@@ -81,7 +83,8 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
     }
     if not primary_nodes and not member.is_primary:
         return refuse(
-            f"no other node is in a primary component, so {name} has nothing to join: {decide_bootstrap(members).reason}"
+            f"no other node is in a primary component, so {name} has nothing to join: "
+            f"{decide_bootstrap(members).reason}"
         )
     uuids = {state.uuid for state in primary_nodes.values()}
     if len(uuids) > 1:
@@ -90,15 +93,17 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
         return refuse(message)
     if member.grastate is not None and member.grastate.has_history and uuids and member.grastate.uuid not in uuids:
         return refuse(
-            f"{name} holds data of another cluster ({member.grastate.uuid}, the others: {uuids.pop()}): joining would erase them. "
-            f"On {name} only: stop MariaDB and move everything in {DATADIR} elsewhere; it then takes a full copy"
+            f"{name} holds data of another cluster ({member.grastate.uuid}, the others: {uuids.pop()}): joining would "
+            f"erase them. On {name} only: stop MariaDB and move everything in {DATADIR} elsewhere; "
+            "it then takes a full copy"
         )
     if member.local_only_data:
         return refuse(f"{name} {describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}")
     if not primary_nodes:
         return Verdict("join", f"{name} is joining")
     overwrite_note = (
-        f", with a full copy that replaces its own databases of unknown age ({', '.join(member.databases_of_unknown_age)})"
+        ", with a full copy that replaces its own databases of unknown age "
+        f"({', '.join(member.databases_of_unknown_age)})"
         if member.databases_of_unknown_age
         else ""
     )
@@ -152,8 +157,8 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     )
     if unsynced:
         return refuse(
-            f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: only one node may be down "
-            "at a time"
+            f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: "
+            "only one node may be down at a time"
         )
     if message := describe_split_brain(members):
         return refuse(message)
@@ -174,7 +179,8 @@ def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list
             problems.append(f"{name}: {message}")
         elif not member.is_synced:
             problems.append(
-                f"{name}: not Synced in a primary component ({member.unit}, {member.status.get('wsrep_local_state_comment', 'no answer')})"
+                f"{name}: not Synced in a primary component ({member.unit}, "
+                f"{member.status.get('wsrep_local_state_comment', 'no answer')})"
             )
         elif sizes and not split_brain and member.cluster_size != len(members):
             problems.append(f"{name}: sees {member.cluster_size} of {len(members)} nodes")
@@ -242,16 +248,16 @@ def _describe_cluster_mismatch(
     running_name, running_addresses = member.status.get("wsrep_cluster_name"), set(member.configured_addresses)
     if cluster_name and running_name and running_name != cluster_name:
         return (
-            f"mariadbd runs in the cluster {running_name!r}, but galera_cluster_name is {cluster_name!r}: a member that restarts under another name "
-            f"cannot join the others. Set it to {running_name!r}; to rename a cluster, stop MariaDB on all nodes first"
+            f"mariadbd runs in the cluster {running_name!r}, but galera_cluster_name is {cluster_name!r}: a member "
+            f"that restarts under another name cannot join the others. Set it to {running_name!r}; "
+            "to rename a cluster, stop MariaDB on all nodes first"
         )
     inventory_addresses = set(addresses.values())
-    if (
-        inventory_addresses and running_addresses and running_addresses | {addresses[node_name]} != inventory_addresses
-    ):  # a node need not list itself
+    # A node need not list itself
+    if inventory_addresses and running_addresses and running_addresses | {addresses[node_name]} != inventory_addresses:
         return (
-            f"mariadbd runs in a cluster of {', '.join(sorted(running_addresses))}, but the inventory has {', '.join(sorted(inventory_addresses))}: correct "
-            f"inventory.py, or run '{CHANGE_NODES_COMMAND}'"
+            f"mariadbd runs in a cluster of {', '.join(sorted(running_addresses))}, but the inventory has "
+            f"{', '.join(sorted(inventory_addresses))}: correct inventory.py, or run '{CHANGE_NODES_COMMAND}'"
         )
     return ""
 
@@ -267,15 +273,16 @@ def _describe_foreign_data(
         return "cannot read the state of its database (data directory, grastate.dat, systemd)"
     if member.elsewhere:
         return (
-            f"mariadbd keeps its data in {', '.join(member.elsewhere)} (datadir in a file under /etc/mysql, or in its unit), but only "
-            f"{DATADIR} is supported: move the data there, or make {DATADIR} a link to them, and remove that line"
+            f"mariadbd keeps its data in {', '.join(member.elsewhere)} (datadir in a file under /etc/mysql, or in its "
+            f"unit), but only {DATADIR} is supported: move the data there, or make {DATADIR} a link to them, "
+            "and remove that line"
         )
     if member.configured is None and (member.is_primary or (member.grastate and member.grastate.has_history)):
         uuid = member.uuid or (member.grastate.uuid if member.grastate else "unknown")
         if uuid not in managed_uuids:
             return (
-                f"{DATADIR} holds data of another cluster ({uuid}): stop MariaDB there, back up its data if you need them, and move them "
-                "away"
+                f"{DATADIR} holds data of another cluster ({uuid}): stop MariaDB there, "
+                "back up its data if you need them, and move them away"
             )
     return "" if member.was_member else _describe_new_node_blocker(name, member, site_database, is_first=is_first)
 
@@ -283,7 +290,10 @@ def _describe_foreign_data(
 def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database: str, *, is_first: bool | None) -> str:
     """Describe what must be cleaned up on a node that was never a member before it can join."""
     if member.instances:
-        return f"has other instances of MariaDB ({', '.join(member.instances)}), which would read the new configuration too: remove them first"
+        return (
+            f"has other instances of MariaDB ({', '.join(member.instances)}), "
+            "which would read the new configuration too: remove them first"
+        )
     if member.local_only_data and not is_first:
         alternative = (
             "" if is_first is None else f"; or put {name} first in inventory.py, and its databases become the cluster's"
@@ -291,8 +301,8 @@ def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database
         return f"{describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}{alternative}"
     if member.scattered and not is_first and member.configured is None:
         return (
-            f"MariaDB keeps logs or tablespaces in {', '.join(member.scattered)}, which a state transfer would empty: remove those "
-            "lines from the files under /etc/mysql first"
+            f"MariaDB keeps logs or tablespaces in {', '.join(member.scattered)}, which a state transfer would empty: "
+            "remove those lines from the files under /etc/mysql first"
         )
     if site_database in member.local_only_data and member.configured is None:
         return (
@@ -324,5 +334,8 @@ def describe_unmanaged_data(name: str, member: GaleraNodeState | None, managed_d
     if not foreign:
         return []
     return [
-        f"{name}: {DATADIR} holds data that pyinfra-webha did not make ({', '.join(foreign)}): dump and drop them, or move them away, first"
+        (
+            f"{name}: {DATADIR} holds data that pyinfra-webha did not make ({', '.join(foreign)}): dump and drop them, "
+            "or move them away, first"
+        )
     ]

@@ -17,19 +17,20 @@ def _describe_risky_variables(variables: Mapping[str, str]) -> Iterator[str]:
     flush_variable = "innodb_flush_log_at_trx_commit"  # 3 is like 1, with one extra flush
     if variables.get(flush_variable, "1") not in ("1", "3"):
         yield (
-            f"{flush_variable} is {variables[flush_variable]}: nodes that crash one after the other lose acknowledged writes: "
-            f"mariadb -e 'SET GLOBAL {flush_variable}=1' there, and {_REMOVE_SETTING_ADVICE}"
+            f"{flush_variable} is {variables[flush_variable]}: nodes that crash one after the other lose acknowledged "
+            f"writes: mariadb -e 'SET GLOBAL {flush_variable}=1' there, and {_REMOVE_SETTING_ADVICE}"
         )
     # With a binary log, crash recovery keeps only the commits that are in that log, and InnoDB rolls back the rest.
     if variables.get("log_bin", "OFF") != "OFF" and variables.get("sync_binlog", "1") != "1":
         yield (
-            f"log_bin is ON and sync_binlog {variables['sync_binlog']}: nodes that crash one after the other lose acknowledged writes: "
-            "mariadb -e 'SET GLOBAL sync_binlog=1' there, and write it beside log_bin, or take that out"
+            f"log_bin is ON and sync_binlog {variables['sync_binlog']}: nodes that crash one after the other lose "
+            "acknowledged writes: mariadb -e 'SET GLOBAL sync_binlog=1' there, and write it beside log_bin, "
+            "or take that out"
         )
     if variables.get("wsrep_on", "ON") != "ON":
         yield (
-            "wsrep_on is OFF: what is written there stays on that node, and no other one ever gets it: "
-            f"mariadb -e 'SET GLOBAL wsrep_on=ON' there, {_REMOVE_SETTING_ADVICE}, and compare that node's data with the others'"
+            "wsrep_on is OFF: what is written there stays on that node, and no other one ever gets it: mariadb -e "
+            f"'SET GLOBAL wsrep_on=ON' there, {_REMOVE_SETTING_ADVICE}, and compare that node's data with the others'"
         )
     if variables.get("wsrep_osu_method", "TOI") == "RSU":
         yield (

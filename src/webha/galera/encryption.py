@@ -14,10 +14,11 @@ from webha.galera.state import GaleraNodeStates
 
 TlsMode = Literal["off", "either", "on"]
 
+# Galera's defaults, which can be set at run time
 RELAXED_TIMEOUTS = {
     "evs.inactive_timeout": "PT15S",
     "evs.suspect_timeout": "PT5S",
-}  # Galera's defaults, which can be set at run time
+}
 
 
 def build_provider_options(mode: TlsMode, key_path: str, ca_path: str, configured: Mapping[str, str]) -> dict[str, str]:
@@ -47,7 +48,8 @@ def reject_tls_options(configured: Mapping[str, str]) -> Mapping[str, str]:
     """Return the options unchanged, or raise ValueError if they set one that ``galera_tls`` controls."""
     if conflicting := sorted(configured.keys() & build_provider_options("on", "", "", {}).keys()):
         raise ValueError(
-            f"wsrep_provider_options sets {', '.join(conflicting)}: only galera_tls turns TLS on or off, remove it there"
+            f"wsrep_provider_options sets {', '.join(conflicting)}: only galera_tls turns TLS on or off, "
+            "remove it there"
         )
     return configured
 
@@ -71,7 +73,8 @@ def find_tls_mismatches(members: GaleraNodeStates, *, encrypted: bool) -> list[s
     desired_mode = "on" if encrypted else "off"
     descriptions = {"off": "without TLS", "either": "with or without TLS", "on": "with TLS only"}
     return [
-        f"{name}: MariaDB talks to the other members {descriptions[member.tls_mode]}, but galera_tls is {encrypted}: run tasks/galera.py"
+        f"{name}: MariaDB talks to the other members {descriptions[member.tls_mode]}, but galera_tls is {encrypted}: "
+        "run tasks/galera.py"
         for name, member in sorted(members.items())
         if member is not None and member.tls_mode not in (None, desired_mode)
     ]

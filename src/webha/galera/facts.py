@@ -22,14 +22,19 @@ KEEPER_MESSAGE_PATH = "/run/webha/galera-keeper.said"
 PURGED_MARKER_PATH = "/var/lib/webha/mariadb"  # a reset records here that the MariaDB it purged was managed
 SQL_COMMAND = f"timeout 10 {join(sql.build_client_command(connect_timeout=5))} -e"  # append a quoted SQL statement
 SQL_STDIN_COMMAND = f"timeout 60 {join(sql.build_client_command())}"  # reads SQL statements from standard input
-_QUERIED_VARIABLES = "wsrep_cluster_name wsrep_cluster_address wsrep_on wsrep_OSU_method innodb_flush_log_at_trx_commit log_bin sync_binlog wsrep_provider_options"
+_QUERIED_VARIABLES = (
+    "wsrep_cluster_name wsrep_cluster_address wsrep_on wsrep_OSU_method innodb_flush_log_at_trx_commit log_bin "
+    "sync_binlog wsrep_provider_options"
+)
 # If root cannot log in, query as the state transfer account. Its output follows MariaDB's error message for root.
 _STATUS_SCRIPT = f"""
 systemctl is-active -q mariadb || exit 0
-ask="SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); {ROW_SEARCH_QUERY}"
+ask="SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN \
+({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); {ROW_SEARCH_QUERY}"
 said=$({SQL_COMMAND} "$ask" 2>&1); code=$?
 printf '%s\\n' "$said"
-! printf '%s\\n' "$said" | grep -qE '{sql.LOGIN_DENIED_PATTERN}' || {{ timeout 10 {join(sql.build_mysql_user_command(connect_timeout=5))} -e "$ask"; code=$?; }}
+! printf '%s\\n' "$said" | grep -qE '{sql.LOGIN_DENIED_PATTERN}' || \
+{{ timeout 10 {join(sql.build_mysql_user_command(connect_timeout=5))} -e "$ask"; code=$?; }}
 exit $code"""
 # List the directories outside the standard one in which mariadbd keeps data. A running server's working directory is
 # its data directory, whatever its option files say by now. (Until the unit is active, its main process may be the shell
@@ -38,19 +43,24 @@ exit $code"""
 # state transfer also empties them.
 _FIND_DATA_LOCATIONS_SCRIPT = """
 here=$(readlink -m {0})
-say() { while read -r place; do case $place in /*) place=$(readlink -m "$place"); [ "$place" = "$here" ] || echo "$1 $place";; esac; done; }
-! systemctl is-active -q mariadb.service || readlink /proc/$(systemctl show -p MainPID --value mariadb.service)/cwd | say data
+say() { while read -r place; do case $place in /*) place=$(readlink -m "$place"); [ "$place" = "$here" ] || \
+echo "$1 $place";; esac; done; }
+! systemctl is-active -q mariadb.service || readlink /proc/$(systemctl show -p MainPID --value mariadb.service)/cwd \
+| say data
 if said=$(timeout 5 mariadbd --verbose --help 2>/dev/null); then
   value() { printf '%s\\n' "$said" | sed -n "s/^$1  *//p"; }
 else
-  value() { grep -rhsiE "^[[:space:]]*(loose[-_])?$1[[:space:]]*=" /etc/my.cnf /etc/mysql | sed 's/^[^=]*=[[:space:]]*//; s/[[:space:]]*$//; s/"//g'; }
+  value() { grep -rhsiE "^[[:space:]]*(loose[-_])?$1[[:space:]]*=" /etc/my.cnf /etc/mysql | sed \
+'s/^[^=]*=[[:space:]]*//; s/[[:space:]]*$//; s/"//g'; }
 fi
 value datadir | say data
-for name in innodb[-_]data[-_]home[-_]dir innodb[-_]log[-_]group[-_]home[-_]dir innodb[-_]undo[-_]directory aria[-_]log[-_]dir[-_]path; do
+for name in innodb[-_]data[-_]home[-_]dir innodb[-_]log[-_]group[-_]home[-_]dir innodb[-_]undo[-_]directory \
+aria[-_]log[-_]dir[-_]path; do
   value "$name" | say other
 done
 value 'log[-_]bin' | sed -n 's#/[^/]*$##p' | say other
-systemctl show -p ExecStart -p Environment mariadb.service | grep -oE -e '--(datadir|defaults-file|defaults-extra-file)=[^ ;]+' | sed 's/^/option /'
+systemctl show -p ExecStart -p Environment mariadb.service | grep -oE -e \
+'--(datadir|defaults-file|defaults-extra-file)=[^ ;]+' | sed 's/^/option /'
 systemctl list-units --all --plain --no-legend 'mariadb@*' 'mysql@*' | sed 's/ .*//; s/^/instance /'
 :
 """.replace("{0}", datadir.DATADIR)
@@ -84,11 +94,17 @@ class Galera(Probe[GaleraNodeState]):
                 "unit": "systemctl show -p ActiveState --value mariadb.service",
                 "status": _STATUS_SCRIPT,
                 "grastate": "[ ! -e /var/lib/mysql/grastate.dat ] || cat /var/lib/mysql/grastate.dat",
-                "position": "systemctl is-active -q mariadb || { tr '\\0' '\\n' < /proc/$(systemctl show -p MainPID --value mariadb.service)/cmdline; "
-                "systemctl show-environment; } 2>/dev/null | grep -im 1 wsrep_start_position || true",
+                "position": (
+                    "systemctl is-active -q mariadb || { tr '\\0' '\\n' < /proc/$(systemctl show -p MainPID --value "
+                    "mariadb.service)/cmdline; "
+                    "systemctl show-environment; } 2>/dev/null | grep -im 1 wsrep_start_position || true"
+                ),
                 "keeper": f"[ ! -e {KEEPER_MESSAGE_PATH} ] || cat {KEEPER_MESSAGE_PATH}",
                 "databases": _LIST_DATADIR_SCRIPT,
-                "made": f"grep -ls '^comment={datadir.MANAGED_DATABASE_COMMENT}' {datadir.DATADIR}/*/db.opt | xargs -r -n 1 dirname | xargs -r -n 1 basename",
+                "made": (
+                    f"grep -ls '^comment={datadir.MANAGED_DATABASE_COMMENT}' {datadir.DATADIR}/*/db.opt | xargs -r -n "
+                    "1 dirname | xargs -r -n 1 basename"
+                ),
                 "places": _FIND_DATA_LOCATIONS_SCRIPT,
                 "purged": f"[ ! -e {PURGED_MARKER_PATH} ] || echo yes",
                 "configured": f"[ ! -e {GALERA_CONF_PATH} ] || sha256sum < {GALERA_CONF_PATH}",

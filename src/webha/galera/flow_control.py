@@ -8,8 +8,9 @@ from webha.galera.state import GaleraNodeStates
 # Find an applier thread that is searching for a changed row. Return the elapsed milliseconds and only the first words
 # of the statement, because its values may be confidential.
 ROW_SEARCH_QUERY = (
-    "SELECT 'webha_searched', CONCAT(MAX(time_ms), ' ', SUBSTRING_INDEX(MAX(info), ' ', 3)) FROM information_schema.processlist "
-    "WHERE user='system user' AND state LIKE '%rows_log_event::find_row%' HAVING MAX(info) IS NOT NULL"
+    "SELECT 'webha_searched', CONCAT(MAX(time_ms), ' ', SUBSTRING_INDEX(MAX(info), ' ', 3)) FROM "
+    "information_schema.processlist WHERE user='system user' AND state LIKE '%rows_log_event::find_row%' HAVING "
+    "MAX(info) IS NOT NULL"
 )
 SLOW_ROW_SEARCH_MILLISECONDS = 100  # a lookup by key takes a thousandth of this
 

@@ -1,8 +1,9 @@
 """Which steps wait for the last two members of a new cluster.
 
-A copy of the empty database is mostly a pause: the donor sleeps for 10 s (wsrep_sst_mariabackup, 10.11 and 11.8). Apache, Pacemaker and the
-volume need no database. So in a whole deploy one member joins while Apache, Pacemaker and glusterd are set up, and one while the volume is made and
-the release unpacked; the site's step waits for it. Members still join one by one.
+A copy of the empty database is mostly a pause: the donor sleeps for 10 s (wsrep_sst_mariabackup, 10.11 and 11.8).
+Apache, Pacemaker and the volume need no database. So in a whole deploy one member joins while Apache, Pacemaker and
+glusterd are set up, and one while the volume is made and the release unpacked; the site's step waits for it. Members
+still join one by one.
 """
 
 from typing import Any
@@ -23,7 +24,9 @@ def site_waits() -> bool:
 
 
 def note_begun(following: str | None) -> None:
-    """Say that this run has started this host's database and has not waited for it, and that the last node is ``following``, if one is."""
+    """Say that this run has started this host's database and has not waited for it, and that the last node is
+    ``following``, if one is.
+    """
     first: Any = context.get_cluster_hosts()[0]
     first.joining, first.joins_next = host.name, following
 

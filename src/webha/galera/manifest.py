@@ -23,7 +23,10 @@ TRANSFER_ACCOUNT: dict[str, Any] = {"account_name": "mysql", "grants": "RELOAD, 
 
 # Shell code for a reset, where $packages lists the packages to purge. It records that MariaDB was managed, so that its
 # data may still be deleted later if this run is interrupted.
-RECORD_PURGE_SCRIPT = f"case \" $packages \" in *' mariadb-server '*) mkdir -p $(dirname {PURGED_MARKER_PATH}); : > {PURGED_MARKER_PATH};; esac"
+RECORD_PURGE_SCRIPT = (
+    f"case \" $packages \" in *' mariadb-server '*) mkdir -p $(dirname {PURGED_MARKER_PATH}); : "
+    f"> {PURGED_MARKER_PATH};; esac"
+)
 RECOVERY = Component(
     "Galera recovery service", files=(KEEPER_MESSAGE_PATH, f"{RUNTIME_DIR}/galera-keeper.json"), units=(KEEPER_UNIT,)
 )

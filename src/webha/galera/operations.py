@@ -34,16 +34,17 @@ from webha.run.remote import get_fact_from_hosts, needs_action
 from webha.vip.facts import VipDevices
 
 _DIAGNOSTICS_COMMAND = (
-    f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep_%st%'\" 2>&1 | grep -E 'cluster_status|cluster_size|local_state_comment'; "
-    "systemctl --no-pager -n 0 status mariadb; journalctl -u mariadb -n 15 --no-pager -o cat"
+    f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep_%st%'\" 2>&1 | grep -E "
+    "'cluster_status|cluster_size|local_state_comment'; systemctl --no-pager -n 0 status mariadb; "
+    "journalctl -u mariadb -n 15 --no-pager -o cat"
 )
 
 
 def build_synced_condition(size: int) -> str:
     """Return a shell condition: this node is Synced in a primary component of at least ``size`` nodes."""
     return (
-        f"s=$({SQL_COMMAND} \"SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment', "
-        "'wsrep_ready', 'wsrep_connected', 'wsrep_cluster_size')\" 2>/dev/null) && "
+        f"s=$({SQL_COMMAND} \"SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', "
+        "'wsrep_local_state_comment', 'wsrep_ready', 'wsrep_connected', 'wsrep_cluster_size')\" 2>/dev/null) && "
         "for want in Primary Synced; do printf '%s\\n' \"$s\" | cut -f2 | grep -qx $want || exit 1; done; "
         '[ "$(printf \'%s\\n\' "$s" | cut -f2 | grep -cx ON)" = 2 ] && '
         f'[ "$(printf \'%s\\n\' "$s" | grep wsrep_cluster_size | cut -f2)" -ge {size} ]'
@@ -105,7 +106,8 @@ def configuration_file(between: File, wished: File, nodes: Iterable[str], *, tls
         and any(state and state.tls_mode not in (None, mode) for state in members.values())
     ):
         raise shell.RefusedError(
-            f"cannot tell whether MariaDB on {', '.join(unresponsive)} uses TLS between the members, and the others differ: run this again when it answers"
+            f"cannot tell whether MariaDB on {', '.join(unresponsive)} uses TLS between the members, "
+            "and the others differ: run this again when it answers"
         )
     if mode == "either" and (member := members[host.name]) is not None and member.tls_mode not in (None, mode):
         yield shell.build_script(
@@ -166,9 +168,9 @@ def wait_for_start_or_stop(seconds: int = 1800) -> Commands:
 def bootstrap_cluster(nodes: Iterable[str], seconds: int = 120) -> Commands:
     """Bootstrap a new Galera cluster if no primary component exists.
 
-    Run it on the first node only. It runs ``galera_new_cluster`` only if :func:`webha.galera.decisions.decide_bootstrap` finds
-    that every node answered and none was ever a member. It does nothing if a node is already primary. In every other
-    case it fails and says what to do.
+    Run it on the first node only. It runs ``galera_new_cluster`` only if
+    :func:`webha.galera.decisions.decide_bootstrap` finds that every node answered and none was ever a member. It does
+    nothing if a node is already primary. In every other case it fails and says what to do.
 
     + nodes: names of all nodes in the cluster
     + seconds: how long to wait for the node to become Synced
@@ -235,8 +237,8 @@ def join_cluster(
     """Start a stopped node so that it joins the cluster, and wait until it is Synced.
 
     Run it on one node at a time. It does nothing if the node is already Synced, and fails if
-    :func:`webha.galera.decisions.decide_join` refuses the join. If possible, the donor is a node without the virtual IP,
-    because a donor's visitors would have to wait.
+    :func:`webha.galera.decisions.decide_join` refuses the join. If possible, the donor is a node without the virtual
+    IP, because a donor's visitors would have to wait.
 
     + node: name of the node that joins, which is the current host
     + nodes: names of all nodes in the cluster

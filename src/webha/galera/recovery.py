@@ -3,7 +3,8 @@
 from webha.galera.datadir import DATADIR
 from webha.galera.state import GaleraNodeState, GaleraNodeStates
 
-_FORCE_BOOTSTRAP_COMMAND = f"rm -f {DATADIR}/grastate.dat; galera_new_cluster"  # without grastate.dat, Galera skips its safe_to_bootstrap check
+# Without grastate.dat, Galera skips its safe_to_bootstrap check
+_FORCE_BOOTSTRAP_COMMAND = f"rm -f {DATADIR}/grastate.dat; galera_new_cluster"
 
 
 def describe_unknown_age_problem(members: GaleraNodeStates, site_database: str = "") -> str:
@@ -28,8 +29,8 @@ def describe_unknown_age_problem(members: GaleraNodeStates, site_database: str =
     description = f"databases of unknown age (no grastate.dat, or one without a UUID) are on {listing}"
     if interrupted == list(databases_by_node):
         return (
-            f"{description}: none of them is complete. Restore a backup; to start from scratch, save the content of {DATADIR} on "
-            f"{', '.join(interrupted)} and move it away"
+            f"{description}: none of them is complete. Restore a backup; to start from scratch, "
+            f"save the content of {DATADIR} on {', '.join(interrupted)} and move it away"
         )
     are_all_configured = all(
         member is not None and member.configured for name, member in members.items() if name in databases_by_node
@@ -41,17 +42,23 @@ def describe_unknown_age_problem(members: GaleraNodeStates, site_database: str =
             if are_all_configured
             else f"Put {only_node} first in inventory.py"
         )
-        return f"{description}. Bootstrapping on {first} would overwrite them, so it was not done. {instructions}, then run this again"
+        return (
+            f"{description}. Bootstrapping on {first} would overwrite them, so it was not done. {instructions}, "
+            "then run this again"
+        )
     instructions = (
         f"Only on the node whose data you keep: '{_FORCE_BOOTSTRAP_COMMAND}'"
         if are_all_configured
-        else f"Put the node whose data you keep first in inventory.py, save the content of {DATADIR} on the others and move it away"
+        else (
+            f"Put the node whose data you keep first in inventory.py, save the content of {DATADIR} on the others and "
+            "move it away"
+        )
     )
     return (
-        f"{description}. Cannot tell which node has the newest data. Bootstrapping would overwrite the others, so it was not done. "
-        f"On {', '.join(databases_by_node)}, with MariaDB stopped, 'galera_recovery' prints --wsrep_start_position=UUID:seqno: if the UUIDs are "
-        "equal, the highest seqno has everything that the others have; if they differ, or are zeros, save each and compare the data. "
-        f"{instructions}, then run this again"
+        f"{description}. Cannot tell which node has the newest data. Bootstrapping would overwrite the others, so it "
+        f"was not done. On {', '.join(databases_by_node)}, with MariaDB stopped, 'galera_recovery' prints "
+        "--wsrep_start_position=UUID:seqno: if the UUIDs are equal, the highest seqno has everything that the others "
+        f"have; if they differ, or are zeros, save each and compare the data. {instructions}, then run this again"
     )
 
 
@@ -122,9 +129,15 @@ def _describe_recovery_steps(members: GaleraNodeStates) -> str:
     ):
         return f"{most_advanced} was the last to stop: run 'galera_new_cluster' there, then run this again"
     if unreachable:
-        summary = f"{', '.join(unreachable)} may have newer transactions. Start it if you can; the cluster then recovers by itself"
+        summary = (
+            f"{', '.join(unreachable)} may have newer transactions. Start it if you can; "
+            "the cluster then recovers by itself"
+        )
     elif without_position:
-        summary = f"No grastate.dat records the position of {', '.join(without_position)}, so webha-galera-keeper leaves the decision to you"
+        summary = (
+            f"No grastate.dat records the position of {', '.join(without_position)}, "
+            "so webha-galera-keeper leaves the decision to you"
+        )
     else:
         summary = "Once every node is up, webha-galera-keeper recovers the cluster by itself if that loses no data"
     qualifier = "of the others " if unreachable else ""
@@ -141,8 +154,10 @@ def _describe_recovery_steps(members: GaleraNodeStates) -> str:
     )
     forced_alternative = f" (on {', '.join(without_position)} '{_FORCE_BOOTSTRAP_COMMAND}')" if without_position else ""
     return (
-        f"{summary}. {manual_intro}: on {', '.join(sorted([*with_history, *without_position]))} 'systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb; "
-        f"systemctl kill -s KILL mariadb' (one that waits for the others does not stop by itself) and compare the output of 'galera_recovery'; "
-        f"on {bootstrap_node} \"sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat && galera_new_cluster\"{forced_alternative}; "
-        f"on the others 'systemctl start mariadb', one at a time; on all 'systemctl start webha-galera-keeper'{rejoin_warning}"
+        f"{summary}. {manual_intro}: on {', '.join(sorted([*with_history, *without_position]))} 'systemctl stop "
+        "webha-galera-keeper; timeout 30 systemctl stop mariadb; systemctl kill -s KILL mariadb' (one that waits for "
+        f"the others does not stop by itself) and compare the output of 'galera_recovery'; on {bootstrap_node} \"sed "
+        "-i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat && "
+        f"galera_new_cluster\"{forced_alternative}; on the others 'systemctl start mariadb', one at a time; "
+        f"on all 'systemctl start webha-galera-keeper'{rejoin_warning}"
     )

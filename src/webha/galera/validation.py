@@ -31,7 +31,7 @@ exec setpriv --reuid mysql --regid mysql --init-groups mariadbd --datadir="$fold
   --skip-grant-tables --innodb-data-home-dir= --innodb-data-file-path=ibdata1:12M:autoextend --innodb-log-group-home-dir=. \
   --innodb-undo-directory=. --aria-log-dir-path=. --innodb-log-file-size=8M --wsrep-notify-cmd= --wsrep-new-cluster \
   --init-file="$folder/end" $pool
-"""
+"""  # noqa: E501
 
 # LimitAS catches a buffer pool that the kernel would grant but the machine cannot hold. LimitFSIZE catches a gcache
 # that would fill the disk under the running database. Galera may lose its error message in a race, so the start is
@@ -58,7 +58,7 @@ words=$(printf '%s\n' "$said" | sed -n 's/^.*\[ERROR\] //p' | grep -v '^Aborting
 # Where the database has a disk of its own, its gcache need not fit on this one, and that is all that was found.
 case $words in *'exceeds available storage space'*) [ "$(stat -L -c %d /var/lib/mysql)" = "$(stat -c %d "$folder")" ] || exit 0;; esac
 printf '%s\n' "$words"; exit 1
-"""
+"""  # noqa: E501
 
 MARIADB = ConfigValidator(
     "MariaDB",

@@ -28,8 +28,11 @@ def decide_peer_probes(
     if foreign_peers := find_foreign_peers(names, aliases, pool):
         return PoolVerdict(
             "refuse",
-            f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: "
-            f"'gluster peer detach' it, or remove this node from its old pool first; '{CHANGE_NODES_COMMAND}' lets nodes leave that are off",
+            (
+                f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: 'gluster "
+                "peer detach' it, or remove this node from its old pool first; "
+                f"'{CHANGE_NODES_COMMAND}' lets nodes leave that are off"
+            ),
         )
     known_hostnames = {alias for peer in pool for alias in peer.hostnames}
     missing = tuple(name for name in names if name != local_name and name not in known_hostnames)
@@ -46,9 +49,9 @@ def find_foreign_peers(
     return [peer.hostnames[0] for peer in pool if inventory_hostnames.isdisjoint(peer.hostnames)]
 
 
-def decide_volume_creation(
+def decide_volume_creation(  # noqa: PLR0911  # one return per case
     name: str, bricks: tuple[str, ...], states: Mapping[str, GlusterNodeState | None]
-) -> Verdict:  # noqa: PLR0911  # one return per case
+) -> Verdict:
     """Decide whether to create the volume, start it, or do nothing.
 
     The verdict is a refusal if a volume of that name has other bricks, or if a brick directory contains foreign files.
@@ -72,8 +75,8 @@ def decide_volume_creation(
     used = tuple(sorted(node for node, state in known_states.items() if state.brick == "used"))
     if used:
         return refuse(
-            f"the brick directory on {', '.join(used)} belonged to a volume that no longer exists, and may have the last copy of its "
-            "files: save them, then move the directory away"
+            f"the brick directory on {', '.join(used)} belonged to a volume that no longer exists, "
+            "and may have the last copy of its files: save them, then move the directory away"
         )
     return Verdict("create", f"there is no volume {name}")
 
@@ -104,8 +107,8 @@ def describe_unsafe_options(volume: Volume, options: Mapping[str, str]) -> list[
         name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options
     }
     return [
-        f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, but the settings say {value} (whether a minority may write): "
-        "run tasks/gluster.py, or correct the setting"
+        f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, "
+        f"but the settings say {value} (whether a minority may write): run tasks/gluster.py, or correct the setting"
         for name, value in find_differing_options(volume, quorum_options).items()
     ]
 
@@ -138,16 +141,18 @@ def describe_foreign_data(
             problems.append(f"{name}: {brick} {detail}: move it away, or set gluster_brick to another directory")
         elif state.brick == "used" and state.brick_id not in managed_ids:
             problems.append(
-                f"{name}: {brick} belonged to a volume that no longer exists (id {state.brick_id}), and may have the last copy of its "
-                "files: save them, then move the directory away"
+                f"{name}: {brick} belonged to a volume that no longer exists (id {state.brick_id}), "
+                "and may have the last copy of its files: save them, then move the directory away"
             )
         if state.mounted is not None and state.source != f"localhost:/{volume}":
             problems.append(
-                f"{name}: {state.source} is mounted at {root} instead of the volume {volume}: unmount it and remove it from fstab first"
+                f"{name}: {state.source} is mounted at {root} instead of the volume {volume}: "
+                "unmount it and remove it from fstab first"
             )
         if state.under:
             problems.append(
-                f"{name}: {root} has files that exist on this node only ({', '.join(state.under)}): move them away, the volume is mounted over them"
+                f"{name}: {root} has files that exist on this node only ({', '.join(state.under)}): move them away, "
+                "the volume is mounted over them"
             )
     return problems
 
@@ -175,11 +180,13 @@ def describe_unmanaged_storage(
     if state.brick == "foreign":
         detail = ", ".join(state.brick_holds) or "it is not a directory"
         problems.append(
-            f"{name}: {brick} is not a brick of {volume} ({detail}): set gluster_brick to the one that is, or move it away"
+            f"{name}: {brick} is not a brick of {volume} ({detail}): set gluster_brick to the one that is, "
+            "or move it away"
         )
     elif state.brick == "used" and state.brick_id not in managed_ids:
         problems.append(
-            f"{name}: {brick} belongs to another volume than {volume} (id {state.brick_id}): save its files and move it away"
+            f"{name}: {brick} belongs to another volume than {volume} (id {state.brick_id}): "
+            "save its files and move it away"
         )
     elif (
         state.brick == "used"
@@ -187,11 +194,13 @@ def describe_unmanaged_storage(
         and not (has_release_marker or state.brick_site & {"release", "unpack"})
     ):
         problems.append(
-            f"{name}: the volume {volume} has files that pyinfra-webha did not put there ({', '.join(state.brick_holds)}): move them away first"
+            f"{name}: the volume {volume} has files that pyinfra-webha did not put there "
+            f"({', '.join(state.brick_holds)}): move them away first"
         )
     elif "own-settings" in state.brick_site:
         problems.append(
-            f"{name}: the site on {brick} has a settings.php of its own: save the site with tasks/export_site.py, then move that file to another folder"
+            f"{name}: the site on {brick} has a settings.php of its own: save the site with tasks/export_site.py, "
+            "then move that file to another folder"
         )
     return problems
 

@@ -1,8 +1,8 @@
 """Gluster's TLS settings for management (secure-access) and data traffic (client.ssl, server.ssl).
 
 glusterd, bricks and clients each use either TLS or plain connections, never both. A volume in use is therefore switched
-one brick at a time (:mod:`webha.gluster.rolling_restart`), which works because volfiles set TLS for each brick separately.
-Source: Gluster's administrator guide, "SSL".
+one brick at a time (:mod:`webha.gluster.rolling_restart`), which works because volfiles set TLS for each brick
+separately. Source: Gluster's administrator guide, "SSL".
 """
 
 from collections.abc import Mapping, Sequence

@@ -16,9 +16,10 @@ from webha_node.site.apps import APPS
 _LSATTR_FLAGS_PATTERN = re.compile(r"[-A-Za-z]{15,}")  # the flags column of lsattr
 
 SECURE_ACCESS_PATH = "/var/lib/glusterd/secure-access"  # glusterd uses TLS for management if this file exists
+# Gluster's default paths
 TLS_CERTIFICATE_PATH, TLS_KEY_PATH, TLS_CA_PATH = (
     f"/etc/ssl/glusterfs.{extension}" for extension in ("pem", "key", "ca")
-)  # Gluster's default paths
+)
 GLUSTER_10_TLS_DIRECTORY = "/usr/lib/ssl"  # the directory where Gluster 10 (Debian 12) looks for those files
 RUNNING_MANAGEMENT_TLS_PATH = "/run/webha/glusterd.management"  # records whether the running glusterd uses TLS
 VOLFILE_FILTER_PATH = "/run/webha/gluster-filter"  # script that writes each brick's TLS setting into the volfiles
@@ -34,7 +35,8 @@ newest=$(stat -c %Y {certificate} {key} {authorities}) || exit 1
 newest=$(printf '%s\\n' $newest | sort -n | tail -n 1); now=$(date +%s)
 [ $newest -le $now ] || exit 0 # by a clock that went back nothing is told
 older() {{ pid=$(pgrep -n -f "$2") || return 0; [ $((now - $(ps -o etimes= -p $pid) + 1)) -ge $newest ] || echo $1; }}
-older glusterd '^/usr/sbin/glusterd( |$)'; older brick "^/usr/sbin/glusterfsd .*--brick-name {brick} "; older client "^/usr/sbin/glusterfs .* {root}$"
+older glusterd '^/usr/sbin/glusterd( |$)'; older brick "^/usr/sbin/glusterfsd .*--brick-name {brick} "; \
+older client "^/usr/sbin/glusterfs .* {root}$"
 older client '^/usr/sbin/glusterfs .*glustershd'
 """
 
@@ -46,7 +48,8 @@ GLUSTER_CLI = "timeout 20 gluster --mode=script"
 # glusterd_mgmt_v3_lock). There is no retry after a timeout, because glusterd may have carried out the command.
 CHANGE_GLUSTER_FUNCTION = """
 change_gluster() {
-  for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; [ $? != 124 ] || break; sleep 2; done
+  for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; [ $? != 124 ] || break; \
+sleep 2; done
   echo "gluster $*: ${said:-no answer within 120 s}" >&2; return 1
 }
 """
@@ -105,15 +108,32 @@ class Gluster(Probe[state.GlusterNodeState]):
                 "glusterd": "systemctl show -p ActiveState --value glusterd.service",
                 "pool": _PEER_STATUS_COMMAND,
                 "volumes": f"{_REQUIRE_GLUSTERD_COMMAND}; {GLUSTER_CLI} volume info --xml",
-                "brick": f"if [ ! -e {quoted_brick} ] && [ ! -L {quoted_brick} ]; then echo absent; elif [ ! -d {quoted_brick} ]; then echo foreign; "
-                f"elif getfattr -h -n trusted.glusterfs.volume-id {quoted_brick}/. >/dev/null 2>&1; then echo used; "
-                f'elif [ -z "$(find {quoted_brick}/. -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit)" ]; then echo empty; else echo foreign; fi',
-                "brick id": f"getfattr -h -n trusted.glusterfs.volume-id --only-values {quoted_brick}/. 2>/dev/null | od -An -tx1 | tr -d ' \\n'",
-                "brick holds": f"[ ! -d {quoted_brick} ] || ls -A {quoted_brick}/. | grep -vxE 'lost\\+found|\\.glusterfs(-.*)?|\\.trashcan|\\.webha-.*' | head -n {MAX_LISTED_FILES} || :",
-                "brick site": f"cd {quoted_brick} 2>/dev/null || exit 0; [ ! -e {RELEASE_MARKER} ] || echo release; [ ! -e {STAGING_DIR} ] || echo unpack; "
-                f"for one in {_APP_SETTINGS_FILES}; do [ ! -e $one ] || {{ head -n 3 $one | grep -qF {quote(SETTINGS_HEADER)} && echo settings; }} || echo own-settings; done",
+                "brick": (
+                    f"if [ ! -e {quoted_brick} ] && [ ! -L {quoted_brick} ]; then echo absent; elif [ ! -d "
+                    f"{quoted_brick} ]; then echo foreign; elif getfattr -h -n trusted.glusterfs.volume-id "
+                    f"{quoted_brick}/. >/dev/null 2>&1; then echo used; "
+                    f'elif [ -z "$(find {quoted_brick}/. -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit)" ]; '
+                    "then echo empty; else echo foreign; fi"
+                ),
+                "brick id": (
+                    f"getfattr -h -n trusted.glusterfs.volume-id --only-values {quoted_brick}/. "
+                    "2>/dev/null | od -An -tx1 | tr -d ' \\n'"
+                ),
+                "brick holds": (
+                    f"[ ! -d {quoted_brick} ] || ls -A {quoted_brick}/. | grep -vxE "
+                    f"'lost\\+found|\\.glusterfs(-.*)?|\\.trashcan|\\.webha-.*' | head -n {MAX_LISTED_FILES} || :"
+                ),
+                "brick site": (
+                    f"cd {quoted_brick} 2>/dev/null || exit 0; [ ! -e {RELEASE_MARKER} ] || echo release; "
+                    f"[ ! -e {STAGING_DIR} ] || echo unpack; "
+                    f"for one in {_APP_SETTINGS_FILES}; do [ ! -e $one ] || {{ head -n 3 $one | grep -qF "
+                    f"{quote(SETTINGS_HEADER)} && echo settings; }} || echo own-settings; done"
+                ),
                 # Read from files, because glusterd may be stopped. A volume's id never changes.
-                "known": f"grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info {GLUSTERD_INFO_PATH}; ls {REPLACING_MARKER_PATH} 2>/dev/null || :",
+                "known": (
+                    "grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info "
+                    f"{GLUSTERD_INFO_PATH}; ls {REPLACING_MARKER_PATH} 2>/dev/null || :"
+                ),
                 "management": f"[ ! -e {RUNNING_MANAGEMENT_TLS_PATH} ] || cat {RUNNING_MANAGEMENT_TLS_PATH}",
                 "secure": f"[ ! -e {SECURE_ACCESS_PATH} ] || echo yes",
                 "moving": f"[ ! -e {PLAINTEXT_BRICKS_PATH} ] || echo yes",
@@ -128,11 +148,15 @@ class Gluster(Probe[state.GlusterNodeState]):
                 "authorities": build_read_certificates_command(TLS_CA_PATH),
                 "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | tail -n 1",
                 "source": f"findmnt -n -o SOURCE --mountpoint {quoted_root} | tail -n 1",
-                "under": f"findmnt -n --mountpoint {quoted_root} >/dev/null || [ ! -d {quoted_root} ] || ls -A {quoted_root} | head -n {MAX_LISTED_FILES}",
+                "under": (
+                    f"findmnt -n --mountpoint {quoted_root} >/dev/null || [ ! -d {quoted_root} ] || "
+                    f"ls -A {quoted_root} | head -n {MAX_LISTED_FILES}"
+                ),
                 "reachable": f"timeout 10 stat -t {quoted_root} >/dev/null",
                 # To see the directory underneath the mount, bind-mount its parent in a private mount namespace.
                 "sealed": f'd=$(dirname {quoted_root}); [ -d "$d" ] || exit 1; command -v lsattr >/dev/null || exit 1; '
-                f'unshare -m sh -c \'mount --make-rprivate / && mount --bind "$1" /mnt && lsattr -d "/mnt/$2"\' sh "$d" "$(basename {quoted_root})" '
+                'unshare -m sh -c \'mount --make-rprivate / && mount --bind "$1" /mnt && '
+                f'lsattr -d "/mnt/$2"\' sh "$d" "$(basename {quoted_root})" '
                 "2>/dev/null | cut -d' ' -f1",
             }
         )
@@ -195,4 +219,7 @@ def build_peers_connected_condition(count: int | str) -> str:
 
     ``count`` is a number or a shell variable.
     """
-    return f'[ "$({GLUSTER_CLI} peer status --xml | grep -c "<state>{state.PEER_IN_CLUSTER_STATE}</state>")" = {count} ] && [ "$({GLUSTER_CLI} peer status --xml | grep -c "<connected>1</connected>")" = {count} ]'
+    return (
+        f'[ "$({GLUSTER_CLI} peer status --xml | grep -c "<state>{state.PEER_IN_CLUSTER_STATE}</state>")" = {count} ] '
+        f'&& [ "$({GLUSTER_CLI} peer status --xml | grep -c "<connected>1</connected>")" = {count} ]'
+    )

@@ -83,7 +83,8 @@ def is_replacement_machine(name: str, states: GlusterNodeStates) -> bool:
 def describe_replacement_machines(states: GlusterNodeStates) -> list[str]:
     """Describe each new machine that uses a pool member's name, with the command that adds it."""
     return [
-        f"{name} is a new machine in the place of a member of the cluster: 'pyinfra inventory.py tasks/replace.py --data node={name}' takes it in"
+        f"{name} is a new machine in the place of a member of the cluster: "
+        f"'pyinfra inventory.py tasks/replace.py --data node={name}' takes it in"
         for name in states
         if is_replacement_machine(name, states)
     ]

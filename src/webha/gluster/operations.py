@@ -229,8 +229,8 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
     Run it on one node only. The options are set before the volume starts, so that the first mount already uses them.
     Does nothing if the volume is started and has these options.
 
-    Fails if :func:`webha.gluster.decisions.decide_volume_creation` refuses: the volume has other bricks, a brick directory contains
-    files, or a node does not answer.
+    Fails if :func:`webha.gluster.decisions.decide_volume_creation` refuses: the volume has other bricks, a brick
+    directory contains files, or a node does not answer.
 
     + volume: name of the volume
     + nodes: names of all nodes in the cluster
@@ -326,7 +326,8 @@ def immutable_mountpoint(brick: str, root: str) -> Commands:
         )
     else:
         yield shell.build_script(
-            'mkdir -p "$1"; if [ -n "$(ls -A "$1")" ]; then echo "refused: $1 has files that exist on this node only: move them away, '
+            'mkdir -p "$1"; if [ -n "$(ls -A "$1")" ]; then echo "refused: $1 has files that exist on this node only: '
+            "move them away, "
             'the volume is mounted over them" >&2; exit 1; fi; chattr +i "$1"',
             root,
         )

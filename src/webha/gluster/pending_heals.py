@@ -19,11 +19,13 @@ from webha.ground.fact import Probe
 _COUNT_PENDING_HEALS_SCRIPT = """
 cd {brick}/.glusterfs/indices/xattrop || exit 1
 find . -maxdepth 1 -type f ! -name 'xattrop-*' -printf '%f\\n' | sed -E 's#^(..)(..)(.*)#../../\\1/\\2/\\1\\2\\3#' |
-  xargs -r getfattr -e hex -d -m '^trusted.afr.{volume}-client-' 2>/dev/null | grep -vE '^(#.*|.*=0x0*)?$' | cut -d= -f1 | sort | uniq -c
+  xargs -r getfattr -e hex -d -m '^trusted.afr.{volume}-client-' 2>/dev/null | grep -vE '^(#.*|.*=0x0*)?$' | cut \
+-d= -f1 | sort | uniq -c
 """
 # glusterd records the UUID of each brick's node. Exit without output if no brick belongs to this node.
 _EXIT_IF_NO_BRICK_SCRIPT = f"""
-own=$(sed -n 's/^UUID=//p' {GLUSTERD_INFO_PATH}); [ -z "$own" ] || grep -qE "^uuid=($own|00000000-)" {{bricks}}/* || exit 0
+own=$(sed -n 's/^UUID=//p' {GLUSTERD_INFO_PATH}); [ -z "$own" ] || \
+grep -qE "^uuid=($own|00000000-)" {{bricks}}/* || exit 0
 """
 _COUNT_LINE_PATTERN = re.compile(r"\s*(\d+) trusted\.afr\.(\S+)")
 
@@ -49,7 +51,10 @@ class PendingHeals(Probe[Mapping[str, int]]):
         bricks_directory = f"/var/lib/glusterd/vols/{quote(volume)}/bricks"
         return probe.build_script(
             {
-                "bricks": f'awk -F= \'$1 == "hostname" {{ host = $2 }} $1 == "brick-id" {{ print $2, host }}\' {bricks_directory}/*',
+                "bricks": (
+                    f'awk -F= \'$1 == "hostname" {{ host = $2 }} $1 == "brick-id" {{ print $2, '
+                    f"host }}' {bricks_directory}/*"
+                ),
                 "owed": _EXIT_IF_NO_BRICK_SCRIPT.format(bricks=bricks_directory)
                 + _COUNT_PENDING_HEALS_SCRIPT.format(brick=quote(brick), volume=volume),
             }

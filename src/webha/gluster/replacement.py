@@ -36,7 +36,8 @@ _ADOPT_UUID_SCRIPT = f"""
 systemctl stop glusterd.service
 mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$3"; : > {REPLACING_MARKER_PATH}
 umask 077; mkdir -p {_PEERS_DIRECTORY}; rm -f {_PEERS_DIRECTORY}/*
-while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid" "$name" > "{_PEERS_DIRECTORY}/$uuid"; done
+while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid" "$name" > \
+"{_PEERS_DIRECTORY}/$uuid"; done
 printf 'UUID=%s\\noperating-version=%s\\n' "$1" "$2" > {GLUSTERD_INFO_PATH}.new
 sync; mv {GLUSTERD_INFO_PATH}.new {GLUSTERD_INFO_PATH}
 """
@@ -59,7 +60,7 @@ change_gluster volume reset-brick "$1" "$2:$3" start
 change_gluster volume reset-brick "$1" "$2:$3" "$2:$3" commit force
 sync; rm {REPLACING_MARKER_PATH}
 change_gluster volume heal "$1" || : # now, not when the daemon looks again (cluster.heal-timeout)
-"""
+"""  # noqa: E501
 
 
 # $1 is the volume, $2 the lost brick, and $3 the new brick or the remaining replica count. Prints "committed" if this
@@ -67,7 +68,8 @@ change_gluster volume heal "$1" || : # now, not when the daemon looks again (clu
 # needing a full heal (glusterd-mgmt.c, glusterd_mgmt_v3_commit). A brick can therefore be in the volume although the
 # command failed.
 _MOVE_BRICK_SCRIPT = f"""
-moved() {{ there=$({GLUSTER_CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: //p' | grep -qxF -- "$2"; }}
+moved() {{ there=$({GLUSTER_CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: \
+//p' | grep -qxF -- "$2"; }}
 move() {{
   case $3 in
     *:*) timeout 120 gluster --mode=script volume replace-brick "$1" "$2" "$3" commit force;;
@@ -75,7 +77,7 @@ move() {{
   esac && echo committed || {{ sleep 2; false; }}
 }}
 {shell.build_wait_loop('moved "$@" || move "$@"', 180, "another node to take the brick of the one that left", f"{GLUSTER_CLI} peer status")}
-"""
+"""  # noqa: E501
 # While the marker exists, reset_empty_brick marks the brick for healing again and the docroot keeper does not start it.
 _PREPARE_BRICK_SCRIPT = f"""
 mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$1"; : > {REPLACING_MARKER_PATH}; sync {REPLACING_MARKER_PATH}
@@ -88,7 +90,8 @@ _WAIT_FOR_VOLUME_SCRIPT = shell.build_wait_loop(
 )
 # A detach reaches only the peers that are connected at that moment (glusterd-sm.c), so each node is checked.
 _DETACH_PEER_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
-forgotten() {{ there=$({GLUSTER_CLI} pool list) && ! printf '%s\\n' "$there" | awk '{{ print $2 }}' | grep -qxF -- "$1"; }}
+forgotten() {{ there=$({GLUSTER_CLI} pool list) && ! printf '%s\\n' "$there" | awk '{{ print $2 }}' | grep -qxF -- \
+"$1"; }}
 forgotten "$1" || change_gluster peer detach "$1" force || :
 {shell.build_wait_loop('forgotten "$1"', 60, "glusterd to forget the node that left")}
 """
@@ -289,7 +292,8 @@ def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 
         return
     heal_command = f'gluster --mode=script volume heal "{volume}"'
     yield shell.build_wait_command(
-        f"said=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && bricks=$(printf '%s\\n' \"$said\" | grep -c '^Brick ') && "
+        f"said=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && "
+        "bricks=$(printf '%s\\n' \"$said\" | grep -c '^Brick ') && "
         '[ "$(printf \'%s\\n\' "$said" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
         seconds,
         "all files to heal",

@@ -53,7 +53,8 @@ $1 == "end-volume" {{
 rm -f "$new"
 """
 _INSTALL_FILTER_SCRIPT = f"""
-mkdir -p "$(dirname "$1")" {RUNTIME_DIR}; printf '%s\\n' "$2" "$3" > "$1.new"; sync "$1.new"; mv "$1.new" "$1"; cat > {VOLFILE_FILTER_PATH}; chmod 755 {VOLFILE_FILTER_PATH}
+mkdir -p "$(dirname "$1")" {RUNTIME_DIR}; printf '%s\\n' "$2" "$3" > "$1.new"; sync "$1.new"; mv "$1.new" "$1"; \
+cat > {VOLFILE_FILTER_PATH}; chmod 755 {VOLFILE_FILTER_PATH}
 for there in /usr/lib/*/glusterfs/*/xlator; do
   mkdir -p "${{there%/xlator}}/filter"; cp -p {VOLFILE_FILTER_PATH} "${{there%/xlator}}/filter/webha"
 done
@@ -65,14 +66,18 @@ for file in "/var/lib/glusterd/vols/$1/trusted-$1.tcp-fuse.vol" "/var/lib/gluste
   [ ! -e "$file" ] || {VOLFILE_FILTER_PATH} "$file"
 done
 """
-REMOVE_FILTER_SCRIPT = f"rm -f /usr/lib/*/glusterfs/*/filter/webha {VOLFILE_FILTER_PATH}; rmdir /usr/lib/*/glusterfs/*/filter 2>/dev/null || :"
+REMOVE_FILTER_SCRIPT = (
+    f"rm -f /usr/lib/*/glusterfs/*/filter/webha {VOLFILE_FILTER_PATH}; "
+    "rmdir /usr/lib/*/glusterfs/*/filter 2>/dev/null || :"
+)
 _SET_MANAGEMENT_TLS_SCRIPT = f"""
 if [ "$1" = off ] && [ -e {SECURE_ACCESS_PATH} ] && ! grep -qF '{MANAGED_HEADER}' {SECURE_ACCESS_PATH}; then
   echo "{SECURE_ACCESS_PATH} is there and does not say that it is ours: move it away first" >&2; exit 1
 fi
 systemctl stop glusterd.service
 if [ "$1" = on ]; then
-  [ -e {SECURE_ACCESS_PATH} ] || {{ umask 077; echo '# {MANAGED_HEADER}' > {SECURE_ACCESS_PATH}; sync {SECURE_ACCESS_PATH}; }}
+  [ -e {SECURE_ACCESS_PATH} ] || {{ umask 077; echo '# {MANAGED_HEADER}' > {SECURE_ACCESS_PATH}; \
+sync {SECURE_ACCESS_PATH}; }}
 else rm -f {SECURE_ACCESS_PATH}; fi
 systemctl start glusterd.service
 """
@@ -98,7 +103,8 @@ except (ssl.SSLError, ConnectionResetError):
 _REMOUNT_SCRIPT = f"""
 [ ! -e {NODE_ARCHIVE} ] || {build_program_command("departure")} || :
 if ip -4 -o address show | grep -qF " $3/" && timeout 5 stat -t "$2" >/dev/null 2>&1; then
-  echo "the virtual IP does not leave this node (maintenance mode, or no other one is ready), and its mount has to be made anew" >&2; exit 1
+  echo "the virtual IP does not leave this node (maintenance mode, or no other one is ready), \
+and its mount has to be made anew" >&2; exit 1
 fi
 while findmnt -n --mountpoint "$2" >/dev/null; do umount -l "$2" || break; done
 systemctl reset-failed "$1" 2>/dev/null || :
@@ -107,7 +113,8 @@ systemctl start "$1"; timeout 20 stat -t "$2" >/dev/null
 _STOP_SELF_HEAL_DAEMON_SCRIPT = "pkill -f '^/usr/sbin/glusterfs .*glustershd' || :; sleep 0.3"
 _CLIENT_CONNECTED_CHECK = """
 pid=$(pgrep -n -f "^/usr/sbin/glusterfs .* $1\\$") || exit 1
-[ "$(ss -Htnp state established | grep "pid=$pid," | awk '{ print $4 }' | grep -v ':24007$' | sed 's/:[0-9]*$//' | sort -u | grep -c .)" -ge "$2" ]
+[ "$(ss -Htnp state established | grep "pid=$pid," | awk '{ print $4 }' | grep -v ':24007$' | sed 's/:[0-9]*$//' | \
+sort -u | grep -c .)" -ge "$2" ]
 """
 
 
@@ -175,7 +182,10 @@ class RollingRestart:
         )
         # Use the total, because a file that is being healed right now is neither "in heal pending" nor "in split-brain"
         # (glfs-heal.c).
-        count_healed_bricks = 'timeout 120 gluster --mode=script volume heal "$1" info summary 2>/dev/null | grep -c "^Total Number of entries: 0$"'
+        count_healed_bricks = (
+            'timeout 120 gluster --mode=script volume heal "$1" info summary 2>/dev/null | grep -c "^Total Number of '
+            'entries: 0$"'
+        )
         self.run_on_node(
             self.names[0],
             shell.build_wait_loop(
@@ -283,7 +293,8 @@ class RollingRestart:
         tls_modes = self.probe_brick_tls_modes()
         if undetermined := [name for name, tls_mode in tls_modes.items() if tls_mode not in ("on", "off")]:
             raise PyinfraError(
-                f"the brick on {', '.join(undetermined)} is not running, or cannot tell whether it uses TLS: gluster volume start {self.volume} force"
+                f"the brick on {', '.join(undetermined)} is not running, or cannot tell whether it uses TLS: "
+                f"gluster volume start {self.volume} force"
             )
         return [name for name, tls_mode in tls_modes.items() if tls_mode == "off"]
 

@@ -50,12 +50,13 @@ class GlusterNodeState(JsonSerializable):
     glusterd: str
     pool: tuple[PoolMember, ...] | None = None  # the other peers; None (not empty) if glusterd does not answer
     volumes: tuple[Volume, ...] | None = None  # None (not empty) if glusterd does not answer
-    brick: str = "absent"  # One of absent, empty, used (has a volume id) or foreign (has files but no volume id, or is not a directory).
+    # One of absent, empty, used (has a volume id) or foreign (has files but no volume id, or is not a directory).
+    brick: str = "absent"
     brick_id: str | None = None  # the volume id that the brick directory carries
     brick_holds: tuple[str, ...] = ()  # the first few file names in the brick directory
-    brick_site: frozenset[str] = (
-        frozenset()
-    )  # Traces of a site on the brick. "release", "unpack" (interrupted) and "settings" come from this project; "own-settings" is a foreign settings file.
+    # Traces of a site on the brick. "release", "unpack" (interrupted) and "settings" come from this project;
+    # "own-settings" is a foreign settings file.
+    brick_site: frozenset[str] = frozenset()
     known: Mapping[str, str] = field(default_factory=dict)  # volume name to id, from glusterd's own files
     under: tuple[str, ...] = ()  # the first few file names in the docroot while nothing is mounted there
     mounted: str | None = None  # type of the file system mounted at the docroot; None if there is none

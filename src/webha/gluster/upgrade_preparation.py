@@ -29,9 +29,8 @@ def remove_nfs_options(rolling: RollingRestart, quorum: str) -> None:
     first_node = rolling.names[0]
     if any(output.strip() for output in rolling.run_on_nodes(_FIND_NFS_OPTIONS_SCRIPT).values()):
         with rolling.pause_docroot_keeper():
-            rolling.set_volume_options(
-                {SERVER_QUORUM_OPTION: "none"}
-            )  # a glusterd without a majority would stop its brick
+            # A glusterd without a majority would stop its brick
+            rolling.set_volume_options({SERVER_QUORUM_OPTION: "none"})
             rolling.run_on_nodes(_REMOVE_NFS_OPTIONS_SCRIPT)
             rolling.wait_for_peers()
     if (

@@ -46,7 +46,8 @@ class Probe(FactBase[Any], Generic[T]):
     A query that exits with a non-zero status makes the whole fact unknown, unless ``statuses`` lists that status as
     valid for the query. :meth:`answer` then interprets it.
 
-    If ``lasting`` is true, the value is cached for other operations until something changes (:mod:`webha.run.fact_cache`).
+    If ``lasting`` is true, the value is cached for other operations until something changes
+    (:mod:`webha.run.fact_cache`).
     """
 
     abstract = True
@@ -119,7 +120,10 @@ def _describe_error(fact: str, answers: probe.Answers, error: Exception) -> str:
         return f"cannot read {source} on {node}: {error}"
     # Python's own errors do not quote the line, but most of these answers have only one.
     lines = answers[query].lines if query in answers else []
-    return f"cannot read {source} on {node}: unexpected output {shorten(' / '.join(lines), 300, placeholder=' …')!r} ({error})"
+    return (
+        f"cannot read {source} on {node}: unexpected output {shorten(' / '.join(lines), 300, placeholder=' …')!r} "
+        f"({error})"
+    )
 
 
 def parse_nested_fact(fact: Probe[T], answer: probe.Answer) -> T | None:

@@ -44,8 +44,8 @@ def find_inventory_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> 
     errors = []
     if len(nodes) < MIN_CLUSTER_NODES:
         errors.append(
-            f"{len(nodes)} node(s) in the inventory's group 'nodes', but {MIN_CLUSTER_NODES} are needed to keep a majority when one fails: "
-            "add machines to inventory.py"
+            f"{len(nodes)} node(s) in the inventory's group 'nodes', but {MIN_CLUSTER_NODES} are needed to keep a "
+            "majority when one fails: add machines to inventory.py"
         )
     errors += [
         f"{node.name!r} cannot be a node's name: use letters, digits, ., - and _, 63 at most"

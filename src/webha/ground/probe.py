@@ -25,7 +25,8 @@ _UTF8_FILTER = "| iconv -c -f UTF-8 -t UTF-8"
 
 # Matches lines on standard error that are neither output nor a failure. Indented lines after a match continue it.
 _WARNING_PATTERN = re.compile(
-    r"(\S+: )*(warning|notice|deprecated)\b|[WN]: |PHP (Warning|Notice|Deprecated)\b|(\[[^]]*\] )*\[\w*:warn\]|AH00558: "
+    r"(\S+: )*(warning|notice|deprecated)\b|[WN]: |PHP (Warning|Notice|Deprecated)\b|(\[[^]]*\] "
+    r")*\[\w*:warn\]|AH00558: "
     r"|Dump was interrupted|\S+: Deprecated program name",
     re.IGNORECASE,
 )
@@ -124,7 +125,8 @@ def build_parallel_script(queries: Mapping[str, str], seconds: int, lanes: int |
     # CPU needs it for the queries. It prefers a temporary directory in memory, because a full or read-only disk is one
     # of the conditions that the queries detect.
     return (
-        f"d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) || exit 1\n{SET_ENGLISH_LOCALE}\n"
+        "d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) || exit 1\n"
+        f"{SET_ENGLISH_LOCALE}\n"
         f"read begun _ < /proc/uptime; export begun; end=$(( ${{begun%.*}} + {seconds} + 1 ))\n{background_jobs}\n"
         f'while set -- $d/*.status; {{ [ ! -e "$1" ] || [ $# -lt {len(queries)} ]; }} && read now _ < /proc/uptime && '
         "[ ${now%.*} -le $end ]; do sleep 0.1; done\n"
@@ -142,7 +144,8 @@ def build_batch_script(scripts: Sequence[str], seconds: int) -> str:
     return f"""\
 d=$(mktemp -d -p /run 2>/dev/null || mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) && cd "$d" || exit 1
 {files}
-ls | sort -n | xargs -P $(($(nproc) + 1)) -I @ sh -c 'timeout -k 1 {seconds} sh @ > @.begun 2>/dev/null < /dev/null; [ $? -ge 124 ] || mv @.begun @.said'
+ls | sort -n | xargs -P $(($(nproc) + 1)) -I @ sh -c 'timeout -k 1 {seconds} sh @ > @.begun 2>/dev/null < \
+/dev/null; [ $? -ge 124 ] || mv @.begun @.said'
 grep -aH '' *.said
 cd /; rm -rf "$d"
 """

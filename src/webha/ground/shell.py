@@ -77,5 +77,6 @@ def build_wait_loop(condition: str, seconds: int, goal: str, diagnosis: str = ":
         f"polled=$(date +%s); end=$(( polled + {seconds} )); extended=; until {{ {condition}\n}}; do now=$(date +%s); "
         f'if [ $now -ge $end ]; then if [ -z "$extended" ] && {{ {overtime}\n}}; then extended=1; continue; fi; '
         f"echo {quote(f'timed out after {seconds} s waiting for {goal}')} >&2; {{ {diagnosis}\n}} >&2; exit 1; fi; "
-        "pause=$(( now - polled )); pause=$(( pause < 2 ? 0 : pause > 10 ? 10 : pause )); polled=$(( now + pause )); sleep $pause.3; done"
+        "pause=$(( now - polled )); pause=$(( pause < 2 ? 0 : pause > 10 ? 10 : pause )); polled=$(( now + pause )); "
+        "sleep $pause.3; done"
     )

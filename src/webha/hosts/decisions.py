@@ -69,7 +69,8 @@ def find_conflicting_entries(text: str, nodes: Iterable[Node], local_node: str) 
             is_own_loopback = address.startswith("127.") and node.name == local_node
             if node.name.lower() in line_names and "." in address and address != node.address and not is_own_loopback:
                 problems.append(
-                    f"{local_node}'s /etc/hosts says that {node.name} is {address} ({line.strip()}), but it must be {node.address}: remove that line"
+                    f"{local_node}'s /etc/hosts says that {node.name} is {address} ({line.strip()}), "
+                    f"but it must be {node.address}: remove that line"
                 )
     return problems
 

@@ -36,7 +36,10 @@ class HostsFiles(Probe[HostsState]):
             {
                 # The file is written back as it was read, so it must be valid UTF-8.
                 "hosts": f"iconv -f UTF-8 -t UTF-8 {HOSTS_FILE} >/dev/null && cat {HOSTS_FILE}",
-                "template": f"[ ! -e {CLOUD_INIT_TEMPLATE} ] || {{ iconv -f UTF-8 -t UTF-8 {CLOUD_INIT_TEMPLATE} >/dev/null && cat {CLOUD_INIT_TEMPLATE} && exit {FILE_EXISTS_STATUS}; }}",
+                "template": (
+                    f"[ ! -e {CLOUD_INIT_TEMPLATE} ] || {{ iconv -f UTF-8 -t UTF-8 {CLOUD_INIT_TEMPLATE} >/dev/null "
+                    f"&& cat {CLOUD_INIT_TEMPLATE} && exit {FILE_EXISTS_STATUS}; }}"
+                ),
             }
         )
 

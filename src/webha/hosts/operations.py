@@ -60,9 +60,8 @@ def node_entries(nodes: Iterable[Node], present: bool = True) -> Commands:
     if not changes:
         host.noop("names are as they should be")
         return
-    if (
-        state.template is not None
-    ):  # This comes first, so that an interrupted run still finds entries to change and repeats it.
+    # This comes first, so that an interrupted run still finds entries to change and repeats it.
+    if state.template is not None:
         yield (
             build_write_command(CLOUD_INIT_CONFIG)
             if present

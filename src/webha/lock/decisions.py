@@ -83,7 +83,8 @@ def find_lock_conflicts(nodes: LockStatesByNode, takeover: bool, now: float) -> 
     free = {name for name, lock_state in nodes.items() if lock_state is not None and lock_state.lock is None}
     held = [lock_copies for lock_copies in status.held if not takeover and not _has_ended(lock_copies.lock.run, free)]
     return [
-        f"{name}: cannot read {LOCK_FILE}, so another run may hold the cluster's lock: log in there as this run does, and look at that file"
+        f"{name}: cannot read {LOCK_FILE}, so another run may hold the cluster's lock: log in there as this run does, "
+        "and look at that file"
         for name in status.unknown
     ] + [lock_copies.describe_conflict(now) for lock_copies in held]
 

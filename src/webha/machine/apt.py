@@ -35,11 +35,13 @@ exec "$real" "$@"
 INSTALL_SCRIPT = f"""
 # In the locale C the packages' own scripts, which start thousands of programs, take a tenth less.
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
-# needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: the next apt does its work (its apt-pinvoke).
+# needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: \
+the next apt does its work (its apt-pinvoke).
 export NEEDRESTART_SUSPEND=1
 # One that a killed run left goes on, and would take the block away from this one when it ends.
 mkdir -p $(dirname {INSTALL_LOCK_FILE}); umask 077; exec 9> {INSTALL_LOCK_FILE}; umask 022
-flock -w 1800 9 || {{ echo "refused: an earlier run still installs packages: look for its apt-get, then run this again" >&2; exit 1; }}
+flock -w 1800 9 || {{ echo "refused: an earlier run still installs packages: look for its apt-get, \
+then run this again" >&2; exit 1; }}
 block={POLICY_RC_FILE}
 if ! [ -e "$block" ]; then
   printf '#!/bin/sh\\n# %s\\nexit 101\\n' '{POLICY_RC_MARKER}' > "$block"; chmod 755 "$block"
@@ -61,7 +63,8 @@ chmod 755 "$held/new"; mv "$held/new" "$held/systemctl"
 path=$PATH; eval "$(apt-config shell path DPkg::Path)"; apt="apt-get -q -y -o DPkg::Path=$held:$path"
 # Translated descriptions are a third of the lists. Where the machine has none yet they are left to its next apt update.
 find /var/lib/apt/lists -maxdepth 1 -name '*_Translation-*' | grep -q . || apt="$apt -o Acquire::Languages=none"
-apt="$apt -o Acquire::Retries=3 -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
+apt="$apt -o Acquire::Retries=3 -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=600 -o \
+Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
 # apt's fetcher was seen to wait for ever for a proxy that had closed; a slow line gets the longer time.
 update() {{ timeout -k 10 120 $apt update || timeout -k 10 1200 $apt update; }}
 find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . || update

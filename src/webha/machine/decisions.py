@@ -38,8 +38,8 @@ def find_machine_problems(
         skew = abs(first.clock_offset - second.clock_offset)
         if skew > data.maximum_clock_skew:
             problems.append(
-                f"{first_name} and {second_name}: their clocks are {skew:.1f} s apart, at most {data.maximum_clock_skew:g} s are allowed: "
-                "install chrony or systemd-timesyncd on both"
+                f"{first_name} and {second_name}: their clocks are {skew:.1f} s apart, "
+                f"at most {data.maximum_clock_skew:g} s are allowed: install chrony or systemd-timesyncd on both"
             )
     problems += _find_vip_conflicts(known, data.vip)
     return problems
@@ -57,8 +57,10 @@ def find_mixed_release_problems(releases: Mapping[str, int | None]) -> list[str]
         return []
     listed = ", ".join(f"{name} runs Debian {release}" for name, release in sorted(known.items()))
     return [
-        f"{listed}: their Pacemaker and Gluster do not work together. Install the same release on all nodes, or upgrade a cluster that serves: "
-        f"tasks/upgrade.py --data release={max(known.values())}"
+        (
+            f"{listed}: their Pacemaker and Gluster do not work together. Install the same release on all nodes, "
+            f"or upgrade a cluster that serves: tasks/upgrade.py --data release={max(known.values())}"
+        )
     ]
 
 
@@ -73,7 +75,10 @@ def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded:
     older = [name for name, release in sorted(releases.items()) if release is not None and release < newest]
     remaining = f"{', '.join(older)} still to go" if older else "its last step is left"
     return [
-        f"an upgrade to Debian {newest} is under way, {remaining}: finish it by tasks/upgrade.py --data release={newest}"
+        (
+            f"an upgrade to Debian {newest} is under way, {remaining}: finish it by tasks/upgrade.py --data "
+            f"release={newest}"
+        )
     ]
 
 
@@ -161,17 +166,18 @@ def _find_node_problems(
         problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
     if machine.ram_mb < ram_mb:
         problems.append(
-            f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed (the document's first error: MySQL ran out of memory): "
-            "choose a larger flavor, or lower minimum_ram_mb"
+            f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed (the document's first error: "
+            "MySQL ran out of memory): choose a larger flavor, or lower minimum_ram_mb"
         )
     if machine.disk_mb < data.minimum_disk_mb:
         problems.append(
-            f"has {machine.disk_mb} MB of free disk, {data.minimum_disk_mb} MB are needed: free some, or lower minimum_disk_mb"
+            f"has {machine.disk_mb} MB of free disk, {data.minimum_disk_mb} MB are needed: free some, "
+            "or lower minimum_disk_mb"
         )
     if machine.addresses and address not in machine.addresses:
         problems.append(
-            f"does not have its address {address} (it has {', '.join(machine.addresses)}): set 'address' in inventory.py "
-            "to the address that the other nodes reach"
+            f"does not have its address {address} (it has {', '.join(machine.addresses)}): "
+            "set 'address' in inventory.py to the address that the other nodes reach"
         )
     stack_ports = ports.list_stack_ports(data.corosync_port, data.https, data.health_port, metrics=data.metrics)
     required_ports = {(str(port.protocol), port.first): port for port in stack_ports if port.holders}
@@ -185,7 +191,8 @@ def _find_node_problems(
         if port and listener.process and is_foreign:
             alternative = f", or {port.otherwise}" if port.otherwise else ""
             problems.append(
-                f"port {listener.port} ({port.service}) is in use by {listener.process}: stop and disable it{alternative}"
+                f"port {listener.port} ({port.service}) is in use by {listener.process}: "
+                f"stop and disable it{alternative}"
             )
     return list(dict.fromkeys(problems))
 
@@ -201,6 +208,9 @@ def _find_vip_conflicts(machines: Mapping[str, Machine], vip: str) -> list[str]:
     )
     if foreign_macs:
         return [
-            f"vip {vip} is already used by {', '.join(foreign_macs)}, which is not in the inventory: choose a free address, or remove it there"
+            (
+                f"vip {vip} is already used by {', '.join(foreign_macs)}, which is not in the inventory: "
+                "choose a free address, or remove it there"
+            )
         ]
     return []

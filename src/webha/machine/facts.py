@@ -29,9 +29,12 @@ class Files(Probe[dict[str, FileState]]):
         quoted = " ".join(map(quote, to_tuple(paths)))
         return probe.build_script(
             {
-                "files": f'for f in {quoted}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || exit 1; '
-                f'head -n 5 "$f" | grep -qaF {quote(MANAGED_HEADER)} && echo ours || echo other; '
-                'elif [ -e "$f" ]; then echo "$f is not a file"; exit 1; else echo absent; fi; done',
+                "files": (
+                    f'for f in {quoted}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || '
+                    "exit 1; "
+                    f'head -n 5 "$f" | grep -qaF {quote(MANAGED_HEADER)} && echo ours || echo other; '
+                    'elif [ -e "$f" ]; then echo "$f is not a file"; exit 1; else echo absent; fi; done'
+                ),
                 "paths": f"printf '%s\\n' {quoted}",
             }
         )
@@ -73,9 +76,8 @@ class Directories(Probe[dict[str, str | None]]):
 
 
 INSTALLED_PACKAGES_FILE = "/var/lib/webha/packages"  # the packages that webha added to the node, one per line
-UPGRADE_RECORD_FILE = str(
-    debian.UPGRADE_RECORD_FILE
-)  # if any node has it, an upgrade is in progress; its first line marks it as managed
+# If any node has it, an upgrade is in progress; its first line marks it as managed
+UPGRADE_RECORD_FILE = str(debian.UPGRADE_RECORD_FILE)
 POLICY_RC_FILE = "/usr/sbin/policy-rc.d"
 POLICY_RC_MARKER = "webha: services stay down while their packages install"
 
@@ -97,8 +99,8 @@ class ManagedPrograms(Probe[dict[str, tuple[str, ...]]]):
         return probe.build_script(
             {
                 "files": f"cd {UNIT_DIR}; for f in {PROGRAM_DIR}/* {UNIT_DIR}/webha-* {NODE_VALUES_FILE}; do "
-                f"[ -f $f ] && head -n 5 $f | grep -qaF {quote(MANAGED_HEADER)} || continue; "
-                f"echo $f $(grep -lsF -- $([ $f = {NODE_VALUES_FILE} ] && echo {NODE_ARCHIVE} || echo $f) webha-*); done; true"
+                f"[ -f $f ] && head -n 5 $f | grep -qaF {quote(MANAGED_HEADER)} || continue; echo $f $(grep -lsF -- "
+                f"$([ $f = {NODE_VALUES_FILE} ] && echo {NODE_ARCHIVE} || echo $f) webha-*); done; true"
             }
         )
 
@@ -161,7 +163,9 @@ class Units(Probe[dict[str, UnitState]]):
         quoted = " ".join(map(quote, to_tuple(names)))
         return probe.build_script(
             {
-                "units": f"systemctl show -p Id,LoadState,ActiveState,UnitFileState,NeedDaemonReload,DropInPaths -- {quoted}",
+                "units": (
+                    f"systemctl show -p Id,LoadState,ActiveState,UnitFileState,NeedDaemonReload,DropInPaths -- {quoted}"
+                ),
                 "drop-ins": f"for u in {quoted}; do ls -d {UNIT_DIR}/$u.d/*.conf 2>/dev/null; done; true",
             }
         )
@@ -248,8 +252,9 @@ class Machine(Probe[state.Machine]):
         quoted_vip = quote(vip)
         # A datagram to any port makes the kernel send an ARP request, so no extra tool needs to be installed.
         vip_holder_query = (
-            f"ip -4 -o address show | grep -qF ' {vip}/' && exit 3; bash -c 'echo > /dev/udp/$1/9' bash {quoted_vip} 2>/dev/null; sleep 1; "
-            f"ip neighbour show to {quoted_vip} | grep -E 'REACHABLE|DELAY|PROBE' | sed -n 's/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
+            f"ip -4 -o address show | grep -qF ' {vip}/' && exit 3; bash -c 'echo > /dev/udp/$1/9' bash {quoted_vip} "
+            f"2>/dev/null; sleep 1; ip neighbour show to {quoted_vip} | grep -E 'REACHABLE|DELAY|PROBE' | sed -n "
+            "'s/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
         )
         return probe.build_script(
             {
@@ -258,7 +263,8 @@ class Machine(Probe[state.Machine]):
                 "ram": "sed -n 's/^MemTotal: *\\([0-9]*\\) kB/\\1/p' /proc/meminfo",
                 "disk": "df -Pk / /var | awk 'NR > 1 { print $4 }' | sort -n | head -n 1",
                 "addresses": "ip -4 -o address show scope global | awk '{ print $4 }' | cut -d/ -f1",
-                "hardware": "cat /sys/class/net/*/address 2>/dev/null; true",  # a container's link may vanish during the read
+                # A container's link may vanish during the read
+                "hardware": "cat /sys/class/net/*/address 2>/dev/null; true",
                 "listeners": "ss -H -l -n -t -u -p",
                 "vip": vip_holder_query,
                 **networkd.build_link_queries(vip),

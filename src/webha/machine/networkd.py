@@ -42,7 +42,8 @@ def build_link_queries(address: str) -> Mapping[str, str]:
         "device": f"d=$(ip -4 -o address show to {quoted}/32 | awk '{{ print $2; exit }}'); "
         f"[ \"$d\" ] || d=$(ip -4 route get {quoted} 2>/dev/null | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); echo $d; "
         # networkctl reports the .network file since systemd 250 (networkctl(1), --json=).
-        '! systemctl -q is-active systemd-networkd.service || timeout 10 networkctl --json=short status "$d" 2>/dev/null',
+        '! systemctl -q is-active systemd-networkd.service || timeout 10 networkctl --json=short status "$d" '
+        "2>/dev/null",
         "drop-ins": f"ls -d {NETWORKD_DROP_IN_GLOB} 2>/dev/null; true",
     }
 

@@ -7,17 +7,19 @@ from hashlib import sha1, sha256
 
 # Must match the whole file. apt's parsers are more lenient, and must not find another key in surrounding text.
 _ARMOUR_PATTERN = re.compile(
-    rb"-----BEGIN PGP PUBLIC KEY BLOCK-----\n(?:[A-Za-z]+: [^\r\n]*\n)*\n((?:[A-Za-z0-9+/=]+\n)+)-----END PGP PUBLIC KEY BLOCK-----\n?"
+    rb"-----BEGIN PGP PUBLIC KEY BLOCK-----\n(?:[A-Za-z]+: [^\r\n]*\n)*\n((?:[A-Za-z0-9+/=]+\n)+)-----END PGP PUBLIC "
+    rb"KEY BLOCK-----\n?"
 )
 _BEGIN_LINE, _END_LINE = (b"-----%s PGP PUBLIC KEY BLOCK-----" % word for word in (b"BEGIN", b"END"))
 _UTF8_BOM = b"\xef\xbb\xbf"
+# Packet types that occur in public keys, §5
 _SIGNATURE_TAG, _KEY_TAG, _USER_ID_TAG, _SUBKEY_TAG, _USER_ATTRIBUTE_TAG = (
     2,
     6,
     13,
     14,
     17,
-)  # packet types that occur in public keys, §5
+)
 _OLD_FORMAT_LENGTH_BYTES = (1, 2, 4)
 _TWO_OCTETS, _PARTIAL, _FOUR_OCTETS = 192, 224, 255  # thresholds for the first length octet in the new format, §4.2.1
 _VERSION_4, _VERSION_6 = 4, 6

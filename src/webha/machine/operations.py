@@ -69,7 +69,8 @@ directory=$(dirname "$1"); mkdir -p "$directory"; rm -f "$directory"/.webha.????
 umask 077; new=$(mktemp "$directory/.webha.XXXXXX"); trap 'rm -f "$new"' EXIT
 base64 -d > "$new"; chown "$3" "$new"; chmod "$2" "$new"
 mv -f "$new" "$1" || {
-  case $(lsattr -d "$1" 2>/dev/null | cut -d' ' -f1) in *i*) echo "refused: $1 is immutable: chattr -i $1, then run this again" >&2;; esac; exit 1
+  case $(lsattr -d "$1" 2>/dev/null | cut -d' ' -f1) in *i*) echo "refused: $1 is immutable: chattr -i $1, \
+then run this again" >&2;; esac; exit 1
 }
 trap - EXIT
 """
@@ -258,7 +259,10 @@ def unit(
         commands.append(shell.build_command("systemctl", "daemon-reload"))
     if running is not None and (state.active in ("active", "reloading")) != running:
         verb = "start" if running else "stop"
-        change_script = f'timeout {seconds} systemctl {verb} "$1" || {{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }}'
+        change_script = (
+            f'timeout {seconds} systemctl {verb} "$1" || {{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; '
+            f"exit 1; }}"
+        )
         commands.append(shell.build_script(change_script, unit))
     if not commands:
         host.noop(f"{unit} is {state.active}, {state.enabled}")
@@ -282,14 +286,16 @@ def daemon(unit: str, program: str) -> Commands:
     state = host.get_fact(Daemon, unit=unit, program=program)
     if state is None or state.configured is None:
         yield shell.build_refusal(
-            f"{unit}: cannot read its state, its unit file or the files of {program}; 'node.pyz digest {program} {unit}' says why"
+            f"{unit}: cannot read its state, its unit file or the files of {program}; "
+            f"'node.pyz digest {program} {unit}' says why"
         )
     elif state.active == "active" and state.enabled == "enabled" and state.running == state.configured:
         host.noop(f"{unit} runs what is on disk")
     else:
         enable = 'systemctl --no-reload -q enable "$1"; systemctl daemon-reload'
         yield shell.build_script(
-            f'{RELOAD_IF_STALE_SCRIPT if state.enabled == "enabled" else enable}; systemctl reset-failed "$1" 2>/dev/null || :; '
+            f"{RELOAD_IF_STALE_SCRIPT if state.enabled == 'enabled' else enable}; "
+            'systemctl reset-failed "$1" 2>/dev/null || :; '
             'systemctl restart "$1" && sleep 1 && systemctl is-active -q "$1" || '
             '{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }',
             unit,
@@ -300,9 +306,11 @@ def daemon(unit: str, program: str) -> Commands:
 _REMOVE_PROGRAMS_SCRIPT = f"""
 rm -f -- "$@"; systemctl daemon-reload
 for path do
-  case $path in {UNIT_DIR}/*) rm -f "{RUNTIME_DIR}/${{path##*/}}.sha256";; {NODE_ARCHIVE}) rm -rf {BYTECODE_CACHE_DIR};; esac
+  case $path in {UNIT_DIR}/*) rm -f "{RUNTIME_DIR}/${{path##*/}}.sha256";; \
+{NODE_ARCHIVE}) rm -rf {BYTECODE_CACHE_DIR};; esac
 done
-for folder in {PROGRAM_DIR} {NODE_VALUES_FILE.rpartition("/")[0]}; do [ ! -d "$folder" ] || rmdir --ignore-fail-on-non-empty "$folder"; done
+for folder in {PROGRAM_DIR} {NODE_VALUES_FILE.rpartition("/")[0]}; do [ ! -d "$folder" ] || \
+rmdir --ignore-fail-on-non-empty "$folder"; done
 """
 
 

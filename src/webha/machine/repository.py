@@ -20,7 +20,10 @@ def _describe_key_problem(file: bytes, fingerprint: str | None) -> str:
     except ValueError as error:
         return f"{error}: take it from the repository's owner again"
     if fingerprint is None:
-        return f"its fingerprint is {', '.join(actual)}: compare it with the one that the repository's owner publishes, then set mariadb_repository_fingerprint to it"
+        return (
+            f"its fingerprint is {', '.join(actual)}: compare it with the one that the repository's owner publishes, "
+            "then set mariadb_repository_fingerprint to it"
+        )
     expected = fingerprint.replace(" ", "").upper()
     return (
         ""

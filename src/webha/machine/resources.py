@@ -25,7 +25,10 @@ class NodeResources(Probe[Resources]):
             {
                 "total memory": "awk '$1 == \"MemTotal:\" { print $2 }' /proc/meminfo",
                 "cores": "nproc",
-                "database sizes": f"[ ! -e {configuration} ] || sed -nE '/^(innodb_buffer_pool_size|max_connections) *=/p' {configuration}",
+                "database sizes": (
+                    f"[ ! -e {configuration} ] || sed -nE '/^(innodb_buffer_pool_size|max_connections) *=/p' "
+                    f"{configuration}"
+                ),
             }
         )
 

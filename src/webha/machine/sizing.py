@@ -81,8 +81,8 @@ def describe_sizes(sizes: Sizes, *, is_fpm: bool) -> str:
     """Return the sizes as a phrase for the operator."""
     apache = f"{sizes.apache_threads} Apache threads" if is_fpm else f"{sizes.prefork_processes} Apache processes"
     return (
-        f"{sizes.php_workers} PHP workers, {apache}, {sizes.max_connections or _DEFAULT_CONNECTIONS} database connections, "
-        f"buffer pool {sizes.buffer_pool}"
+        f"{sizes.php_workers} PHP workers, {apache}, {sizes.max_connections or _DEFAULT_CONNECTIONS} database "
+        f"connections, buffer pool {sizes.buffer_pool}"
     )
 
 

@@ -24,25 +24,22 @@ def build_exporter_options(exporter: Exporter, debian: int, address: str, health
         "telemetry.address" if exporter is WEB_EXPORTER and debian == _DEBIAN_BOOKWORM else "web.listen-address"
     )
     arguments = [f"--{listen_option}={address}:{exporter.port}"]
-    if (
-        exporter is NODE_EXPORTER
-    ):  # on by default in Debian; its D-Bus query per unit and scrape is half the cost of all exporters
+    # On by default in Debian; its D-Bus query per unit and scrape is half the cost of all exporters
+    if exporter is NODE_EXPORTER:
         arguments.append("--no-collector.systemd")
     if exporter is WEB_EXPORTER:
         arguments.append(f"--scrape_uri=http://127.0.0.1:{health_port}/server-status?auto")
     if exporter is DATABASE_EXPORTER:
         arguments += [f"--no-collect.{collector}" for collector in _DISABLED_MYSQL_COLLECTORS]
-        arguments += (
-            [] if debian == _DEBIAN_BOOKWORM else ["--config.my-cnf=%d/my.cnf"]
-        )  # %d: systemd's credentials directory
+        # %d: systemd's credentials directory
+        arguments += [] if debian == _DEBIAN_BOOKWORM else ["--config.my-cnf=%d/my.cnf"]
     return tuple(arguments)
 
 
 def build_service_directives(exporter: Exporter, debian: int) -> tuple[str, ...]:
     """Return the systemd ``[Service]`` directives that are specific to this exporter."""
-    if (
-        exporter is DATABASE_EXPORTER and debian == _DEBIAN_BOOKWORM
-    ):  # mysqld_exporter 0.14; version 0.15 removed this variable
+    # mysqld_exporter 0.14; version 0.15 removed this variable
+    if exporter is DATABASE_EXPORTER and debian == _DEBIAN_BOOKWORM:
         return (f"Environment=DATA_SOURCE_NAME={EXPORTER_USER}@unix({SOCKET_PATH})/",)
     if exporter is DATABASE_EXPORTER:
         return (f"SetCredential=my.cnf:[client]\\nuser={EXPORTER_USER}\\nsocket={SOCKET_PATH}\\n",)

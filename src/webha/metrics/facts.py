@@ -18,7 +18,7 @@ class Exporters(Probe[dict[str, ExporterState]]):
     Example::
 
         host.get_fact(Exporters, units="prometheus-node-exporter.service")
-        # {"prometheus-node-exporter.service": ExporterState(active="active", enabled="enabled", started_with="9f2c...")}
+        # {"prometheus-node-exporter.service": ExporterState(active="active", ...)}
     """
 
     def command(self, units: str | tuple[str, ...]) -> str:
@@ -28,7 +28,8 @@ class Exporters(Probe[dict[str, ExporterState]]):
             {
                 "units": f"systemctl show -p Id,ActiveState,UnitFileState,MainPID -- {quoted_units}",
                 "marks": f"for p in $(systemctl show -p MainPID --value -- {quoted_units}); do "
-                f"[ ! -r /proc/$p/environ ] || tr '\\0' '\\n' < /proc/$p/environ | sed -n \"s/^{DIGEST_VARIABLE}=/$p /p\"; done",
+                f"[ ! -r /proc/$p/environ ] || tr '\\0' '\\n' < /proc/$p/environ | sed -n \"s/^{DIGEST_VARIABLE}=/$p "
+                '/p"; done',
             }
         )
 

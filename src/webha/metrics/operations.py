@@ -17,7 +17,8 @@ from webha.run.fact_cache import operation, read_or_refuse
 
 # Check again after a pause: an exporter that cannot bind its port restarts in a loop and is active only briefly.
 _RESTART_SCRIPT = """
-systemctl daemon-reload; systemctl -q enable "$@"; systemctl reset-failed "$@" 2>/dev/null || :; systemctl restart "$@"; sleep 2
+systemctl daemon-reload; systemctl -q enable "$@"; systemctl reset-failed "$@" 2>/dev/null || :; \
+systemctl restart "$@"; sleep 2
 for unit do systemctl is-active -q "$unit" || { journalctl -q -n 15 --no-pager -o cat -u "$unit" >&2; exit 1; }; done
 """
 
@@ -28,7 +29,8 @@ def exporter_services(exporters: Iterable[ExporterUnit]) -> Commands:
 
     An exporter that is stopped, disabled or outdated is restarted. One that an administrator has masked is left alone.
 
-    + exporters: the desired exporters, as returned by ``webha.metrics.units.build_exporter_unit``; their drop-ins must be in place
+    + exporters: the desired exporters, as returned by ``webha.metrics.units.build_exporter_unit``; their drop-ins must
+      be in place
 
     Example::
 

@@ -11,7 +11,10 @@ from pathlib import Path
 import webha_node
 from webha.ground.manifest import MANAGED_HEADER
 
-_SHEBANG_HEADER = f"#!/usr/bin/python3\n# {MANAGED_HEADER}: its programs on the nodes, a zipapp of the package webha_node (unzip -l shows it).\n"
+_SHEBANG_HEADER = (
+    f"#!/usr/bin/python3\n# {MANAGED_HEADER}: its programs on the nodes, "
+    "a zipapp of the package webha_node (unzip -l shows it).\n"
+)
 _ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # the earliest time that the zip format can store
 
 

@@ -97,9 +97,8 @@ EXPORTER_RIGHTS = {
     "web": UnitRights(),
     "cluster": UnitRights(),
 }
-FIREWALL_RIGHTS = UnitRights(
-    ("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True
-)  # for nft, which loads the firewall rules
+# For nft, which loads the firewall rules
+FIREWALL_RIGHTS = UnitRights(("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True)
 
 
 def get_program_rights(program: str) -> UnitRights:

@@ -122,7 +122,10 @@ def _is_renamed_member(member_name: str, member_address: str, name: str, address
 
 
 def _describe_renamed_member(name: str, address: str, member_name: str, member_address: str) -> str:
-    return f"{name} ({address}) runs as {member_name} ({member_address}): a node keeps its name and address while it is a member, so write {member_name} and {member_address} into inventory.py"
+    return (
+        f"{name} ({address}) runs as {member_name} ({member_address}): a node keeps its name and address while it is "
+        f"a member, so write {member_name} and {member_address} into inventory.py"
+    )
 
 
 def _is_online_in_pacemaker(name: str, peer: ClusterNodeState | None) -> bool:
@@ -180,7 +183,10 @@ def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membershi
     if 2 * len(online) > len(nodes):
         return []
     return [
-        f"{len(online)} members are no majority of the inventory's {len(nodes)} nodes, and the site would stop until the new ones are in: take in fewer at a time"
+        (
+            f"{len(online)} members are no majority of the inventory's {len(nodes)} nodes, "
+            "and the site would stop until the new ones are in: take in fewer at a time"
+        )
     ]
 
 

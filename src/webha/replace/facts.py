@@ -25,8 +25,8 @@ QUERY_TIMEOUT_SECONDS = 45  # for all queries together; each of the two gluster 
 class ClusterMembership(ParallelProbe[Membership]):
     """The node's view of Galera, Pacemaker and Gluster, for checking that nodes may join or leave.
 
-    The value is a :class:`webha.replace.decisions.Membership`, in which a part that did not answer is None. This fact needs
-    root.
+    The value is a :class:`webha.replace.decisions.Membership`, in which a part that did not answer is None. This fact
+    needs root.
 
     + volume: name of the Gluster volume
     + brick: path of the node's Gluster brick
@@ -55,7 +55,8 @@ class ClusterMembership(ParallelProbe[Membership]):
                 # (arping(8)).
                 "answering": f"for one in {' '.join(map(quote, addresses))}; do "
                 "dev=$(ip -4 route get $one | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); "
-                'arping -b -c 3 -w 3 -I "$dev" $one | sed -n "s/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/$one \\1/p"; done | sort -u',
+                'arping -b -c 3 -w 3 -I "$dev" $one | sed -n "s/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/$one '
+                '\\1/p"; done | sort -u',
                 "vip": f"ip -4 -o address show to {quote(vip)}/32",
             },
             QUERY_TIMEOUT_SECONDS,

@@ -20,8 +20,8 @@ def make_node_change_check(
 ) -> Callable[[MembershipByNode], list[str]]:
     """Return a function that checks whether nodes may join or leave, given every node's state.
 
-    That function returns the problems that :func:`webha.replace.decisions.find_node_change_problems` finds. If there are none, it prints
-    the planned changes.
+    That function returns the problems that :func:`webha.replace.decisions.find_node_change_problems` finds. If there
+    are none, it prints the planned changes.
     """
 
     def check_node_change(memberships: MembershipByNode) -> list[str]:

@@ -16,9 +16,8 @@ from webha.reset import decisions
 from webha.site.facts import SiteInstallation
 
 PROBE_TIMEOUT_SECONDS = 45  # for all layers together; two gluster commands may take 20 s each
-_PRESENT_PACKAGE_PATTERN = re.compile(
-    r"[hirp][^n ].? "
-)  # dpkg's abbreviated status of a package that is neither purged nor unknown
+# dpkg's abbreviated status of a package that is neither purged nor unknown
+_PRESENT_PACKAGE_PATTERN = re.compile(r"[hirp][^n ].? ")
 
 
 class LayerLeftovers(Probe[decisions.Leftovers]):
@@ -44,9 +43,14 @@ class LayerLeftovers(Probe[decisions.Leftovers]):
         existed.
         """
         package_queries = {
-            "packages": f"dpkg-query -W -f='${{db:Status-Abbrev}} ${{Package}}\\n' {' '.join(map(quote, to_tuple(packages)))}",
+            "packages": (
+                f"dpkg-query -W -f='${{db:Status-Abbrev}} ${{Package}}\\n' {' '.join(map(quote, to_tuple(packages)))}"
+            ),
             "record": f"[ ! -e {INSTALLED_PACKAGES_FILE} ] || cat {INSTALLED_PACKAGES_FILE}",
-            "history": "for f in $(ls -rv /var/log/apt/history.log* 2>/dev/null); do zcat -f $f; done | grep -E '^(Start-Date|Commandline|Install|Remove|Purge): '; true",
+            "history": (
+                "for f in $(ls -rv /var/log/apt/history.log* 2>/dev/null); do zcat -f $f; "
+                "done | grep -E '^(Start-Date|Commandline|Install|Remove|Purge): '; true"
+            ),
             # A package that is marked as automatic and that other software needs no longer counts as managed.
             "manual": "apt-mark showmanual",
             "superfluous": decisions.LIST_AUTOREMOVABLE_SCRIPT,

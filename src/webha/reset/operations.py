@@ -54,13 +54,15 @@ if [ -n "$packages" ]; then
   if [ -s "$lists/installed" ]; then
     apt-mark manual $(cat "$lists/installed") >/dev/null # as it was, where a run was cut off below
     superfluous > "$lists/before"
-    trap 'apt-mark manual $(dpkg-query -W -f "\\${db:Status-Abbrev} \\${Package}\\n" $(cat "$lists/installed") 2>/dev/null | sed -n "s/^ii  *//p") >/dev/null; rm -rf "$lists"' EXIT
+    trap 'apt-mark manual $(dpkg-query -W -f "\\${db:Status-Abbrev} \\${Package}\\n" $(cat "$lists/installed") \
+2>/dev/null | sed -n "s/^ii  *//p") >/dev/null; rm -rf "$lists"' EXIT
     apt-mark auto $(cat "$lists/installed") >/dev/null
     superfluous > "$lists/after"
     comm -13 "$lists/before" "$lists/after" > "$lists/going"
     [ ! -s "$lists/going" ] || apt-get -q -y -o DPkg::Lock::Timeout=600 purge $(cat "$lists/going")
     trap 'rm -rf "$lists"' EXIT
-    for package in $(comm -23 "$lists/installed" "$lists/going"); do echo "kept, for something else needs it: $package"; done
+    for package in $(comm -23 "$lists/installed" "$lists/going"); do echo "kept, for something else needs it: \
+$package"; done
   fi
   [ ! -s "$lists/configured" ] || apt-get -q -y -o DPkg::Lock::Timeout=600 purge $(cat "$lists/configured")
   for package in $packages; do sed -i "/^$package$/d" {record}; done 2>/dev/null || :
@@ -69,7 +71,8 @@ fi
 while read -r path; do rm -rf --one-file-system -- "$path"; done < "$lists/paths"
 rm -rf {of apt}
 for folder in $empty {library} /var/lib/webha {notes}; do
-  [ ! -d "$folder" ] || [ -L "$folder" ] || dpkg -S "$folder" >/dev/null 2>&1 || find "$folder" -xdev -depth -type d -empty -delete
+  [ ! -d "$folder" ] || [ -L "$folder" ] || dpkg -S "$folder" >/dev/null 2>&1 || \
+find "$folder" -xdev -depth -type d -empty -delete
 done
 systemctl daemon-reload; systemctl reset-failed
 """.replace("{record}", INSTALLED_PACKAGES_FILE)
@@ -113,7 +116,8 @@ if grep -qs '^# {header}' "/etc/systemd/system/$unit"; then
 fi
 while [ "$(findmnt -n -o SOURCE --mountpoint "$root" | tail -n 1)" = "$what" ]; do umount -l "$root"; done
 # Bricks and self-heal outlive glusterd (KillMode=process); systemd still knows them as the unit's.
-systemctl kill --kill-whom=all -s KILL glusterd.service 2>/dev/null || :; systemctl stop glusterd.service 2>/dev/null || :
+systemctl kill --kill-whom=all -s KILL glusterd.service 2>/dev/null || :; \
+systemctl stop glusterd.service 2>/dev/null || :
 if [ -d "$root" ] && ! mountpoint -q "$root"; then
   case $(lsattr -d "$root" 2>/dev/null) in *i*" $root") chattr -i "$root"; rmdir "$root";; esac
 fi
@@ -158,7 +162,8 @@ if [ "$3" = used ]; then
   rm -f .webha-release
   id=trusted.glusterfs.volume-id
   for entry in lost+found .; do # the one is e2fsck's and stays, without the number that the volume gave it
-    for name in $(getfattr -h -d -m '^trusted\\.' $entry 2>/dev/null | sed -n 's/=.*//p' | grep '^trusted' | grep -vx $id); do setfattr -h -x "$name" $entry; done
+    for name in $(getfattr -h -d -m '^trusted\\.' $entry 2>/dev/null | sed -n 's/=.*//p' | grep '^trusted' | grep \
+-vx $id); do setfattr -h -x "$name" $entry; done
   done
   setfattr -h -x $id .
   cd /

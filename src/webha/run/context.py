@@ -158,7 +158,9 @@ def load_inventory_nodes() -> tuple[Node, ...]:
 
 
 _UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is rejected
-    "--no-wait": "since each step must end on all nodes before the next begins, so that only one database restarts at a time",
+    "--no-wait": (
+        "since each step must end on all nodes before the next begins, so that only one database restarts at a time"
+    ),
     "--serial": "since a step may wait for nodes that --serial would reach only later",
 }
 

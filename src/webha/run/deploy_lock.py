@@ -124,9 +124,8 @@ class DeployLock(BaseStateCallback):
         """
         _exit_on_signals()
         names = tuple(node.name for node in self.hosts)
-        self.run = changes.create_run_record(
-            self.tasks, names
-        )  # from here on, the lock is released however the run ends
+        # From here on, the lock is released however the run ends
+        self.run = changes.create_run_record(self.tasks, names)
         self.privileges = {node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts}
         self.result = "refused"
         for index, node in enumerate(sorted(self.hosts, key=lambda node: node.name in self.existing_locks)):
@@ -191,7 +190,8 @@ class DeployLock(BaseStateCallback):
             unresponsive = [name for name, job in jobs.items() if job.value is None]
             if unresponsive and result != "done":
                 summary.add_final_note(
-                    f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, run the same command again."
+                    f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, "
+                    "run the same command again."
                 )
             still_locked = [name for name, job in jobs.items() if commands.REPLY_RELEASED not in (job.value or ())]
             if still_locked:

@@ -316,9 +316,8 @@ def _convert_refused_error(commands: Commands) -> Commands:
 
 def _evaluate_operation(generate_commands: Callable[[], Commands], *, once: bool) -> Commands:
     """Yield an operation's commands, making sure that none is executed on the basis of cached facts."""
-    if (
-        outer_evaluation := _current_evaluation.get()
-    ) is not None:  # nested operation: the outer evaluation covers both
+    # Nested operation: the outer evaluation covers both
+    if (outer_evaluation := _current_evaluation.get()) is not None:
         if once and outer_evaluation.ahead:
             raise CacheMiss
         yield from generate_commands()

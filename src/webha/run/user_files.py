@@ -27,9 +27,15 @@ def describe_file_problem(path: Path) -> str:
     raw = path.read_bytes()
     if b"\0" in raw:
         line = raw[: raw.index(b"\0")].count(b"\n") + 1
-        return f"{path}, line {line}: it is UTF-16 from there on, as PowerShell and some editors write: save the file as UTF-8"
+        return (
+            f"{path}, line {line}: it is UTF-16 from there on, as PowerShell and some editors write: "
+            "save the file as UTF-8"
+        )
     if raw.startswith(_UTF8_BOM):
-        return f"{path}, line 1: it begins with a byte-order mark: save it as UTF-8 without one, or run sed -i '1s/^\\xef\\xbb\\xbf//' {path}"
+        return (
+            f"{path}, line 1: it begins with a byte-order mark: save it as UTF-8 without one, "
+            f"or run sed -i '1s/^\\xef\\xbb\\xbf//' {path}"
+        )
     try:
         text = raw.decode()
     except UnicodeDecodeError as error:

@@ -52,7 +52,10 @@ def _find_key_problems(key: str, chain: Sequence[Certificate]) -> list[str]:
         private_key = load_pem_private_key(key.encode(), None)
     except TypeError:
         return [
-            "the key has a password, which nobody can type when Apache starts: openssl pkey -in KEY -out privkey.pem makes one without"
+            (
+                "the key has a password, which nobody can type when Apache starts: "
+                "openssl pkey -in KEY -out privkey.pem makes one without"
+            )
         ]
     except (ValueError, UnsupportedAlgorithm) as error:
         return [f"there is no readable PEM private key ({error})"]
@@ -117,7 +120,10 @@ def describe_expiry(certificates: Iterable[Certificate], now: float) -> str:
         return ""
     if first.ends <= now:
         return f"the certificate {first.subject!r} expired on {_format_date(first.ends)}"
-    return f"the certificate {first.subject!r} expires in {(first.ends - now) // _SECONDS_PER_DAY:.0f} days, on {_format_date(first.ends)}"
+    return (
+        f"the certificate {first.subject!r} expires in {(first.ends - now) // _SECONDS_PER_DAY:.0f} days, "
+        f"on {_format_date(first.ends)}"
+    )
 
 
 def describe_missing_issuer(chain: Sequence[Certificate]) -> str:
@@ -129,8 +135,9 @@ def describe_missing_issuer(chain: Sequence[Certificate]) -> str:
         return ""
     private_ca_hint = "" if chain[0].public else " (your own root may sign directly)"
     return (
-        f"the site's certificate is signed by {chain[0].issuer!r}, which is not in the file https_certificate{private_ca_hint}: curl, phones and payment "
-        "services refuse the site; name fullchain.pem instead of cert.pem and run tasks/apache.py"
+        f"the site's certificate is signed by {chain[0].issuer!r}, which is not in the file "
+        f"https_certificate{private_ca_hint}: curl, phones and payment services refuse the site; "
+        "name fullchain.pem instead of cert.pem and run tasks/apache.py"
     )
 
 
@@ -179,8 +186,9 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
     ]
     if foreign_nodes:
         problems.append(
-            f"{', '.join(foreign_nodes)}: the nodes trust another authority than the one in secrets/ca.pem here: restore the secrets/ folder "
-            "that this cluster was deployed with. If it is lost: deploy.py --data galera_tls=False --data gluster_tls=False, and then deploy.py"
+            f"{', '.join(foreign_nodes)}: the nodes trust another authority than the one in secrets/ca.pem here: "
+            "restore the secrets/ folder that this cluster was deployed with. If it is lost: "
+            "deploy.py --data galera_tls=False --data gluster_tls=False, and then deploy.py"
         )
     return problems
 

@@ -83,7 +83,10 @@ def build_site_pem(https: str, cluster: str, names: Sequence[str], chain: str | 
         if https == "files"
         else _get_or_issue_certificate(cluster, names, _get_secrets_directory(), SITE_FILE)
     )
-    return f"# {MANAGED_HEADER} (tasks/apache.py): the site's key, its certificate, and those that lead to its authority.\n{text}"
+    return (
+        f"# {MANAGED_HEADER} (tasks/apache.py): the site's key, its certificate, "
+        f"and those that lead to its authority.\n{text}"
+    )
 
 
 def validate_hsts(https: str, hsts: int | None) -> int | None:
@@ -93,8 +96,8 @@ def validate_hsts(https: str, hsts: int | None) -> int | None:
     """
     if hsts is not None and https != "files":
         raise ValueError(
-            f"https_hsts is {hsts}, but https is {https!r}: with HSTS browsers refuse a certificate that they do not know. Use https_hsts only "
-            "with https = 'files'"
+            f"https_hsts is {hsts}, but https is {https!r}: with HSTS browsers refuse a certificate that they do not "
+            "know. Use https_hsts only with https = 'files'"
         )
     return hsts
 
@@ -117,8 +120,8 @@ def _get_or_issue_certificate(
         if str(directory / file) in str(error):
             raise
         raise ValueError(
-            f"{directory / CA_FILE} cannot sign ({error}): it is the cluster's authority, a key of an elliptic curve and its certificate in "
-            "PEM. Bring back the one that was there, or remove it to have a new one made"
+            f"{directory / CA_FILE} cannot sign ({error}): it is the cluster's authority, a key of an elliptic curve "
+            "and its certificate in PEM. Bring back the one that was there, or remove it to have a new one made"
         ) from error
     if (
         not (directory / CA_CERTIFICATE_FILE).exists()
@@ -139,16 +142,16 @@ def _reject_foreign_certificate(path: Path, pair: str, ca_certificate: str) -> N
         return  # the file holds no certificate, so there is nothing to protect
     if issuer != certificates.parse_pem_certificates(ca_certificate)[0].subject:
         raise ValueError(
-            f"{path} is signed by {issuer!r} and not by the cluster's authority: one of your own goes with https = 'files', at another place; "
-            "remove this one to have it made"
+            f"{path} is signed by {issuer!r} and not by the cluster's authority: "
+            "one of your own goes with https = 'files', at another place; remove this one to have it made"
         )
 
 
 def _load_user_certificate(chain_path: str | None, key_path: str | None, name: str) -> str:
     if not chain_path or not key_path:
         raise ValueError(
-            "https is 'files': https_certificate and https_key name the files of the site's certificate, with those that sign it, and of "
-            "its key, on this machine"
+            "https is 'files': https_certificate and https_key name the files of the site's certificate, "
+            "with those that sign it, and of its key, on this machine"
         )
     key_pem = pem.read_key_file(key_path)
     chain_pem = pem.sort_certificate_chain(pem.read_certificate_file(chain_path), key_pem)

@@ -67,7 +67,8 @@ def read_key_file(path: str) -> str:
         encrypted = next((text for text in key_blocks if "ENCRYPTED" in text), None)
         if encrypted is not None:
             raise ValueError(
-                f"{path} has a password, which nobody can type when Apache starts: openssl pkey -in {path} -out privkey.pem makes one without"
+                f"{path} has a password, which nobody can type when Apache starts: "
+                f"openssl pkey -in {path} -out privkey.pem makes one without"
             )
         return "".join(key_blocks)
     if blocks:
@@ -146,6 +147,6 @@ def _reject_pkcs12_file(path: str, raw: bytes) -> None:
     except _PARSE_ERRORS:
         return
     raise ValueError(
-        f"{path} is a PKCS#12 file (.pfx, .p12) with certificate and key together: openssl pkcs12 -in {path} -nokeys -out fullchain.pem and "
-        f"openssl pkcs12 -in {path} -nocerts -nodes -out privkey.pem make the two files"
+        f"{path} is a PKCS#12 file (.pfx, .p12) with certificate and key together: openssl pkcs12 -in {path} -nokeys "
+        f"-out fullchain.pem and openssl pkcs12 -in {path} -nocerts -nodes -out privkey.pem make the two files"
     )

@@ -44,8 +44,8 @@ def validate_rotation_part(part: str | None) -> str:
         raise ValueError(f"say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}")
     if part == "database" and credentials.get_secret_from_env("drupal_db_password"):
         raise ValueError(
-            "the site's database password comes from WEBHA_DRUPAL_DB_PASSWORD: set a new one there and run tasks/drupal.py, which "
-            "keeps the old one valid until every node has the new one"
+            "the site's database password comes from WEBHA_DRUPAL_DB_PASSWORD: set a new one there and run "
+            "tasks/drupal.py, which keeps the old one valid until every node has the new one"
         )
     return part
 

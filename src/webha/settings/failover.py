@@ -23,12 +23,10 @@ class FailoverProfile:
     wsrep_provider_options: ProviderOptions
     gluster_options: Options
     ready_interval: Annotated[float, accept_number(0.1, 3600, integer_only=False)]  # seconds
-    ready_patience: Annotated[
-        float, accept_number(0.1, 3600, integer_only=False)
-    ]  # readiness check timeout, in seconds
-    guard_patience: Annotated[
-        float, accept_number(0.1, 3600, integer_only=False)
-    ]  # seconds without a response from a quorate Corosync until the node releases the virtual IP
+    # Readiness check timeout, in seconds
+    ready_patience: Annotated[float, accept_number(0.1, 3600, integer_only=False)]
+    # Seconds without a response from a quorate Corosync until the node releases the virtual IP
+    guard_patience: Annotated[float, accept_number(0.1, 3600, integer_only=False)]
 
 
 @dataclass(frozen=True)

@@ -58,7 +58,8 @@ def build_project_files() -> dict[str, str]:
         files[f"tasks/{path.name}"] = f'"""{usage}"""\n\nfrom webha.run.folder import task\n\ntask("{path.stem}")\n'
     assignments = "".join(f"{key} = {_format_python_literal(getattr(Settings, key))}\n" for key in INITIAL_SETTINGS)
     files["group_data/all.py"] = (
-        '"""What only you can decide. Every other key has the package\'s default (docs/data.md); one that is set here wins."""\n\n'
+        '"""What only you can decide. Every other key has the package\'s default (docs/data.md); '
+        'one that is set here wins."""\n\n'
         f"{assignments}"
     )
     files |= {f"docs/{name}": _remove_dead_links((MANUAL_DIR / name).read_text()) for name in MANUAL_PAGES}

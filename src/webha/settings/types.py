@@ -137,7 +137,10 @@ BackupTarget = Annotated[
         accept_text(
             r"(?!/(home|root|usr|boot|efi|etc|tmp|var/tmp|run|proc|sys|dev)(/|$))/[^\x00-\x1f\x7f'\"\\]*[^\x00-\x1f\x7f'\"\\/]"
             f"|{SFTP_URL_PATTERN}|{S3_URL_PATTERN}",
-            "the path of a folder, not in /home, /root, /usr, /etc, /tmp or /run; sftp://user@host//path; or s3:https://host/bucket",
+            (
+                "the path of a folder, not in /home, /root, /usr, /etc, /tmp or /run; sftp://user@host//path; "
+                "or s3:https://host/bucket"
+            ),
         ),
     ),
 ]
@@ -208,7 +211,11 @@ ProviderOptions = Annotated[Mapping[str, str | float], accept_mapping(_PROVIDER_
 FallbackReleases = Annotated[
     Mapping[str, Sequence[str]],
     Validator(
-        'for "12" and "13" an archive and its checksum, and the day on which it was the newest ("2026-07-15") where that is known',
+        (
+            'for "12" and "13" an archive and its checksum, and the day on which it was the newest ("2026-07-15") '
+            "where "
+            "that is known"
+        ),
         _is_valid_release_table,
     ),
 ]

@@ -9,12 +9,14 @@ from webha_node.site.apps import APPS
 IMPORT_INTERRUPTED_MESSAGE = (
     "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
 )
-FOREIGN_TABLES_MESSAGE = "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, if they are your site's, put its settings.php in place first"
+FOREIGN_TABLES_MESSAGE = (
+    "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, "
+    "if they are your site's, put its settings.php in place first"
+)
 
 LOST_TABLES_MESSAGE = (
-    "the volume has a site (release, settings), but its database (drupal_db) is empty or missing: import its dump; or, also if it was "
-    "never installed, repeat with "
-    "--data confirm={} to install a new site beside the old uploads"
+    "the volume has a site (release, settings), but its database (drupal_db) is empty or missing: import its dump; "
+    "or, also if it was never installed, repeat with --data confirm={} to install a new site beside the old uploads"
 )
 
 
@@ -29,14 +31,18 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
         return refuse("the volume is not mounted at the docroot: run tasks/gluster.py first")
     if site.code == "foreign":
         return refuse(
-            "the volume has files that pyinfra-webha did not put there: move them away, or unpack your own Drupal with an index.php"
+            "the volume has files that pyinfra-webha did not put there: move them away, "
+            "or unpack your own Drupal with an index.php"
         )
     if site.code == "complete" and site.unmarked and site.settings == "ours" and site.made:
         return Verdict("mark", f"the release on the volume has lost its mark, {RELEASE_MARKER}")
     if site.code == "complete" and checksum is not None and site.release not in (checksum, None):
         return Verdict(
             "other",
-            f"the volume has the release {site.release}, but the settings name {checksum}: to update, run tasks/site.py",
+            (
+                f"the volume has the release {site.release}, but the settings name {checksum}: to update, "
+                "run tasks/site.py"
+            ),
         )
     if site.code == "complete" and version is not None and site.version not in (version, None):
         return Verdict(
@@ -66,7 +72,8 @@ def find_site_problems(site: SiteState, root: str) -> list[str]:
     shared = APPS[site.app or "drupal"].shared
     if site.writable and (site.release is not None or site.unmarked):
         messages.append(
-            f'code in the docroot is writable by the site ({", ".join(site.writable)}): "find {root} -path {root}/{shared} -prune -o -exec chown '
+            f"code in the docroot is writable by the site ({', '.join(site.writable)}): "
+            f'"find {root} -path {root}/{shared} -prune -o -exec chown '
             '-h root {} + -exec chmod go-w {} +" on one node, then run tasks/drupal.py'
         )
     return messages
@@ -134,8 +141,8 @@ def find_data_conflicts(
     ]
     if foreign_nodes:
         messages.append(
-            f"the volume at {root} has files that pyinfra-webha did not put there (seen from {', '.join(foreign_nodes)}): move them away, or "
-            "unpack your own Drupal with an index.php"
+            f"the volume at {root} has files that pyinfra-webha did not put there (seen from "
+            f"{', '.join(foreign_nodes)}): move them away, or unpack your own Drupal with an index.php"
         )
     return messages
 
@@ -149,8 +156,8 @@ def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str) -> list
         app
     }
     return [
-        f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be converted: restore app, or erase "
-        "the site and its database (tasks/reset.py --data layer=vip,drupal)"
+        f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be "
+        "converted: restore app, or erase the site and its database (tasks/reset.py --data layer=vip,drupal)"
         for other_app in sorted(other_apps)
     ]
 
@@ -163,7 +170,10 @@ def describe_exposed_installer(site: SiteState | None, is_denied: bool) -> str |
     """
     if is_denied or site is None or site.app != "drupal" or not site.tables or site.installing:
         return None
-    return "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, then run deploy.py again"
+    return (
+        "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, "
+        "then run deploy.py again"
+    )
 
 
 def find_manual_changes(sites: Mapping[str, SiteState | None], root: str, app: str) -> list[str]:
@@ -177,12 +187,13 @@ def find_manual_changes(sites: Mapping[str, SiteState | None], root: str, app: s
     mounted_sites = [site for site in sites.values() if site is not None and site.mounted]
     if any(site.code == "complete" and site.release is None and not site.unmarked for site in mounted_sites):
         messages.append(
-            f"the volume at {root} has code that pyinfra-webha did not put there: move it away and set site_source to it, so that it becomes a release"
+            f"the volume at {root} has code that pyinfra-webha did not put there: "
+            "move it away and set site_source to it, so that it becomes a release"
         )
     if any(site.settings == "foreign" for site in mounted_sites):
         messages.append(
-            f"{root}/{APPS[app].settings} was replaced or has lost its first lines: move it away, and put your own settings beside it "
-            "(docs/sites.md, WordPress)"
+            f"{root}/{APPS[app].settings} was replaced or has lost its first lines: move it away, "
+            "and put your own settings beside it (docs/sites.md, WordPress)"
         )
     return messages
 
@@ -201,10 +212,12 @@ def describe_unmanaged_site(name: str, site: SiteState | None, database: str, ro
         )
     elif site.mounted and site.settings == "foreign":
         messages.append(
-            f"{name}: {root}/{APPS[site.app or 'drupal'].settings} is not from pyinfra-webha: save the site with tasks/export_site.py, then move that file to another folder"
+            f"{name}: {root}/{APPS[site.app or 'drupal'].settings} is not from pyinfra-webha: "
+            "save the site with tasks/export_site.py, then move that file to another folder"
         )
     if site.database and site.tables and not (site.made or is_managed):
         messages.append(
-            f"{name}: the database {database} has {site.tables} tables and was not made by pyinfra-webha: dump it, and drop it yourself"
+            f"{name}: the database {database} has {site.tables} tables and was not made by pyinfra-webha: dump it, "
+            "and drop it yourself"
         )
     return messages

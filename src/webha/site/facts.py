@@ -54,13 +54,15 @@ for one in {known}; do
   [ -e {root}/${{one#*:}} ] || [ -L {root}/${{one#*:}} ] || continue
   app=${{one%%:*}} s={root}/${{one#*:}}; break
 done
-if [ -z "$app" ]; then echo absent; elif [ -f $s ] && [ ! -L $s ] && head -n 3 $s | grep -qF {header}; then echo ours; else echo foreign; fi
+if [ -z "$app" ]; then echo absent; elif [ -f $s ] && [ ! -L $s ] && head -n 3 $s | grep -qF {header}; \
+then echo ours; else echo foreign; fi
 ! grep -qsE '^[^#*]*(include|require).*{values}' $s || echo included
 ! grep -qsF {closed} $s || echo closed
 [ -z "$app" ] || echo "app $app"
 [ -e {root}/{marker} ] || ! ls {root}/.webha-ready.* >/dev/null 2>&1 || echo unmarked
 cd {root} 2>/dev/null || exit 0
-find -H index.php core wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user www-data -o -group www-data -perm -g+w -o -perm -o+w ')' \
+find -H index.php core wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user www-data -o -group www-data -perm \
+-g+w -o -perm -o+w ')' \
   -printf 'writable %p\n' 2>/dev/null | sed "s,{root}/,," || :
 """
 
@@ -126,9 +128,17 @@ class SiteInstallation(Probe[SiteState]):
         return probe.build_script(
             {
                 "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
-                "code": f"cd {quoted_root} && timeout 20 sh -c 'if [ -e {RELEASE_MARKER} ]; then echo complete; elif [ -e {STAGING_DIR} ]; then echo partial; "
-                f'elif [ -e index.php ]; then echo complete; elif [ -n "$(ls -A | grep -vxE {EMPTY_VOLUME_PATTERN})" ]; then echo foreign; else echo none; fi\'',
-                "release": f"timeout 10 ls -d {quoted_root}/{RELEASE_MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; [ ! -e {quoted_root}/{RELEASE_MARKER} ] || timeout 10 cat {quoted_root}/{RELEASE_MARKER}",
+                "code": (
+                    f"cd {quoted_root} && timeout 20 sh -c 'if [ -e {RELEASE_MARKER} ]; then echo complete; "
+                    f"elif [ -e {STAGING_DIR} ]; then echo partial; "
+                    'elif [ -e index.php ]; then echo complete; elif [ -n "$(ls -A | grep -vxE '
+                    f'{EMPTY_VOLUME_PATTERN})" '
+                    "]; then echo foreign; else echo none; fi'"
+                ),
+                "release": (
+                    f"timeout 10 ls -d {quoted_root}/{RELEASE_MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; "
+                    f"[ ! -e {quoted_root}/{RELEASE_MARKER} ] || timeout 10 cat {quoted_root}/{RELEASE_MARKER}"
+                ),
                 "settings": _SETTINGS_SCRIPT.format(
                     root=quoted_root,
                     known=" ".join(f"{name}:{app.settings}" for name, app in APPS.items()),
@@ -138,12 +148,27 @@ class SiteInstallation(Probe[SiteState]):
                     marker=RELEASE_MARKER,
                 ),
                 "status": f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep%'\"",
-                "database": f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}'\"",
-                "made": f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}' AND schema_comment='{MANAGED_DATABASE_COMMENT}'\"",
-                "tables": f"{SQL_COMMAND} \"SELECT table_name FROM information_schema.tables WHERE table_schema='{database}'\"",
-                "user": f"said=$({SQL_COMMAND} \"SELECT Priv FROM mysql.global_priv WHERE User='{user}' AND Host='localhost'\") || exit 1; "
-                f"printf '%s\\n' \"$said\" | grep -oE '[*][0-9A-F]{{40}}' || [ -z \"$said\" ] || echo {NO_NATIVE_PASSWORD}",
-                "privileges": f"{SQL_COMMAND} \"SHOW GRANTS FOR '{user}'@localhost\" | grep -F 'GRANT ALL PRIVILEGES ON `{database}`.* TO'",
+                "database": (
+                    f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}'\""
+                ),
+                "made": (
+                    f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}' "
+                    f"AND schema_comment='{MANAGED_DATABASE_COMMENT}'\""
+                ),
+                "tables": (
+                    f'{SQL_COMMAND} "SELECT table_name FROM information_schema.tables WHERE '
+                    f"table_schema='{database}'\""
+                ),
+                "user": (
+                    f"said=$({SQL_COMMAND} \"SELECT Priv FROM mysql.global_priv WHERE User='{user}' AND "
+                    "Host='localhost'\") || exit 1; "
+                    f"printf '%s\\n' \"$said\" | grep -oE '[*][0-9A-F]{{40}}' || [ -z \"$said\" ] || "
+                    f"echo {NO_NATIVE_PASSWORD}"
+                ),
+                "privileges": (
+                    f"{SQL_COMMAND} \"SHOW GRANTS FOR '{user}'@localhost\" | grep -F 'GRANT ALL PRIVILEGES ON "
+                    f"`{database}`.* TO'"
+                ),
             }
         )
 
@@ -202,11 +227,16 @@ class SiteReleases(Probe[ReleaseState]):
     def command(self, root: str, vip: str) -> str:
         quoted_root = quote(root)
         # An unmounted docroot has nothing to report. If the volume does not respond, the state is unknown.
-        enter_volume = f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . >/dev/null || exit 1"
+        enter_volume = (
+            f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . "
+            ">/dev/null || exit 1"
+        )
         return probe.build_script(
             {
                 "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
-                "running": f"{enter_volume}; [ ! -e {CURRENT_LINK} ] && [ ! -L {CURRENT_LINK} ] || readlink {CURRENT_LINK}",
+                "running": (
+                    f"{enter_volume}; [ ! -e {CURRENT_LINK} ] && [ ! -L {CURRENT_LINK} ] || readlink {CURRENT_LINK}"
+                ),
                 "top": f"{enter_volume}; [ ! -f index.php ] || [ -L index.php ] || echo flat",
                 "placed": f"{enter_volume}; [ ! -d {RELEASES_DIR} ] || timeout 10 ls -1t {RELEASES_DIR}",
                 "journal": f"{enter_volume}; [ ! -e {RELEASES_DIR}/{FILE_NAME} ] || cat {RELEASES_DIR}/{FILE_NAME}",

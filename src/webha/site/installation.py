@@ -41,14 +41,15 @@ def _describe_database_obstacle(site: SiteState, database: str, user: str, passw
         return FOREIGN_TABLES_MESSAGE.format(site.tables)
     if site.password_hash == NO_NATIVE_PASSWORD:
         return (
-            f"MariaDB's account {user}@localhost does not log in with a native password (SHOW CREATE USER): name another "
-            "drupal_db_user, or give it mysql_native_password"
+            f"MariaDB's account {user}@localhost does not log in with a native password (SHOW CREATE USER): "
+            "name another drupal_db_user, or give it mysql_native_password"
         )
     known_hashes = (None, site.password_hash, *site.other_hashes)
     if site.password_hash is not None and password_hash not in known_hashes and not site.is_managed:
         return (
-            f"MariaDB's account {user}@localhost has another password, and the database {database} was not made by pyinfra-webha: "
-            "write the password in use into secrets/drupal_db_password, or set another drupal_db and drupal_db_user"
+            f"MariaDB's account {user}@localhost has another password, and the database {database} was not made by "
+            "pyinfra-webha: write the password in use into secrets/drupal_db_password, "
+            "or set another drupal_db and drupal_db_user"
         )
     return ""
 
@@ -82,7 +83,8 @@ def database(database: str, user: str, password: str, root: str) -> Commands:
     statements = []
     if not site.database:
         statements.append(
-            f"CREATE DATABASE `{database}` CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MANAGED_DATABASE_COMMENT}'"
+            f"CREATE DATABASE `{database}` CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT "
+            f"'{MANAGED_DATABASE_COMMENT}'"
         )
     elif site.is_managed and not site.made:
         statements.append(f"ALTER DATABASE `{database}` COMMENT '{MANAGED_DATABASE_COMMENT}'")
@@ -177,11 +179,14 @@ database=$1 installer=$2
 configuration=$(cat)
 exec 9>/run/webha-install.lock; flock -w 3600 9
 tables=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database'")
-mark=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{INSTALLING_TABLE}'")
-importing=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND table_name='{IMPORTING_TABLE}'")
+mark=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND \
+table_name='{INSTALLING_TABLE}'")
+importing=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND \
+table_name='{IMPORTING_TABLE}'")
 if [ "$importing" = 1 ]; then echo "refused: {IMPORT_INTERRUPTED_MESSAGE}" >&2; exit 1; fi
 if [ "$tables" -gt 0 ] && [ "$mark" = 0 ]; then exit 0; fi
-if [ "$mark" = 1 ]; then {SQL_COMMAND} "DROP DATABASE $database; CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MANAGED_DATABASE_COMMENT}'"; fi
+if [ "$mark" = 1 ]; then {SQL_COMMAND} "DROP DATABASE $database; \
+CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MANAGED_DATABASE_COMMENT}'"; fi
 {SQL_COMMAND} "CREATE TABLE $database.{INSTALLING_TABLE} (id INT PRIMARY KEY)"
 printf '%s' "$configuration" | timeout 3600 runuser -u www-data -- php -d memory_limit=512M "$installer" >&2
 {SQL_COMMAND} "DROP TABLE $database.{INSTALLING_TABLE}"

@@ -36,7 +36,7 @@ release=$(readlink "$root/{current}" | sed -n 's#^\({local}/[^/]*\).*#\1#p')
   find {local}/{folders} -mindepth 2 -maxdepth 2 ! -type l
   [ ! -e "$release.json" ] || find "$release" -mindepth 1 ! -type d ! -type l -cnewer "$release.json"
 }} 2>/dev/null | tr '\t' ' ' | head -n 1 | sed 's/^/code\t\t/'
-"""
+"""  # noqa: E501
 
 
 @dataclass(frozen=True)
@@ -93,8 +93,8 @@ def describe_local_paths(paths: tuple[NodeLocalPath, ...], root: str) -> list[st
             )
         elif entry.kind != "code":
             lines.append(
-                f"{entry.kind} is {entry.leads}, {consequence}: copy them to {root}/sites/default/private (cp -a), and name "
-                f"'sites/default/private' in {entry.where}"
+                f"{entry.kind} is {entry.leads}, {consequence}: copy them to {root}/sites/default/private (cp -a), "
+                f"and name 'sites/default/private' in {entry.where}"
             )
     return lines
 

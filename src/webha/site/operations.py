@@ -108,7 +108,8 @@ def unpack_release(wanted: RequestedRelease | None, where: SiteLocation, first: 
         raise shell.RefusedError(str(error)) from error
     if upload_links:
         add_final_note(
-            f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: import them by --data files=ARCHIVE"
+            f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: "
+            "import them by --data files=ARCHIVE"
         )
     unpacked_bytes = normalized_tar.compute_unpacked_size(contents)
     packed_bytes = archive_to_send.stat().st_size

@@ -27,15 +27,18 @@ def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | No
     if not volume.mounted:
         return "the volume is not mounted at the docroot: run tasks/gluster.py first"
     if site.code != "complete" or site.release is None:
-        return "the volume has no release from pyinfra-webha: run tasks/drupal.py first (a site that somebody else put there is left to its owner)"
+        return (
+            "the volume has no release from pyinfra-webha: run tasks/drupal.py first (a site that somebody else put "
+            "there is left to its owner)"
+        )
     if site.importing:
         return IMPORT_INTERRUPTED_MESSAGE
     if not site.is_installed:
         return "the site is not installed: run tasks/drupal.py first"
     if site.settings == "foreign" and not site.included:
         return (
-            "settings.php is your own and does not include settings.webha.php, so the site may use another database, which would not be saved: "
-            "add the lines that tasks/drupal.py prints at its end"
+            "settings.php is your own and does not include settings.webha.php, so the site may use another database, "
+            "which would not be saved: add the lines that tasks/drupal.py prints at its end"
         )
     return ""
 
@@ -123,8 +126,9 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
         return refuse(f"the database of the release {target} was not saved")
     if not confirmed:
         return refuse(
-            f"the database has changed since {target}: going back restores it as it was when {target} was replaced, and discards what was "
-            "written since (a dump of it stays beside the release): to go on, repeat with --data confirm= and the cluster's name"
+            f"the database has changed since {target}: going back restores it as it was when {target} was replaced, "
+            "and discards what was written since (a dump of it stays beside the release): to go on, "
+            "repeat with --data confirm= and the cluster's name"
         )
     return Verdict("restore", f"the database goes back with the release {target}")
 
@@ -153,11 +157,13 @@ def find_release_problems(volumes: Mapping[str, ReleaseState | None]) -> list[st
             messages.append(f"{name}: unknown, which release of the site runs")
         elif volume.mounted and volume.is_local_copy_missing:
             messages.append(
-                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, or run tasks/site.py"
+                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, "
+                "or run tasks/site.py"
             )
         elif volume.mounted and volume.running is not None and volume.told != volume.running:
             messages.append(
-                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: run tasks/site.py"
+                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: "
+                "run tasks/site.py"
             )
     if any(volume is not None and volume.unfinished for volume in volumes.values()):
         messages.append(
@@ -190,7 +196,8 @@ def decide_import(  # noqa: PLR0911 (one return per case)
         )
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(
-            "the site has no code or no database to import into: run deploy.py with site_source and --data drupal_install=False first"
+            "the site has no code or no database to import into: run deploy.py with site_source and --data "
+            "drupal_install=False first"
         )
     if kind == "database" and (not site.primary or site.tables is None):
         return refuse("cannot tell whether the database is empty: it is not in a reachable primary component")
@@ -200,8 +207,8 @@ def decide_import(  # noqa: PLR0911 (one return per case)
         )
     if kind == "database" and site.tables and not site.importing:
         return refuse(
-            f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty one. Nothing was changed; "
-            "set drupal_db to another name, or drop the tables yourself"
+            f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty "
+            "one. Nothing was changed; set drupal_db to another name, or drop the tables yourself"
         )
     if kind == "database" and not site.privileges:
         return refuse(

@@ -83,7 +83,8 @@ class SiteState(JsonSerializable):
 
 RELEASE_MARKER = layout.RELEASE_MARKER_FILE  # identifies the release on the volume; written once it is complete
 CLUSTER_SETTINGS_FILE = "settings.webha.php"
-EMPTY_VOLUME_PATTERN = r'"lost\+found|\.webha-.*"'  # Entries allowed on an empty volume. The readiness check writes there until the release marker is gone.
+# Entries allowed on an empty volume. The readiness check writes there until the release marker is gone.
+EMPTY_VOLUME_PATTERN = r'"lost\+found|\.webha-.*"'
 SETTINGS_HEADER = f"// {manifest.MANAGED_HEADER}"  # first comment of every managed settings.php
 # settings.php contains this while the installer runs (templates/drupal/settings.php.j2).
 MAINTENANCE_STATEMENT = "http_response_code(503)"

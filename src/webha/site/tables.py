@@ -13,14 +13,16 @@ from webha.ground.conversions import JsonSerializable
 from webha_node.system.sql import quote_identifier
 
 MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix
-_KEY_COLUMN = "webha_row"  # The column is invisible, so SELECT * and INSERT without a column list work as before (MariaDB, "Invisible Columns").
+# The column is invisible, so SELECT * and INSERT without a column list work as before (MariaDB, "Invisible Columns").
+_KEY_COLUMN = "webha_row"
 # A UNIQUE key on entire NOT NULL columns serves as the primary key and is listed as such.
 _TABLE_CHECK_QUERY = (
-    "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), MAX(c.column_key='PRI') "
-    "FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, table_name) "
+    "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), "
+    "MAX(c.column_key='PRI') FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, "
+    "table_name) "
     # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
-    "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine "
-    "HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
+    "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', "
+    "'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
 )
 
 
@@ -71,7 +73,8 @@ def describe_table_problems(problems: tuple[TableProblem, ...]) -> list[str]:
     lines = [f"the table {problem.name} {problem.why}: {problem.mend}" for problem in problems[:MAX_DETAILED_TABLES]]
     if len(problems) > MAX_DETAILED_TABLES:
         lines.append(
-            f"the same is true of {len(problems) - MAX_DETAILED_TABLES} more tables: {', '.join(problem.name for problem in problems[MAX_DETAILED_TABLES:])}"
+            f"the same is true of {len(problems) - MAX_DETAILED_TABLES} more tables: "
+            f"{', '.join(problem.name for problem in problems[MAX_DETAILED_TABLES:])}"
         )
     return lines
 
@@ -90,6 +93,6 @@ def _build_innodb_conversion_sql(database: str, name: str) -> str:
     """
     old, new, backup = (quote_identifier(table) for table in (name, f"{name}_new", f"{name}_old"))
     return (
-        f"USE {quote_identifier(database)}; CREATE TABLE {new} LIKE {old}; ALTER TABLE {new} ENGINE=InnoDB; INSERT INTO {new} SELECT * FROM {old}; "
-        f"RENAME TABLE {old} TO {backup}, {new} TO {old};"
+        f"USE {quote_identifier(database)}; CREATE TABLE {new} LIKE {old}; ALTER TABLE {new} ENGINE=InnoDB; "
+        f"INSERT INTO {new} SELECT * FROM {old}; RENAME TABLE {old} TO {backup}, {new} TO {old};"
     )

@@ -65,7 +65,10 @@ def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack)
     if not expected.data.firewall:
         return LayerStatus(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
     return LayerStatus(
-        f"closed on {sum(bool(firewall.loaded and firewall.in_force) for firewall in states)} of {len(expected.names)} nodes{beside}",
+        (
+            f"closed on {sum(bool(firewall.loaded and firewall.in_force) for firewall in states)} of "
+            f"{len(expected.names)} nodes{beside}"
+        ),
         tuple(problems),
     )
 
@@ -113,20 +116,25 @@ def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     problems += [
         f"{name}: unknown, whether Apache accepts the configuration on disk"
         if status.apache.refused is None
-        else f"{name}: Apache refuses the configuration on disk and would not start again here ({status.apache.refused}): correct it, then 'apache2ctl -t'"
+        else (
+            f"{name}: Apache refuses the configuration on disk and would not start again here "
+            f"({status.apache.refused}): correct it, then 'apache2ctl -t'"
+        )
         for name, status in statuses.items()
         if status.apache.refused != ""
     ]
     problems += [
         f"{name}: unknown, whether {APACHE_UNIT} is managed by Pacemaker"
         if status.apache.handed is None
-        else f"{name}: {APACHE_UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do not rotate: "
+        else f"{name}: {APACHE_UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do "
+        "not rotate: "
         "run tasks/apache.py"
         for name, status in statuses.items()
         if not status.apache.handed
     ]
     problems += [
-        f"{name}: overloaded, visitors got 503 within the last minute because all PHP workers were busy: see docs/web-server.md, Overload"
+        f"{name}: overloaded, visitors got 503 within the last minute because all PHP workers were busy: "
+        "see docs/web-server.md, Overload"
         for name, status in statuses.items()
         if status.apache.is_overloaded
     ]
@@ -166,7 +174,8 @@ def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
         if status.cluster.status is not None:
             views.add((status.cluster.status.dc, status.cluster.status.quorate))
             problems += [
-                f"{name} says: {resource.id} {'is blocked' if resource.blocked else 'has failed'}: crm_mon -1rf, then crm resource cleanup"
+                f"{name} says: {resource.id} {'is blocked' if resource.blocked else 'has failed'}: crm_mon -1rf, "
+                "then crm resource cleanup"
                 for resource in status.cluster.status.resources
                 if resource.failed or resource.blocked
             ]
@@ -198,7 +207,8 @@ def _find_corosync_key_problems(statuses: Mapping[str, NodeStatus]) -> list[str]
     }
     most_common = max(key_by_node.values(), key=list(key_by_node.values()).count, default=None)
     return [
-        f"{name}: its Corosync key differs from the others': copy /etc/corosync/authkey from another node, then 'systemctl restart corosync pacemaker'"
+        f"{name}: its Corosync key differs from the others': copy /etc/corosync/authkey from another node, "
+        "then 'systemctl restart corosync pacemaker'"
         for name, key in key_by_node.items()
         if key != most_common
     ]
@@ -267,8 +277,9 @@ def _find_lost_brick_problems(statuses: Mapping[str, NodeStatus], expected: Expe
             and name in volume.brick_nodes
         ):
             problems.append(
-                f"{name}: {brick} is not the brick it was. Is its disk mounted (findmnt, /etc/fstab)? If it was emptied, or is another disk: "
-                f"'pyinfra inventory.py tasks/replace.py --data node={name}' has the others fill it"
+                f"{name}: {brick} is not the brick it was. Is its disk mounted (findmnt, /etc/fstab)? If it was "
+                f"emptied, or is another disk: 'pyinfra inventory.py tasks/replace.py --data node={name}' has the "
+                "others fill it"
             )
     return problems
 
@@ -282,7 +293,8 @@ def _check_vip(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     all_answered = len(statuses) == len(expected.names) and not problems
     if len(active_nodes) > 1:
         problems.append(
-            f"{' and '.join(active_nodes)} both have {address}: remove it from one of them (ip address del), and look at crm_mon there"
+            f"{' and '.join(active_nodes)} both have {address}: remove it from one of them (ip address del), "
+            "and look at crm_mon there"
         )
     elif not active_nodes and all_answered:
         problems.append(f"no node has {address}: crm_mon -1rf")

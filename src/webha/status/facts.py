@@ -63,8 +63,9 @@ _NEIGHBOUR_PREFIX = "next "  # marks the MAC addresses that answer for the next 
 # Lists the MAC addresses that answer for an IP address that this node does not have. With -b, every request is
 # broadcast, so that a second machine with that address receives it too (arping(8)).
 ARPING_SCRIPT = (
-    "ip -4 -o address show | grep -qF ' {address}/' && exit 0; dev=$(ip -4 route get {address} | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); "
-    "arping -b -c 2 -w 2 -I \"$dev\" {address} | sed -n 's/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/\\1/p' | sort -u"
+    "ip -4 -o address show | grep -qF ' {address}/' && exit 0; dev=$(ip -4 route get {address} | sed -n 's/.* dev "
+    "\\([^ ]*\\).*/\\1/p'); arping -b -c 2 -w 2 -I \"$dev\" {address} | sed -n 's/^Unicast reply "
+    ".*\\[\\([0-9A-Fa-f:]*\\)\\].*/\\1/p' | sort -u"
 )
 CURL_NO_RESPONSE = "000 "  # curl's output if no response arrived in time
 LATENCY_QUERY = "pace"
@@ -86,7 +87,8 @@ BOOT_UNITS = ("mariadb.service", "corosync.service", "pacemaker.service", "glust
 _IMAGE_FILE_SYSTEMS = "squashfs iso9660 erofs udf cramfs"
 DISK_USAGE_SCRIPT = f"""\
 for d in {" ".join(MONITORED_DIRS)} {{brick}}; do
-  [ ! -d $d ] || df -P {" ".join(f"-x {kind}" for kind in _IMAGE_FILE_SYSTEMS.split())} $d 2>/dev/null | awk 'NR > 1 {{{{ print $6, $5 }}}}'
+  [ ! -d $d ] || df -P {" ".join(f"-x {kind}" for kind in _IMAGE_FILE_SYSTEMS.split())} $d 2>/dev/null | awk 'NR > \
+1 {{{{ print $6, $5 }}}}'
 done | sort -u"""
 # The mount options show "ro" only if an administrator asked for it. Since Linux 6.15, an ext4 file system that an error
 # made read-only still shows rw (and emergency_ro), and access(2) succeeds although writes fail. The check therefore
@@ -94,7 +96,8 @@ done | sort -u"""
 SCRATCH_DIRECTORY = "/var/tmp"  # # noqa: S108 (mktemp creates the file)
 READ_ONLY_CHECK_SCRIPT = """\
 for d in / /var {brick}; do [ ! -d $d ] || [ -w $d ] || echo $d; done
-f=$(LC_ALL=C mktemp -p {scratch} webha.XXXXXX 2>&1) && rm -f "$f" || case $f in *Read-only*|*Input/output*) echo {scratch};; esac"""
+f=$(LC_ALL=C mktemp -p {scratch} webha.XXXXXX 2>&1) && rm -f "$f" || \
+case $f in *Read-only*|*Input/output*) echo {scratch};; esac"""
 
 
 class Status(ParallelProbe[NodeStatus]):
@@ -179,18 +182,27 @@ class Status(ParallelProbe[NodeStatus]):
             "secure": f"{PAGE_CHECK_COMMAND.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
             if https
             else "true",
-            "served": f"{probe.CURL_WITHOUT_PROXY} -sk -o /dev/null -m {query_timeout - 2} --resolve {https}:443:127.0.0.1 -w '%{{certs}}' https://{https}/"
+            "served": (
+                f"{probe.CURL_WITHOUT_PROXY} -sk -o /dev/null -m {query_timeout - 2} --resolve {https}:443:127.0.0.1 "
+                f"-w '%{{certs}}' https://{https}/"
+            )
             if https
             else "true",
             "certificate": build_read_certificates_command(SITE_CERTIFICATE_PATH),
             "handed": f"{_OVERLOAD_COMMAND}; {SHOW_APACHE_UNIT_COMMAND}",
-            "claimants": f"( {ARPING_SCRIPT.format(address=vip)} ) & ( {ARPING_SCRIPT.format(address=neighbour)} ) | sed 's/^/{_NEIGHBOUR_PREFIX}/'; wait"
+            "claimants": (
+                f"( {ARPING_SCRIPT.format(address=vip)} ) & ( {ARPING_SCRIPT.format(address=neighbour)} ) | sed "
+                f"'s/^/{_NEIGHBOUR_PREFIX}/'; wait"
+            )
             if neighbour
             else ARPING_SCRIPT.format(address=vip),
             "holds": f"ip -4 -o address show | grep -cF ' {vip}/' || true",
             "disks": DISK_USAGE_SCRIPT.format(brick=quote(brick)),
             "read-only": READ_ONLY_CHECK_SCRIPT.format(brick=quote(brick), scratch=SCRATCH_DIRECTORY),
-            "daemons": f"systemctl show -p Id,ActiveState,UnitFileState -- {' '.join((*OWN_UNITS, *BOOT_UNITS))} {quote(get_mount_unit_name(root))}",
+            "daemons": (
+                f"systemctl show -p Id,ActiveState,UnitFileState -- {' '.join((*OWN_UNITS, *BOOT_UNITS))} "
+                f"{quote(get_mount_unit_name(root))}"
+            ),
             "refused": "timeout 5 apache2ctl -t",
             "failed": "systemctl list-units --failed --plain --no-legend --no-pager",
             "runs": LockAndJournal().command(last=JOURNAL_LINES),
@@ -198,7 +210,10 @@ class Status(ParallelProbe[NodeStatus]):
             "upgrade": f"[ ! -e {UPGRADE_RECORD_FILE} ] || echo under way",
         }
         if only:
-            return f"{probe.build_parallel_script({name: queries[name] for name in only}, seconds, PARALLEL_RETRIES)}\n{clock}"
+            return (
+                f"{probe.build_parallel_script({name: queries[name] for name in only}, seconds, PARALLEL_RETRIES)}\n"
+                f"{clock}"
+            )
         queries[LATENCY_QUERY] = 'read now _ < /proc/uptime; echo "$begun $now"'
         return f"{probe.build_parallel_script(queries, seconds)}\n{clock}"
 
@@ -330,7 +345,8 @@ def _build_gluster_retry_script(command: str, delay_seconds: float) -> str:
     lock_check = "case $said in *'Another transaction'*|*'Locking failed'*) false;; esac"
     return (
         f"sleep {delay_seconds}; "
-        f'for i in 1 2 3 4 5 6 7 8 9 10 11 12; do said=$({command} 2>&1) && {lock_check} && break; [ $i -lt 12 ] || {{ echo "$said"; exit 1; }}; '
+        f"for i in 1 2 3 4 5 6 7 8 9 10 11 12; do said=$({command} 2>&1) && {lock_check} && break; [ $i -lt 12 ] || "
+        f'{{ echo "$said"; exit 1; }}; '
         "sleep 0.$(( $$ % 5 + 2 )); done; printf '%s\\n' \"$said\""
     )
 

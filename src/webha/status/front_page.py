@@ -20,7 +20,10 @@ def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
     problems = [
         _MAINTENANCE_MESSAGE
         if page is not None and page.is_in_maintenance(site)
-        else f"{name}: {'unknown, whether ' if page is None else ''}{scheme}://{address}/ {_describe_response(page, site)}"
+        else (
+            f"{name}: {'unknown, whether ' if page is None else ''}{scheme}://{address}/ "
+            f"{_describe_response(page, site)}"
+        )
         for name, scheme, page in pages
         if page is None or not page.is_served_by(site)
     ]
@@ -31,7 +34,10 @@ def _describe_response(page: PageResponse | None, site: str) -> str:
     if page is None:
         return "answers"
     if page.status and page.site != site:
-        return f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, then tasks/apache.py"
+        return (
+            f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, "
+            "then tasks/apache.py"
+        )
     if page.state == "overloaded":
         return f"answers {page.status}: no PHP worker was free"
     return f"answers {page.status}" if page.status else "does not answer"

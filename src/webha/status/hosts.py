@@ -27,7 +27,8 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     for (node, offset), (other_node, other_offset) in combinations(sorted(clocks.items()), 2):
         if abs(offset - other_offset) > expected.data.maximum_clock_skew:
             problems.append(
-                f"{node} and {other_node}: their clocks are {abs(offset - other_offset):.1f} s apart: check timedatectl on both"
+                f"{node} and {other_node}: their clocks are {abs(offset - other_offset):.1f} s apart: "
+                "check timedatectl on both"
             )
     problems += find_reboot_collisions({name: status.machine for name, status in statuses.items()})
     problems += _find_address_conflicts(statuses, expected)
@@ -53,7 +54,8 @@ def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: Expect
         return []
     node_macs = {address for machine in machines for address in machine.hardware}
     return [
-        f"{mac}, not in the inventory, answers for the address of {name}, too: switch that machine off (was {name} replaced?)"
+        f"{mac}, not in the inventory, answers for the address of {name}, too: "
+        f"switch that machine off (was {name} replaced?)"
         for previous_node, name in zip(expected.names, (*expected.names[1:], expected.names[0]), strict=True)
         if len(responding_macs := {*statuses[previous_node].vip.neighbour}) > 1
         for mac in sorted(responding_macs - node_macs)

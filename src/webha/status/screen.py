@@ -38,7 +38,8 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
     """
     if others := [deploy_file for deploy_file in get_deploy_files() if deploy_file != STATUS_TASK_FILE]:
         raise PyinfraError(
-            f"nothing was changed: the status ended the run before {', '.join(others)}. Run tasks/{STATUS_TASK_FILE} by itself, afterwards"
+            f"nothing was changed: the status ended the run before {', '.join(others)}. "
+            f"Run tasks/{STATUS_TASK_FILE} by itself, afterwards"
         )
     print(report.format_text(time.time()))
     if file is not None:

@@ -28,7 +28,8 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
         return Verdict("nothing", f"{node} is out of service")
     if standby_nodes:
         return refuse(
-            f"{standby_nodes[0]} is out of service: bring it back first (tasks/back.py --data node={standby_nodes[0]}), one node at a time"
+            f"{standby_nodes[0]} is out of service: bring it back first (tasks/back.py --data "
+            f"node={standby_nodes[0]}), one node at a time"
         )
     return Verdict("leave", f"{node} is in service")
 

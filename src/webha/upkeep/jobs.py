@@ -29,8 +29,10 @@ MAX_POLL_PAUSE_SECONDS = 10.0  # between two polls of a slow node
 DONE_PREFIX, FAILED_PREFIX = "done", "failed: "
 _START_JOB_SCRIPT = f"""
 mkdir -p {RUNTIME_DIR}; cat > {REQUEST_FILE}; : > {OUTPUT_FILE}; systemctl reset-failed {JOB_UNIT} 2>/dev/null || :
-systemd-run -q --collect --unit={JOB_UNIT} --description='Planned work on this node' -p StandardInput=file:{REQUEST_FILE} \\
-  -p StandardOutput=append:{OUTPUT_FILE} -p StandardError=append:{OUTPUT_FILE} -p Environment=LC_ALL=C.UTF-8 {build_program_command("upkeep")}
+systemd-run -q --collect --unit={JOB_UNIT} --description='Planned work on this node' -p \
+StandardInput=file:{REQUEST_FILE} \\
+  -p StandardOutput=append:{OUTPUT_FILE} -p StandardError=append:{OUTPUT_FILE} -p Environment=LC_ALL=C.UTF-8 \
+{build_program_command("upkeep")}
 """
 # The unit's state is read before its output, so the output is complete whenever the job is reported as finished.
 _POLL_JOB_SCRIPT = probe.build_script(
@@ -100,7 +102,8 @@ def reboot_node(nodes: NodeRunner, name: str) -> None:
             return
         if time.monotonic() > deadline:
             raise PyinfraError(
-                f"{name} did not come back within {REBOOT_TIMEOUT_SECONDS / 60:.0f} minutes after its reboot: look at its console"
+                f"{name} did not come back within {REBOOT_TIMEOUT_SECONDS / 60:.0f} minutes after its reboot: "
+                "look at its console"
             )
         if not lines:
             _reconnect_host(host)
@@ -136,7 +139,8 @@ def _poll_job(nodes: NodeRunner, name: str) -> tuple[bool, list[str]]:
             return answers["state"].text.strip() not in ("inactive", "failed", ""), answers["said"].lines
         if time.monotonic() > deadline:
             raise PyinfraError(
-                f"{name} does not answer for {NO_RESPONSE_TIMEOUT_SECONDS:.0f} s; what was begun there goes on: run this again"
+                f"{name} does not answer for {NO_RESPONSE_TIMEOUT_SECONDS:.0f} s; what was begun there goes on: "
+                "run this again"
             )
         _reconnect_host(host)
         gevent.sleep(1)

@@ -26,7 +26,8 @@ from webha.upkeep.rolling import HEAL_TIMEOUT_SECONDS, run_on_nodes_in_order
 _REPAIR_PACKAGES_SCRIPT = f"""
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 dpkg --configure -a --force-confdef --force-confold || :
-apt-get -q -y -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --fix-broken install
+apt-get -q -y -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
+--fix-broken install
 {PYTHON_CHECK_COMMAND}
 """
 

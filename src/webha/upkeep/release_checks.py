@@ -78,16 +78,19 @@ def decide_release_upgrade(
 def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: bool) -> list[str]:
     if state.release != PREVIOUS_RELEASE[to]:
         return [
-            f"{name} runs {state.release or 'an unknown release'}: only Debian {VERSION_BY_CODENAME[PREVIOUS_RELEASE[to]]} goes to {VERSION_BY_CODENAME[to]}"
+            (
+                f"{name} runs {state.release or 'an unknown release'}: only Debian "
+                f"{VERSION_BY_CODENAME[PREVIOUS_RELEASE[to]]} goes to {VERSION_BY_CODENAME[to]}"
+            )
         ]
     problems = []
-    if (
-        state.free < MIN_FREE_DISK_MB and not begun
-    ):  # on resume, packages may be downloaded already; apt checks the space
+    # On resume, packages may be downloaded already; apt checks the space
+    if state.free < MIN_FREE_DISK_MB and not begun:
         problems.append(f"{name} has {state.free} MB of free disk, {MIN_FREE_DISK_MB} MB are needed")
     if state.boot < MIN_FREE_BOOT_MB and not begun:
         problems.append(
-            f"{name} has {state.boot} MB free on /boot, {MIN_FREE_BOOT_MB} MB are needed for the next kernel: apt-get autoremove --purge there removes old ones"
+            f"{name} has {state.boot} MB free on /boot, {MIN_FREE_BOOT_MB} MB are needed for the next kernel: "
+            "apt-get autoremove --purge there removes old ones"
         )
     if state.boot_loader:
         problems.append(f"{name} {state.boot_loader}")
@@ -95,14 +98,17 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
         problems.append(f"{name} holds packages back: apt-mark unhold {' '.join(state.held)}")
     if state.newer:
         problems.append(
-            f"{name} lacks {len(state.newer)} newer packages of its own release: run tasks/upgrade.py without release first"
+            f"{name} lacks {len(state.newer)} newer packages of its own release: "
+            "run tasks/upgrade.py without release first"
         )
     if state.kept is None and not begun:
         problems.append(f"{name}: MariaDB does not answer: tasks/status.py says more")
     elif state.kept is not None and state.kept <= state.hour and not begun:
         problems.append(
-            f"{name}: Galera keeps {state.kept >> 20} MB of writes for a node that is away, and {state.hour >> 20} MB are written in an hour; a full copy "
-            f'from another version may fail: set wsrep_provider_options = {{"gcache.size": "{max(1, 2 * state.hour >> 30)}G"}} and run tasks/galera.py'
+            f"{name}: Galera keeps {state.kept >> 20} MB of writes for a node that is away, "
+            f"and {state.hour >> 20} MB are written in an hour; a full copy "
+            f'from another version may fail: set wsrep_provider_options = {{"gcache.size": '
+            f'"{max(1, 2 * state.hour >> 30)}G"}} and run tasks/galera.py'
         )
     return problems
 
@@ -110,7 +116,8 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
 def _find_drupal_version_problems(drupal: Iterable[str | None], to: str) -> list[str]:
     versions = {number for text in drupal if text and (number := parse_drupal_version(text))}
     return [
-        f"Drupal {number} does not support the PHP of Debian {VERSION_BY_CODENAME[to]}: update the site first (tasks/site.py)"
+        f"Drupal {number} does not support the PHP of Debian {VERSION_BY_CODENAME[to]}: "
+        "update the site first (tasks/site.py)"
         for number in sorted(versions)
         if number.major in MIN_PHP_BY_DRUPAL and number[:2] < MIN_DRUPAL_VERSION[to]
     ]

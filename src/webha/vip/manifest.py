@@ -10,10 +10,11 @@ READY_UNIT, GUARD_UNIT, HANDOVER_UNIT = "webha-ready.service", "webha-guard.serv
 # it as the source address towards the other nodes (ip-sysctl, promote_secondaries, which networkd sets).
 PREFIX_LENGTH = "32"
 VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE = "HA_VIP", "WebServer", "WebServer-clone"
+# Used until 0.2, which started one web server after the virtual IP
 OBSOLETE_CONSTRAINTS = (
     "WebServer-with-HA_VIP",
     "HA_VIP-before-WebServer",
-)  # used until 0.2, which started one web server after the virtual IP
+)
 APT_UPGRADE_DROP_IN = get_drop_in_path("apt-daily-upgrade.service")
 APT_CONFIG = "/etc/apt/apt.conf.d/90webha"
 MARIADB_DROP_IN = f"{UNIT_DIR}/mariadb.service.d/webha-vip.conf"
@@ -25,7 +26,8 @@ FAILOVER_SERVICES = Component(
     units=(READY_UNIT, GUARD_UNIT, HANDOVER_UNIT),
     stop="! systemctl -q is-active pacemaker || timeout 10 attrd_updater -n webha-ready -D || :; "
     # The drop-in belongs to whichever .network file the link used. networkd forgets it when it is restarted.
-    f"for one in $(grep -lsF '{MANAGED_HEADER}' {NETWORKD_DROP_IN_GLOB}); do rm -f $one; rmdir --ignore-fail-on-non-empty ${{one%/*}}; done",
+    f"for one in $(grep -lsF '{MANAGED_HEADER}' {NETWORKD_DROP_IN_GLOB}); do rm -f $one; "
+    "rmdir --ignore-fail-on-non-empty ${one%/*}; done",
     folders=(APT_UPGRADE_DROP_IN.rpartition("/")[0],),
 )
 PARTS = (FAILOVER_SERVICES,)

@@ -101,7 +101,10 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None])
         return (
             ""
             if answer == "intime"
-            else f"it took longer than the {MAX_PAUSE_SECONDS:.0f} s that pages wait at most, {elapsed:.1f} s of them here"
+            else (
+                f"it took longer than the {MAX_PAUSE_SECONDS:.0f} s that pages wait at most, "
+                f"{elapsed:.1f} s of them here"
+            )
         )
     finally:
         for path in folder.glob(f"{request_id}.*"):
@@ -141,9 +144,8 @@ def answer_pause_requests(folder: Path, answered_ids: set[str], is_active_node: 
                 taken = f"{request_id}.taken" in {entry.name for entry in folder.iterdir()}
                 time.sleep(0.0 if taken else _POLL_SECONDS)
             elapsed = time.monotonic() - closed_gate.closed_at
-            in_time = (
-                taken and elapsed < MAX_PAUSE_SECONDS and is_active_node()
-            )  # requests on another node bypass this gate
+            # Requests on another node bypass this gate
+            in_time = taken and elapsed < MAX_PAUSE_SECONDS and is_active_node()
         print(
             f"pages waited {min(elapsed, MAX_PAUSE_SECONDS):.2f} s for a restore point"
             + ("" if in_time else ", which was not finished in that time")

@@ -202,7 +202,8 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             path.unlink(missing_ok=True)
     if not repository.is_initialized():
         raise BackupError(
-            f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no repository: is the disk or share mounted? For a new one set another backup_target, or run tasks/backup.py if there never was one"
+            f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no repository: is the disk or share "
+            "mounted? For a new one set another backup_target, or run tasks/backup.py if there never was one"
         )
     repository.remove_stale_locks()
     snapshot_times: list[float] = []
@@ -263,7 +264,8 @@ def _wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str
     while (release_state := staging_area.read_release_state())[1]:
         if time.monotonic() > deadline:
             raise BackupError(
-                f"a change of the site's release was interrupted ({release_state[1]}), so no restore point is made. Run tasks/site.py or tasks/rollback.py again"
+                f"a change of the site's release was interrupted ({release_state[1]}), so no restore point is made. "
+                "Run tasks/site.py or tasks/rollback.py again"
             )
         time.sleep(2)
     return release_state

@@ -27,8 +27,10 @@ CHECK_SUBSET_COUNT = 4  # a larger repository is verified one subset per week, s
 REFERENCED_FILES_QUERIES = {
     "drupal": (
         "file_managed",
-        "SELECT CONCAT(IF(uri LIKE 'public://%', 'sites/default/files/', 'sites/default/private/'), SUBSTRING_INDEX(uri, '://', -1)) "
-        "FROM file_managed WHERE uri LIKE 'public://%' OR uri LIKE 'private://%'",
+        (
+            "SELECT CONCAT(IF(uri LIKE 'public://%', 'sites/default/files/', 'sites/default/private/'), "
+            "SUBSTRING_INDEX(uri, '://', -1)) FROM file_managed WHERE uri LIKE 'public://%' OR uri LIKE 'private://%'"
+        ),
     ),
     "wordpress": (
         "wp_postmeta",
@@ -58,9 +60,8 @@ def run_restore_drill(values: Values) -> None:
         details |= {"point": point.id, "when": point.time}
         quarter = f"{int(time.time() // 604800) % CHECK_SUBSET_COUNT + 1}/{CHECK_SUBSET_COUNT}"
         repository.check_integrity("100%" if repository.get_stored_bytes() < MAX_FULL_CHECK_BYTES else quarter)
-        folder = repository.extract_snapshot(
-            point.id, STAGING_DIR, DRILL_DIR, 2.0
-        )  # twice the size: the dump is loaded on the same disk
+        # Twice the size: the dump is loaded on the same disk
+        folder = repository.extract_snapshot(point.id, STAGING_DIR, DRILL_DIR, 2.0)
         backup_record = record.read_record(folder)
         problems = [
             *_find_file_problems(folder, backup_record),
@@ -76,7 +77,8 @@ def run_restore_drill(values: Values) -> None:
     if failure:
         raise BackupError(failure)
     print(
-        f"the restore point {details['point']} works: {backup_record.files} files, {sum(backup_record.rows.values())} rows in {len(backup_record.rows)} tables, {outcome['seconds']} s"
+        f"the restore point {details['point']} works: {backup_record.files} files, "
+        f"{sum(backup_record.rows.values())} rows in {len(backup_record.rows)} tables, {outcome['seconds']} s"
     )
 
 
@@ -104,7 +106,8 @@ def _find_database_problems(folder: Path, backup_record: BackupRecord, root: Pat
     ) as server:
         server.load_dump(folder / record.DUMP_FILE_NAME)
         tables = server.run_query(
-            "SELECT table_name FROM information_schema.tables WHERE table_schema=DATABASE() AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')"
+            "SELECT table_name FROM information_schema.tables WHERE table_schema=DATABASE() AND table_type IN ('BASE "
+            "TABLE', 'SYSTEM VERSIONED')"
         ).splitlines()
         rows = {table: int(server.run_query(f"SELECT COUNT(*) FROM {sql.quote_identifier(table)}")) for table in tables}
         mismatches = [
@@ -132,4 +135,7 @@ def _find_missing_file_problems(
     missing = [name for name in names if not os.path.lexists(files / name)]
     lost = [name for name in missing if os.path.lexists(root / name)]
     if lost:
-        yield f"{len(lost)} files that the database refers to are on the site, but not in the restore point: {', '.join(lost[:_MAX_ITEMS_SHOWN])}"
+        yield (
+            f"{len(lost)} files that the database refers to are on the site, but not in the restore point: "
+            f"{', '.join(lost[:_MAX_ITEMS_SHOWN])}"
+        )

@@ -133,7 +133,10 @@ def _describe_disconnected_brick(local_brick: str) -> str:
 
 
 def _describe_pending_heals(pending_counts: Mapping[str, int | None]) -> str:
-    return f"files of the volume need healing ({', '.join(f'{number} on {name}' for name, number in pending_counts.items() if number is not None)})"
+    return (
+        "files of the volume need healing "
+        f"({', '.join(f'{number} on {name}' for name, number in pending_counts.items() if number is not None)})"
+    )
 
 
 def _parse_count(text: str) -> int | None:

@@ -27,9 +27,8 @@ def scan_tree(folder: Path, excluded: Iterable[str] = ()) -> dict[bytes, bytes]:
         command, cwd=folder, capture_output=True, check=False, env={**os.environ, **ENGLISH_LOCALE_ENV}
     )
     stderr_lines = result.stderr.decode("utf-8", "replace").splitlines()
-    if errors := [
-        line for line in stderr_lines if "No such file or directory" not in line
-    ]:  # ignore files deleted meanwhile
+    # Ignore files deleted meanwhile
+    if errors := [line for line in stderr_lines if "No such file or directory" not in line]:
         raise BackupError(f"{folder} could not be listed: {errors[0]}")
     return {
         path: signature

@@ -38,7 +38,8 @@ def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float
     """
     if not backup_record.log:
         raise MissingBinlogsError(
-            f"the restore point {point.id} was made without binary logs (galera_binlog), so 'until' cannot be used with it"
+            f"the restore point {point.id} was made without binary logs (galera_binlog), "
+            "so 'until' cannot be used with it"
         )
     snapshots = binlog.list_binlog_snapshots(point.cluster, backup_record.node)
     covering = [snapshot for snapshot in snapshots if snapshot.timestamp >= until]
@@ -47,12 +48,14 @@ def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float
             f"they reach {repository.format_local_time(snapshots[-1].timestamp)}" if snapshots else "there are none"
         )
         raise MissingBinlogsError(
-            f"the saved binary logs of {backup_record.node} do not reach {repository.format_local_time(until)}: {coverage}"
+            f"the saved binary logs of {backup_record.node} do not reach {repository.format_local_time(until)}: "
+            f"{coverage}"
         )
+    # The newest has the most data; the oldest may have logs that were purged since
     for snapshot in (
         covering[-1],
         covering[0],
-    ):  # the newest has the most data; the oldest may have logs that were purged since
+    ):
         logs = sorted(
             repository.extract_snapshot(snapshot.id, BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR).iterdir()
         )
@@ -64,7 +67,8 @@ def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float
         ):
             return needed_logs
     raise MissingBinlogsError(
-        f"{backup_record.node}'s binary logs no longer reach back to the restore point {point.id}: the node took a full copy of the database since, or galera_binlog_days have passed"
+        f"{backup_record.node}'s binary logs no longer reach back to the restore point {point.id}: "
+        "the node took a full copy of the database since, or galera_binlog_days have passed"
     )
 
 
@@ -87,8 +91,8 @@ def roll_dump_forward(backup_record: BackupRecord, folder: Path, logs: list[Path
     filtered = _decode_binlogs((*command, f"--database={backup_record.database}", *log_paths), replay_file)
     if skipped := transactions.find_skipped_schema_changes(unfiltered, filtered, backup_record.database):
         raise BackupError(
-            f"{backup_record.database} was changed by {' '.join(skipped[0].split())[:200]!r} from a session in another database, which cannot be replayed: "
-            "choose a restore point made after it"
+            f"{backup_record.database} was changed by {' '.join(skipped[0].split())[:200]!r} from a session in "
+            "another database, which cannot be replayed: choose a restore point made after it"
         )
     with scratch_database.run_scratch_server(
         folder, backup_record.database, backup_record.charset, backup_record.collation

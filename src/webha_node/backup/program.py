@@ -30,9 +30,8 @@ def main(values: Values) -> None:
 
 def run_scheduled_backup(values: Values) -> None:
     """Create a restore point, or stand by while another node does."""
-    files.ensure_readable_directory(
-        gate.GATE_LOCK_FILE.parent
-    )  # create it early, so that all requests running at the snapshot have passed the gate
+    # Create it early, so that all requests running at the snapshot have passed the gate
+    files.ensure_readable_directory(gate.GATE_LOCK_FILE.parent)
     has_brick = (values.staging_area.brick / ".glusterfs").is_dir()  # the volume is read from a local brick
     coordinator.run_on_one_node(
         values, ("last", "failed"), lambda: coordinator.create_restore_point(values, ()), is_eligible=has_brick

@@ -119,15 +119,15 @@ def run_restic(*args: str, timeout: float = _DEFAULT_TIMEOUT_SECONDS, upload_lim
         )
     except subprocess.TimeoutExpired as error:
         raise BackupError(
-            f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {timeout:.0f} s: can it be reached?"
+            f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {timeout:.0f} s: "
+            "can it be reached?"
         ) from error
     except OSError as error:
         raise BackupError(f"cannot run restic: {error}") from error
     if result.returncode != 0:
         output = result.stderr + result.stdout
-        if (
-            SFTP_COMMAND_VARIABLE in environment and "sftp session" in output
-        ):  # restic exits before it has read ssh's error message
+        # restic exits before it has read ssh's error message
+        if SFTP_COMMAND_VARIABLE in environment and "sftp session" in output:
             output = run(*shlex.split(environment[SFTP_COMMAND_VARIABLE]), seconds=30).stderr + output
         raise BackupError(explain_restic_error(output, environment.get("RESTIC_REPOSITORY", "")))
     return result.stdout

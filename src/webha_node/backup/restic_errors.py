@@ -15,7 +15,10 @@ _ERROR_EXPLANATIONS = (
     ),
     (
         ("permission denied (publickey", "too many authentication failures"),
-        "{target}: that machine does not accept the cluster's key: put secrets/backup_ssh_key.pub into the account's authorized_keys",
+        (
+            "{target}: that machine does not accept the cluster's key: "
+            "put secrets/backup_ssh_key.pub into the account's authorized_keys"
+        ),
     ),
     (
         ("host key verification failed", "host key is known"),

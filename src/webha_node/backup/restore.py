@@ -27,14 +27,14 @@ from webha_node.system.sql import build_client_command
 RESTORE_DIR = BACKUP_WORK_DIR / "back"
 BEFORE_RESTORE_TAG = "before-restore"  # marks the backup that is made before a restore
 RESTORABLE_PARTS = ("all", "database", "files", "settings")
-RESTORED_SETTINGS_DIR = (
-    BACKUP_WORK_DIR / "settings"
-)  # machine configuration from a restore point; for reference only, never applied
+# Machine configuration from a restore point; for reference only, never applied
+RESTORED_SETTINGS_DIR = BACKUP_WORK_DIR / "settings"
 PARALLEL_WRITERS = 8  # creating one file on the volume takes a dozen round trips
 # The section headings of mariadb-dump. Sequences come before all tables and the final definitions of views after them.
 # Events and routines belong to no table.
 _SECTION_HEADING_PATTERN = re.compile(
-    rb"^-- (?:(?:Table structure for table|Temporary table structure for view|Final view structure for view|Sequence structure for)"
+    rb"^-- (?:(?:Table structure for table|Temporary table structure for view|Final view structure for view|Sequence "
+    rb"structure for)"
     rb" `((?:[^`]|``)+)`|Dumping (?:events|routines) for database )",
     re.MULTILINE,
 )
@@ -126,12 +126,15 @@ def _restore_from_point(
         if request.until:
             logs = point_in_time.fetch_binlogs(point, backup_record, until_timestamp, RESTORE_DIR / "logs")
             transaction_count = point_in_time.roll_dump_forward(backup_record, folder, logs, until_timestamp)
-            replay_note = f", and {transaction_count} transactions after it, up to {repository.format_local_time(until_timestamp)}"
+            replay_note = (
+                f", and {transaction_count} transactions after it, up to "
+                f"{repository.format_local_time(until_timestamp)}"
+            )
         restored_part = _apply_extracted_data(values, request, folder, backup_record)
     return (
-        f"{restored_part} of the point {point.id} ({point.time[:19]}) is back: {backup_record.files} files, {sum(backup_record.rows.values())} rows in it{replay_note}"
-        + (f"; its database and files are from different moments: {backup_record.why}" if backup_record.why else "")
-    )
+        f"{restored_part} of the point {point.id} ({point.time[:19]}) is back: {backup_record.files} files, "
+        f"{sum(backup_record.rows.values())} rows in it{replay_note}"
+    ) + (f"; its database and files are from different moments: {backup_record.why}" if backup_record.why else "")
 
 
 def _list_paths_to_extract(request: RestoreRequest) -> list[str]:

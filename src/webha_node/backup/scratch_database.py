@@ -34,7 +34,10 @@ class ScratchDatabase:
         with dump.open("rb") as lines:
             failure = pipe_dump_to_client(lines, self._client)
         if "ERROR 1197 " in failure:  # exceeds max_binlog_cache_size, which simulates Galera's limit here
-            failure = "one of its statements is larger than Galera's limit for a transaction: raise wsrep_max_ws_size on all nodes"
+            failure = (
+                "one of its statements is larger than Galera's limit for a transaction: "
+                "raise wsrep_max_ws_size on all nodes"
+            )
         if failure:
             raise BackupError(f"{dump.name} cannot be loaded: {failure[-300:]}")
 
@@ -64,7 +67,8 @@ def _build_transaction_limit_options(max_transaction_bytes: int) -> tuple[str, .
     return (
         *("--log-bin=write-sets", "--binlog-format=ROW", f"--max-binlog-cache-size={max_transaction_bytes}"),
         *("--max-binlog-size=64M", "--binlog-expire-logs-seconds=1"),
-        "--loose-slave-connections-needed-for-purge=0",  # since 11.4, logs are otherwise kept until a replica has read them
+        # Since 11.4, logs are otherwise kept until a replica has read them
+        "--loose-slave-connections-needed-for-purge=0",
     )
 
 

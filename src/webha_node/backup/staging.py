@@ -173,7 +173,8 @@ class StagingArea:
         )
         dump = self.stage / record.DUMP_FILE_NAME
         charset_and_collation = run_query(
-            f"SELECT default_character_set_name, default_collation_name FROM information_schema.schemata WHERE schema_name='{self.database}'"
+            "SELECT default_character_set_name, default_collation_name FROM information_schema.schemata WHERE "
+            f"schema_name='{self.database}'"
         ).split()
         backup_record = record.BackupRecord(
             when=timestamp,

@@ -175,9 +175,8 @@ def main(values: Values) -> None:
         now = time.monotonic()
         gap, previous_check_at = now - previous_check_at, now
         if gap > 10 * POLL_SECONDS:
-            quorum.last_quorate_at = min(
-                now, quorum.last_quorate_at + gap
-            )  # This program was frozen, so it could not have received an answer.
+            # This program was frozen, so it could not have received an answer.
+            quorum.last_quorate_at = min(now, quorum.last_quorate_at + gap)
         # A reason stays pending until the virtual IP is gone: a freeze shows in only one iteration, and ip may be slow.
         reason = find_release_reason(gap, now - quorum.last_quorate_at, quorum.quorum_lost, values)
         if reason is None:

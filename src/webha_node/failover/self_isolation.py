@@ -31,15 +31,15 @@ from webha_node.system.reachability import find_unreachable_nodes
 POLL_SECONDS = 0.5
 MIN_MINORITY_SECONDS = 1.0  # A shorter time without the majority is only a transient membership.
 HEAD_START_SECONDS = 1.5  # Head start for the node that comes later in the inventory.
+# Successive isolation times while a node stays unreachable. The last one repeats.
 ISOLATION_TIMEOUTS_SECONDS = (
     30.0,
     60.0,
     120.0,
     300.0,
-)  # Successive isolation times while a node stays unreachable. The last one repeats.
-ISOLATION_MARKER_PATH = Path(
-    "/run/webha/stepped-aside"
-)  # Tells the next process to start the daemons that this one stopped.
+)
+# Tells the next process to start the daemons that this one stopped.
+ISOLATION_MARKER_PATH = Path("/run/webha/stepped-aside")
 
 
 @dataclass(frozen=True)

@@ -85,9 +85,9 @@ class RecoveredPosition:
     seqno: int | None = None
 
 
-def derive_database_state(
+def derive_database_state(  # noqa: C901, PLR0911
     observation: LocalObservation, requested_stop: str, position: RecoveredPosition | None, in_backoff: bool
-) -> DatabaseState:  # noqa: C901, PLR0911
+) -> DatabaseState:
     """Derive the state to publish from an observation of the local mariadbd.
 
     ``requested_stop`` identifies the downtime that the keeper itself caused. A seqno in grastate.dat is Galera's own
@@ -177,7 +177,10 @@ def describe_unsettled_nodes(view: ClusterView) -> str:
     if silent:
         return f"no recent news of the database on {', '.join(silent)}"
     if view.list_nodes_in_state("unknown"):
-        return f"cannot read the state or position of the database on {', '.join(view.list_nodes_in_state('unknown'))}, so nothing is bootstrapped"
+        return (
+            f"cannot read the state or position of the database on {', '.join(view.list_nodes_in_state('unknown'))}, "
+            "so nothing is bootstrapped"
+        )
     if view.list_nodes_in_state("primary", "starting", "bootstrapping"):
         return f"the database starts on {', '.join(view.list_nodes_in_state('primary', 'starting', 'bootstrapping'))}"
     return ""
@@ -212,7 +215,8 @@ def _decide_join(view: ClusterView) -> Decision:  # noqa: PLR0911 (one return pe
         )
     if own_state.uuid not in (NO_HISTORY_UUID, uuid):
         return _decide_no_action(
-            f"the data here belong to the cluster {own_state.uuid or 'none'}, but the primary component is {uuid}: not joined"
+            f"the data here belong to the cluster {own_state.uuid or 'none'}, but the primary component is {uuid}: "
+            "not joined"
         )
     if own_state.will == "held":
         return _decide_no_action("waiting before the next attempt to start the database")
@@ -266,7 +270,10 @@ def _describe_bootstrap_blocker(view: ClusterView) -> str:
         if view.states[node].seqno is None and view.states[node].will == "left"
     ]
     if without_position:
-        return f"an administrator stopped the database on {', '.join(without_position)}, and its position is not on disk: it is left alone"
+        return (
+            f"an administrator stopped the database on {', '.join(without_position)}, "
+            "and its position is not on disk: it is left alone"
+        )
     return ""
 
 

@@ -74,9 +74,8 @@ class DocrootKeeper:
 
     def __init__(self, values: Values) -> None:
         self.values = values
-        self._healthy_clients: dict[
-            str, frozenset[str] | None
-        ] = {}  # Client PID to sockets, at the last healthy check.
+        # Client PID to sockets, at the last healthy check.
+        self._healthy_clients: dict[str, frozenset[str] | None] = {}
         self._brick_pid = ""  # The brick's process at the last healthy check.
         # The patterns are anchored, so that a process that reads glustershd.log is not mistaken for the self-heal
         # daemon.

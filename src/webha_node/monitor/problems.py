@@ -132,7 +132,10 @@ def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Probl
         message = f"the virtual IP has moved {FLAPPING_FAILOVER_COUNT} times within an hour"
         yield Problem("address-restless", "vip", message, _STATUS_COMMAND)
     if facts.answering is not None and len(facts.answering) > 1:
-        message = f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): visitors may reach the wrong one"
+        message = (
+            f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): "
+            "visitors may reach the wrong one"
+        )
         yield Problem("address-shared", "vip", message, _STATUS_COMMAND)
     if facts.maintenance:
         message = "maintenance mode is on: failed resources are neither restarted nor moved"

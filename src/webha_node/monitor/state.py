@@ -61,9 +61,8 @@ class Measurements:
     restore_point_age: float | None = None  # In seconds; also None if restore points are off or none exists yet.
     drill_age: float | None = None  # Seconds since the last successful restore drill.
     certificate_expires: float | None = None  # Unix time at which the certificate that Apache presents expires.
-    disk_free: Mapping[str, float] = field(
-        default_factory=dict
-    )  # Directory to free fraction of its file system, 0 to 1.
+    # Directory to free fraction of its file system, 0 to 1.
+    disk_free: Mapping[str, float] = field(default_factory=dict)
     overloaded: bool | None = None  # Visitors got a 503 within the last minute because no PHP worker was free.
 
 

@@ -37,11 +37,12 @@ _LANGUAGES = {
     "tr": "turkish",
     "vi": "vietnamese",
 }
+# For MariaDB before 10.10
 _FALLBACK_COLLATIONS = {
     "ai_ci": "utf8mb4_unicode_520_ci",
     "as_ci": "utf8mb4_unicode_520_ci",
     "as_cs": "utf8mb4_bin",
-}  # for MariaDB before 10.10
+}
 
 
 def is_collation_supported(name: str) -> bool:
@@ -71,7 +72,8 @@ def make_collation_mapper(is_supported: Callable[[str], bool] = is_collation_sup
         )
         if substitute is None:
             raise DumpError(
-                f"MariaDB here has no collation {collation}, and none that sorts like it: change it on the old server (ALTER TABLE … CONVERT TO), and dump again"
+                f"MariaDB here has no collation {collation}, and none that sorts like it: "
+                "change it on the old server (ALTER TABLE … CONVERT TO), and dump again"
             )
         return name if substitute == collation else substitute.encode()
 

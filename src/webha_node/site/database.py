@@ -123,9 +123,8 @@ def pipe_dump_to_client(
     )
     assert process.stdin is not None and process.stderr is not None  # noqa: S101, PT018  # both pipes were requested
     problem = ""
-    with ThreadPoolExecutor(
-        1
-    ) as executor:  # read stderr in parallel, or this process and the client could deadlock on the two pipes
+    # Read stderr in parallel, or this process and the client could deadlock on the two pipes
+    with ThreadPoolExecutor(1) as executor:
         stderr_tail = executor.submit(_read_stream_tail, process.stderr)
         try:
             process.stdin.writelines(strip_transaction_starts(lines))
@@ -182,7 +181,8 @@ def wait_for_open_connections(database: str) -> None:
     while remaining_ids := connection_ids & set(run_sql(SITE_CONNECTIONS_QUERY.format(database)).split()):
         if time.monotonic() > deadline:
             raise DatabaseError(
-                f"{len(remaining_ids)} earlier requests, or cron, still use the database {database} after {OPEN_REQUESTS_TIMEOUT_SECONDS:.0f} s: see SHOW PROCESSLIST, and try again when they have finished"
+                f"{len(remaining_ids)} earlier requests, or cron, still use the database {database} after "
+                f"{OPEN_REQUESTS_TIMEOUT_SECONDS:.0f} s: see SHOW PROCESSLIST, and try again when they have finished"
             )
         time.sleep(0.2)
 
@@ -191,22 +191,23 @@ def drop_all_objects(database: str) -> None:
     """Drop all tables, sequences, views, routines and events of the database, whatever their names."""
     drop_statements = run_sql(
         f"""SELECT CONCAT('DROP ', kind, ' IF EXISTS `{database}`.`', REPLACE(name, '`', '``'), '`;') FROM (
-        SELECT IF(table_type='VIEW', 'VIEW', 'TABLE') AS kind, table_name AS name FROM information_schema.tables WHERE table_schema='{database}'
+        SELECT IF(table_type='VIEW', 'VIEW', 'TABLE') AS kind, table_name AS name FROM information_schema.tables \
+WHERE table_schema='{database}'
         UNION ALL SELECT routine_type, routine_name FROM information_schema.routines WHERE routine_schema='{database}'
         UNION ALL SELECT 'EVENT', event_name FROM information_schema.events WHERE event_schema='{database}') AS found"""
     )
-    run_sql(
-        f"USE `{database}`; SET FOREIGN_KEY_CHECKS=0; {drop_statements}"
-    )  # USE: binary logs are filtered by database
+    # USE: binary logs are filtered by database
+    run_sql(f"USE `{database}`; SET FOREIGN_KEY_CHECKS=0; {drop_statements}")
 
 
 def run_sql(statements: str) -> str:
     """Run SQL statements as MariaDB's root and return the raw output; raise DatabaseError on failure."""
+    # Table names can be in any language
     command = (
         *build_client_command(),
         "--raw",
         "--default-character-set=utf8mb4",
-    )  # table names can be in any language
+    )
     process = subprocess.run(command, input=statements, capture_output=True, check=False, text=True)
     if process.returncode != 0:
         raise DatabaseError(process.stderr.strip())

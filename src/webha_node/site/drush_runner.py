@@ -19,7 +19,10 @@ RUN_AS_WEB_SERVER = (
     "--",
 )
 DRUSH_PATHS = ("vendor/bin/drush", "vendor/drush/drush/drush")
-DRUSH_MISSING_MESSAGE = "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), then run tasks/site.py"
+DRUSH_MISSING_MESSAGE = (
+    "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), "
+    "then run tasks/site.py"
+)
 MAX_ERROR_CHARS = 600  # how much of the end of drush's output is shown
 
 
@@ -46,9 +49,8 @@ def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
     drush_path = find_drush(release_dir)
     if drush_path is None:
         raise ChangeError(DRUSH_MISSING_MESSAGE)
-    _, served_dir = layout.detect_app_and_served_dir(
-        release_dir
-    )  # the real path: drush does not find Drupal in a docroot of symlinks
+    # The real path: drush does not find Drupal in a docroot of symlinks
+    _, served_dir = layout.detect_app_and_served_dir(release_dir)
     command_line = build_drush_command(drush_path, served_dir, host, arguments)
     return subprocess.run(command_line, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False).returncode
 

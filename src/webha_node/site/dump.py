@@ -61,12 +61,11 @@ _DROPPED_STATEMENT_PATTERN = re.compile(
     rb"""(SET\s+(@@)?(GLOBAL|PERSIST)\b | SET\s+((@@)?SESSION[.\s]\s*)?(SQL_LOG_BIN|GTID_\w+)\b | SET\s+@MYSQLDUMP_TEMP_LOG_BIN
     | (UN)?LOCK\s+TABLES?\b | (DROP|ALTER)\s+(DATABASE|SCHEMA)\b | FLUSH\b | GRANT\b | REVOKE\b | SET\s+(PASSWORD|(DEFAULT\s+)?ROLE)\b | EXECUTE\s+IMMEDIATE\s+CONCAT\('SET\ ROLE
     | (CREATE|ALTER|DROP|RENAME)\s+(OR\s+REPLACE\s+)?(USER|ROLE|TABLESPACE|LOGFILE\s+GROUP|SERVER)\b
-    | CHANGE\s+(MASTER|REPLICATION)\b | (START|STOP|RESET)\s+(ALL\s+)?(SLAVE|REPLICA)S?\b | (UN)?INSTALL\b)""",
+    | CHANGE\s+(MASTER|REPLICATION)\b | (START|STOP|RESET)\s+(ALL\s+)?(SLAVE|REPLICA)S?\b | (UN)?INSTALL\b)""",  # noqa: E501
     re.IGNORECASE | re.VERBOSE,
 )
-_SANDBOX_PATTERN = re.compile(
-    rb"/\*M?!999999"
-)  # sandbox line of MariaDB's dumps; the client runs with --sandbox anyway
+# Sandbox line of MariaDB's dumps; the client runs with --sandbox anyway
+_SANDBOX_PATTERN = re.compile(rb"/\*M?!999999")
 _NAME_REGEX = rb"[`\"]?([^`\"\s;.(]+)[`\"]?"
 _USE_DATABASE_PATTERN = re.compile(
     rb"(?:CREATE\s+(?:DATABASE|SCHEMA)\s+(?:/\*!\d+ )?(?:IF\s+NOT\s+EXISTS\s*)?(?:\*/\s*)?|USE\s+)[`\"]?([^`\"\s;]+)",
@@ -78,13 +77,14 @@ _TABLE_NAME_PATTERN = re.compile(
 )
 # How most programs name the database in a comment: "-- Host: localhost    Database: shop".
 _DATABASE_COMMENT_PATTERN = re.compile(rb".*\b(?:Database|Schema)\s*[:-]\s*%s" % _NAME_REGEX, re.IGNORECASE)
+# Phpmyadmin holds phpMyAdmin's settings
 _SYSTEM_DATABASES = {
     b"mysql",
     b"sys",
     b"information_schema",
     b"performance_schema",
     b"phpmyadmin",
-}  # phpmyadmin holds phpMyAdmin's settings
+}
 _CLIENT_COMMAND_PATTERN = re.compile(rb"(\\|(system|source|tee|pager|edit)\s)", re.IGNORECASE)
 _MAX_QUOTED_CHARS = 60  # how much of a line an error message quotes
 # Statements that start a multi-statement transaction. mariadb-dump 11.8 puts the first form around each table
@@ -217,7 +217,8 @@ class _DumpRewriter:
                 self._tables.add(name)
         if _CLIENT_COMMAND_PATTERN.match(text):
             raise DumpError(
-                f"it has a command of the mariadb client, which does not belong in a dump: {decode_for_display(line[:_MAX_QUOTED_CHARS])}"
+                "it has a command of the mariadb client, which does not belong in a dump: "
+                f"{decode_for_display(line[:_MAX_QUOTED_CHARS])}"
             )
         return "dropped" if _DROPPED_STATEMENT_PATTERN.match(text) else "statement"
 
@@ -226,7 +227,8 @@ class _DumpRewriter:
         self._databases[name] = None
         if len(self._databases) > 1:
             raise DumpError(
-                f"it has several databases ({decode_for_display(b', '.join(self._databases))}): dump only the site's (mysqldump {decode_for_display(next(iter(self._databases)))}), without --all-databases"
+                f"it has several databases ({decode_for_display(b', '.join(self._databases))}): dump only the site's "
+                f"(mysqldump {decode_for_display(next(iter(self._databases)))}), without --all-databases"
             )
 
     def _strip_database_from_insert(self, line: bytes) -> bytes:

@@ -73,7 +73,8 @@ def describe_ignored_directives(files: Iterable[str]) -> str:
     """Return a warning about the result of :func:`find_ignored_directives`, or an empty string."""
     file_list = ", ".join(files)
     return (
-        f"Apache does not follow all of {file_list}: put those lines into apache_rules, and take them out there (docs/sites.md, .htaccess)"
+        f"Apache does not follow all of {file_list}: put those lines into apache_rules, "
+        "and take them out there (docs/sites.md, .htaccess)"
         if file_list
         else ""
     )

@@ -10,8 +10,10 @@ from webha_node.system.sql import quote_identifier
 
 MAX_LISTED_PROBLEMS = 5  # problems that are reported in full
 _OBJECT_KINDS = ("table", "view", "trigger", "function", "procedure", "event")
-_OBJECT_COUNTS_QUERY = """SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{0}' AND table_type<>'VIEW' AND table_name<>'{1}'),
-(SELECT COUNT(*) FROM information_schema.views WHERE table_schema='{0}'), (SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema='{0}'),
+_OBJECT_COUNTS_QUERY = """SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{0}' AND \
+table_type<>'VIEW' AND table_name<>'{1}'),
+(SELECT COUNT(*) FROM information_schema.views WHERE table_schema='{0}'), \
+(SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema='{0}'),
 (SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema='{0}' AND routine_type='FUNCTION'),
 (SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema='{0}' AND routine_type='PROCEDURE'),
 (SELECT COUNT(*) FROM information_schema.events WHERE event_schema='{0}'),
@@ -21,8 +23,10 @@ _SCHEDULER_OFF_MESSAGE = (
 )
 _VIEWS_QUERY = "SELECT table_name FROM information_schema.views WHERE table_schema='{0}' ORDER BY 1"
 # Each table with triggers, the event that fires them, and a writable column.
-_TRIGGERS_QUERY = """SELECT t.event_object_table, t.event_manipulation, MIN(c.column_name) FROM information_schema.triggers t
-JOIN information_schema.columns c ON c.table_schema=t.trigger_schema AND c.table_name=t.event_object_table AND c.generation_expression IS NULL
+_TRIGGERS_QUERY = """SELECT t.event_object_table, t.event_manipulation, MIN(c.column_name) FROM \
+information_schema.triggers t
+JOIN information_schema.columns c ON c.table_schema=t.trigger_schema AND c.table_name=t.event_object_table AND \
+c.generation_expression IS NULL
 WHERE t.trigger_schema='{0}' GROUP BY 1, 2 ORDER BY 1, 2"""
 # Rewriting or deleting one row fires the table's BEFORE and AFTER triggers.
 _TRIGGER_TEST_STATEMENTS = {
@@ -34,7 +38,10 @@ _ERROR_PATTERN = re.compile(r"^(ERROR (\d+) \(\w+\)) at line (\d+): (.*)$", re.M
 # Errors for missing privileges or objects. Other errors come from the rules of a trigger or key, which a single test
 # row cannot be expected to satisfy.
 _BROKEN_OBJECT_ERRORS = {"1044", "1045", "1049", "1054", "1142", "1143", "1146", "1227", "1305", "1356", "1370", "1449"}
-OTHER_DATABASE_HINT = "It names another database. If that is the site's name on the old server, dump again with mysqldump --databases NAME: then it is left out"
+OTHER_DATABASE_HINT = (
+    "It names another database. If that is the site's name on the old server, "
+    "dump again with mysqldump --databases NAME: then it is left out"
+)
 ACCESS_DENIED_ERRORS = {"1044", "1142", "1370"}  # the site's account has all privileges on its own database
 # Warnings that a stored value differs from the dump: out of range, truncated, of the wrong type, or with invalid
 # characters.
@@ -97,8 +104,11 @@ def describe_changed_values(warnings: Iterable[bytes]) -> list[str]:
             charset_warning = charset_warning or (match[2] if _CHARSET_WARNING in match[2] else b"")
     if charset_warning:
         return [
-            f"LETTERS WERE LOST: the dump has text in another character set than it says ({decode_for_display(charset_warning)}), and ? stands there now. Erase the "
-            "site, convert the dump (iconv -f windows-1252 -t utf-8), and import it again"
+            (
+                "LETTERS WERE LOST: the dump has text in another character set than it says "
+                f"({decode_for_display(charset_warning)}), and ? stands there now. Erase the site, "
+                "convert the dump (iconv -f windows-1252 -t utf-8), and import it again"
+            )
         ]
     return (
         [f"{count} values did not fit, and were changed. The first: {decode_for_display(first_warning)}"]

@@ -33,13 +33,17 @@ _UNSUPPORTED_SYNTAX_HINT = (
 )
 # Advice for a statement that MariaDB refuses, by error number.
 HINTS_BY_ERROR = dict.fromkeys(import_checks.ACCESS_DENIED_ERRORS, import_checks.OTHER_DATABASE_HINT) | {
-    "1146": "The dump has only a part of the database, or a sequence behind its table, as phpMyAdmin writes it: dump all of it, with mariadb-dump",
+    "1146": (
+        "The dump has only a part of the database, or a sequence behind its table, as phpMyAdmin writes it: "
+        "dump all of it, with mariadb-dump"
+    ),
     "4089": "phpMyAdmin writes sequences as tables: dump with mariadb-dump",
     "1305": "The dump lacks functions or procedures: dump again with --routines",
     "1064": _UNSUPPORTED_SYNTAX_HINT,
     "1901": _UNSUPPORTED_SYNTAX_HINT,
 }
-_DEFAULT_HINT = "If another program than mysqldump made the dump, make it with that"  # phpMyAdmin drops columns that it does not know
+# phpMyAdmin drops columns that it does not know
+_DEFAULT_HINT = "If another program than mysqldump made the dump, make it with that"
 INSTALL_MARKER_TABLE = "webha_installing"  # marker table that exists while the installer is running
 IMPORT_MARKER_TABLE = "webha_importing"  # marker table that exists until the import is complete
 UPLOADS_STAGING_DIR = ".webha-files"  # staging directory next to the uploads, used during an import

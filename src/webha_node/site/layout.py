@@ -138,9 +138,8 @@ def move_flat_code_to_release(root: Path, release: str, next_release_names: Iter
     for name in sorted({*next_release_names, *DRUPAL_CORE_NAMES} - {apps.DRUPAL.shared}):
         new_link = root / f".webha-new-{name.lstrip('.')}"
         if (root / name).exists() and not (root / name).is_symlink():
-            replace_symlink(
-                new_link, f"{CURRENT_LINK}/{name}"
-            )  # prepared first, so the entry is missing for only one rename
+            # Prepared first, so the entry is missing for only one rename
+            replace_symlink(new_link, f"{CURRENT_LINK}/{name}")
             (root / name).rename(release_dir / name)
         if os.path.lexists(release_dir / name) and not os.path.lexists(root / name):
             if not os.path.lexists(new_link):

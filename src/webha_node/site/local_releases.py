@@ -91,7 +91,8 @@ def ensure_local_copy(root: Path, release: str) -> None:
 def _install_from_archive(archive: Path, release: str) -> None:
     if not archive.exists():
         raise LayoutError(
-            f"{archive} is missing, and the release {release} is not on this node's disk: run tasks/site.py with its archive"
+            f"{archive} is missing, and the release {release} is not on this node's disk: "
+            "run tasks/site.py with its archive"
         )
     partial_dir, release_dir = layout.LOCAL_RELEASES_DIR / f".{release}.part", layout.LOCAL_RELEASES_DIR / release
     shutil.rmtree(partial_dir, ignore_errors=True)

@@ -36,9 +36,8 @@ def unpack_archive(archive: Path, into: Path) -> list[tuple[Path, str]]:
     command = ("tar", "-x", "-f", str(archive), "-C", str(into), "--strip-components=1", *options)
     process = subprocess.run(command, capture_output=True, check=False, text=True, errors="replace")
     if process.returncode != 0:
-        first_error = process.stderr.strip().partition("\n")[
-            0
-        ]  # "tar: NAME: Cannot open: WHY"; later errors follow from it
+        # "tar: NAME: Cannot open: WHY"; later errors follow from it
+        first_error = process.stderr.strip().partition("\n")[0]
         raise LayoutError(
             f"the release could not be unpacked in {into.parent}: {first_error.rpartition(': ')[2]} ({first_error})"
         )

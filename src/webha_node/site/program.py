@@ -86,7 +86,8 @@ def lock_releases(root: Path) -> Generator[None]:
             except BlockingIOError:
                 if time.monotonic() > deadline:
                     raise ChangeError(
-                        "another run is still changing the site's release: look for the process 'node.pyz site' on the nodes"
+                        "another run is still changing the site's release: look for the process 'node.pyz site' on "
+                        "the nodes"
                     ) from None
                 time.sleep(0.5)
         yield

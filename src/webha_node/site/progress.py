@@ -8,7 +8,7 @@ from typing import IO, TypeVar
 
 PROGRESS_SUFFIX = ".percent"
 _WRITE_INTERVAL_SECONDS = 2.0
-_Item = TypeVar("_Piece")
+_Item = TypeVar("_Item")
 
 
 def track_read_progress(

@@ -126,7 +126,8 @@ def unpack_archive(
         _wait_for_futures(pending_writes)
     if symlinks and not links:
         raise LayoutError(
-            f"the archive has symbolic links ({symlinks[0][0].relative_to(into)}): uploads may have files and folders only"
+            f"the archive has symbolic links ({symlinks[0][0].relative_to(into)}): "
+            "uploads may have files and folders only"
         )
     _create_symlinks(into, symlinks)
 

@@ -9,10 +9,12 @@ from webha_node.system.sql import quote_identifier
 _SEQUENCE_COLUMNS = (
     "next_not_cached_value,minimum_value,maximum_value,start_value,increment,cache_size,cycle_option,cycle_count"
 )
-_SEQUENCE_TABLES_QUERY = f"""SELECT table_name FROM information_schema.tables JOIN information_schema.columns USING (table_schema, table_name)
-WHERE table_schema='{{}}' AND table_type='BASE TABLE' GROUP BY table_name HAVING GROUP_CONCAT(column_name ORDER BY ordinal_position)='{_SEQUENCE_COLUMNS}'"""
+_SEQUENCE_TABLES_QUERY = f"""SELECT table_name FROM information_schema.tables JOIN information_schema.columns USING \
+(table_schema, table_name)
+WHERE table_schema='{{}}' AND table_type='BASE TABLE' GROUP BY table_name HAVING GROUP_CONCAT(column_name ORDER \
+BY ordinal_position)='{_SEQUENCE_COLUMNS}'"""
 # NOCACHE, because Galera does not accept a sequence cache.
-_CONVERT_SQL = """DROP TABLE {0}; CREATE SEQUENCE {0} START WITH {4} MINVALUE {2} MAXVALUE {3} INCREMENT BY {5} NOCACHE {6}; DO SETVAL({0}, {1}, 0);"""
+_CONVERT_SQL = """DROP TABLE {0}; CREATE SEQUENCE {0} START WITH {4} MINVALUE {2} MAXVALUE {3} INCREMENT BY {5} NOCACHE {6}; DO SETVAL({0}, {1}, 0);"""  # noqa: E501
 
 
 def convert_tables_to_sequences(database_name: str) -> None:

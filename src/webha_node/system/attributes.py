@@ -10,8 +10,10 @@ from webha_node.system.corosync_log import LogFollower
 
 READY_ATTRIBUTE = "webha-ready"  # The node's readiness score. The virtual IP prefers the highest score.
 MAX_READY_SCORE = 1000  # The score of a node on which everything works.
-GALERA_ATTRIBUTE = "webha-galera"  # The Galera keeper's report on mariadbd. Private: it is never written to the CIB and disappears with its node.
-MAINTENANCE_ATTRIBUTE = "webha-maintenance"  # Since when and why a node is out of service for planned work. Permanent: it stays until the node is healthy again.
+# The Galera keeper's report on mariadbd. Private: it is never written to the CIB and disappears with its node.
+GALERA_ATTRIBUTE = "webha-galera"
+# Since when and why a node is out of service for planned work. Permanent: it stays until the node is healthy again.
+MAINTENANCE_ATTRIBUTE = "webha-maintenance"
 
 PACEMAKER_LOG_PATH = Path("/var/log/pacemaker/pacemaker.log")
 CACHE_SECONDS = 30.0

@@ -14,7 +14,10 @@ from webha_node.system.commands import capture_stdout, run
 SSH_SERVER_NAMES = frozenset({"sshd", "dropbear"})
 # Prints sshd's effective configuration and the state of ssh.socket, through which systemd may listen on sshd's behalf.
 # The socket's ListenStream takes precedence over sshd's configuration.
-SHOW_SSH_CONFIG_SCRIPT = "$(command -v sshd || echo /usr/sbin/sshd) -T; said=$?; systemctl show -p ActiveState,Listen ssh.socket 2>/dev/null; exit $said"
+SHOW_SSH_CONFIG_SCRIPT = (
+    "$(command -v sshd || echo /usr/sbin/sshd) -T; said=$?; systemctl show -p ActiveState,Listen ssh.socket "
+    "2>/dev/null; exit $said"
+)
 _ALL_SSH_RULES_PATTERN = re.compile(r"(?:\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+)+")
 _SSH_RULE_BLOCK_PATTERN = re.compile(r"\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+")
 # Loopback addresses are excluded, because sshd also listens there for X11 and port forwarding.

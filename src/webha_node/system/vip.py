@@ -9,9 +9,8 @@ from webha_node.system import attributes
 from webha_node.system.commands import run, wait_until
 
 ZERO_SCORE_COMMAND = attributes.build_ready_score_command(0)
-HANDOVER_MARKER_PATH = Path(
-    "/run/webha/leaving"
-)  # Holds the monotonic time until which webha-ready also publishes a score of 0.
+# Holds the monotonic time until which webha-ready also publishes a score of 0.
+HANDOVER_MARKER_PATH = Path("/run/webha/leaving")
 HANDOVER_HOLD_SECONDS = 10.0
 FIB_TRIE_PATH = Path("/proc/net/fib_trie")
 

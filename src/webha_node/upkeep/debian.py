@@ -33,7 +33,10 @@ UPGRADE_RECORD_FILE = Path("/var/lib/webha/upgrade")
 # Debian's unit runs mariadb-upgrade after each start (debian-start). This drop-in disables that until no node runs the
 # old version any more.
 MARIADB_DROP_IN = Path("/etc/systemd/system/mariadb.service.d/00-webha-upgrade.conf")
-_MARIADB_DROP_IN_TEXT = f"# {sources.MANAGED_MARKER} (tasks/upgrade.py), until all nodes have the same Debian: no mariadb-upgrade.\n[Service]\nExecStartPost=\n"
+_MARIADB_DROP_IN_TEXT = (
+    f"# {sources.MANAGED_MARKER} (tasks/upgrade.py), until all nodes have the same Debian: no mariadb-upgrade.\n"
+    "[Service]\nExecStartPost=\n"
+)
 FREE_SPACE_PATHS = ("/", "/usr", "/var")
 BASE_PACKAGE = "base-files"  # installed on every Debian system; identifies the release
 SYSCTL_CONF, SYSCTL_LINK = Path("/etc/sysctl.conf"), Path("/etc/sysctl.d/99-sysctl.conf")
@@ -162,7 +165,8 @@ def _check_and_download_upgrade(to: str) -> None:
     """Do the steps of the upgrade that can fail or take long while the node is still in service."""
     if read_codename() != to and BASE_PACKAGE not in packages.list_pending_upgrades(packages.FULL_UPGRADE_ARGS):
         raise UpkeepError(
-            f"apt's sources bring no Debian {to}: is there a pin (/etc/apt/preferences.d), or a mirror that does not have it?"
+            f"apt's sources bring no Debian {to}: is there a pin (/etc/apt/preferences.d), "
+            "or a mirror that does not have it?"
         )
     print(f"fetching the packages of {to}", flush=True)
     packages.download_release_upgrade()

@@ -17,12 +17,13 @@ from webha_node.upkeep.values import UpkeepError
 
 INTERFACES_DIR, LINK_FILES_DIR = Path("/sys/class/net"), Path("/etc/systemd/network")
 _PIN_FILE_PREFIX = "90-webha-name-"  # sorts before 99-default.link and after the owner's files
+# The order of NamePolicy in 99-default.link
 _NAME_POLICY_KEYS = (
     "ID_NET_NAME_FROM_DATABASE",
     "ID_NET_NAME_ONBOARD",
     "ID_NET_NAME_SLOT",
     "ID_NET_NAME_PATH",
-)  # the order of NamePolicy in 99-default.link
+)
 _PIN_TEMPLATE = """\
 # {ours} (tasks/upgrade.py): keeps the name that this card had before the release upgrade.
 [Match]

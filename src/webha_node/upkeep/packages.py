@@ -126,14 +126,16 @@ def download_release_upgrade() -> None:
         )
     if lost := find_lost_php_extensions(installed, removed):
         raise UpkeepError(
-            f"apt would remove {', '.join(lost)}, and nothing takes their place. If the site needs them, install the packages without "
-            "a number first (php-soap for php8.2-soap), which bring the next PHP's. If it does not, remove them"
+            f"apt would remove {', '.join(lost)}, and nothing takes their place. If the site needs them, install the "
+            "packages without a number first (php-soap for php8.2-soap), which bring the next PHP's. If it does not, "
+            "remove them"
         )
     output = _run_apt(*_APT_GET, "--download-only", *FULL_UPGRADE_ARGS, seconds=7200)
     needed_bytes, free_bytes = _parse_needed_bytes(output), disk_usage("/usr").free
     if free_bytes < needed_bytes + SPARE_DISK_BYTES:
         raise UpkeepError(
-            f"the packages need {needed_bytes >> 20} MB more below /usr, where {free_bytes >> 20} MB are free: free some"
+            f"the packages need {needed_bytes >> 20} MB more below /usr, where {free_bytes >> 20} MB are free: "
+            "free some"
         )
 
 
@@ -216,7 +218,8 @@ def _run_apt(*command: str, seconds: float) -> str:
         )
         location = f" at {', '.join(failed_match[1].split())}" if failed_match else ""
         raise UpkeepError(
-            f"'{command[0]} {command[-1]}' failed{location}: {_join_last_lines(process.stderr or process.stdout)} (/var/log/apt/term.log)"
+            f"'{command[0]} {command[-1]}' failed{location}: {_join_last_lines(process.stderr or process.stdout)} "
+            "(/var/log/apt/term.log)"
         )
     return process.stdout
 

@@ -25,8 +25,9 @@ def describe_local_page_failure(values: Values) -> str:
     if not 0 < vip_status < FIRST_SERVER_ERROR_STATUS or 0 < local_status < FIRST_SERVER_ERROR_STATUS:
         return ""
     return (
-        f"the site's page answers {local_status or 'nothing'} on {values.name}, and {vip_status} elsewhere, so {values.name} stays out of service: "
-        "/var/log/apache2/error.log there says why (a PHP extension that is missing, or code that this PHP does not run)"
+        f"the site's page answers {local_status or 'nothing'} on {values.name}, and {vip_status} elsewhere, so "
+        f"{values.name} stays out of service: /var/log/apache2/error.log there says why (a PHP extension that is "
+        "missing, or code that this PHP does not run)"
     )
 
 

@@ -127,7 +127,10 @@ class Server:
     def ask(
         self, path: str, scheme: str = "https", password: str = "", source: str = "127.0.0.1", **headers: str
     ) -> tuple[int, str, http.client.HTTPMessage]:
-        """Return status, body and headers. ``scheme`` may also be "health"; ``source`` is the client's loopback address."""
+        """Return status, body and headers.
+
+        ``scheme`` may also be "health"; ``source`` is the client's loopback address.
+        """
         if password:
             headers["Authorization"] = f"Basic {b64encode(f'webha:{password}'.encode()).decode()}"
         address, options = ("127.0.0.1", self.ports[scheme]), {"timeout": 60, "source_address": (source, 0)}
@@ -147,7 +150,8 @@ class Server:
 def run_apache(**settings: object) -> Iterator[Server]:
     """Run Apache and PHP with the configuration that tasks/apache.py renders from these settings."""
     with ExitStack() as stack:
-        # Not pytest's folder, which www-data cannot enter. No character of this name needs quoting in a regular expression.
+        # Not pytest's folder, which www-data cannot enter. No character of this name needs quoting in a regular
+        # expression.
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="webha_apache_")))
         folder.chmod(0o755)
         server = Server(folder, **{"php_workers": 4, **settings})

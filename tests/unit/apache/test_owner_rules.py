@@ -23,7 +23,10 @@ ALWAYS_DENIED = {
 GENERAL_RULES = {
     "location": '<Location "/">\nRequire all granted\n</Location>\n',
     "password": f'<Location "/">\n{LOGIN}</Location>\n',
-    "nested": "<location />\n<IfModule authz_core_module>\n<RequireAny>\nrequire \\\n local\n</RequireAny>\n</IfModule>\n</location>\n",
+    "nested": (
+        "<location />\n<IfModule authz_core_module>\n<RequireAny>\nrequire \\\n local\n</RequireAny>\n</IfModule>\n"
+        "</location>\n"
+    ),
     "pattern": '<LocationMatch "^/(?!health)">\nRequire local\n</LocationMatch>\n',
     "files": '<FilesMatch ".*">\nRequire local\n</FilesMatch>\n',
     "directory": '<DirectoryMatch "^/">\nRequire local\n</DirectoryMatch>\n',

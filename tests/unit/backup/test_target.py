@@ -31,7 +31,9 @@ def test_places_are_taken(target):
 
 @pytest.mark.parametrize(
     "target",
-    ["sftp:webha@host:/x", "sftp://host//x", "sftp://a@-oProxyCommand=x//y", "sftp://a@h//x'y", "sftp://a@h//x y", "s3:host/b", "s3:https://h/",
+    ["sftp:webha@host:/x", "sftp://host//x", (
+"sftp://a@-oProxyCommand=x//y"
+), "sftp://a@h//x'y", "sftp://a@h//x y", "s3:host/b", "s3:https://h/",
      "rest:https://h/", "sftp://-a b@h//x", "sftp://a@h:0//x", "/etc/x", "", "s3:https://-h/b"],
 )  # fmt: skip
 def test_what_is_none_is_refused(target):

@@ -1,4 +1,6 @@
-"""What ML2/OVN makes of the nodes' address pairs: the vip's port is a virtual one only for a pair that is its address to the letter."""
+"""What ML2/OVN makes of the nodes' address pairs: the vip's port is a virtual one only for a pair that is its
+address to the letter.
+"""
 
 from dataclasses import replace
 
@@ -18,7 +20,9 @@ def pair(address, mac="02:00:0a:00:00:01"):
 
 
 def after(ports, requests):
-    """The ports as Neutron keeps them: the text of a pair as it was given, the port's own hardware address where none was."""
+    """The ports as Neutron keeps them: the text of a pair as it was given, the port's own hardware address where
+    none was.
+    """
     bodies = {one.path: one.body["port"]["allowed_address_pairs"] for one in requests if one.verb == "PUT" and one.body}
     tags = {one.path: {tag.path.rsplit("/", 1)[1] for tag in one.then if tag.verb == "PUT"} for one in requests}
     return tuple(
@@ -34,7 +38,9 @@ def after(ports, requests):
 
 
 def virtual(ports):
-    """Whether Neutron finds the vip's port behind every node's pairs: by ``ip_address IN (...)``, a comparison of texts."""
+    """Whether Neutron finds the vip's port behind every node's pairs: by ``ip_address IN (...)``, a comparison of
+    texts.
+    """
     return all(any(one["ip_address"] == VIP for one in port.pairs) for port in ports)
 
 

@@ -15,14 +15,14 @@ OURS = ("HA_VIP", "WebServer", "WebServer-clone")
 RULE = '<rule id="{0}-rule" score="5"><expression id="{0}-e" attribute="#uname" operation="eq" value="nodoha"/></rule>'
 NODES = """<nodes><node id="1" uname="nodoha"><instance_attributes id="nodes-1"><nvpair id="nodes-1-standby" name="standby"
 value="off"/></instance_attributes><utilization id="nodes-1-u"><nvpair id="nodes-1-u-cpu" name="cpu" value="4"/></utilization>
-</node><node id="2" uname="nodoha2"/></nodes>"""
+</node><node id="2" uname="nodoha2"/></nodes>"""  # noqa: E501
 ASIDE = """<fencing-topology><fencing-level id="fl" target="nodoha" index="1" devices="own0,own1"/></fencing-topology>
 <op_defaults><meta_attributes id="op-options"><rule id="op-rule" score="INFINITY"><op_expression id="op-e" name="monitor"/></rule>
 <nvpair id="op-options-timeout" name="timeout" value="60s"/></meta_attributes></op_defaults>
-<alerts><alert id="mail" path="/usr/bin/mine"><recipient id="mail-to" value="root"/></alert></alerts>"""
+<alerts><alert id="mail" path="/usr/bin/mine"><recipient id="mail-to" value="root"/></alert></alerts>"""  # noqa: E501
 DEFAULTS = """<rsc_defaults><meta_attributes id="nights" score="5"><rule id="nights-r" score="INFINITY"><date_expression id="nights-d"
 operation="date_spec"><date_spec id="nights-s" hours="0-6"/></date_expression></rule><nvpair id="nights-n" name="is-managed"
-value="true"/></meta_attributes></rsc_defaults>"""
+value="true"/></meta_attributes></rsc_defaults>"""  # noqa: E501
 
 
 def _add(parent: ET.Element, text: str) -> None:
@@ -108,12 +108,18 @@ def cibs(draw: Callable[..., Any]) -> Cib:
     inner = [one.get("id", "") for one in resources.iter("instance_attributes")]
     for at in range(draw(st.integers(1, 4))):
         agent = draw(st.sampled_from(['template="tpl"', 'class="ocf" provider="heartbeat" type="Dummy"']))
-        sets = f'<instance_attributes id="own{at}-ia"><nvpair id="own{at}-ia-n" name="n" value="WebServer"/></instance_attributes>'
+        sets = (
+            f'<instance_attributes id="own{at}-ia"><nvpair id="own{at}-ia-n" name="n" '
+            'value="WebServer"/></instance_attributes>'
+        )
         if inner and draw(st.integers(0, 5)) == 0:
             sets = f'<instance_attributes id-ref="{draw(st.sampled_from(inner))}"/>'
         _add(
             resources,
-            f'<primitive id="own{at}" {agent}>{sets}<operations><op id="own{at}-m" name="monitor" interval="9s"/></operations></primitive>',
+            (
+                f'<primitive id="own{at}" {agent}>{sets}<operations><op id="own{at}-m" name="monitor" '
+                'interval="9s"/></operations></primitive>'
+            ),
         )
     _wrap(draw, resources, draw(st.sampled_from([[], ["HA_VIP"], ["WebServer"]])))
     names = [one.get("id", "") for one in resources.iter() if one.tag in ("primitive", "group", "clone", "bundle")]
@@ -128,7 +134,9 @@ def cibs(draw: Callable[..., Any]) -> Cib:
         _add(constraints, _constraint(draw, f"c{at}", names))
     _add(
         root,
-        f'<acls><acl_target id="WebServer"><role id="r"/></acl_target><acl_role id="r"><acl_permission id="p" kind="read" '
-        f'reference="{draw(st.sampled_from(names))}"/><acl_permission id="q" kind="read" xpath="/cib"/></acl_role></acls>',
+        '<acls><acl_target id="WebServer"><role id="r"/></acl_target><acl_role id="r"><acl_permission id="p" '
+        'kind="read" '
+        f'reference="{draw(st.sampled_from(names))}"/><acl_permission id="q" kind="read" '
+        'xpath="/cib"/></acl_role></acls>',
     )
     return Cib("1.2", ET.tostring(root, encoding="unicode"))

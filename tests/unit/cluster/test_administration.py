@@ -42,7 +42,10 @@ VIP = '<resource id="HA_VIP" resource_agent="ocf:heartbeat:IPaddr2" role="Starte
 CASES = {
     "maintenance": (
         [('maintenance-mode="false"', 'maintenance-mode="true"'), ('managed="true"', 'managed="false"')],
-        "maintenance-mode is on, so failed resources are neither restarted nor moved: crm configure property maintenance-mode=false",
+        (
+"maintenance-mode is on, so failed resources are neither restarted nor moved: "
+        "crm configure property maintenance-mode=false"
+),
     ),
     "all stopped": (
         [('stop-all-resources="false"', 'stop-all-resources="true"')],
@@ -70,7 +73,10 @@ CASES = {
     "banned": (
         [("<resources>", '<bans><ban id="cli-ban-WebServer-clone-on-nodoha2" resource="WebServer-clone" node="nodoha2" '
           'weight="-1000000" promoted-only="false"/></bans><resources>')],
-        "WebServer-clone must not run on nodoha2 (cli-ban-WebServer-clone-on-nodoha2), whether that node is ready or not: crm resource clear WebServer-clone",
+        (
+"WebServer-clone must not run on nodoha2 (cli-ban-WebServer-clone-on-nodoha2), "
+        "whether that node is ready or not: crm resource clear WebServer-clone"
+),
     ),
 }  # fmt: skip
 
@@ -118,8 +124,14 @@ def test_a_preference_of_a_persons_that_readiness_does_not_beat_is_said(body, by
         'rsc="HA_VIP" node="nodoha2" score="lots"/>',
         'rsc="theirs" node="nodoha2" score="INFINITY"/>',
         'rsc="WebServer-clone" node="nodoha2" score="INFINITY"/>',
-        'rsc="HA_VIP"><rule id="r" score-attribute="webha-ready"><expression id="e" attribute="a" operation="defined"/></rule></rsc_location>',
-        f'rsc="HA_VIP"><rule id="r" score="1000">{UNAME}<date_expression id="d" operation="lt" end="2026-01-01"/></rule></rsc_location>',
+        (
+            'rsc="HA_VIP"><rule id="r" score-attribute="webha-ready"><expression id="e" attribute="a" '
+            'operation="defined"/></rule></rsc_location>'
+        ),
+        (
+            f'rsc="HA_VIP"><rule id="r" score="1000">{UNAME}<date_expression id="d" operation="lt" '
+            'end="2026-01-01"/></rule></rsc_location>'
+        ),
         'rsc="HA_VIP"><rule id-ref="r"/></rsc_location>',
     ],
 )
@@ -142,7 +154,10 @@ def test_a_ticket_that_is_not_granted_is_said():
 
 def test_a_cluster_in_which_nothing_runs_unsaid_is_said():
     assert said(('symmetric-cluster="true"', 'symmetric-cluster="false"')) == [
-        "symmetric-cluster is off, so resources run only where a constraint allows it: crm configure property symmetric-cluster=true"
+        (
+            "symmetric-cluster is off, so resources run only where a constraint allows it: "
+            "crm configure property symmetric-cluster=true"
+        )
     ]
 
 
@@ -219,8 +234,13 @@ def test_what_keeps_it_down_is_refused(changes):
 
 
 def test_a_move_for_a_time_is_passed_over():
-    """crm resource move X NODE PT1H: the node stands in a rule, which stays in the configuration when the time is over."""
-    rule = f'<rule id="r" score="INFINITY" boolean-op="and">{UNAME}<date_expression id="d" operation="lt" end="2026-01-01"/></rule>'
+    """crm resource move X NODE PT1H: the node stands in a rule, which stays in the configuration when the time is
+    over.
+    """
+    rule = (
+        f'<rule id="r" score="INFINITY" boolean-op="and">{UNAME}<date_expression id="d" operation="lt" '
+        'end="2026-01-01"/></rule>'
+    )
     moved = f'<rsc_location id="cli-prefer-HA_VIP" rsc="HA_VIP" role="Started">{rule}</rsc_location>'
     assert said(constraints=moved) == []
 

@@ -182,7 +182,10 @@ def test_what_an_administrator_asks_of_an_operation_that_is_on_stays(how):
 def test_a_resource_without_any_parameter_or_operation_is_filled_in():
     bare = Cib(
         "0.2",
-        '<configuration><resources><primitive id="HA_VIP" class="ocf" provider="heartbeat" type="IPaddr2"/></resources></configuration>',
+        (
+            '<configuration><resources><primitive id="HA_VIP" class="ocf" provider="heartbeat" '
+            'type="IPaddr2"/></resources></configuration>'
+        ),
     )
     text, changes = merge_desired_objects(bare, DesiredCib(primitives=(VIP,)))
     assert changes == ["HA_VIP differs"]
@@ -195,7 +198,10 @@ def test_a_resource_without_any_parameter_or_operation_is_filled_in():
         ('<primitive id="HA_VIP"', '<primitive id="Own" class="ocf" provider="x" type="y"/><primitive id="HA_VIP"'),
         (
             "</instance_attributes>",
-            '</instance_attributes><meta_attributes id="m"><nvpair id="m-t" name="target-role" value="Stopped"/></meta_attributes>',
+            (
+                '</instance_attributes><meta_attributes id="m"><nvpair id="m-t" name="target-role" '
+                'value="Stopped"/></meta_attributes>'
+            ),
         ),
         ("</instance_attributes>", '<nvpair id="own" name="nic" value="eth1"/></instance_attributes>'),
         ("</cluster_property_set>", '<nvpair id="own" name="maintenance-mode" value="true"/></cluster_property_set>'),
@@ -203,7 +209,10 @@ def test_a_resource_without_any_parameter_or_operation_is_filled_in():
         ("</constraints>", '<rsc_location id="own" rsc="HA_VIP" node="nodoha" score="50"/></constraints>'),
         (
             "<nodes />",
-            '<nodes><node id="1" uname="nodoha"><instance_attributes id="n"><nvpair id="s" name="standby" value="on"/></instance_attributes></node></nodes>',
+            (
+                '<nodes><node id="1" uname="nodoha"><instance_attributes id="n"><nvpair id="s" name="standby" '
+                'value="on"/></instance_attributes></node></nodes>'
+            ),
         ),
     ],
     ids=["resource", "target-role", "parameter", "property", "default", "constraint", "standby"],
@@ -247,7 +256,10 @@ def test_a_resource_goes_with_every_constraint_that_refers_to_it():
 def test_an_administrators_constraint_on_a_removed_resource_goes_and_others_stay():
     live = edited(
         "</constraints>",
-        '<rsc_location id="on-vip" rsc="HA_VIP" node="a" score="5"/><rsc_location id="on-web" rsc="WebServer" node="a" score="5"/></constraints>',
+        (
+            '<rsc_location id="on-vip" rsc="HA_VIP" node="a" score="5"/><rsc_location id="on-web" rsc="WebServer" '
+            'node="a" score="5"/></constraints>'
+        ),
     )
     text, removed = remove_objects(live, ["HA_VIP"])
     assert "rsc_location on-vip" in removed

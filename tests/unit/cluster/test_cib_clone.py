@@ -1,4 +1,6 @@
-"""The CIB's cloned web server, the address that goes where it is ready, and a former alert: put there, compared, taken away."""
+"""The CIB's cloned web server, the address that goes where it is ready, and a former alert: put there, compared,
+taken away.
+"""
 
 from dataclasses import replace
 from xml.etree import ElementTree as ET

@@ -138,13 +138,19 @@ ABOUT_OURS_ALONE = {
     "a tag": deployed(("</constraints>", TAGS.format('<obj_ref id="HA_VIP"/>'))),
     "a tag of what is inside": deployed(("</constraints>", TAGS.format('<obj_ref id="HA_VIP-instance_attributes"/>'))),
     "a set": deployed(
-        ("</constraints>", '<rsc_order id="mine"><resource_set id="s"><resource_ref id="HA_VIP"/></resource_set></rsc_order></constraints>')
+        ("</constraints>", (
+'<rsc_order id="mine"><resource_set id="s"><resource_ref '
+        'id="HA_VIP"/></resource_set></rsc_order></constraints>'
+))
     ),
     "a group": within('<group id="mine">'),
     "a clone": within('<clone id="mine">'),
     "a ticket": deployed(("</constraints>", '<rsc_ticket id="mine" rsc="HA_VIP" ticket="t"/></constraints>')),
     "a permission": deployed(
-        ("</constraints>", '</constraints><acls><acl_role id="r"><acl_permission id="mine" kind="read" reference="HA_VIP"/></acl_role></acls>')
+        ("</constraints>", (
+'</constraints><acls><acl_role id="r"><acl_permission id="mine" kind="read" '
+        'reference="HA_VIP"/></acl_role></acls>'
+))
     ),
 }  # fmt: skip
 
@@ -160,7 +166,10 @@ def test_what_was_about_ours_alone_goes_with_it(live):
 
 def test_a_tag_and_a_set_of_others_lose_the_name_of_ours_and_stay():
     live = deployed(
-        ('<constraints>', '<constraints><rsc_order id="o"><resource_set id="s"><resource_ref id="own"/><resource_ref id="HA_VIP"/></resource_set></rsc_order>'),
+        ('<constraints>', (
+'<constraints><rsc_order id="o"><resource_set id="s"><resource_ref id="own"/><resource_ref '
+        'id="HA_VIP"/></resource_set></rsc_order>'
+)),
         ("</resources>", f"{DUMMY}</resources>"),
         ("</constraints>", TAGS.format('<obj_ref id="HA_VIP"/><obj_ref id="own"/>')),
     )  # fmt: skip
@@ -189,15 +198,25 @@ HELD = {
         "HA_VIP is in your own bundle mine: take it out with crm configure edit mine",
     ),
     "values of ours": (
-        deployed(("</resources>", DUMMY.replace("/>", '><instance_attributes id-ref="HA_VIP-instance_attributes"/></primitive></resources>'))),
-        "own refers to values of HA_VIP-instance_attributes, which will be removed: give it its own with crm configure edit own",
+        deployed(("</resources>", DUMMY.replace("/>", (
+'><instance_attributes id-ref="HA_VIP-instance_attributes"/></primitive></resources>'
+)))),
+        (
+"own refers to values of HA_VIP-instance_attributes, which will be removed: "
+        "give it its own with crm configure edit own"
+),
     ),
     "a rule of a constraint that goes": (
         deployed(
             ("</resources>", f"{DUMMY}</resources>"),
-            ("</constraints>", '<rsc_location id="l" rsc="own"><rule id-ref="HA_VIP-where-ready-rule"/></rsc_location></constraints>'),
+            ("</constraints>", (
+'<rsc_location id="l" rsc="own"><rule id-ref="HA_VIP-where-ready-rule"/></rsc_location></constraints>'
+)),
         ),
-        "l refers to values of HA_VIP-where-ready-rule, which will be removed: give it its own with crm configure edit l",
+        (
+"l refers to values of HA_VIP-where-ready-rule, which will be removed: "
+        "give it its own with crm configure edit l"
+),
     ),
 }  # fmt: skip
 
@@ -226,16 +245,28 @@ UNFIT = {
         "HA_VIP is in your own clone c, where it cannot run as it must: crm configure delete c",
     ),
     "a tag of that name": (
-        Cib("1.1", EMPTY.configuration.replace("</configuration>", '<tags><tag id="HA_VIP"><obj_ref id="own"/></tag></tags></configuration>')),
+        Cib("1.1", EMPTY.configuration.replace("</configuration>", (
+'<tags><tag id="HA_VIP"><obj_ref id="own"/></tag></tags></configuration>'
+))),
         "HA_VIP is your own tag, but pyinfra-webha needs that name: crm configure rename HA_VIP NAME",
     ),
     "a clone of that name": (
-        Cib("1.1", EMPTY.configuration.replace("<resources/>", f'<resources><clone id="WebServer-clone">{DUMMY}</clone></resources>')),
-        "WebServer-clone contains your own own, but pyinfra-webha needs that name: crm configure rename WebServer-clone NAME",
+        Cib("1.1", EMPTY.configuration.replace("<resources/>", (
+f'<resources><clone id="WebServer-clone">{DUMMY}</clone></resources>'
+))),
+        (
+"WebServer-clone contains your own own, but pyinfra-webha needs that name: "
+        "crm configure rename WebServer-clone NAME"
+),
     ),
     "a group around the web server": (
-        Cib("1.1", EMPTY.configuration.replace("<resources/>", f'<resources><group id="mine">{DUMMY.replace("own", "WebServer")}{DUMMY}</group></resources>')),
-        "WebServer is in your own group mine, where it cannot run as it must: crm configure modgroup mine remove WebServer",
+        Cib("1.1", EMPTY.configuration.replace("<resources/>", (
+f'<resources><group id="mine">{DUMMY.replace("own", "WebServer")}{DUMMY}</group></resources>'
+))),
+        (
+"WebServer is in your own group mine, where it cannot run as it must: "
+        "crm configure modgroup mine remove WebServer"
+),
     ),
 }  # fmt: skip
 

@@ -68,8 +68,12 @@ def test_no_coordinator_or_no_quorum_is_seen(dc, name, quorate):
 def test_resources_are_read_wherever_they_stand():
     status = parse_crm_mon(
         crm_mon(
-            resources='<resource id="VIP" role="Started" active="true" failed="false" blocked="false"><node name="a"/></resource>'
-            '<clone id="cl"><resource id="Web" role="Stopped" active="false" failed="true" blocked="true"><node name="b"/></resource></clone>'
+            resources=(
+                '<resource id="VIP" role="Started" active="true" failed="false" blocked="false"><node '
+                'name="a"/></resource>'
+                '<clone id="cl"><resource id="Web" role="Stopped" active="false" failed="true" blocked="true"><node '
+                'name="b"/></resource></clone>'
+            )
         )
     )
     (vip,), (web,) = status.get_instances("VIP"), status.get_instances("Web")

@@ -264,7 +264,8 @@ def test_a_page_of_the_site_that_answers_is_not_waited_for(page, idle):
 
 def test_objects_leave_the_cib_and_what_is_unknown_is_refused():
     live = parse_live_cib(
-        '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive id="HA_VIP"/></resources></configuration></cib>'
+        '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive '
+        'id="HA_VIP"/></resources></configuration></cib>'
     )
     done = perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: peer(), LiveCib: live})
     assert "HA_VIP" not in done.stdin

@@ -1,4 +1,6 @@
-"""A cluster that runs keeps its nodes and what all of them must have alike: refused at the start of a run, not at its middle."""
+"""A cluster that runs keeps its nodes and what all of them must have alike: refused at the start of a run, not at
+its middle.
+"""
 
 from dataclasses import replace
 
@@ -36,7 +38,7 @@ def configuration(nodes=NODES, **changes):
 
 def running(**changes):
     text = configuration()
-    return ClusterNodeState(**{"installed": True, "corosync": "active", "pacemaker": "active", "configuration": text, "running_configuration": text} | changes)  # fmt: skip
+    return ClusterNodeState(**{"installed": True, "corosync": "active", "pacemaker": "active", "configuration": text, "running_configuration": text} | changes)  # fmt: skip  # noqa: E501
 
 
 def of(*peers):
@@ -163,7 +165,9 @@ def test_a_cluster_of_ours_that_runs_counts_though_its_file_was_lost_and_debians
     assert len(find_inventory_mismatches(of(lost, lost, lost), NODES[:2])) == 1
     assert len(find_changes_needing_full_stop(of(lost, lost, lost), configuration(port=5407))) == 3
     debians = running(
-        running_configuration="totem {\n cluster_name: debian\n}\nnodelist {\n node {\n name: node1\n nodeid: 1\n }\n}\n"
+        running_configuration=(
+            "totem {\n cluster_name: debian\n}\nnodelist {\n node {\n name: node1\n nodeid: 1\n }\n}\n"
+        )
     )
     assert find_inventory_mismatches(of(debians, BARE, BARE), NODES) == []
     assert find_changes_needing_full_stop(of(debians, BARE, BARE), configuration()) == []

@@ -1,4 +1,6 @@
-"""Whose the cluster on a node is, before a deploy: ours also where its corosync.conf was lost, Debian's own, or somebody's."""
+"""Whose the cluster on a node is, before a deploy: ours also where its corosync.conf was lost, Debian's own, or
+somebody's.
+"""
 
 from dataclasses import replace
 

@@ -25,7 +25,10 @@ def crm(*, web=tuple(ADDRESSES), vip=("nodoha",), cloned=True, online="true", st
     return f"<pacemaker-result><nodes>{nodes}</nodes><resources>{servers}{addresses}</resources></pacemaker-result>"
 
 
-WSREP = "wsrep_cluster_size\t3\nwsrep_cluster_state_uuid\tu\nwsrep_cluster_status\tPrimary\nwsrep_local_state_comment\tSynced"
+WSREP = (
+    "wsrep_cluster_size\t3\nwsrep_cluster_state_uuid\tu\nwsrep_cluster_status\tPrimary\n"
+    "wsrep_local_state_comment\tSynced"
+)
 WHOLE = {
     "vip": "0",
     "cib": "abc -",
@@ -113,7 +116,9 @@ class TestResources:
 
     @pytest.mark.parametrize(
         "shape",
-        [{"web": ("nodoha", "nodoha2")}, {"vip": ()}, {"vip": ("nodoha", "nodoha3")}, {"online": "false"}, {"standby": "true"}],
+        [{"web": ("nodoha", "nodoha2")}, {"vip": ()}, {"vip": ("nodoha", "nodoha3")}, {"online": "false"}, {(
+"standby"
+): "true"}],
     )  # fmt: skip
     def test_anything_less_or_more_is_not(self, shape):
         assert resources_problem(crm(**shape)) != ""

@@ -89,7 +89,10 @@ def test_the_benchs_own_commands_are_not_counted():
 
 
 def test_the_copy_on_the_disk_has_the_docroots_rules():
-    vhost = "<VirtualHost *:80>\nDocumentRoot /srv/www\n<Directory /srv/www>\nRewriteCond /srv/www/sites -l\n</Directory>\n</VirtualHost>"
+    vhost = (
+        "<VirtualHost *:80>\nDocumentRoot /srv/www\n<Directory /srv/www>\nRewriteCond /srv/www/sites -l\n"
+        "</Directory>\n</VirtualHost>"
+    )
     text = same_rules(vhost, "<Directory /srv/www>\n</Directory>")
     assert "/srv/www" not in text
     assert text.count("<Directory /var/lib/webha-bench>") == 2

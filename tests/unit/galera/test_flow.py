@@ -1,4 +1,7 @@
-"""Whom the site's writes wait for. The answers are those of a MariaDB 11.8 that applied an UPDATE of a table without a key."""
+"""Whom the site's writes wait for.
+
+The answers are those of a MariaDB 11.8 that applied an UPDATE of a table without a key.
+"""
 
 import pytest
 

@@ -33,9 +33,10 @@ def sees(names, member=None, **changes):
 TWO = sees("ab")
 PARTED = of(TWO, TWO, sees("c"))
 WORDS = (
-    "2 primary components: a, b (2 nodes) and c (1 node). Each accepts writes that the others never get. On c, the smaller side, one "
-    "node at a time: 'systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start mariadb'. It takes a full copy, and "
-    "what was written only there since the split is lost (dump it first if you need it)"
+    "2 primary components: a, b (2 nodes) and c (1 node). Each accepts writes that the others never get. On c, the "
+    "smaller side, one node at a time: 'systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start "
+    "mariadb'. It takes a full copy, and what was written only there since the split is lost (dump it first if you "
+    "need it)"
 )
 
 

@@ -1,4 +1,6 @@
-"""How the members come to speak TLS with each other while they run, and back: both kinds first, the wished one alone then."""
+"""How the members come to speak TLS with each other while they run, and back: both kinds first, the wished one alone
+then.
+"""
 
 from dataclasses import replace
 
@@ -63,7 +65,9 @@ def test_nobody_is_alone_on_the_way(members, wished, mode):
 
 
 def test_both_kinds_are_never_together_without_the_one_that_speaks_both():
-    """From any state of three running members, whoever restarts next with what the configuration then says can speak to all others."""
+    """From any state of three running members, whoever restarts next with what the configuration then says can speak
+    to all others.
+    """
     kinds = {"off": {"clear"}, "on": {"tls"}, "either": {"clear", "tls"}}
     for wished in (True, False):
         state = ["off"] * 3 if wished else ["on"] * 3

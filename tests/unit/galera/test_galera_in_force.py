@@ -1,4 +1,6 @@
-"""What a running Galera must not be taken for or given: root shut out of it, another name, other nodes; and a torn gvwstate.dat."""
+"""What a running Galera must not be taken for or given: root shut out of it, another name, other nodes; and a torn
+gvwstate.dat.
+"""
 
 import re
 import subprocess
@@ -128,7 +130,10 @@ def test_a_line_that_is_no_row_is_no_status():
     assert parse_status("ERROR 1045 (28000): no\nwsrep_ready\tON\nlonely\n") == {"wsrep_ready": "ON"}
 
 
-WHOLE = "my_uuid: ed8c3555-eabb-11f1-988a-3a6aceb1461a\n#vwbeg\nview_id: 3 ed8c3555-eabb-11f1-988a-3a6aceb1461a 1\nbootstrap: 0\nmember: ed8c3555-eabb-11f1-988a-3a6aceb1461a 0\n#vwend\n"
+WHOLE = (
+    "my_uuid: ed8c3555-eabb-11f1-988a-3a6aceb1461a\n#vwbeg\nview_id: 3 ed8c3555-eabb-11f1-988a-3a6aceb1461a 1\n"
+    "bootstrap: 0\nmember: ed8c3555-eabb-11f1-988a-3a6aceb1461a 0\n#vwend\n"
+)
 
 
 @pytest.mark.parametrize(

@@ -109,7 +109,8 @@ def test_the_statement_that_reaches_mariadb_names_the_account(tmp_path):
     (command,) = perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}).commands
     assert execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}).returncode == 0
     assert (tmp_path / "said").read_text().splitlines()[-1] == (
-        "CREATE USER IF NOT EXISTS 'www-data'@localhost IDENTIFIED VIA unix_socket; GRANT USAGE ON *.* TO 'www-data'@localhost"
+        "CREATE USER IF NOT EXISTS 'www-data'@localhost IDENTIFIED VIA unix_socket; "
+        "GRANT USAGE ON *.* TO 'www-data'@localhost"
     )
 
 

@@ -1,4 +1,6 @@
-"""What MariaDB and Galera leave behind when they are killed, thrown out or starting, and what must not be concluded from it."""
+"""What MariaDB and Galera leave behind when they are killed, thrown out or starting, and what must not be concluded
+from it.
+"""
 
 import os
 import subprocess

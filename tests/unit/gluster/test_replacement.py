@@ -158,7 +158,8 @@ def test_debts_are_read_from_the_index_of_the_brick(tmp_path):
     for name in (*owed, "xattrop-base"):
         (index / name).touch()
     said = "".join(
-        f'[ "$one" != ../../{name[:2]}/{name[2:4]}/{name} ] || printf "# file: $one\\n{"".join(f"trusted.afr.{line}{chr(92)}n" for line in lines)}\\n"\n'
+        f'[ "$one" != ../../{name[:2]}/{name[2:4]}/{name} ] || printf "# file: '
+        f'$one\\n{"".join(f"trusted.afr.{line}{chr(92)}n" for line in lines)}\\n"\n'
         for name, lines in owed.items()
     )
     fake_program(tmp_path / "bin", "getfattr", f"for one; do\n{said}done")

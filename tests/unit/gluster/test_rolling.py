@@ -1,4 +1,6 @@
-"""A volume on its way between clear and TLS, cut off at every command: clients keep two bricks, and the next run ends it."""
+"""A volume on its way between clear and TLS, cut off at every command: clients keep two bricks, and the next run
+ends it.
+"""
 
 from dataclasses import dataclass, field
 from unittest.mock import patch

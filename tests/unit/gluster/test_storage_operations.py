@@ -153,12 +153,17 @@ def test_a_converged_store_is_left_alone(suite):
 
 
 def test_a_change_outlasts_glusterds_lock_and_a_timeout_has_a_message(tmp_path):
-    """On a slow machine `volume set` takes more than the 20 s that queries get, and timeout(1) itself prints nothing."""
+    """On a slow machine `volume set` takes more than the 20 s that queries get, and timeout(1) itself prints
+    nothing.
+    """
     fake_program(tmp_path, "sleep", ":")
     fake_program(
         tmp_path,
         "timeout",
-        f'echo "$1" >> {tmp_path}/limits; set -- $(wc -l < {tmp_path}/limits); exit $(($1 == 1 ? 1 : $1 == 2 ? 0 : 124))',
+        (
+            f'echo "$1" >> {tmp_path}/limits; set -- $(wc -l < {tmp_path}/limits); exit $(($1 == 1 ? 1 : $1 == 2 ? 0 : '
+            "124))"
+        ),
     )
     command, path = (
         shell.build_script(f"{CHANGE_GLUSTER_FUNCTION}change_gluster volume set fs_ha"),

@@ -96,7 +96,10 @@ def test_lines_leave_empty_ones_out():
     "warning",
     [
         "Warning: The unit file of mariadb.service changed on disk.",
-        "dpkg-query: warning: parsing file '/var/lib/dpkg/status' near line 9 package 'agent':\n missing 'Maintainer' field",
+        (
+            "dpkg-query: warning: parsing file '/var/lib/dpkg/status' near line 9 package 'agent':\n"
+            " missing 'Maintainer' field"
+        ),
         "W: Target Packages is configured multiple times",
         "Dump was interrupted and may be inconsistent.",
         "PHP Deprecated:  Directive 'allow_url_include' is deprecated in Unknown on line 0",

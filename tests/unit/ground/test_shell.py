@@ -1,4 +1,6 @@
-"""What a script makes has Debian's own modes, and its programs speak English, whatever the login's umask and language are."""
+"""What a script makes has Debian's own modes, and its programs speak English, whatever the login's umask and
+language are.
+"""
 
 import os
 import stat
@@ -72,7 +74,10 @@ def test_a_wait_checks_once_more_after_successful_overtime(tmp_path, overtime, c
 
 @pytest.mark.parametrize(("probe_seconds", "pause"), [(0, "0.3"), (1, "0.3"), (4, "4.3"), (30, "10.3")])
 def test_a_slow_probe_is_followed_by_a_long_pause(probe_seconds, pause):
-    clock = 'clock_time=0; date() { echo $clock_time; }; sleep() { echo "$1"; clock_time=$((clock_time + ${1%.*})); }; tries=0; '
+    clock = (
+        'clock_time=0; date() { echo $clock_time; }; sleep() { echo "$1"; clock_time=$((clock_time + ${1%.*})); }; '
+        "tries=0; "
+    )
     check = f"clock_time=$((clock_time + {probe_seconds})); tries=$((tries + 1)); [ $tries = 3 ]"
     result = execute(shell.build_script(clock + shell.build_wait_loop(check, 100, "the third try")))
     assert (result.returncode, result.stdout.split()) == (0, [pause, pause])

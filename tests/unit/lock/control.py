@@ -1,6 +1,8 @@
-"""pyinfra's real command line against three nodes that are folders: each command runs here, with a folder in the place of the lock's.
+"""pyinfra's real command line against three nodes that are folders: each command runs here, with a folder in the place
+of the lock's.
 
-A node's file ``gone`` makes it silent: every command there waits for ever; ``slow``: it takes 3 s to make a lock; ``powerless``: root is nobody. ``webha.lock`` of a node is ``NODE/webha/lock``.
+A node's file ``gone`` makes it silent: every command there waits for ever; ``slow``: it takes 3 s to make a lock;
+``powerless``: root is nobody. ``webha.lock`` of a node is ``NODE/webha/lock``.
 """
 
 import atexit

@@ -1,7 +1,8 @@
-"""pyinfra's command line, each time in a process of its own that has imported everything already: that is most of a short run's time.
+"""pyinfra's command line, each time in a process of its own that has imported everything already: that is most of a
+short run's time.
 
-Over the socket whose number is the first argument comes what a run needs: its folder, its words, its standard streams, and a pipe
-that is told the run's pid and, in the end, its exit status. ``control.Run`` is the other end.
+Over the socket whose number is the first argument comes what a run needs: its folder, its words, its standard streams,
+and a pipe that is told the run's pid and, in the end, its exit status. ``control.Run`` is the other end.
 """
 
 import json

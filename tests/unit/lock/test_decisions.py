@@ -13,7 +13,10 @@ from .runs import NOW, entry, free, held, lock, run
 A, B, C = NAMES
 FREE = dict.fromkeys(NAMES, free())
 STRANGE = Lock("0" * 64, None)
-SENTENCE = "a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0) holds the cluster's lock since 2025-11-27 12:31:04 (0:03:10 ago), on "
+SENTENCE = (
+    "a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0) holds the cluster's lock since 2025-11-27 "
+    "12:31:04 (0:03:10 ago), on "
+)
 WAY_OUT = ": wait for it; if it is dead: --data takeover=True"
 
 
@@ -88,9 +91,10 @@ def test_a_line_of_the_journal_for_a_person():
         entry(run(), result="failed", changed=many, unfinished={"Galera: packages": (C,)})
     )
     assert said == (
-        f"2025-11-27 12:31:04  ana@control from /srv/ha: deploy.py, failed; changed “Operation 0” ({A}, {B}), “Operation 1” ({A}, {B}), "
-        f"“Operation 2” ({A}, {B}) and 2 more; not finished “Galera: packages” ({C})"
+        f"2025-11-27 12:31:04  ana@control from /srv/ha: deploy.py, failed; changed “Operation 0” ({A}, {B}), "
+        f"“Operation 1” ({A}, {B}), “Operation 2” ({A}, {B}) and 2 more; not finished “Galera: packages” ({C})"
     )
     assert decisions.format_journal_entry(entry(run(), took=(lock(run()), STRANGE))).endswith(
-        "done; replaced the lock of a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0); replaced the lock of nobody known"
+        "done; replaced the lock of a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0); "
+        "replaced the lock of nobody known"
     )

@@ -1,4 +1,6 @@
-"""How a lock and a journal are read: whatever lies there, it is a lock of somebody's, or nothing that is known, and never an error."""
+"""How a lock and a journal are read: whatever lies there, it is a lock of somebody's, or nothing that is known, and
+never an error.
+"""
 
 import json
 import re

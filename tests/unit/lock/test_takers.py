@@ -1,6 +1,8 @@
-"""Takers over three nodes in any order of their steps, some of them killed, a node away for a while: who has the lock, what stays.
+"""Takers over three nodes in any order of their steps, some of them killed, a node away for a while: who has the lock,
+what stays.
 
-The takers are the real :class:`webha.run.deploy_lock.DeployLock`; a node answers as :mod:`webha.lock.commands` makes a real one answer.
+The takers are the real :class:`webha.run.deploy_lock.DeployLock`; a node answers as :mod:`webha.lock.commands` makes a
+real one answer.
 """
 
 from contextlib import nullcontext
@@ -227,7 +229,9 @@ def test_whatever_happens_one_works_at_most_and_a_person_can_always_go_on(schedu
 @settings(deadline=None)
 @given(st.integers(0, 14), QUIET)
 def test_a_run_that_was_killed_keeps_all_others_away_or_left_nothing(steps, schedule):
-    """Where it had the lock on all nodes a person's word is needed; on its way there, or back, it had begun nothing or ended."""
+    """Where it had the lock on all nodes a person's word is needed; on its way there, or back, it had begun nothing
+    or ended.
+    """
     world = World()
     with world.patched():
         killed = world.taker()

@@ -1,4 +1,6 @@
-"""What is tried before it lands: a candidate that its daemon refuses changes nothing, and what is said are the daemon's words."""
+"""What is tried before it lands: a candidate that its daemon refuses changes nothing, and what is said are the
+daemon's words.
+"""
 
 import os
 from dataclasses import replace
@@ -94,7 +96,10 @@ def test_mariadb_is_started_apart_with_the_candidate_in_its_place(tmp_path):
     ("said", "words"),
     [
         (
-            "2026-11-27 23:30:14 0 [Note] x\n2026-11-27 23:30:14 0 [ERROR] WSREP: Unrecognized parameter 'gcache.sise'\n2026-11-27 0 [ERROR] Aborting",
+            (
+                "2026-11-27 23:30:14 0 [Note] x\n2026-11-27 23:30:14 0 [ERROR] WSREP: "
+                "Unrecognized parameter 'gcache.sise'\n2026-11-27 0 [ERROR] Aborting"
+            ),
             ["WSREP: Unrecognized parameter 'gcache.sise'"],
         ),
         ("Finished with result: timeout", ["Finished with result: timeout"]),

@@ -1,4 +1,6 @@
-"""Three pretended nodes under three keepers, interleaved at random; a second component is an error wherever it comes from."""
+"""Three pretended nodes under three keepers, interleaved at random; a second component is an error wherever it comes
+from.
+"""
 
 import random
 from dataclasses import dataclass, field, replace
@@ -100,7 +102,9 @@ class World:
             self.step()
 
     def run_until_primary(self, names, then=100):
-        """Run until ``names`` are the component, in 1500 steps at most, and ``then`` steps more: nothing may happen in those."""
+        """Run until ``names`` are the component, in 1500 steps at most, and ``then`` steps more: nothing may happen
+        in those.
+        """
         for _ in range(1500):
             if self.primary == list(names):
                 break

@@ -60,7 +60,9 @@ def values(planned):
 
 
 def placed(folder, values):
-    """An archive in a folder of the test's, and how it is run there: its words, what it makes of /etc/webha and the like."""
+    """An archive in a folder of the test's, and how it is run there: its words, what it makes of /etc/webha and the
+    like.
+    """
     for name in ("etc", "units"):
         (folder / name).mkdir(exist_ok=True)
     (folder / "etc/node.json").write_text(json.dumps(values))

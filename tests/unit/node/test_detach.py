@@ -26,7 +26,9 @@ def property_set(value, name="maintenance-mode", rule=""):
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    """A node's detach in a world of the test's: what systemd says, the CIB on disk, whom it reaches, who answers for the address."""
+    """A node's detach in a world of the test's: what systemd says, the CIB on disk, whom it reaches, who answers for
+    the address.
+    """
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(detach, "COROSYNC_RESULT_PATH", tmp_path / "corosync.ended")
     monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")

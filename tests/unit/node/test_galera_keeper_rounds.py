@@ -1,4 +1,6 @@
-"""Three keepers over three pretended nodes, interleaved at random: one bootstrap, of the most advanced, and never two."""
+"""Three keepers over three pretended nodes, interleaved at random: one bootstrap, of the most advanced, and never
+two.
+"""
 
 from itertools import pairwise
 

@@ -41,7 +41,8 @@ def test_the_address_goes_for_a_standstill_a_lost_majority_or_silence(gap, silen
 def shown(*addresses):
     """`ip -4 -o address show` of a node; eth0 and eth1 in turn."""
     lines = [
-        f"{i}: eth{i % 2}    inet {one} brd 10.0.0.255 scope global eth{i % 2}\\       valid_lft forever preferred_lft forever"
+        f"{i}: eth{i % 2}    inet {one} brd 10.0.0.255 scope global eth{i % 2}\\       valid_lft forever "
+        "preferred_lft forever"
         for i, one in enumerate(addresses, 2)
     ]
     return "1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever\n" + "\n".join(lines)
@@ -135,7 +136,9 @@ class EnoughError(BaseException):
 
 
 class Corosync:
-    """libvotequorum of connections: each a list of answers, 1 and 0 for quorate or not; at its end the connection breaks."""
+    """libvotequorum of connections: each a list of answers, 1 and 0 for quorate or not; at its end the connection
+    breaks.
+    """
 
     def __init__(self, *connections):
         self.connections, self.answers = list(connections), []

@@ -122,7 +122,9 @@ def test_what_cannot_be_read_is_not_free(folder):
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    """Make this machine the node of that name, in a cluster whose configuration is a file; crm_node alone is no real one."""
+    """Make this machine the node of that name, in a cluster whose configuration is a file; crm_node alone is no real
+    one.
+    """
     if which("cibadmin") is None:
         pytest.skip("needs Debian's package pacemaker-cli-utils")
     programs, cib = tmp_path / "bin", tmp_path / "cib.xml"

@@ -172,7 +172,9 @@ def counted(size):
 
 @pytest.fixture
 def sizes(mariadb, monkeypatch):
-    """What a readiness of so many nodes says of the component at a second, after looks (second, what the database answers)."""
+    """What a readiness of so many nodes says of the component at a second, after looks (second, what the database
+    answers).
+    """
 
     def said(nodes, *looks, at):
         mariadb(":")

@@ -1,4 +1,6 @@
-"""How mariadbd is asked on a node: option files of somebody's do not count, and root without the socket is not a database that is away."""
+"""How mariadbd is asked on a node: option files of somebody's do not count, and root without the socket is not a
+database that is away.
+"""
 
 import pytest
 

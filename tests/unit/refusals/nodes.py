@@ -92,7 +92,9 @@ class Nodes:
     """What the nodes answer, and which commands reached them that are no questions."""
 
     def __init__(self, suite: str, told: Told, programs: Mapping[str, str]) -> None:
-        """``programs``: what a command prints that has these words in it or in its standard input; with ``!`` before, it fails with the rest."""
+        """``programs``: what a command prints that has these words in it or in its standard input; with ``!``
+        before, it fails with the rest.
+        """
         self.answers = {
             name: _captured(suite) | {tuple(_ANSWERED.findall(one)): one for one in told.get(name, ())}
             for name in (*NAMES, CONTROL)
@@ -135,7 +137,9 @@ def _printed(words: str, stream: str = "stdout") -> CommandOutput:
 
 
 def _frames() -> list[tuple[_Frame]]:
-    """Return the stack as :func:`inspect.stack` does, as far as pyinfra looks at it: that one reads all sources each time."""
+    """Return the stack as :func:`inspect.stack` does, as far as pyinfra looks at it: that one reads all sources each
+    time.
+    """
     found, frame = [], sys._getframe(1)
     while frame is not None:
         found.append((_Frame(frame.f_code.co_filename, frame.f_lineno),))
@@ -199,7 +203,8 @@ def refused(
 ) -> str:
     """Run a deploy file, which must be refused before any node was changed; return what it said.
 
-    ``at``: (part of) the name of the operation that refuses; "" for the first one that does. None: it is refused before any.
+    ``at``: (part of) the name of the operation that refuses; "" for the first one that does. None: it is refused before
+    any.
     """
     nodes, screen = Nodes(suite, told or {}, programs or {}), StringIO()
     with (

@@ -1,4 +1,6 @@
-"""Restore points that are not made, tried or brought back: a place that is none, a question first, and what a node's program says."""
+"""Restore points that are not made, tried or brought back: a place that is none, a question first, and what a node's
+program says.
+"""
 
 import json
 

@@ -1,4 +1,6 @@
-"""The order of a change of the nodes, prepared over the fake connector; the look at the others is tests/unit/replace/test_replace.py's."""
+"""The order of a change of the nodes, prepared over the fake connector; the look at the others is
+tests/unit/replace/test_replace.py's.
+"""
 
 import pytest
 

@@ -51,7 +51,9 @@ BARE_BELONGINGS = NodeLayers(
         belongings(gluster=replace(BRICK, brick_holds=("core",), brick_site=frozenset({"unpack"}))),
         belongings(drupal=BARE_BELONGINGS.drupal, galera=replace(WAS_MEMBER, databases=("drupal",))),
     ],
-    ids=["deployed", "bare", "before the mark", "an unpacking cut off", "the same on the brick", "before the mark, unmounted"],
+    ids=["deployed", "bare", "before the mark", "an unpacking cut off", "the same on the brick", (
+"before the mark, unmounted"
+)],
 )  # fmt: skip
 def test_what_is_ours_is_reset(one):
     assert resets(one) == []
@@ -67,18 +69,34 @@ def test_what_is_ours_is_reset(one):
         (replace(BARE_BELONGINGS, galera=SHOP), "galera", "(shop)"),
         (replace(BARE_BELONGINGS, galera=replace(SHOP, databases=("drupal",))), "galera", "(drupal)"),
         (belongings(gluster=None), "gluster", "cannot read"),
-        (belongings(gluster=replace(NOTHING, brick="foreign", brick_holds=("photos",))), "gluster", "not a brick of fs_ha (photos)"),
+        (belongings(gluster=replace(NOTHING, brick="foreign", brick_holds=("photos",))), "gluster", (
+"not a brick of fs_ha (photos)"
+)),
         (belongings(gluster=replace(BRICK, brick_id="b" * 32)), "gluster", "another volume"),
         (belongings(gluster=replace(BRICK, known={})), "gluster", "another volume"),
-        (belongings(gluster=replace(BRICK, known={"fs_ha": ID, "theirs": "c"})), "gluster", "also has the volume theirs"),
-        (belongings(gluster=replace(BRICK, brick_holds=("photos",)), drupal=BARE_BELONGINGS.drupal), "gluster", "did not put there (photos)"),
-        (belongings(gluster=replace(BRICK, brick_site=frozenset({"release", "own-settings"}))), "gluster", "settings.php of its own"),
+        (belongings(gluster=replace(BRICK, known={"fs_ha": ID, "theirs": "c"})), "gluster", (
+"also has the volume theirs"
+)),
+        (belongings(gluster=replace(BRICK, brick_holds=("photos",)), drupal=BARE_BELONGINGS.drupal), "gluster", (
+"did not put there (photos)"
+)),
+        (belongings(gluster=replace(BRICK, brick_site=frozenset({"release", "own-settings"}))), "gluster", (
+"settings.php of its own"
+)),
         (belongings(drupal=None), "drupal", "cannot read"),
         (belongings(drupal=site(code="foreign", release=None)), "drupal", "did not put there"),
         (belongings(drupal=site(release=None)), "drupal", "did not put there"),
         (belongings(drupal=site(settings="foreign")), "drupal", "settings.php is not from pyinfra-webha"),
-        (replace(BARE_BELONGINGS, drupal=site(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), "drupal", "was not made by pyinfra-webha"),
-        (belongings(cluster=ClusterNodeState(True, "active", "active", configuration=configuration("shop"))), "cluster", "'shop', not to 'hacloud'"),
+        (replace(BARE_BELONGINGS, drupal=site(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), (  # noqa: E501
+"drupal"
+), (
+"was not made by pyinfra-webha"
+)),
+        (belongings(cluster=ClusterNodeState(True, "active", "active", configuration=configuration("shop"))), (
+"cluster"
+), (
+"'shop', not to 'hacloud'"
+)),
         (belongings(cluster=None), "cluster", "cannot read"),
     ],
 )  # fmt: skip
@@ -88,7 +106,10 @@ def test_what_is_not_proved_ours_is_not_reset(one, layer, words):
     assert words in said
 
 
-OUR_APT = "-o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install --no-install-recommends"
+OUR_APT = (
+    "-o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install "
+    "--no-install-recommends"
+)
 HISTORY = f"""Commandline: apt-get -q -y {OUR_APT} mariadb-server curl
 Install: libx:amd64 (1.2-3+b1, automatic), mariadb-server:amd64 (1:11.8), mysql-common:all (5.8, automatic)
 --
@@ -111,7 +132,10 @@ def test_apts_history_tells_what_we_installed_and_what_became_of_it():
     "since",
     [
         "Commandline: apt purge apache2\nPurge: apache2:amd64 (2.4)\n",
-        "Commandline: apt remove apache2\nRemove: apache2:amd64 (2.4)\nCommandline: apt install apache2\nInstall: apache2:amd64 (2.4)\n",
+        (
+            "Commandline: apt remove apache2\nRemove: apache2:amd64 (2.4)\nCommandline: apt install apache2\nInstall: "
+            "apache2:amd64 (2.4)\n"
+        ),
     ],
 )
 def test_what_somebody_removed_or_installed_since_is_not_ours(since):

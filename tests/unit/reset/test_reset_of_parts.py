@@ -53,7 +53,9 @@ def test_accounts_are_left_to_data_that_nobody_serves_and_an_unknown_one_is_refu
 
 
 def test_every_note_in_run_is_some_layers_and_goes_with_it():
-    """Each that a line of our code names; the digests of daemons come with their units, and what was compiled goes with the archive."""
+    """Each that a line of our code names; the digests of daemons come with their units, and what was compiled goes
+    with the archive.
+    """
     known = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR)}
     named = set()
     for path in [*(ROOT / "src").rglob("*.py"), *(ROOT / "templates").rglob("*.j2")]:

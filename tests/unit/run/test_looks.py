@@ -107,7 +107,9 @@ def test_whenever_somebody_mends_a_node_nothing_is_changed_after_that(converged,
 
 
 def test_after_a_change_everything_is_asked_again(converged):
-    """Whoever places one file takes another one away with it, on another node: a later step of the same run sees that."""
+    """Whoever places one file takes another one away with it, on another node: a later step of the same run sees
+    that.
+    """
     first, then = "/etc/apache2/webha-site.pem", GLUSTERD_DROP_IN
     converged.absent = {(NAMES[0], first)}
 

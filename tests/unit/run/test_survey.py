@@ -1,4 +1,6 @@
-"""All nodes looked at while pyinfra loads a task: nobody is waited for longer than the limit, and nobody stops the others."""
+"""All nodes looked at while pyinfra loads a task: nobody is waited for longer than the limit, and nobody stops the
+others.
+"""
 
 import json
 import time

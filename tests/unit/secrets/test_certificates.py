@@ -148,7 +148,10 @@ class TestOnTheNodes:
         held = dict.fromkeys(("one", "two"), self.MINE)
         assert find_site_certificate_problems(held, later(825 - 31).timestamp()) == []
         assert find_site_certificate_problems(held, later(825 - 29.5).timestamp()) == [
-            "the certificate 'www.example.org' expires in 29 days, on 2029-03-02: run tasks/apache.py, with a new one where https is 'files'"
+            (
+                "the certificate 'www.example.org' expires in 29 days, on 2029-03-02: run tasks/apache.py, "
+                "with a new one where https is 'files'"
+            )
         ]
         assert "expired on 2029-03-02" in describe_expiry(self.MINE, later(825).timestamp())
 

@@ -1,4 +1,6 @@
-"""Certificates and keys as authorities, Windows and other web servers hand them out: taken, or named with the command that helps."""
+"""Certificates and keys as authorities, Windows and other web servers hand them out: taken, or named with the
+command that helps.
+"""
 
 import re
 import shlex

@@ -1,4 +1,6 @@
-"""Data as a person may write them: every datum's default with something put in somewhere that a format could take for its own."""
+"""Data as a person may write them: every datum's default with something put in somewhere that a format could take
+for its own.
+"""
 
 import runpy
 from collections.abc import Callable
@@ -15,7 +17,9 @@ NEW = (r"^a\.org$", "10.0.0.0/24", "2001:db8::/32", "udp 60000-61000 from 10.0.0
 # Each format's own words for "here ends the value" and "here begins something else".
 PIECES = [
     *"'\"%$`\\{}[]()<>#;=&|!^~*?@:,. \n\r\t\x00\x0b\x7f\x85\u2028\ud800\uffff\u0663é",
-    *("${x}", "$(id)", "%n", "{{x}}", "{% x %}", "{#", "?>", "*/", "<!--", "--", "\\'", "\n[x]\n", "]]>", "é", ";y=1", "..", "/", "-"),
+    *("${x}", "$(id)", "%n", "{{x}}", "{% x %}", "{#", "?>", "*/", "<!--", "--", "\\'", (
+"\n[x]\n"
+), "]]>", "é", ";y=1", "..", "/", "-"),
 ]  # fmt: skip
 
 

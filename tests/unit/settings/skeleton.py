@@ -8,7 +8,8 @@ from xml.etree import ElementTree as ET
 from webha.cluster.corosync_conf import parse_dotted_keys
 
 _OPENING = re.compile(
-    r"(?:(ip saddr \{ [0-9./, ]+ \}|ip6 saddr \{ [0-9a-f:./, ]+ \}) )?(ip daddr [0-9.]+ )?(tcp|udp) dport \d+(-\d+)? accept"
+    r"(?:(ip saddr \{ [0-9./, ]+ \}|ip6 saddr \{ [0-9a-f:./, ]+ \}) )?(ip daddr [0-9.]+ )?(tcp|udp) dport \d+(-\d+)? "
+    r"accept"
 )
 _PHP = re.compile(r"'(?:[^'\\]|\\.)*'|//[^\n]*|/\*.*?\*/", re.DOTALL)
 

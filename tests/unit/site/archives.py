@@ -15,7 +15,10 @@ DRUPAL = {
 
 
 def tar(path, files, links=None, same=None, *, form=tarfile.PAX_FORMAT, encoding="utf-8"):
-    """Write a tar archive in the compression that the file's name says. ``links`` and ``same`` (hard links): name to target."""
+    """Write a tar archive in the compression that the file's name says.
+
+    ``links`` and ``same`` (hard links): name to target.
+    """
     kind = path.suffix.removeprefix(".")
     with tarfile.open(path, f"w:{kind}" if kind in ("gz", "bz2", "xz") else "w", format=form, encoding=encoding) as out:
         for name, text in files.items():

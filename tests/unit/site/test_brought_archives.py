@@ -1,4 +1,6 @@
-"""Whatever an archive was packed with, the nodes get the same site out of it, or it is said here what is wrong with it."""
+"""Whatever an archive was packed with, the nodes get the same site out of it, or it is said here what is wrong with
+it.
+"""
 
 import gzip
 import shutil

@@ -21,7 +21,7 @@ from .test_drupal import site as drupal
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
 SITE = drupal(tables=70, settings="ours", release="sha256:aaaaaaaa", version="11.1.9")
 FLAT = ReleaseState(
-    mounted=True, flat=True, running=None, placed=(), dumped=(), before=None, schema=False, unfinished=False, holds=False, told=None
+    mounted=True, flat=True, running=None, placed=(), dumped=(), before=None, schema=False, unfinished=False, holds=False, told=None  # noqa: E501
 )  # fmt: skip
 RUNS = replace(FLAT, flat=False, running=NEW, placed=(NEW, OLD), dumped=(OLD,), before=OLD, told=NEW)
 DISK = replace(RUNS, running=f"{NEW}-local", told=f"{NEW}-local", here=(f"{NEW}-local",))

@@ -1,4 +1,6 @@
-"""A dump that somebody brings: taken in whatever spelling and packing, or refused for what it is, before it reaches a node."""
+"""A dump that somebody brings: taken in whatever spelling and packing, or refused for what it is, before it reaches
+a node.
+"""
 
 import bz2
 import gzip
@@ -160,10 +162,13 @@ OTHERS = {
     "it begins with 'nid;title'": b"nid;title\n1;a\n",
     "has no dump, only an error: mysqldump: Got error: 1045": b"mysqldump: Got error: 1045: Access denied for user\n",
     "it ends with an error: mysqldump: Error 2013": f"{PLAIN[:900]}\nmysqldump: Error 2013: Lost connection\n".encode(),
-    "it ends with an error: <b>Fatal error</b>": f"{PLAIN[:900]}\n<br />\n<b>Fatal error</b>: Maximum execution time\n".encode(),
+    "it ends with an error: <b>Fatal error</b>": (
+        f"{PLAIN[:900]}\n<br />\n<b>Fatal error</b>: Maximum execution time\n"
+    ).encode(),
     "has tables, but no rows": mysqldump(table()).encode(),
     "has tables, but no rows: dump both": mysqldump(
-        f"{table()}DELIMITER ;;\nCREATE TRIGGER t BEFORE INSERT ON node FOR EACH ROW BEGIN\n  INSERT INTO log VALUES (1);\nEND;;\nDELIMITER ;\n"
+        f"{table()}DELIMITER ;;\nCREATE TRIGGER t BEFORE INSERT ON node FOR EACH ROW BEGIN\n"
+        "  INSERT INTO log VALUES (1);\nEND;;\nDELIMITER ;\n"
     ).encode(),
     "has no tables": mysqldump(written.ROWS).encode(),
     "it has several databases (a, b)": mysqldump(f"USE `a`;\n{table()}{written.ROWS}USE `b`;\n").encode(),
@@ -184,7 +189,10 @@ SCRIPTS = {
         "SET statement_timeout = 0;\nCREATE TABLE node (nid integer);\n",
         "create table public.node\n(\n    nid serial primary key\n);\nalter table public.node owner to drupal;\n",
         '-- Adminer 4.8.1 PostgreSQL 15.3 dump\n\nDROP TABLE IF EXISTS "node";\n',
-        '/*\n Navicat Premium Data Transfer\n\n Source Server Type    : PostgreSQL\n*/\n\nDROP TABLE IF EXISTS "public"."node";\n',
+        (
+            "/*\n Navicat Premium Data Transfer\n\n Source Server Type    : PostgreSQL\n*/\n\n"
+            'DROP TABLE IF EXISTS "public"."node";\n'
+        ),
     ),
     "SQLite": (
         "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE a(b);\n",

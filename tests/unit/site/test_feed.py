@@ -50,7 +50,10 @@ def test_a_release_that_turns_out_insecure_is_passed_over():
     insecure = ("<value>Security update</value></term></terms>", "<value>Insecure</value></term></terms>")
     gone = (
         "drupal-10.5.12.tar.gz",
-        "no release that runs on the PHP of Debian {} is supported any more: Drupal 10.5.12 gets no security fixes. Move to a newer Debian",
+        (
+            "no release that runs on the PHP of Debian {} is supported any more: "
+            "Drupal 10.5.12 gets no security fixes. Move to a newer Debian"
+        ),
     )
     for debian in (12, 13):
         archive, notes = chosen(debian, insecure)
@@ -137,8 +140,10 @@ def test_where_the_list_cannot_be_asked_the_default_is_taken_and_its_age_told():
     release, notes = feed.choose_fallback_release(wish(), "updates.drupal.org could not be asked (timed out)", TODAY)
     assert release == Release(*DEFAULT[:2])
     assert notes == [
-        "updates.drupal.org could not be asked (timed out): this pyinfra-webha knows Drupal 11.4.14, the newest on 2026-07-15, "
-        "136 days ago; a newer one may be out"
+        (
+            "updates.drupal.org could not be asked (timed out): this pyinfra-webha knows Drupal 11.4.14, "
+            "the newest on 2026-07-15, 136 days ago; a newer one may be out"
+        )
     ]
     assert feed.choose_fallback_release(wish("11.4.14"), "no", TODAY)[0] == Release(*DEFAULT[:2])
 

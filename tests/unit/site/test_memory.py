@@ -1,4 +1,6 @@
-"""A site of any size comes in with the same memory: what a reader allocates at most does not grow with the files or the rows."""
+"""A site of any size comes in with the same memory: what a reader allocates at most does not grow with the files or
+the rows.
+"""
 
 import gzip
 import io
@@ -61,7 +63,9 @@ def peak(work: partial[None]) -> int:
 
 
 def least(work: Callable[[Path, Path], None], top: Path, count: int) -> int:
-    """Return the least of three peaks: now and then Python enlarges its table of interned names, by up to a megabyte."""
+    """Return the least of three peaks: now and then Python enlarges its table of interned names, by up to a
+    megabyte.
+    """
     folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(3)]
     return min(peak(partial(work, folder, archive(folder, count))) for folder in folders)
 

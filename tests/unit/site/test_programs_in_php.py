@@ -1,4 +1,6 @@
-"""The programs that talk to an application, run by PHP against stand-ins that answer as the application's own source does."""
+"""The programs that talk to an application, run by PHP against stand-ins that answer as the application's own source
+does.
+"""
 
 import re
 import shutil
@@ -36,7 +38,7 @@ def test_the_reason_of_a_failed_update_is_told(tmp_path):
     echo whole(function (array &$context) {
         $words = "<em>PDOException</em>: Column &#039;x&#039; not found";
         $context['results'] = ['shop' => [9001 => ['#abort' => ['success' => false, 'query' => $words]]], '#abort' => ['shop_update_9001']];
-    });"""
+    });"""  # noqa: E501
     run = php(tmp_path, f"<?php\n{whole[0]}{step}")
     assert run.stdout == "shop 9001: PDOException: Column 'x' not found"
 

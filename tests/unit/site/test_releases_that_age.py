@@ -52,7 +52,7 @@ def test_the_hole_of_november_2026_is_known_without_the_list(number, is_holed):
 
 
 def wish(**changes: Any) -> feed.ReleaseSettings:
-    return feed.ReleaseSettings(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip
+    return feed.ReleaseSettings(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip  # noqa: E501
 
 
 def test_without_the_list_and_a_default_the_run_says_what_to_set():

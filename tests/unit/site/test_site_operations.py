@@ -46,8 +46,10 @@ def test_a_database_with_its_user_is_left_alone():
         ({"password_hash": None}, f"CREATE USER 'drupal'@localhost IDENTIFIED BY PASSWORD '{HASH}'"),
         (
             {"password_hash": "*00"},
-            "ALTER USER 'drupal'@localhost IDENTIFIED VIA mysql_native_password USING '*00' OR mysql_native_password USING "
-            f"'{HASH}'",
+            (
+                "ALTER USER 'drupal'@localhost IDENTIFIED VIA mysql_native_password USING '*00' OR "
+                f"mysql_native_password USING '{HASH}'"
+            ),
         ),
         ({"privileges": False}, "GRANT ALL PRIVILEGES ON `drupal`.* TO 'drupal'@localhost"),
     ],

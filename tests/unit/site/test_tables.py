@@ -16,9 +16,15 @@ CREATE SEQUENCE counted;
 """
 UNFIT = {
     "no key": "CREATE TABLE t (a INT, b TEXT); INSERT INTO t VALUES (1, 'x'), (1, 'x')",
-    "a key that may be NULL": "CREATE TABLE t (a INT, b TEXT, UNIQUE (a)); INSERT INTO t VALUES (NULL, 'x'), (NULL, 'x')",
-    "a key of a part of the text": "CREATE TABLE t (a INT, b VARCHAR(20) NOT NULL, UNIQUE (b(5))); INSERT INTO t VALUES (1, 'x'), (1, 'y')",
-    "a counter without a key of its own": "CREATE TABLE t (a INT AUTO_INCREMENT, b TEXT, KEY (a)); INSERT INTO t (b) VALUES ('x'), ('x')",
+    "a key that may be NULL": (
+        "CREATE TABLE t (a INT, b TEXT, UNIQUE (a)); INSERT INTO t VALUES (NULL, 'x'), (NULL, 'x')"
+    ),
+    "a key of a part of the text": (
+        "CREATE TABLE t (a INT, b VARCHAR(20) NOT NULL, UNIQUE (b(5))); INSERT INTO t VALUES (1, 'x'), (1, 'y')"
+    ),
+    "a counter without a key of its own": (
+        "CREATE TABLE t (a INT AUTO_INCREMENT, b TEXT, KEY (a)); INSERT INTO t (b) VALUES ('x'), ('x')"
+    ),
     "MyISAM": "CREATE TABLE t (a INT PRIMARY KEY, b TEXT) ENGINE=MyISAM; INSERT INTO t VALUES (1, 'x'), (2, 'x')",
     "Aria without a key": "CREATE TABLE t (a INT, b TEXT) ENGINE=Aria; INSERT INTO t VALUES (1, 'x'), (1, 'x')",
 }

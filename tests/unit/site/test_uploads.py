@@ -1,4 +1,6 @@
-"""Uploads come in from whatever archive they are brought in, all of them, or it is said why not before anything is sent."""
+"""Uploads come in from whatever archive they are brought in, all of them, or it is said why not before anything is
+sent.
+"""
 
 import shutil
 import zipfile
@@ -133,7 +135,9 @@ def test_a_zip_with_names_in_an_unnamed_code_page_is_not_guessed(tmp_path):
 
 
 def test_what_is_sent_is_what_the_nodes_program_imports_and_counts(monkeypatch, tmp_path, capsys):
-    """From the archive on the control machine to the volume, with the node's own program; only the way between is not there."""
+    """From the archive on the control machine to the volume, with the node's own program; only the way between is
+    not there.
+    """
     root = tmp_path / "volume"
     (root / "sites/default/files").mkdir(parents=True)
     monkeypatch.setattr(importer, "WEB_SERVER_USER", None)  # nobody but root may give a file to another account

@@ -1,4 +1,7 @@
-"""Dumps as other programs write them. Written by hand after files of those programs, around the same table: no server made them."""
+"""Dumps as other programs write them.
+
+Written by hand after files of those programs, around the same table: no server made them.
+"""
 
 SAVED = """
 /*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;
@@ -33,7 +36,10 @@ def mysqldump(
     body: str = table() + ROWS, first: str = "-- MySQL dump 10.13  Distrib 5.7.44, for Linux (x86_64)"
 ) -> str:
     """As mysqldump and mariadb-dump write it."""
-    return f"{first}\n--\n-- Host: localhost    Database: mysite\n{SAVED}{body}{GIVEN_BACK}\n-- Dump completed on 2026-11-01 12:00:00\n"
+    return (
+        f"{first}\n--\n-- Host: localhost    Database: mysite\n{SAVED}{body}{GIVEN_BACK}\n"
+        "-- Dump completed on 2026-11-01 12:00:00\n"
+    )
 
 
 def uncommented(text: str) -> str:
@@ -43,33 +49,42 @@ def uncommented(text: str) -> str:
 
 MARIADB = "-- MariaDB dump 10.19  Distrib 10.11.8-MariaDB, for debian-linux-gnu (x86_64)"
 PHPMYADMIN = (
-    '-- phpMyAdmin SQL Dump\n-- version 5.2.1\n\nSET SQL_MODE = "NO_AUTO_VALUE_ON_ZERO";\nSTART TRANSACTION;\nSET time_zone = "+00:00";\n\n'
+    '-- phpMyAdmin SQL Dump\n-- version 5.2.1\n\nSET SQL_MODE = "NO_AUTO_VALUE_ON_ZERO";\nSTART TRANSACTION;\n'
+    'SET time_zone = "+00:00";\n\n'
     "/*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;\n/*!40101 SET NAMES utf8mb4 */;\n\n"
-    "CREATE TABLE `node` (\n  `nid` int(10) UNSIGNED NOT NULL,\n  `title` varchar(255) COLLATE utf8mb4_unicode_ci NOT NULL DEFAULT ''\n"
+    "CREATE TABLE `node` (\n  `nid` int(10) UNSIGNED NOT NULL,\n  `title` varchar(255) COLLATE utf8mb4_unicode_ci NOT "
+    "NULL DEFAULT ''\n"
     f") ENGINE=MyISAM DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_unicode_ci;\n\n{LATER}\n"
-    "ALTER TABLE `node`\n  ADD PRIMARY KEY (`nid`);\n\nALTER TABLE `node`\n  MODIFY `nid` int(10) UNSIGNED NOT NULL AUTO_INCREMENT, AUTO_INCREMENT=3;\n"
+    "ALTER TABLE `node`\n  ADD PRIMARY KEY (`nid`);\n\nALTER TABLE `node`\n"
+    "  MODIFY `nid` int(10) UNSIGNED NOT NULL AUTO_INCREMENT, AUTO_INCREMENT=3;\n"
     "COMMIT;\n\n/*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;\n"
 )
 ADMINER = (
-    "-- Adminer 4.8.1 MySQL 8.0.36 dump\n\nSET NAMES utf8;\nSET time_zone = '+00:00';\nSET foreign_key_checks = 0;\nSET sql_mode = 'NO_AUTO_VALUE_ON_ZERO';\n\n"
+    "-- Adminer 4.8.1 MySQL 8.0.36 dump\n\nSET NAMES utf8;\nSET time_zone = '+00:00';\nSET foreign_key_checks = 0;\n"
+    "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO';\n\n"
     f"SET NAMES utf8mb4;\n{table()}\n{LATER}\n-- 2026-11-01 12:00:00\n"
 )
 HEIDISQL = (
-    "-- --------------------------------------------------------\n-- Host:                         127.0.0.1\n-- HeidiSQL Version:             12.6.0.6765\n"
-    f"{SAVED}\n-- Dumping database structure for mysite\nCREATE DATABASE IF NOT EXISTS `mysite` /*!40100 DEFAULT CHARACTER SET utf8mb4 */ "
-    f"/*!80016 DEFAULT ENCRYPTION='N' */;\nUSE `mysite`;\n{table()}\nINSERT INTO `node` (`nid`, `title`) VALUES\n\t(1, 'Peña año'),\n\t(2, 'b; c\\nd');\n\n"
-    "/*!40101 SET SQL_MODE=IFNULL(@OLD_SQL_MODE, '') */;\n/*!40014 SET FOREIGN_KEY_CHECKS=IFNULL(@OLD_FOREIGN_KEY_CHECKS, 1) */;\n"
+    "-- --------------------------------------------------------\n-- Host:                         127.0.0.1\n"
+    "-- HeidiSQL Version:             12.6.0.6765\n"
+    f"{SAVED}\n-- Dumping database structure for mysite\nCREATE DATABASE IF NOT EXISTS `mysite` /*!40100 DEFAULT "
+    f"CHARACTER SET utf8mb4 */ /*!80016 DEFAULT ENCRYPTION='N' */;\nUSE `mysite`;\n{table()}\n"
+    "INSERT INTO `node` (`nid`, `title`) VALUES\n\t(1, 'Peña año'),\n\t(2, 'b; c\\nd');\n\n"
+    "/*!40101 SET SQL_MODE=IFNULL(@OLD_SQL_MODE, '') */;\n/*!40014 SET "
+    "FOREIGN_KEY_CHECKS=IFNULL(@OLD_FOREIGN_KEY_CHECKS, 1) */;\n"
 )
 NAVICAT = (
-    "/*\n Navicat Premium Data Transfer\n\nSource Server : old\n File Encoding         : 65001\n\n Date: 01/11/2026 12:00:00\n*/\n\n"
+    "/*\n Navicat Premium Data Transfer\n\nSource Server : old\n File Encoding         : 65001\n\n Date: "
+    "01/11/2026 12:00:00\n*/\n\n"
     "CREATE DATABASE IF NOT EXISTS mysite DEFAULT CHARACTER SET = utf8mb4;\n\nUse mysite;\n\n"
-    f"SET NAMES utf8mb4;\nSET FOREIGN_KEY_CHECKS = 0;\n{table()}\nINSERT INTO `node` VALUES (1, 'Peña año');\nINSERT INTO `node` VALUES (2, 'b; c\\nd');\n\n"
+    f"SET NAMES utf8mb4;\nSET FOREIGN_KEY_CHECKS = 0;\n{table()}\nINSERT INTO `node` VALUES (1, 'Peña año');\n"
+    "INSERT INTO `node` VALUES (2, 'b; c\\nd');\n\n"
     "SET FOREIGN_KEY_CHECKS = 1;\n"
 )
 TRIGGER = """DELIMITER ;;
 /*!50003 CREATE*/ /*!50017 DEFINER=`mysite`@`localhost`*/ /*!50003 TRIGGER `upper_title` BEFORE INSERT ON `node` FOR EACH ROW SET NEW.title = UPPER(NEW.title) */;;
 DELIMITER ;
-"""
+"""  # noqa: E501
 VIEW = """/*!50001 CREATE VIEW `published` AS SELECT
  1 AS `nid`,
  1 AS `title`*/;

@@ -24,12 +24,13 @@ from .whole_stack import UNITS, answer_of, changed
 
 ARGUMENTS = FACTS["status"][1]
 PROBES = ("firewall", "galera", "cluster", "gluster", "drupal", "releases", "machine")
-NODE = "<node><hostname>{}</hostname><path>{}</path><peerid>8fb6</peerid><status>{}</status><port>57422</port><pid>1</pid></node>"
+NODE = "<node><hostname>{}</hostname><path>{}</path><peerid>8fb6</peerid><status>{}</status><port>57422</port><pid>1</pid></node>"  # noqa: E501
 
 
 def volume_status(*nodes):
     return (
-        '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n<cliOutput>\n<opRet>0</opRet><opErrno>0</opErrno><opErrstr/>'
+        '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n<cliOutput>\n'
+        "<opRet>0</opRet><opErrno>0</opErrno><opErrstr/>"
         f"<volStatus><volumes><volume><volName>fs_ha</volName><nodeCount>{len(nodes)}</nodeCount>"
         f"{''.join(NODE.format(*node) for node in nodes)}<tasks/></volume></volumes></volStatus>\n</cliOutput>\n"
     )

@@ -14,9 +14,13 @@ from .whole_stack import MEMBER, MOUNT, UNITS, B, found, with_
 @pytest.mark.parametrize(
     ("unit", "boot", "words"),
     [
-        ("mariadb.service", "disabled", "mariadb.service will not start at the next boot: systemctl enable mariadb.service"),
+        ("mariadb.service", "disabled", (
+"mariadb.service will not start at the next boot: systemctl enable mariadb.service"
+)),
         ("corosync.service", "enabled-runtime", "corosync.service will not start at the next boot: systemctl enable"),
-        (MOUNT, "masked", f"{MOUNT} is masked, so nothing starts it: systemctl unmask {MOUNT}, then 'systemctl enable --now {MOUNT}'"),
+        (MOUNT, "masked", (
+f"{MOUNT} is masked, so nothing starts it: systemctl unmask {MOUNT}, then 'systemctl enable --now {MOUNT}'"
+)),
         ("webha-cron.timer", "masked-runtime", "webha-cron.timer is masked, so nothing starts it: systemctl unmask"),
     ],
 )  # fmt: skip
@@ -44,7 +48,10 @@ def test_a_configuration_that_waits_for_the_next_start_is_told_before_it():
 
 
 AH = "AH00558: apache2: Could not reliably determine the server's fully qualified domain name\n"
-BROKEN = "AH00526: Syntax error on line 3 of /etc/apache2/conf-enabled/x.conf:\nInvalid command 'Foo', perhaps misspelled\nAction '-t' failed.\n"
+BROKEN = (
+    "AH00526: Syntax error on line 3 of /etc/apache2/conf-enabled/x.conf:\nInvalid command 'Foo', perhaps misspelled\n"
+    "Action '-t' failed.\n"
+)
 
 
 @pytest.mark.parametrize(
@@ -52,7 +59,9 @@ BROKEN = "AH00526: Syntax error on line 3 of /etc/apache2/conf-enabled/x.conf:\n
     [
         (AH + "Syntax OK", 0, ""),
         (AH + BROKEN, 1, BROKEN.replace("\n", " ").partition(" Action")[0]),
-        ("apache2: Syntax error on line 9 of /etc/apache2/apache2.conf: no such file", 1, "apache2: Syntax error on line 9 of /etc/apache2/apache2.conf: no such file"),
+        ("apache2: Syntax error on line 9 of /etc/apache2/apache2.conf: no such file", 1, (
+"apache2: Syntax error on line 9 of /etc/apache2/apache2.conf: no such file"
+)),
         ("sh: 1: apache2ctl: not found", 127, None),
         (AH, 124, None),
         ("", 1, None),

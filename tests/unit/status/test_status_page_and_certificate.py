@@ -1,4 +1,6 @@
-"""What the status makes of the page, and of the site's certificate: as it is on disk, as Apache shows it, and as it ages."""
+"""What the status makes of the page, and of the site's certificate: as it is on disk, as Apache shows it, and as it
+ages.
+"""
 
 from dataclasses import replace
 from datetime import timedelta

@@ -63,8 +63,12 @@ def test_a_fencing_device_is_known_by_its_agent():
 @pytest.mark.parametrize(
     ("options", "words"),
     [
-        ({"cluster.quorum-type": "none"}, "cluster.quorum-type of fs_ha is none, but the settings say auto (whether a minority"),
-        ({"cluster.server-quorum-type": None}, "cluster.server-quorum-type of fs_ha is not set, but the settings say server"),
+        ({"cluster.quorum-type": "none"}, (
+"cluster.quorum-type of fs_ha is none, but the settings say auto (whether a minority"
+)),
+        ({"cluster.server-quorum-type": None}, (
+"cluster.server-quorum-type of fs_ha is not set, but the settings say server"
+)),
     ],
 )  # fmt: skip
 def test_a_volume_whose_quorum_was_taken_away_is_said_once(options, words):

@@ -1,4 +1,6 @@
-"""A node with little of a processor is slow, and not broken: it is given time, and asked again for what it did not say."""
+"""A node with little of a processor is slow, and not broken: it is given time, and asked again for what it did not
+say.
+"""
 
 import os
 import subprocess

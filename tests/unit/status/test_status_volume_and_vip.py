@@ -151,7 +151,10 @@ def test_the_hardware_of_a_node_whose_machine_is_unknown_is_not_called_a_strange
         *(
             (
                 PageResponse(200, site),
-                f"http://{VIP}/ answers 200 with a page that is not this site's: 'apachectl -S' on its holder, then tasks/apache.py",
+                (
+                    f"http://{VIP}/ answers 200 with a page that is not this site's: 'apachectl -S' on its holder, "
+                    "then tasks/apache.py"
+                ),
             )
             for site in ("", "another")
         ),

@@ -55,7 +55,10 @@ def test_the_status_says_since_when_and_why_and_the_way_back():
 
 def test_the_note_is_read_from_the_configuration():
     cib = text("trixie", "cib").partition("@@webha-begin cib\n")[2].partition("\n@@webha-end")[0]
-    attributes = f'<instance_attributes id="nodes-1"><nvpair id="x" name="webha-maintenance" value="{SINCE}"/></instance_attributes>'
+    attributes = (
+        '<instance_attributes id="nodes-1"><nvpair id="x" name="webha-maintenance" '
+        f'value="{SINCE}"/></instance_attributes>'
+    )
     assert parse_cib_summary(cib).notes == {}
     there = cib.replace(f'<node id="1" uname="{A}"/>', f'<node id="1" uname="{A}">{attributes}</node>')
     assert parse_cib_summary(there).notes == {A: SINCE}

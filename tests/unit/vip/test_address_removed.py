@@ -25,5 +25,8 @@ def test_where_it_is_not_nothing_happens_and_unknown_is_not_nowhere():
 
 
 def test_the_kernels_line_is_read():
-    said = "2: eth0    inet 10.0.0.250/24 brd 10.0.0.255 scope global secondary eth0\\       valid_lft forever preferred_lft forever"
+    said = (
+        "2: eth0    inet 10.0.0.250/24 brd 10.0.0.255 scope global secondary eth0\\       valid_lft forever "
+        "preferred_lft forever"
+    )
     assert VipDevices().process(["@@webha-begin devices", said, "@@webha-end devices 0"]) == ("eth0 10.0.0.250/24",)

@@ -139,7 +139,8 @@ def find_application_root(path: Path, app: App = apps.DRUPAL) -> ArchiveContents
     if escaping := [link for link in app_root.escaping_links if link[0] not in find_upload_links(app_root, app)]:
         name, target = escaping[0]
         raise ReleaseError(
-            f"{path}: {name} is a link that leads out of the site, to {target}: put what it leads to in its place, or pack with tar -h"
+            f"{path}: {name} is a link that leads out of the site, to {target}: put what it leads to in its place, "
+            "or pack with tar -h"
         )
     return app_root
 

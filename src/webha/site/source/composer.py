@@ -40,7 +40,8 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
                         archive.addfile(info, file)
                 elif info.issym() and is_escaping_link(str(path.relative_to(folder)), info.linkname):
                     raise ReleaseError(
-                        f"{path} is a link that leads out of the site, to {info.linkname}: put a copy of what it leads to in its place"
+                        f"{path} is a link that leads out of the site, to {info.linkname}: "
+                        "put a copy of what it leads to in its place"
                     )
                 elif info.isdir() or info.issym():
                     archive.addfile(info)

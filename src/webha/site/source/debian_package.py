@@ -14,7 +14,8 @@ from webha.site.source.archive import Release
 # package, but the site cannot render a page without one.
 _PACK_SCRIPT = """
 package=$1 version=$2 archive=$3
-others=$(LC_ALL=C apt-cache depends "$package" | sed -nE "s/^ *[|]?(Depends|Recommends): (libjs-[a-z0-9.+-]+|php-getid3|ca-certificates|$package-theme-[a-z0-9-]+)$/\\2/p" | sort -u)
+others=$(LC_ALL=C apt-cache depends "$package" | sed -nE "s/^ *[|]?(Depends|Recommends): \
+(libjs-[a-z0-9.+-]+|php-getid3|ca-certificates|$package-theme-[a-z0-9-]+)$/\\2/p" | sort -u)
 whole=$(mktemp -d -p /var/tmp webha-package.XXXXXX); trap 'rm -rf "$whole" "$archive.part"' EXIT
 mkdir "$whole/deb" "$whole/root"; cd "$whole/deb"
 apt-get -q -o Acquire::Retries=3 -o APT::Sandbox::User=root download "$package=$version" $others >&2

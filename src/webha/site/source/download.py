@@ -50,7 +50,8 @@ def choose_release(
     if request.archive is not None:
         if request.version is not None:
             raise ReleaseError(
-                "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release: set one of them"
+                "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release: "
+                "set one of them"
             )
         folder = Path(request.archive).expanduser()
         archive = str(composer.pack_project(folder, CACHE_DIR, request.app)) if folder.is_dir() else request.archive
@@ -77,13 +78,13 @@ def _choose_debian_release(request: feed.ReleaseSettings, packaged: PackageCandi
     if packaged is None or packaged.version is None:
         reason = "" if packaged is None or packaged.fresh else ", and its package lists could not be updated"
         raise ReleaseError(
-            f"apt on the first node has no package {request.app.package}{reason}: check its Debian sources, or name an archive of your own "
-            "(site_source)"
+            f"apt on the first node has no package {request.app.package}{reason}: check its Debian sources, "
+            "or name an archive of your own (site_source)"
         )
     if not packaged.fresh:
         add_final_note(
-            f"apt's package lists could not be updated on the first node: {request.app.title} {packaged.version} is the newest that it knows; "
-            "a newer one may be out"
+            "apt's package lists could not be updated on the first node: "
+            f"{request.app.title} {packaged.version} is the newest that it knows; a newer one may be out"
         )
     return Release(f"{DEBIAN_SOURCE_PREFIX}{packaged.version}", None, request.app)
 

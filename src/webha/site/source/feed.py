@@ -178,8 +178,8 @@ def choose_fallback_release(request: ReleaseSettings, reason: str, today: date) 
     number = _parse_version_from_filename(release.archive)
     if is_known_insecure(number):
         notes.append(
-            f"Drupal {number} is INSECURE (www.drupal.org/sa-core-2026-019): update the site now with tasks/site.py --data "
-            "drupal_archive=FILE, a newer release that you fetched"
+            f"Drupal {number} is INSECURE (www.drupal.org/sa-core-2026-019): "
+            "update the site now with tasks/site.py --data drupal_archive=FILE, a newer release that you fetched"
         )
     return release, notes
 
@@ -190,15 +190,15 @@ def _resolve_offline_release(request: ReleaseSettings, reason: str, today: date)
     if request.version is not None and request.version != default_version:
         if request.checksum is None:
             raise ReleaseError(
-                f"{reason}, so cannot check Drupal {request.version}: set drupal_checksum (sha512:… or sha256:…) too, or "
-                "drupal_archive to a file that you fetched"
+                f"{reason}, so cannot check Drupal {request.version}: set drupal_checksum (sha512:… or sha256:…) too, "
+                "or drupal_archive to a file that you fetched"
             )
         warning = f"{reason}, so cannot tell whether Drupal {request.version} is insecure"
         return Release(ARCHIVE_URL_TEMPLATE.format(request.version), request.checksum), [warning]
     if not archive:
         raise ReleaseError(
-            f"{reason}, so the newest release of Drupal is unknown: let this machine reach {FEED_HOST}, or fetch a release and set drupal_archive "
-            "to the file (of a URL drupal_checksum, too)"
+            f"{reason}, so the newest release of Drupal is unknown: let this machine reach {FEED_HOST}, "
+            "or fetch a release and set drupal_archive to the file (of a URL drupal_checksum, too)"
         )
     age = f", the newest on {day[0]}, {(today - date.fromisoformat(day[0])).days} days ago" if day else ""
     return (
@@ -224,8 +224,8 @@ def choose_from_feed(feed: Feed, request: ReleaseSettings, debian: int) -> tuple
         )
         if candidate is None:
             raise ReleaseError(
-                f"{FEED_HOST} names no release that Debian {debian}'s PHP runs and that is not insecure: use a newer Debian, or name one "
-                "by drupal_version, with drupal_insecure = True"
+                f"{FEED_HOST} names no release that Debian {debian}'s PHP runs and that is not insecure: "
+                "use a newer Debian, or name one by drupal_version, with drupal_insecure = True"
             )
         return _build_release(candidate, request), [] if best else [_describe_end_of_support(candidate.version, debian)]
     published = next((release for release in feed.releases if str(release.version) == request.version), None)
@@ -238,8 +238,8 @@ def choose_from_feed(feed: Feed, request: ReleaseSettings, debian: int) -> tuple
         )
     if published.insecure and not request.insecure:
         raise ReleaseError(
-            f"drupal.org calls Drupal {request.version} (drupal_version) insecure{suggestion}: set that one, or confirm this one with "
-            "drupal_insecure = True"
+            f"drupal.org calls Drupal {request.version} (drupal_version) insecure{suggestion}: set that one, "
+            "or confirm this one with drupal_insecure = True"
         )
     notes = [f"drupal.org calls Drupal {request.version} INSECURE{suggestion}"] if published.insecure else []
     if not feed.is_supported(published):
@@ -255,7 +255,10 @@ def _build_release(published: PublishedRelease, request: ReleaseSettings) -> Rel
 
 
 def _describe_end_of_support(number: Version, debian: int) -> str:
-    return f"no release that runs on the PHP of Debian {debian} is supported any more: Drupal {number} gets no security fixes. Move to a newer Debian"
+    return (
+        f"no release that runs on the PHP of Debian {debian} is supported any more: "
+        f"Drupal {number} gets no security fixes. Move to a newer Debian"
+    )
 
 
 def _parse_version_from_filename(archive: str) -> str | None:

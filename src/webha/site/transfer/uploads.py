@@ -96,7 +96,8 @@ def _reject_site_files(contents: ArchiveContents) -> None:
         site_file = min(scripts - {"index.php"}, default=None) if "index.php" in scripts else None
     if site_file is not None:
         raise ReleaseError(
-            f"{contents.path} contains a site, not only uploads (it has {contents.top}{site_file}), and every upload is public: {_PACK_HINT}"
+            f"{contents.path} contains a site, not only uploads (it has {contents.top}{site_file}), "
+            f"and every upload is public: {_PACK_HINT}"
         )
 
 
@@ -112,12 +113,13 @@ def describe_filename_problems(contents: ArchiveContents) -> list[str]:
     if non_utf8:
         example = min(non_utf8).encode(errors="surrogateescape").decode("cp1252", "replace")
         warnings.append(
-            f"{len(non_utf8)} uploads have names that are not UTF-8 (one is like {example}) and were kept as they are: if pages miss them, "
-            "rename them on the old server (convmv -r -f cp1252 -t utf8 --notest files) and import again"
+            f"{len(non_utf8)} uploads have names that are not UTF-8 (one is like {example}) and were kept as they "
+            "are: if pages miss them, rename them on the old server (convmv -r -f cp1252 -t utf8 --notest files) and "
+            "import again"
         )
     if decomposed:
         warnings.append(
-            f"{len(decomposed)} uploads have letters and accents apart in their names, as a Mac writes them ({min(decomposed)}), and were kept as they are: "
-            "if pages miss them, pack them on the old server instead"
+            f"{len(decomposed)} uploads have letters and accents apart in their names, as a Mac writes them "
+            f"({min(decomposed)}), and were kept as they are: if pages miss them, pack them on the old server instead"
         )
     return warnings

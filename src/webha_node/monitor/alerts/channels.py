@@ -70,8 +70,9 @@ class Channels:
             )
         body = json.dumps(build_webhook_payload(message, now)).encode()
         return _send_http_request(
-            urllib.request.Request(self.url, body, {"Content-Type": "application/json"}), self.url
-        )  # noqa: S310  # _send_http_request allows only http and https
+            urllib.request.Request(self.url, body, {"Content-Type": "application/json"}),  # noqa: S310
+            self.url,  # _send_http_request allows only http and https
+        )
 
     def check_connection(self, channel: str) -> None:
         """Connect to a channel's server without sending anything. Raises SendError if it is unreachable."""

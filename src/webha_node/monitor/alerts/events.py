@@ -199,9 +199,8 @@ class AlertSelector:
         # was degraded, respectively.
         self._last_silenced = self._last_site_outage = self._last_degraded = float("-inf")
         self._clear_since: dict[str, float] = {}  # open topic to the time since which it has had no problem
-        self._resolution_times: dict[
-            str, list[float]
-        ] = {}  # topic to the times at which any node announced its resolution
+        # Topic to the times at which any node announced its resolution
+        self._resolution_times: dict[str, list[float]] = {}
         self._resolved_since: dict[str, float] = {}  # topic to the time since which it has counted as resolved
         self._due_since: dict[str, float] = {}  # topic to the time at which the first node should have sent its alert
         self._first_seen: dict[Problem, float] = {}  # by this node's clock, because another node's may be wrong

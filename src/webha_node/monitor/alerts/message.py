@@ -130,9 +130,8 @@ def _describe_opened_topic(topic: str, issues: Iterable[Issue]) -> str:
     if any(issue.problem.code in NODE_DOWN_CODES for issue in topic_issues):
         return f"{topic} is off or not reached"
     if any(issue.problem.code in NODE_DELAY_SECONDS for issue in topic_issues):
-        first = min(
-            topic_issues, key=lambda issue: issue.problem.since
-        )  # name the cause: the full disk, not the database that it stopped
+        # Name the cause: the full disk, not the database that it stopped
+        first = min(topic_issues, key=lambda issue: issue.problem.since)
         return f"{topic} does not serve ({sanitize_line(first.problem.text)})"
     return sanitize_line(f"{topic_issues[0].node}: {topic_issues[0].problem.text}")
 
@@ -185,7 +184,6 @@ def build_mail(message: Message, sender: str, recipient: str, now: float) -> Ema
     mail["Date"] = format_datetime(datetime.fromtimestamp(message.at, UTC))
     mail["Message-ID"] = f"<{message.id}@{message.cluster}.webha>"
     mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: prevents out-of-office replies
-    mail.set_content(
-        _format_delay_notice(message, now) + message.text + "\n", cte="quoted-printable"
-    )  # not every server accepts 8-bit mail
+    # Not every server accepts 8-bit mail
+    mail.set_content(_format_delay_notice(message, now) + message.text + "\n", cte="quoted-printable")
     return mail

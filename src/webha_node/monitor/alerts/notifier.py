@@ -64,9 +64,8 @@ class Notifier:
             # After an outage, the network is back before the cluster is, and so before this node can learn that the
             # others have already sent an alert about it.
             self.channels.check_connection(channel)
-            if (
-                self._is_site_served_by_others() or self._is_site_served_by_others()
-            ):  # the first try may hit the kernel's cached ARP failure
+            # The first try may hit the kernel's cached ARP failure
+            if self._is_site_served_by_others() or self._is_site_served_by_others():
                 raise SendError("others serve, and may have told it", answered=True)
         return self.channels.send(channel, message)  # uses the current configuration
 

@@ -19,7 +19,8 @@ def render_status_page(page: StatusPage) -> str:
     """Return the status page as HTML, which shows Spanish if the URL ends in #es and English otherwise."""
     state = _get_overall_state(page)
     parts = "\n".join(
-        f'<div id="{language}" lang="{language}">\n{"".join(f"{line}{chr(10)}" for line in _PageRenderer(page, language).render_lines())}</div>'
+        f'<div id="{language}" lang="{language}">\n'
+        f"{''.join(f'{line}{chr(10)}' for line in _PageRenderer(page, language).render_lines())}</div>"
         for language in ("es", "en")
     )
     return f"""<!DOCTYPE html>
@@ -49,7 +50,10 @@ def _get_overall_state(page: StatusPage) -> str:
 
 def _render_timestamp(timestamp: float) -> str:
     local_time = time.localtime(timestamp)
-    return f'<time datetime="{time.strftime("%Y-%m-%dT%H:%M:%S%z", local_time)}">{time.strftime("%Y-%m-%d %H:%M:%S %Z", local_time)}</time>'
+    return (
+        "<time "
+        f'datetime="{time.strftime("%Y-%m-%dT%H:%M:%S%z", local_time)}">{time.strftime("%Y-%m-%d %H:%M:%S %Z", local_time)}</time>'  # noqa: E501
+    )
 
 
 def _render_english_text(text: str) -> str:
@@ -114,7 +118,8 @@ class _PageRenderer:
         query = "?" if page.live else ""  # Otherwise an auto-reloading page would return to the previous language.
         yield (
             f'<p class="top"><span>{escape(page.cluster)}</span>'
-            f'<a href="{query}#{other_language}" lang="{other_language}" hreflang="{other_language}">{strings["language"]}</a></p>'
+            f'<a href="{query}#{other_language}" lang="{other_language}" '
+            f'hreflang="{other_language}">{strings["language"]}</a></p>'
         )
         headline_key = {
             STATE_OK: "served by" if page.holder else "served",
@@ -160,7 +165,7 @@ class _PageRenderer:
         help_html = f'<code lang="en">{escape(problem.help)}</code>' if problem.help else ""
         return (
             f'<li class="{state}"><h3><span class="{state}">{_STATE_SYMBOLS[state]} {strings[state]}:</span> '
-            f"{escape(', '.join(problem.nodes) or strings['whole'])}{title and ', '}{title}</h3><p>{_render_english_text(problem.text)}{since}</p>{help_html}</li>"
+            f"{escape(', '.join(problem.nodes) or strings['whole'])}{title and ', '}{title}</h3><p>{_render_english_text(problem.text)}{since}</p>{help_html}</li>"  # noqa: E501
         )
 
     def _render_layer_table(self) -> Iterator[str]:
@@ -180,4 +185,7 @@ class _PageRenderer:
         strings = self.strings
         cause = strings.get(f"code {failover.code}", strings["no cause"])
         detail = f" ({_render_english_text(failover.text)})" if failover.text else ""
-        return f"<li>{_render_timestamp(failover.at)}: {strings['from to'].format(escape(failover.former), escape(failover.to))}, {cause}{detail}</li>"
+        return (
+            f"<li>{_render_timestamp(failover.at)}: "
+            f"{strings['from to'].format(escape(failover.former), escape(failover.to))}, {cause}{detail}</li>"
+        )

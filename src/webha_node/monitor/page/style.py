@@ -4,12 +4,15 @@ Colour is never the only signal: every state also has a symbol and a word.
 """
 
 CSS = """
-:root { color-scheme: light dark; --back: #fff; --text: #1c1e21; --soft: #565c64; --line: #d4d8dd; --box: #f4f5f7; --link: #0b57b0;
+:root { color-scheme: light dark; --back: #fff; --text: #1c1e21; --soft: #565c64; --line: #d4d8dd; --box: #f4f5f7; \
+--link: #0b57b0;
   --well: #17683a; --problem: #b3180f; --unknown: #7a4a00 }
-@media (prefers-color-scheme: dark) { :root { --back: #16181b; --text: #e9ebee; --soft: #a9b0b9; --line: #3a3f46; --box: #212429; --link: #8ab8ff;
+@media (prefers-color-scheme: dark) { :root { --back: #16181b; --text: #e9ebee; --soft: #a9b0b9; --line: #3a3f46; \
+--box: #212429; --link: #8ab8ff;
   --well: #74d39a; --problem: #ff9a90; --unknown: #f2c063 } }
 * { box-sizing: border-box }
-body { margin: 0; background: var(--back); color: var(--text); font: 1rem/1.5 system-ui, sans-serif; overflow-wrap: anywhere }
+body { margin: 0; background: var(--back); color: var(--text); font: 1rem/1.5 system-ui, sans-serif; overflow-wrap: \
+anywhere }
 main { max-width: 56rem; margin: 0 auto; padding: 1rem }
 #es, #es:target ~ #en { display: none }
 #es:target { display: block }
@@ -31,9 +34,11 @@ code { display: block; margin-top: .25rem; font: .9rem/1.5 ui-monospace, monospa
 code::before { content: "$ "; color: var(--soft) }
 .wide { overflow-x: auto }
 table { border-collapse: collapse; width: 100% }
-th, td { text-align: left; padding: .4rem .6rem .4rem 0; border-bottom: 1px solid var(--line); vertical-align: top; overflow-wrap: normal }
+th, td { text-align: left; padding: .4rem .6rem .4rem 0; border-bottom: 1px solid var(--line); vertical-align: top; \
+overflow-wrap: normal }
 th { font-weight: 600 }
 dl { display: grid; grid-template-columns: minmax(8rem, max-content) 1fr; gap: .25rem 1rem; margin: 0 }
 dt { color: var(--soft) } dd { margin: 0 }
-@media (max-width: 30rem) { th, td { font-size: .9rem; padding-right: .4rem } dl { grid-template-columns: 1fr } dd { margin-bottom: .5rem } }
+@media (max-width: 30rem) { th, td { font-size: .9rem; padding-right: .4rem } dl { grid-template-columns: \
+1fr } dd { margin-bottom: .5rem } }
 """

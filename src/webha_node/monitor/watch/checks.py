@@ -78,9 +78,8 @@ def measure_free_space(directories: Iterable[str]) -> dict[str, float]:
             dir_stat, disk = Path(directory).stat(), os.statvfs(directory)
         except FileNotFoundError:
             continue
-        usable_blocks = (
-            disk.f_blocks - disk.f_bfree + disk.f_bavail
-        )  # Excludes blocks reserved for root, as df(1) does.
+        # Excludes blocks reserved for root, as df(1) does.
+        usable_blocks = disk.f_blocks - disk.f_bfree + disk.f_bavail
         # A directory that the systemd unit hides appears as an empty directory from /run without any permissions
         # (systemd.exec(5), InaccessiblePaths=).
         if dir_stat.st_dev not in by_device and usable_blocks and dir_stat.st_mode & 0o777:
@@ -165,10 +164,11 @@ def find_vip_mac_addresses(vip: str) -> tuple[str, ...] | None:
 def fetch_certificate_expiry(name: str, port: int = 443) -> float | None:
     """Return the Unix time at which the certificate that the local Apache serves for ``name`` expires."""
     context = ssl.create_default_context()
+    # The certificate is only inspected, not trusted.
     context.check_hostname, context.verify_mode = (
         False,
         ssl.CERT_NONE,
-    )  # The certificate is only inspected, not trusted.
+    )
     with (
         socket.create_connection(("127.0.0.1", port), timeout=10) as plain,
         context.wrap_socket(plain, server_hostname=name) as encrypted,

@@ -61,9 +61,8 @@ class NodeMonitor:
         """Set up the checks without starting them."""
         self.values = values
         corosync = Votequorum(values.nodes)
-        self.members = PeriodicCheck(
-            lambda: corosync.query_membership() or corosync.query_membership(), 5
-        )  # After a Corosync restart only the second query succeeds.
+        # After a Corosync restart only the second query succeeds.
+        self.members = PeriodicCheck(lambda: corosync.query_membership() or corosync.query_membership(), 5)
         self.disks = PeriodicCheck(lambda: checks.measure_free_space((*checks.MONITORED_DIRS, values.brick)), 30)
         self.bricks = PeriodicCheck(lambda: checks.count_connected_bricks(values.root), 30)
         self.heal = PeriodicCheck(lambda: checks.count_pending_heals(values.brick), 60)

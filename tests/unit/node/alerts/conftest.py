@@ -1,4 +1,6 @@
-"""An outbox's senders try again for ever: left alone they would print into later tests, and write to this machine's /var/lib."""
+"""An outbox's senders try again for ever: left alone they would print into later tests, and write to this machine's
+/var/lib.
+"""
 
 from threading import Event
 

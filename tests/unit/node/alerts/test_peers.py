@@ -125,7 +125,7 @@ def test_a_node_that_has_just_started_calls_nobody(monkeypatch):
 
 CIB = """<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id="b" name="maintenance-mode" value="{mode}"/>
 </cluster_property_set></crm_config><nodes><node id="1" uname="nodoha"><instance_attributes id="c"><nvpair id="d" name="standby" value="on"/>
-</instance_attributes></node><node id="2" uname="nodoha2"/></nodes></configuration></cib>"""
+</instance_attributes></node><node id="2" uname="nodoha2"/></nodes></configuration></cib>"""  # noqa: E501
 
 
 def test_planned_work_is_read_from_pacemakers_configuration():

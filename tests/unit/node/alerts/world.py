@@ -1,4 +1,6 @@
-"""A cluster of three that only exists for the decisions of who is told what: nodes, their problems, a virtual IP, and people who get messages."""
+"""A cluster of three that only exists for the decisions of who is told what: nodes, their problems, a virtual IP,
+and people who get messages.
+"""
 
 from dataclasses import dataclass, field
 
@@ -26,8 +28,9 @@ class Sent:
 
 @dataclass
 class World:
-    """``down``: node to since when; ``wrong``: (node, code) to since when; ``mute``: nodes whose watch does not run; ``cut_off``: nodes that reach no
-    mail server; ``silent``: members that have said nothing yet; ``work``: nodes on which a deploy runs.
+    """``down``: node to since when; ``wrong``: (node, code) to since when; ``mute``: nodes whose watch does not run;
+    ``cut_off``: nodes that reach no mail server; ``silent``: members that have said nothing yet; ``work``: nodes on
+    which a deploy runs.
     """
 
     now: float = 1000.0

@@ -1,4 +1,6 @@
-"""What the drill says of the database of a point, with a real MariaDB: nothing of one that is whole, whatever kinds of tables it has."""
+"""What the drill says of the database of a point, with a real MariaDB: nothing of one that is whole, whatever kinds
+of tables it has.
+"""
 
 import tempfile
 from pathlib import Path
@@ -14,8 +16,9 @@ __all__ = ["server"]
 @PRESENT
 def test_a_point_that_is_whole_is_said_to_be(server, monkeypatch):
     server.run_query(
-        "CREATE TABLE plain (i INT); INSERT INTO plain VALUES (1), (2); CREATE SEQUENCE numbers; CREATE VIEW seen AS SELECT * FROM plain; "
-        "CREATE TABLE kept (i INT) WITH SYSTEM VERSIONING; INSERT INTO kept VALUES (1), (2); DELETE FROM kept WHERE i=1"
+        "CREATE TABLE plain (i INT); INSERT INTO plain VALUES (1), (2); CREATE SEQUENCE numbers; CREATE VIEW seen AS "
+        "SELECT * FROM plain; CREATE TABLE kept (i INT) WITH SYSTEM VERSIONING; INSERT INTO kept VALUES (1), (2); "
+        "DELETE FROM kept WHERE i=1"
     )
     with tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as place:
         monkeypatch.setattr(drill, "DRILL_DIR", Path(place))

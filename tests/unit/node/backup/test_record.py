@@ -1,4 +1,6 @@
-"""What a restore point says of itself: rows as a dump has them, sums as sha256sum(1) checks them; and one table out of a dump."""
+"""What a restore point says of itself: rows as a dump has them, sums as sha256sum(1) checks them; and one table out
+of a dump.
+"""
 
 import subprocess
 

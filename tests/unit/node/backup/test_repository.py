@@ -41,7 +41,10 @@ def programs(tmp_path, monkeypatch):
             "has no repository",
         ),
         (
-            '{"message_type":"exit_error","code":10,"message":"Fatal: repository does not exist: unable to open config file"}',
+            (
+                '{"message_type":"exit_error","code":10,"message":"Fatal: repository does not exist: '
+                'unable to open config file"}'
+            ),
             "has no repository",
         ),
         (

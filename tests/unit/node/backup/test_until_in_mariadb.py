@@ -18,7 +18,8 @@ __all__ = ["server"]
 def test_numbers_may_go_back_and_what_is_compressed_is_read(server, monkeypatch):
     monkeypatch.setattr(repository, "require_free_space", lambda *_: None)
     server.run_query(
-        "SET GLOBAL log_bin_compress=ON; SET GLOBAL log_bin_compress_min_len=10; CREATE DATABASE other; CREATE TABLE t (i INT)"
+        "SET GLOBAL log_bin_compress=ON; SET GLOBAL log_bin_compress_min_len=10; CREATE DATABASE other; "
+        "CREATE TABLE t (i INT)"
     )
     name, position, *_ = server.run_query("SHOW MASTER STATUS").split("\t")
     log = Path(server.run_query("SELECT @@log_bin_basename").strip()).with_name(name)

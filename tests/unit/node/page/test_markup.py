@@ -22,7 +22,9 @@ EVIL = '<script>alert(1)</script> & "x" \' </p>'
 
 
 class Reader(HTMLParser):
-    """Takes a page apart: what is open, every element with its attributes, and the text that a person gets in one language."""
+    """Takes a page apart: what is open, every element with its attributes, and the text that a person gets in one
+    language.
+    """
 
     def __init__(self, page: StatusPage) -> None:
         super().__init__()

@@ -1,4 +1,6 @@
-"""Dumps and restores whose programs fail: nobody waits for one that has ended, and nothing is removed for a broken file."""
+"""Dumps and restores whose programs fail: nobody waits for one that has ended, and nothing is removed for a broken
+file.
+"""
 
 import gzip
 import os

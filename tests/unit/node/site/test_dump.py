@@ -178,7 +178,10 @@ def test_the_servers_own_databases_are_left_out():
     ],
 )
 def test_the_old_databases_name_before_another_name_is_left_out(names):
-    trigger = b"BEGIN INSERT INTO shop.log VALUES (`shop` . `f`(shop.log.i), 'shop.log', \"it's shop.log\", workshop.a); END;\n"
+    trigger = (
+        b"BEGIN INSERT INTO shop.log VALUES (`shop` . `f`(shop.log.i), 'shop.log', \"it's shop.log\", workshop.a); "
+        b"END;\n"
+    )
     rows = b"INSERT IGNORE INTO `shop`.`log` VALUES ('shop.log'),\n"
     assert taken(names, trigger, rows, b"('insert into shop.log');\n")[-3:] == [
         b"BEGIN INSERT INTO log VALUES (`f`(log.i), 'shop.log', \"it's shop.log\", workshop.a); END;\n",
@@ -266,7 +269,9 @@ VALUES = st.binary(max_size=80).map(
     st.booleans(),
 )
 def test_rows_are_never_touched_whatever_they_look_like(begins, rows, escaped):
-    """As dumps write them, and with line breaks as they are; the statement ends at the first semicolon that is no text."""
+    """As dumps write them, and with line breaks as they are; the statement ends at the first semicolon that is no
+    text.
+    """
     written = [row.replace(b"\n", b"\\n") if escaped else row for row in rows]
     text = begins + b"\n" + b"".join(b"(" + row + b"),\n" for row in written) + b"('USE `x`;\nLOCK TABLES `b`;\n');\n"
     lines = [one + b"\n" for one in text.split(b"\n")[:-1]]

@@ -32,7 +32,9 @@ CLOSED = (
             [".htaccess (Redirect)"],
         ),
         # At the top nobody looks: what closed the whole site there is named, too.
-        (DRUPAL, {".htaccess": SCAFFOLD + CLOSED, DRUPAL_TEMPLATE: SCAFFOLD}, [".htaccess (AuthType, AuthName, AuthUserFile, Require)"]),
+        (DRUPAL, {".htaccess": SCAFFOLD + CLOSED, DRUPAL_TEMPLATE: SCAFFOLD}, [(
+".htaccess (AuthType, AuthName, AuthUserFile, Require)"
+)]),
         (
             DRUPAL,
             {"old/.htaccess": "RewriteEngine on\nRewriteRule ^(.*)$ https://x/$1 [R]\n#Header x\nphp_value a \\\n 1\n"},

@@ -31,8 +31,8 @@ def root(server, tmp_path):
     """The web server's client has to reach the socket."""
     Path(sql.SOCKET_PATH).parent.chmod(0o755)
     server.ask(
-        f"DROP DATABASE drupal; CREATE DATABASE drupal; CREATE OR REPLACE USER web@localhost IDENTIFIED BY '{PASSWORD}'; "
-        "GRANT ALL PRIVILEGES ON drupal.* TO web@localhost; USE drupal"
+        "DROP DATABASE drupal; CREATE DATABASE drupal; CREATE OR REPLACE USER web@localhost IDENTIFIED BY "
+        f"'{PASSWORD}'; GRANT ALL PRIVILEGES ON drupal.* TO web@localhost; USE drupal"
     )
     return volume(tmp_path)
 
@@ -91,7 +91,8 @@ def test_the_site_logs_in_afterwards_with_its_own_password_alone(server, root, t
 def real(server, made: str, *more: str) -> bytes:
     """Return the dump of another database, written by the mariadb-dump of this machine with ``more`` options."""
     server.ask(
-        f"CREATE OR REPLACE DATABASE shop; CREATE OR REPLACE USER owner@localhost; GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {made}"
+        "CREATE OR REPLACE DATABASE shop; CREATE OR REPLACE USER owner@localhost; "
+        f"GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {made}"
     )
     options = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--routines", "--events", *more)
     done = subprocess.run(("mariadb-dump", *options, "--databases", "shop"), capture_output=True, check=True)
@@ -110,7 +111,7 @@ CREATE DEFINER=owner@localhost TRIGGER noted AFTER INSERT ON `order` FOR EACH RO
 CREATE DEFINER=owner@localhost TRIGGER kept BEFORE DELETE ON `order` FOR EACH ROW SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT='orders stay';
 CREATE DEFINER=owner@localhost VIEW bill AS SELECT id, euros(cents) AS sum FROM `order`;
 CREATE DEFINER=owner@localhost EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL clean();
-"""
+"""  # noqa: E501
 
 
 def test_a_shop_that_a_real_server_dumped_works_here(server, root, tmp_path, capsys):
@@ -128,7 +129,10 @@ def test_a_shop_that_a_real_server_dumped_works_here(server, root, tmp_path, cap
 
 @pytest.mark.parametrize("last", ["2038-01-19 03:14:07", "2106-02-07 06:28:15"], ids=["before 11.5", "since 11.5"])
 def test_rows_with_their_history_hold_still_whichever_version_dumped_them(server, root, tmp_path, last):
-    made = "CREATE TABLE t (i INT PRIMARY KEY, a TEXT) WITH SYSTEM VERSIONING; INSERT INTO t VALUES (1,'x'),(2,'y'); UPDATE t SET a='z' WHERE i=1"
+    made = (
+        "CREATE TABLE t (i INT PRIMARY KEY, a TEXT) WITH SYSTEM VERSIONING; INSERT INTO t VALUES (1,'x'),(2,'y'); "
+        "UPDATE t SET a='z' WHERE i=1"
+    )
     dumped = real(server, made, "--dump-history")
     dumped = re.sub(rb"(2038|2106)-[\d: -]+(?=\.999999)", last.encode(), dumped)
     assert dumped.count(last.encode()) == 2
@@ -149,8 +153,11 @@ def test_what_cannot_work_here_is_said_and_nothing_is_changed_by_looking(server,
     server.ask("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
     dumped = real(
         server,
-        "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT); INSERT INTO t (a) VALUES (1), (2); "
-        "CREATE TRIGGER far AFTER UPDATE ON t FOR EACH ROW INSERT INTO crm.log VALUES ('x'); CREATE VIEW near AS SELECT id FROM t",
+        (
+            "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT); INSERT INTO t (a) VALUES (1), (2); CREATE "
+            "TRIGGER far AFTER UPDATE ON t FOR EACH ROW INSERT INTO crm.log VALUES ('x'); "
+            "CREATE VIEW near AS SELECT id FROM t"
+        ),
     )
     server.ask("DROP DATABASE crm")
     take(root, tmp_path, dumped)

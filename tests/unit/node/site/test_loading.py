@@ -1,4 +1,6 @@
-"""Dumps into a real MariaDB: each statement is a write set of its own, whoever made the dump, and whatever fits a row fits its restore."""
+"""Dumps into a real MariaDB: each statement is a write set of its own, whoever made the dump, and whatever fits a
+row fits its restore.
+"""
 
 import gzip
 
@@ -109,8 +111,8 @@ def test_a_function_comes_back_that_may_say_something_else_each_time(server, tmp
 @PRESENT
 def test_one_view_comes_back_whole_and_one_table_brings_nothing_else_along(server, tmp_path):
     server.ask(
-        "CREATE TABLE a (i INT); CREATE TABLE z (i INT); INSERT INTO a VALUES (1); CREATE VIEW b AS SELECT i + 1 AS j FROM a; "
-        "CREATE SEQUENCE s; CREATE PROCEDURE p() SELECT 1"
+        "CREATE TABLE a (i INT); CREATE TABLE z (i INT); INSERT INTO a VALUES (1); "
+        "CREATE VIEW b AS SELECT i + 1 AS j FROM a; CREATE SEQUENCE s; CREATE PROCEDURE p() SELECT 1"
     )
     database.dump_database("drupal", tmp_path / "d.sql.gz")
     plain = tmp_path / "d.sql"
@@ -155,8 +157,9 @@ def test_what_came_after_a_dump_is_gone_when_it_is_restored(server, tmp_path):
     server.ask("CREATE TABLE kept (i INT)")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
     server.ask(
-        "CREATE TABLE `a``b` (i INT) WITH SYSTEM VERSIONING; CREATE SEQUENCE s; CREATE VIEW v AS SELECT 1; CREATE FUNCTION f() RETURNS INT RETURN 1; "
-        "CREATE PROCEDURE p() SELECT 1; CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO SELECT 1"
+        "CREATE TABLE `a``b` (i INT) WITH SYSTEM VERSIONING; CREATE SEQUENCE s; CREATE VIEW v AS SELECT 1; CREATE "
+        "FUNCTION f() RETURNS INT RETURN 1; CREATE PROCEDURE p() SELECT 1; "
+        "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO SELECT 1"
     )
     database.restore_database("drupal", tmp_path / "d.sql.gz")
     assert server.ask("SHOW TABLES").split() == ["kept"]
@@ -165,6 +168,9 @@ def test_what_came_after_a_dump_is_gone_when_it_is_restored(server, tmp_path):
 
 def test_a_client_that_says_much_before_it_reads_on_is_heard_to_its_end():
     """With -B it repeats a statement of megabytes, and dumps go on after it."""
-    says = "head -c 1000000 /dev/zero | tr '\\0' x >&2; cat > /dev/null; printf -- '--------------\\nERROR 1197 here\\n' >&2; exit 1"
+    says = (
+        "head -c 1000000 /dev/zero | tr '\\0' x >&2; cat > /dev/null; "
+        "printf -- '--------------\\nERROR 1197 here\\n' >&2; exit 1"
+    )
     lines = [b"INSERT INTO t VALUES (1);\n"] * 100_000
     assert database.pipe_dump_to_client(lines, ("sh", "-c", says)) == "ERROR 1197 here"

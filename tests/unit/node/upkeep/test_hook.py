@@ -1,4 +1,6 @@
-"""What apt runs before dpkg, as its own shell does: it stops an unattended-upgrade without its turn, and nobody else."""
+"""What apt runs before dpkg, as its own shell does: it stops an unattended-upgrade without its turn, and nobody
+else.
+"""
 
 import os
 import re

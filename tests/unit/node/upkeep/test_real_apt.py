@@ -33,7 +33,8 @@ def root(tmp_path, monkeypatch):
     (tmp_path / "repo/Packages").touch()
     (tmp_path / "apt.conf").write_text(
         f'Dir "{tmp_path}"; Dir::State::status "{tmp_path}/var/lib/dpkg/status"; APT::Sandbox::User "root";\n'
-        f'DPkg::Options {{ "--log={tmp_path}/dpkg.log"; }}; Acquire::Retries::Delay "false"; Acquire::http::Proxy "DIRECT";\n'
+        f'DPkg::Options {{ "--log={tmp_path}/dpkg.log"; }}; Acquire::Retries::Delay "false"; '
+        'Acquire::http::Proxy "DIRECT";\n'
     )
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     monkeypatch.setenv("DPKG_ROOT", str(tmp_path))
@@ -88,7 +89,10 @@ def test_an_unreachable_mirror_is_an_error(root):
 
 def test_the_hook_finds_the_upgrade_itself_and_not_its_short_lived_fork(root):
     """Like libapt: the process forks to run its hook, and the fork keeps the name."""
-    hook = f"{sys.executable} -c 'import os; from webha_node.upkeep import apt_hook as invoked; print(invoked.ancestor(os.getppid()))'"
+    hook = (
+        f"{sys.executable} -c 'import os; from webha_node.upkeep import apt_hook as invoked; "
+        "print(invoked.ancestor(os.getppid()))'"
+    )
     program = root / apt_hook.UPGRADER_PROCESS_NAME
     program.write_text(
         f"#!{sys.executable}\nimport os, sys\nprint(os.getpid(), flush=True)\n"

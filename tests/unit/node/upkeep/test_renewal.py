@@ -15,14 +15,20 @@ from .test_debian import VALUES
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    """A node on which ``stale`` units run replaced code and ``pending`` packages wait. ``steps``: what was done to it."""
+    """A node on which ``stale`` units run replaced code and ``pending`` packages wait.
+
+    ``steps``: what was done to it.
+    """
     log = tmp_path / "log"
     log.touch()
     state = SimpleNamespace(stale=set(), pending=[], steps=lambda: log.read_text().splitlines())
     fake_program(
         tmp_path / "bin",
         "systemctl",
-        f'case "$*" in "show -p Type"*once*) echo oneshot;; "show -p Type"*) echo simple;; *) echo "$*" >> {log};; esac',
+        (
+            f'case "$*" in "show -p Type"*once*) echo oneshot;; "show -p Type"*) echo simple;; *) echo "$*" >> {log};; '
+            "esac"
+        ),
     )
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
     monkeypatch.setattr(outdated, "find_outdated_units", lambda: state.stale)

@@ -24,7 +24,8 @@ def moved(text, *, deb822=False):
             "deb-src http://security.debian.org/debian-security trixie-security main\n",
         ),
         (
-            "deb mirror+file:///etc/apt/mirrors/debian.list bookworm main\n",  # Debian's cloud images; apt writes one slash
+            # Debian's cloud images; apt writes one slash
+            "deb mirror+file:///etc/apt/mirrors/debian.list bookworm main\n",
             "deb mirror+file:///etc/apt/mirrors/debian.list trixie main\n",
         ),
         ("deb http://deb.debian.org/debian oldstable main\n", "deb http://deb.debian.org/debian trixie main\n"),
@@ -68,7 +69,10 @@ def test_stanzas_are_moved_and_switched_off_as_well():
 
 
 def test_the_repository_that_a_deploy_set_up_is_moved_too():
-    ours = f"# {sources.MANAGED_MARKER}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\nComponents: main\n"
+    ours = (
+        f"# {sources.MANAGED_MARKER}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\n"
+        "Components: main\n"
+    )
     assert moved(ours, deb822=True) == (ours.replace("bookworm", "trixie"), [])
 
 

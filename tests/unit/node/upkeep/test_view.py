@@ -1,4 +1,6 @@
-"""What the programs of planned work read on a node: Pacemaker's view, Apache's scoreboard, what keeps the cluster from being whole."""
+"""What the programs of planned work read on a node: Pacemaker's view, Apache's scoreboard, what keeps the cluster
+from being whole.
+"""
 
 import pytest
 

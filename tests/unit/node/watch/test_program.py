@@ -164,7 +164,8 @@ def test_a_node_that_takes_the_address_over_says_so_on_its_page_where_one_is_wan
     see(watch, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
     (tmp_path / "said").write_text(
         "".join(
-            f'name="webha-watch" host="{name}" value="{encode_report(NodeReport(holds=name == "nodoha2", ready=True))}"\n'
+            f'name="webha-watch" host="{name}" '
+            f'value="{encode_report(NodeReport(holds=name == "nodoha2", ready=True))}"\n'
             for name in ("nodoha2", "nodoha3")
         )
     )
