@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from webha.ground.package_data import TASKS_DIR
-from webha.run.extending import wrap_function
 
 _in_packaged_deploy: ContextVar[bool] = ContextVar("running", default=False)
 
@@ -45,7 +44,7 @@ def _patch_local_include() -> None:
 
     By default pyinfra looks for included files in the directory where it was started.
     """
-    from pyinfra import local  # noqa: PLC0415  # imported late, see the module docstring
+    from webha.run import pyinfra_patches  # noqa: PLC0415  # imports pyinfra
 
     def include_task(include: Callable[..., None], filename: str, data: dict[str, Any] | None = None) -> None:
         path = Path(filename)
@@ -54,7 +53,7 @@ def _patch_local_include() -> None:
         else:
             include(filename, data)
 
-    wrap_function(local, "include", include_task)
+    pyinfra_patches.wrap_include(include_task)
 
 
 # Deploys that belong to no layer.

@@ -1,10 +1,8 @@
 """pyinfra's questions about itself, answered at once: it asks them anew for each operation."""
 
-import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cache
-from types import FrameType, SimpleNamespace
 from unittest.mock import patch
 
 import pyinfra.api.arguments
@@ -13,18 +11,7 @@ import pyinfra.api.inventory
 import pyinfra.api.util
 from pyinfra.api.connectors import get_all_connectors, get_execution_connectors
 
-
-def _frames() -> list[tuple[FrameType]]:
-    frame, found = sys._getframe(1), []
-    while frame:
-        found.append((frame,))
-        frame = frame.f_back
-    return found
-
-
-def _position(frame: FrameType) -> SimpleNamespace:
-    return SimpleNamespace(filename=frame.f_code.co_filename, lineno=frame.f_lineno)
-
+from webha.run.pyinfra_patches import get_frame_location, get_stack
 
 _arguments = cache(pyinfra.api.arguments.all_global_arguments)
 _connectors = cache(get_all_connectors)
@@ -41,8 +28,8 @@ def quick() -> Iterator[None]:
     """
     with ExitStack() as stack:
         for module, name, value in (
-            (pyinfra.api.util, "stack", _frames),
-            (pyinfra.api.util, "getframeinfo", _position),
+            (pyinfra.api.util, "stack", get_stack),
+            (pyinfra.api.util, "getframeinfo", get_frame_location),
             (pyinfra.api.arguments, "all_global_arguments", _arguments),
             (pyinfra.api.facts, "all_global_arguments", _arguments),
             (pyinfra.api.inventory, "get_all_connectors", _connectors),

@@ -10,12 +10,12 @@ from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from uuid import uuid4
 
-from pyinfra.api.command import PyinfraCommand
 from pyinfra.api.host import Host
 from pyinfra.api.operation import OperationMeta
 from pyinfra.api.state import State, StateStage
 
 from webha.ground.shell import Refusal
+from webha.run.pyinfra_patches import get_executed_commands
 from webha_node.system.lock import LockHolder, sanitize_for_display
 
 StartedOperations = Iterable[tuple[Host, str]]  # pairs of host and operation hash
@@ -87,13 +87,9 @@ def _get_operation_meta(state: State, host: Host, op_hash: str) -> OperationMeta
     return state.ops[host][op_hash].operation_meta
 
 
-def _get_commands(meta: OperationMeta) -> list[PyinfraCommand]:
-    return list(meta._commands or [])
-
-
 def _has_refused(meta: OperationMeta) -> bool:
-    return meta.is_complete() and meta.did_error() and isinstance(_get_commands(meta)[-1], Refusal)
+    return meta.is_complete() and meta.did_error() and isinstance(get_executed_commands(meta)[-1], Refusal)
 
 
 def _has_only_refused(meta: OperationMeta) -> bool:
-    return _has_refused(meta) and len(_get_commands(meta)) == 1
+    return _has_refused(meta) and len(get_executed_commands(meta)) == 1

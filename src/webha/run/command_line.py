@@ -1,21 +1,19 @@
 """Access to pyinfra's command line, and the setup that config.py runs before connecting to any node."""
 
 import logging
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import gevent
-import pyinfra_cli.cli
 from paramiko import Transport
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.ssh_util import raise_connect_error
 from pyinfra.context import config
 
-from webha.run import introspection, user_files
+from webha.run import pyinfra_patches, user_files
+from webha.run.pyinfra_patches import get_cli_parameter
 
 STATUS_TASK_FILE = "status.py"
 SSH_BANNER_TIMEOUT_SECONDS = 4  # status task only: its queries take 10 s of the 15 s it has in total
@@ -23,23 +21,16 @@ LOGIN_TIMEOUT_SECONDS = 10  # for the whole login once sshd has responded, so th
 DISABLED_LOGGER_NAME = "webha.unheard"
 
 
-def _get_cli_parameter(name: str) -> Any:
-    """Return the value of the argument or option ``name`` on pyinfra's command line."""
-    # With resilient_parsing, click does not prompt, validate or run anything (see click's Context).
-    cli_context = pyinfra_cli.cli.cli.make_context("pyinfra", sys.argv[1:], resilient_parsing=True)
-    return cli_context.params.get(name) or ()
-
-
 def get_deploy_files() -> list[str]:
     """Return the file names of this run's deploy files."""
-    return [Path(path).name for path in _get_cli_parameter("operations")]
+    return [Path(path).name for path in get_cli_parameter("operations")]
 
 
 def get_raw_cli_data() -> dict[str, str]:
     """Return the ``--data`` values as typed, before pyinfra converts some of them to numbers."""
     return {
         key: text
-        for key, equals, text in (assignment.partition("=") for assignment in _get_cli_parameter("data"))
+        for key, equals, text in (assignment.partition("=") for assignment in get_cli_parameter("data"))
         if equals
     }
 
@@ -51,19 +42,18 @@ def configure() -> None:
     must answer quickly precisely when a node is down. Inventory and group data files that Python cannot read are
     rejected here, before pyinfra loads them.
     """
-    files = user_files.find_data_files(_get_cli_parameter("inventory") or "", _get_cli_parameter("group_data"))
+    files = user_files.find_data_files(get_cli_parameter("inventory") or "", get_cli_parameter("group_data"))
     problems = [user_files.describe_file_problem(path) for path in files]
     if any(problems):
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
-    introspection.install_fast_introspection()
+    pyinfra_patches.install_fast_introspection()
     is_status_run = get_deploy_files() == [STATUS_TASK_FILE]
     config.FAIL_PERCENT = 100 if is_status_run else 0
     config.CONNECT_TIMEOUT = LOGIN_TIMEOUT_SECONDS
     if is_status_run:
-        # Without -y, pyinfra asks whether to continue without the unreachable nodes. Nothing is executed, so answer
-        # yes.
-        pyinfra_cli.cli._do_confirm = lambda _question: True
-        SSHConnector.connect = _limit_login_time(SSH_BANNER_TIMEOUT_SECONDS, SSHConnector.connect)  # type: ignore[assignment, method-assign]
+        # Without -y, pyinfra asks whether to continue without the unreachable nodes. Nothing is executed anyway.
+        pyinfra_patches.confirm_all_prompts()
+        pyinfra_patches.wrap_ssh_connect(_connect_with_timeout)
 
 
 def get_ssh_transport(connector: object) -> Transport | None:
@@ -86,30 +76,26 @@ def _abort_login(connector: SSHConnector) -> None:
         transport.close()
 
 
-def _limit_login_time(seconds: float, connect: Callable[[SSHConnector], None]) -> Callable[[SSHConnector], None]:
-    """Wrap ``connect`` with a timeout for the whole login, and one of ``seconds`` for sshd's banner.
+def _connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSHConnector) -> None:
+    """Call ``connect`` with a timeout for the whole login, and a shorter one for sshd's banner.
 
     CONNECT_TIMEOUT only limits each attempt. pyinfra makes one attempt for every key in an ssh-agent
     (connectors/ssh.py, _retry_paramiko_agent_keys), and paramiko waits another 30 s for the reply to a key
     (auth_timeout).
     """
-
-    def connect_with_timeout(connector: SSHConnector) -> None:
-        timeout, greenlet = gevent.Timeout(LOGIN_TIMEOUT_SECONDS), gevent.getcurrent()
-        banner_watchdog = gevent.spawn_later(
-            seconds, lambda: _has_sent_banner(connector) or gevent.kill(greenlet, timeout)
-        )
-        start_time = time.monotonic()
-        try:
-            with timeout:
-                connect(connector)
-        except gevent.Timeout as expired:
-            if expired is not timeout:
-                raise
-            _abort_login(connector)
-            message = f"no login within {time.monotonic() - start_time:.0f} s"
-            raise_connect_error(connector.host, "Could not connect", TimeoutError(message))
-        finally:
-            banner_watchdog.kill(block=False)
-
-    return connect_with_timeout
+    timeout, greenlet = gevent.Timeout(LOGIN_TIMEOUT_SECONDS), gevent.getcurrent()
+    banner_watchdog = gevent.spawn_later(
+        SSH_BANNER_TIMEOUT_SECONDS, lambda: _has_sent_banner(connector) or gevent.kill(greenlet, timeout)
+    )
+    start_time = time.monotonic()
+    try:
+        with timeout:
+            connect(connector)
+    except gevent.Timeout as expired:
+        if expired is not timeout:
+            raise
+        _abort_login(connector)
+        message = f"no login within {time.monotonic() - start_time:.0f} s"
+        raise_connect_error(connector.host, "Could not connect", TimeoutError(message))
+    finally:
+        banner_watchdog.kill(block=False)

@@ -11,9 +11,8 @@ from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
 from webha.ground.inventory import Node, find_inventory_problems
-from webha.run import command_line, deploy_lock, fact_cache, failure, prefetch, progress
+from webha.run import command_line, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
-from webha.run.extending import wrap_function
 from webha.settings import failover, schema
 
 T = TypeVar("T")
@@ -233,7 +232,7 @@ def _abort_run_on_node_failure(hosts: list[Host]) -> None:
             state.should_raise_failed_hosts = None
         fail(failed, activated_count)
 
-    wrap_function(state, "fail_hosts", fail_whole_run)
+    pyinfra_patches.wrap_host_failure(state, fail_whole_run)
 
 
 def _tune_ssh_socket() -> None:

@@ -26,8 +26,7 @@ from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock
 from webha.lock.state import decode_lock as parse_lock
-from webha.run import changes, fact_cache, summary
-from webha.run.extending import wrap_function
+from webha.run import changes, fact_cache, pyinfra_patches, summary
 from webha.run.remote import query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
 
@@ -229,10 +228,9 @@ def _release_lock_before_disconnect() -> bool:
         finally:
             disconnect(state)
 
-    cli = sys.modules.get("pyinfra_cli.cli")
-    if cli is not None:
-        wrap_function(cli, "disconnect_all", release_and_disconnect)
-    return cli is not None
+    if pyinfra_patches.is_cli_loaded():
+        pyinfra_patches.wrap_disconnect(release_and_disconnect)
+    return pyinfra_patches.is_cli_loaded()
 
 
 def _exit_on_signals() -> None:

@@ -15,21 +15,25 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial, wraps
 from typing import Any, ParamSpec, TypeVar, cast
+from weakref import WeakSet
 
 from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, pop_global_arguments
 from pyinfra.api.arguments_typed import PyinfraOperation
 from pyinfra.api.command import PyinfraCommand
 from pyinfra.api.host import Host
+from pyinfra.api.operation import OperationMeta
 from pyinfra.api.operation import operation as pyinfra_operation
 from pyinfra.api.state import StateStage
 from pyinfra.context import host, state
 
 from webha.ground import shell
 from webha.ground.fact import Probe, set_fact_source
+from webha.run import pyinfra_patches
 
 P = ParamSpec("P")
 T = TypeVar("T")
 Commands = Generator[PyinfraCommand, None, None]
+_prefetchable_operations: WeakSet[OperationMeta] = WeakSet()
 
 CACHE_TTL_SECONDS = 60.0  # the user may take long to confirm a run, and nodes also change on their own
 
@@ -241,7 +245,7 @@ def _raise_if_cache_only() -> None:
 
 def get_cache(host: Host) -> FactCache | None:
     """Return the fact cache of ``host``, or None if this run has none."""
-    return cast("FactCache | None", getattr(host, "looks", None))
+    return cast("FactCache | None", getattr(host, "fact_cache", None))
 
 
 def install_cache(hosts: list[Host]) -> FactCache:
@@ -254,10 +258,8 @@ def install_cache(hosts: list[Host]) -> FactCache:
         cache = FactCache()
         for node in hosts:
             untyped_node: Any = node
-            untyped_node.looks = cache
-            untyped_node.get_fact = partial(cache.get_fact, node, node.get_fact)
-            for name in ("run_shell_command", "put_file", "rsync"):
-                setattr(node, name, partial(cache.send_and_invalidate, getattr(node, name)))
+            untyped_node.fact_cache = cache
+            pyinfra_patches.wrap_host_access(node, partial(cache.get_fact, node), cache.send_and_invalidate)
     return cache
 
 
@@ -293,10 +295,25 @@ def operation() -> Callable[[Callable[P, Generator[Any, None, None]]], PyinfraOp
                 lambda: _convert_refused_error(function(*arguments, **kwargs)), once=has_iterator
             )
 
-        run_operation.looks_ahead = True  # type: ignore[attr-defined]  # a marker that webha.run.prefetch checks
-        return pyinfra_operation()(run_operation)
+        add_to_run = pyinfra_operation()(run_operation)
+
+        @wraps(add_to_run)
+        def add_prefetchable(*arguments: Any, **kwargs: Any) -> OperationMeta:
+            meta = add_to_run(*arguments, **kwargs)
+            _prefetchable_operations.add(meta)
+            return meta
+
+        return cast("PyinfraOperation[P]", add_prefetchable)
 
     return decorate
+
+
+def is_prefetchable(meta: OperationMeta) -> bool:
+    """Return True if the operation was defined with :func:`operation`.
+
+    Other operations may have side effects before their first command.
+    """
+    return meta in _prefetchable_operations
 
 
 def read_or_refuse(fact: type[Probe[T]], message: str, **arguments: Any) -> T:

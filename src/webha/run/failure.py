@@ -11,20 +11,12 @@ import gevent
 from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import BaseStateCallback, State
-from pyinfra_cli import exceptions
 
 from webha.ground.fact import UnreadableFactError
-from webha.run import summary
-from webha.run.extending import wrap_function
+from webha.run import pyinfra_patches, summary
 
 _HEAD_TAIL_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
 _IGNORED_MESSAGES = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
-_CLI_ERROR_CLASSES = (
-    exceptions.WrappedError,
-    exceptions.CliError,
-    exceptions.UnexpectedExternalError,
-    exceptions.UnexpectedInternalError,
-)
 
 
 class ErrorRecorder(logging.Handler, BaseStateCallback):
@@ -64,8 +56,7 @@ def install_error_recorder(state: State) -> None:
     # A failed fact raises in its host's greenlet. pyinfra reports that error, but gevent would first print a traceback.
     hub = gevent.get_hub()
     hub.NOT_ERROR = tuple({*hub.NOT_ERROR, PyinfraError})
-    for error in _CLI_ERROR_CLASSES:
-        wrap_function(error, "show", _show_error)
+    pyinfra_patches.wrap_error_display(_show_error)
 
 
 def _show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:

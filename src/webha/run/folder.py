@@ -1,9 +1,9 @@
 """The entry point for the stub task files in a folder created by ``webha init``."""
 
 from pyinfra.context import host
-from pyinfra_cli.util import exec_file
 
 from webha.ground.package_data import TASKS_DIR
+from webha.run import pyinfra_patches
 from webha.settings.schema import VALIDATORS, Settings
 
 _MISSING = object()
@@ -18,4 +18,4 @@ def task(name: str) -> None:
     for key in VALIDATORS:
         if host.data.get(key, _MISSING) is _MISSING:
             setattr(host.data, key, getattr(Settings, key))
-    exec_file(str(TASKS_DIR / f"{name}.py"))
+    pyinfra_patches.run_deploy_file(str(TASKS_DIR / f"{name}.py"))

@@ -5,7 +5,6 @@ together, and this repeats a few times. Errors are ignored here, because the ope
 See docs/decisions/0025-one-look.md.
 """
 
-import sys
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
@@ -19,8 +18,7 @@ from pyinfra.context import ctx_host
 
 from webha.ground import probe
 from webha.ground.fact import Probe
-from webha.run import fact_cache
-from webha.run.extending import wrap_function
+from webha.run import fact_cache, pyinfra_patches
 from webha.run.fact_cache import CacheMiss, Evaluation, FactCache, FactQuery
 from webha.run.remote import get_host_privileges
 
@@ -58,7 +56,7 @@ class FactPrefetcher(BaseStateCallback):
             with ctx_host.use(host):
                 for operation in state.ops[host].values():
                     if self._needs_earlier_operation(host, operation):
-                        operation.operation_meta._maybe_is_change = True
+                        pyinfra_patches.mark_as_changing(operation.operation_meta)
                     else:
                         _ = operation.operation_meta.will_change
 
@@ -74,7 +72,7 @@ class FactPrefetcher(BaseStateCallback):
         unreadable = self._cache.unreadable_queries
         return bool(
             unreadable
-            and _is_prefetchable(operation)
+            and fact_cache.is_prefetchable(operation.operation_meta)
             and unreadable & set(_find_missing_queries(host, operation.command_generator))
         )
 
@@ -85,7 +83,7 @@ def prefetch_operation_facts(state: State, hosts: Iterable[Host], cache: FactCac
         (host, operation.command_generator)
         for host in hosts
         for operation in state.ops[host].values()
-        if _is_prefetchable(operation)
+        if fact_cache.is_prefetchable(operation.operation_meta)
     ]
     fetched: set[FactQuery] = set()
     for _ in range(MAX_PREFETCH_ROUNDS):
@@ -96,16 +94,6 @@ def prefetch_operation_facts(state: State, hosts: Iterable[Host], cache: FactCac
             return
         fetched |= new_queries
         fetch_queries(new_queries, cache)
-
-
-def _is_prefetchable(operation: StateOperationHostData) -> bool:
-    """Return True if the operation was defined with :func:`webha.run.fact_cache.operation`.
-
-    Other operations may have side effects before their first command.
-    """
-    generate: Any = operation.command_generator
-    function_cell = dict(zip(generate.__code__.co_freevars, generate.__closure__ or (), strict=True)).get("func")
-    return function_cell is not None and getattr(function_cell.cell_contents, "looks_ahead", False)
 
 
 def _find_missing_queries(host: Host, generate: CommandGenerator) -> list[FactQuery]:
@@ -182,12 +170,10 @@ def defer_change_detection(state: State) -> bool:
     Detecting them for each operation separately needs many more round trips. The table of changes that the user
     confirms then comes from :meth:`FactPrefetcher.detect_changes`.
     """
-    cli: Any = sys.modules.get("pyinfra_cli.cli")
-    if cli is None or not state.check_for_changes:
+    if not pyinfra_patches.is_cli_loaded() or not state.check_for_changes:
         return False
     state.check_for_changes = False
-    for name in ("print_meta", "print_run_json", "print_state_operations", "print_state_operations_json"):
-        wrap_function(cli, name, _detect_changes_before_printing)
+    pyinfra_patches.wrap_change_reports(_detect_changes_before_printing)
     return True
 
 

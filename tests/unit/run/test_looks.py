@@ -14,7 +14,7 @@ from webha.gluster.manifest import GLUSTERD_DROP_IN
 from webha.ground import probe
 from webha.ground.manifest import UNIT_DIR
 from webha.machine.facts import Packages
-from webha.run import introspection
+from webha.run import pyinfra_patches
 
 from ..converged import INSTALL, learned, run
 from ..stubs import NAMES
@@ -148,8 +148,8 @@ def test_pyinfra_tells_operations_apart_by_the_same_lines_as_ever(monkeypatch):
     found = []
     for short in (False, True):
         if short:
-            monkeypatch.setattr(util, "stack", introspection.get_stack)
-            monkeypatch.setattr(util, "getframeinfo", introspection.get_frame_location)
+            monkeypatch.setattr(util, "stack", pyinfra_patches.get_stack)
+            monkeypatch.setattr(util, "getframeinfo", pyinfra_patches.get_frame_location)
         found.append(lines())
     assert found[0] == found[1]
     assert len(found[0][0]) > 1
