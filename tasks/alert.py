@@ -13,6 +13,6 @@ local.include("tasks/watch.py")
 if context.is_cluster_node():
     operations.send_test_alert(
         name="Alert: test message from each node",
-        nodes=[node.name for node in context.nodes()],
+        nodes=[node.name for node in context.start_run()],
         _if=context.is_first_node,
     )

@@ -32,7 +32,7 @@ from webha.upkeep import decisions as turns
 from webha.upkeep import operations as upkeep
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     names = [member.name for member in nodes]
     data = context.get_settings()
     debian = context.get_debian_release()

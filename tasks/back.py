@@ -10,7 +10,7 @@ from webha.run import context
 from webha.upkeep import decisions, operations
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     names = [member.name for member in nodes]
     node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
 

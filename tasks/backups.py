@@ -15,7 +15,7 @@ from webha.secrets.credentials import describe_password_location, get_or_create_
 from webha.site.state import SiteLocation
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     gate_content = f"# {MANAGED_HEADER}: pages go through here"
 

@@ -28,7 +28,7 @@ from webha.run import context, summary, survey
 from webha_node.failover import detach
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     names = [member.name for member in nodes]
     require_same_release()

@@ -10,7 +10,7 @@ from webha.run import context
 from webha.site.state import SiteLocation
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     node.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))

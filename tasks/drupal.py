@@ -29,7 +29,7 @@ from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.state_folders import TEMPORARY_DIR
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     names = [member.name for member in nodes]
     data = context.get_settings()
     root, app = data.drupal_root, APPS[data.app]

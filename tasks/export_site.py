@@ -13,7 +13,7 @@ from webha.site.state import SiteLocation
 from webha.site.transfer import operations
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     node.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))

@@ -17,7 +17,7 @@ from webha.programs.values import build_program_files
 from webha.run import context, summary
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     if data.firewall:

@@ -31,7 +31,7 @@ from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 from webha_node.backup.binlog import BINLOG_BASENAME
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     names = [member.name for member in nodes]
     local_node = context.get_current_node(nodes)

@@ -44,7 +44,7 @@ from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 DEBIAN_WITH_GLUSTER_10 = 12
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     names = [member.name for member in nodes]
     require_same_release()

@@ -20,7 +20,7 @@ from webha.site.facts import SiteInstallation
 
 if context.is_cluster_node():
     data = context.get_settings()
-    addresses = {node.name: node.address for node in context.nodes()}
+    addresses = {node.name: node.address for node in context.start_run()}
     # Prefetch the facts that the later steps would otherwise query one by one before the first change.
     prefetch.prefetch_facts(
         {

@@ -4,4 +4,4 @@ from webha.hosts import operations as hosts
 from webha.run import context
 
 if context.is_cluster_node():
-    hosts.node_entries(name="Hosts: node names in /etc/hosts", nodes=context.nodes())
+    hosts.node_entries(name="Hosts: node names in /etc/hosts", nodes=context.start_run())

@@ -21,7 +21,7 @@ from webha.site.transfer.uploads import read_uploads_archive
 from webha_node.site.apps import APPS
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
     dump_path, uploads_path = context.call_or_abort(inputs.parse_import_paths, data.database, data.files)

@@ -11,7 +11,7 @@ from webha.run import context
 from webha.upkeep import decisions, operations
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     names = [member.name for member in nodes]
     node = context.call_or_abort(decisions.validate_node_name, data.node, names)

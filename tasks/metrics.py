@@ -14,7 +14,7 @@ from webha.programs import rights
 from webha.run import context, summary
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     if not data.metrics:

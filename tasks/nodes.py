@@ -13,7 +13,7 @@ from webha.run import context, survey
 
 if context.is_cluster_node():
     data = context.get_settings()
-    names = [node.name for node in context.nodes()]
+    names = [node.name for node in context.start_run()]
     gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))

@@ -12,7 +12,7 @@ from webha.machine.repository import repository
 from webha.run import context
 
 if context.is_cluster_node():
-    context.nodes()  # stops on invalid settings, an unreachable node, or a lock held by another run
+    context.start_run()  # stops on invalid settings, an unreachable node, or a lock held by another run
     data = context.get_settings()
 
     if data.mariadb_repository:

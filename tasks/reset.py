@@ -51,7 +51,7 @@ if "cloud" in plan.layers:
         )
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     names = [member.name for member in nodes]
     root = data.drupal_root
     storage: dict[str, Any] = {"brick": data.gluster_brick, "root": root}

@@ -11,7 +11,7 @@ from webha.run import context
 from webha.upkeep import decisions, rolling
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     machine.managed_files(name="Restart: programs on the nodes", files=build_program_files(nodes))

@@ -31,10 +31,12 @@ if is_full_restore:
         local.include(f"tasks/{step}.py")
 
 if context.is_cluster_node():
-    names = [member.name for member in context.nodes()]
+    nodes = context.start_run()
+    names = [member.name for member in nodes]
+    context.get_run_plan().restores_site = True
     location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
 
-    node.managed_files(name="Restore: programs on the nodes", files=build_program_files(context.nodes()))
+    node.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 
     if is_full_restore:
         installation.database(

@@ -16,7 +16,7 @@ from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     preflight.require_same_application(data)

@@ -17,7 +17,7 @@ data = context.get_settings()
 part = context.call_or_abort(rotation.validate_rotation_part, data.part)
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
 
     if part == "corosync":
         cluster.rotate_authkey(

@@ -17,7 +17,7 @@ from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
     debian = context.get_debian_release()

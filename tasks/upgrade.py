@@ -20,7 +20,7 @@ from webha.site.state import SiteLocation
 from webha.upkeep import decisions, next_debian, release_checks, rolling
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
     names = [node.name for node in nodes]
 

@@ -30,7 +30,7 @@ from webha_node.site.apps import APPS
 from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     names = [member.name for member in nodes]
     require_same_release()
     data = context.get_settings()

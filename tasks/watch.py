@@ -12,7 +12,7 @@ from webha.run import context, summary
 from webha_node.monitor.alerts import channels
 
 if context.is_cluster_node():
-    nodes = context.nodes()
+    nodes = context.start_run()
     data = context.get_settings()
 
     node.managed_files(

@@ -2,6 +2,7 @@
 
 from pyinfra.context import host
 
+from webha.ground.verdict import Action
 from webha.machine.operations import Commands, managed_files
 from webha.programs.values import build_program_files
 from webha.run import context
@@ -33,8 +34,8 @@ def deploy_first_release(
         return
     where = SiteLocation(root, context.get_settings().vip, database, user)
     first = None if release is None else context.call_or_abort(resolve_release, release, False)
-    if release is not None and decide_unpack(releases.read_site_state(where), None).action == "unpack":
-        yield from managed_files._inner(files=build_program_files(context.nodes()))
+    if release is not None and decide_unpack(releases.read_site_state(where), None).action == Action.UNPACK:
+        yield from managed_files._inner(files=build_program_files(context.start_run()))
         yield from releases.unpack_release._inner(first, where, first=True)
     yield from releases.activate_first_release._inner(
         first, [one.name for one in context.get_cluster_hosts()], where, named=release, version=version

@@ -6,7 +6,7 @@ from typing import Any
 
 from webha.backup.manifest import LOGS_SERVICE
 from webha.backup.state import BackupState
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS
 from webha_node.backup.repository import INCONSISTENT_TAG
@@ -29,14 +29,14 @@ def decide_repository_init(states: Mapping[str, BackupState | None], target: str
     if objection is not None:
         return refuse(objection)
     if all(state is not None and state.target == "repository" for state in states.values()):
-        return Verdict("nothing", f"a repository is in {target}")
+        return Verdict(Action.NOTHING, f"a repository is in {target}")
     if any(state is not None and state.target == "remote" and state.begun == target for state in states.values()):
-        return Verdict("nothing", f"restore points are kept in {target}")
+        return Verdict(Action.NOTHING, f"restore points are kept in {target}")
     if site is None:
         return refuse("cannot tell whether there is a site")
     if site.code != "complete":
-        return Verdict("nothing", "there is no site to save yet")
-    return Verdict("begin", f"no restore point in {target} is known yet")
+        return Verdict(Action.NOTHING, "there is no site to save yet")
+    return Verdict(Action.BEGIN, f"no restore point in {target} is known yet")
 
 
 def _find_repository_init_problems(states: Mapping[str, BackupState | None], target: str) -> Iterator[str]:
@@ -79,7 +79,7 @@ def decide_restore(
     if state.target not in USABLE_TARGET_STATES:
         return refuse(f"{target} has no repository: is the disk or share mounted?")
     if site.mounted and site.code == "none" and site.tables == 0:
-        return Verdict("restore", "there is no site")
+        return Verdict(Action.RESTORE, "there is no site")
     if not confirmed:
         warning = (
             "This replaces the current site with the restore point"
@@ -93,7 +93,7 @@ def decide_restore(
             f"{warning}. To go on, repeat with --data confirm={cluster}; "
             "the current state is saved as a restore point first"
         )
-    return Verdict("replace", "asked for")
+    return Verdict(Action.REPLACE, "asked for")
 
 
 def find_backup_problems(

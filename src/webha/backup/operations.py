@@ -17,6 +17,7 @@ from webha.backup.manifest import BACKUP_SERVICE
 from webha.backup.target import is_remote_target
 from webha.ground import shell
 from webha.ground.manifest import UNIT_DIR, Component
+from webha.ground.verdict import Action
 from webha.machine.facts import Files
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
@@ -101,7 +102,7 @@ def restic_repository(
     """
     states = get_fact_from_hosts(RestorePoints, nodes, root=where.root, target=target)
     verdict = decisions.decide_repository_init(states, target, _get_site_fact(where))
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         raise shell.RefusedError(verdict.reason)
     initialized = all(
         state is not None and (state.target == "repository" or state.begun == target) for state in states.values()
@@ -111,7 +112,7 @@ def restic_repository(
         and bool(second)
         and any(state is not None and state.second != fingerprint_password(second) for state in states.values())
     )
-    if verdict.action == "nothing" and not needs_second_password:
+    if verdict.action == Action.NOTHING and not needs_second_password:
         host.noop(verdict.reason)
         return
     others = [name for name in states if name != host.name]
@@ -276,7 +277,7 @@ def restore_backup(
         host.get_fact(RestorePoints, root=where.root, target=target),
     )
     all_nodes = NodeRunner()
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         yield from run_or_refuse(lambda: _report_restore_points(all_nodes))
         raise shell.RefusedError(verdict.reason)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
@@ -288,7 +289,7 @@ def restore_backup(
                 {name: partial(_try_save_binlogs, name, all_nodes) for name in volumes}
             ).values():
                 add_final_note(line) if line else None
-        if verdict.action == "replace" and before and not settings_only:
+        if verdict.action == Action.REPLACE and before and not settings_only:
             output_words = all_nodes.call_program(
                 active_node, "backup", {"do": "make", "tags": [BEFORE_RESTORE_TAG]}
             ).split()

@@ -15,7 +15,7 @@ from webha.cluster.corosync_conf import (
 )
 from webha.cluster.state import ClusterNodeState, ClusterNodeStates, CrmStatus
 from webha.ground.inventory import CHANGE_NODES_COMMAND, Node
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip import manifest as vip
 
 
@@ -87,10 +87,10 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
         return refuse(problem)
     if DEBIAN_DEFAULT_CLUSTER_NAME not in names or desired_name == DEBIAN_DEFAULT_CLUSTER_NAME or not is_in_use:
         is_conf_lost = is_managed and not peer.has_managed_config
-        return Verdict("nothing", _CONF_LOST_REASON if is_conf_lost else "no other cluster on this node")
+        return Verdict(Action.NOTHING, _CONF_LOST_REASON if is_conf_lost else "no other cluster on this node")
     running_name = parse_cluster_name(peer.running_configuration or peer.configuration) if peer.is_running else None
     if is_managed and (running_name == desired_name or (peer.agent and not peer.is_running)):
-        return Verdict("nothing", _CONF_LOST_REASON)
+        return Verdict(Action.NOTHING, _CONF_LOST_REASON)
     if (
         peer.agent
         and is_managed
@@ -99,8 +99,8 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
             for other_peer in (peers or {}).values()
         )
     ):
-        return Verdict("stop", "Debian's default one-node cluster runs here with our resources")
-    return Verdict("remove", "Debian's default one-node cluster is on this node")
+        return Verdict(Action.STOP, "Debian's default one-node cluster runs here with our resources")
+    return Verdict(Action.REMOVE, "Debian's default one-node cluster is on this node")
 
 
 _CONF_LOST_REASON = "the cluster is ours, but its corosync.conf was lost or changed: it is restored"
@@ -152,38 +152,42 @@ def decide_key_source(peers: ClusterNodeStates) -> ClusterVerdict:
     """Decide whether to copy an existing Corosync key or generate one; refuse if the keys differ."""
     unknown = sorted(name for name, peer in peers.items() if peer is None)
     if unknown:
-        return ClusterVerdict("refuse", f"cannot tell whether {', '.join(unknown)} has a Corosync key, so none is made")
+        return ClusterVerdict(
+            Action.REFUSE, f"cannot tell whether {', '.join(unknown)} has a Corosync key, so none is made"
+        )
     key_by_node = {name: peer.key for name, peer in peers.items() if peer is not None and peer.key}
     if len(set(key_by_node.values())) > 1:
         return ClusterVerdict(
-            "refuse",
+            Action.REFUSE,
             (
                 f"{', '.join(sorted(key_by_node))} have different Corosync keys: on the node with the wrong one, "
                 "stop Corosync and remove /etc/corosync/authkey, then run this again"
             ),
         )
     if key_by_node:
-        return ClusterVerdict("carry", f"all nodes use the key of {min(key_by_node)}", source=min(key_by_node))
-    return ClusterVerdict("make", "no node has a key")
+        return ClusterVerdict(Action.CARRY, f"all nodes use the key of {min(key_by_node)}", source=min(key_by_node))
+    return ClusterVerdict(Action.MAKE, "no node has a key")
 
 
 def decide_config_activation(peer: ClusterNodeState | None) -> ClusterVerdict:  # noqa: PLR0911  # one return per case
     """Decide how to activate corosync.conf: ``nothing``, ``start``, ``reload`` or ``restart``."""
     if peer is None:
-        return ClusterVerdict("refuse", "cannot read the state of Corosync on this node")
+        return ClusterVerdict(Action.REFUSE, "cannot read the state of Corosync on this node")
     if not peer.is_running:
-        return ClusterVerdict("start", "corosync is not running")
+        return ClusterVerdict(Action.START, "corosync is not running")
     if peer.running_configuration is None:
-        return ClusterVerdict("restart", "cannot tell which configuration Corosync was started with")
+        return ClusterVerdict(Action.RESTART, "cannot tell which configuration Corosync was started with")
     if peer.running_key != peer.key:
-        return ClusterVerdict("restart", "corosync was started with another key", differing=("authkey",))
+        return ClusterVerdict(Action.RESTART, "corosync was started with another key", differing=("authkey",))
     differing = _find_changed_settings(peer.running_configuration, peer.configuration or "")
     if not differing:
-        return ClusterVerdict("nothing", "corosync runs the configuration on disk")
+        return ClusterVerdict(Action.NOTHING, "corosync runs the configuration on disk")
     if any(map(_needs_full_cluster_stop, differing)):
-        return ClusterVerdict("refuse", _describe_full_stop_required(differing), differing=differing)
+        return ClusterVerdict(Action.REFUSE, _describe_full_stop_required(differing), differing=differing)
     reloadable = all(name.startswith(RELOADABLE_SETTINGS) for name in differing)
-    return ClusterVerdict("reload" if reloadable else "restart", f"{', '.join(differing)} changed", differing=differing)
+    return ClusterVerdict(
+        Action.RELOAD if reloadable else Action.RESTART, f"{', '.join(differing)} changed", differing=differing
+    )
 
 
 def _find_changed_settings(before: str, after: str) -> tuple[str, ...]:
@@ -311,4 +315,4 @@ def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -
 def find_foreign_cluster_problems(peers: Mapping[str, ClusterNodeState | None], desired_name: str) -> list[str]:
     """Describe each node that belongs to a foreign Corosync cluster or cannot be queried."""
     verdicts = {name: classify_existing_cluster(peer, desired_name, peers) for name, peer in peers.items()}
-    return [f"{name}: {verdict.reason}" for name, verdict in verdicts.items() if verdict.action == "refuse"]
+    return [f"{name}: {verdict.reason}" for name, verdict in verdicts.items() if verdict.action == Action.REFUSE]

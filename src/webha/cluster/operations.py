@@ -20,6 +20,7 @@ from webha.cluster.manifest import BACK_UP_CIB_COMMAND
 from webha.cluster.patch import PATCH_CIB_SCRIPT
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.verdict import Action
 from webha.machine.operations import Commands
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
@@ -51,7 +52,7 @@ def remove_default_cluster(cluster_name: str, nodes: Iterable[str]) -> Commands:
     if needs_action(verdict):
         discard_cib = f"; {BACK_UP_CIB_COMMAND}; rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/ringid_*"
         stop = "systemctl stop pacemaker.service corosync.service"
-        yield shell.build_script(stop if verdict.action == "stop" else stop + discard_cib)
+        yield shell.build_script(stop if verdict.action == Action.STOP else stop + discard_cib)
 
 
 @operation()
@@ -67,9 +68,9 @@ def generate_authkey(nodes: Iterable[str]) -> Commands:
         generate_authkey(nodes=["web1", "web2", "web3"])
     """
     verdict = decisions.decide_key_source(get_fact_from_hosts(Cluster, nodes))
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         yield shell.build_refusal(verdict.reason)
-    elif verdict.action == "make":
+    elif verdict.action == Action.MAKE:
         yield shell.build_script(
             'umask 077; corosync-keygen -k "$1.new" >/dev/null; chmod 400 "$1.new"; mv "$1.new" "$1"', AUTHKEY_PATH
         )
@@ -190,16 +191,16 @@ def activate_configuration(seconds: int = 120) -> Commands:
         activate_configuration(seconds=120)
     """
     verdict = decisions.decide_config_activation(host.get_fact(Cluster))
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         yield shell.build_refusal(verdict.reason)
-    elif verdict.action in ("nothing", "start"):
+    elif verdict.action in (Action.NOTHING, Action.START):
         host.noop(verdict.reason)
     elif "authkey" in verdict.differing:
         yield shell.build_refusal(
             "Corosync runs with another key than the one on disk: 'tasks/rotate.py --data part=corosync' gives all "
             "nodes a new one while they run"
         )
-    elif verdict.action == "reload":
+    elif verdict.action == Action.RELOAD:
         yield shell.build_script(
             f"corosync -t -c {COROSYNC_CONF_PATH}; corosync-cfgtool -R; {_build_record_running_config_script()}"
         )

@@ -7,7 +7,7 @@ from webha.galera.datadir import DATADIR, describe_local_data_at_risk
 from webha.galera.recovery import describe_recovery_options, describe_unknown_age_problem
 from webha.galera.state import GaleraNodeState, GaleraNodeStates
 from webha.ground.inventory import CHANGE_NODES_COMMAND
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 
 
 def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # one return per case
@@ -32,7 +32,7 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
         has_history = any(member.grastate and member.grastate.has_history for member in known.values())
         return refuse(f"{message}. {describe_recovery_options(members)}" if has_history and not primary else message)
     if primary:
-        return Verdict("nothing", f"a primary component is on {', '.join(primary)}")
+        return Verdict(Action.NOTHING, f"a primary component is on {', '.join(primary)}")
     running = sorted(name for name, member in known.items() if member.is_running)
     if running:
         return refuse(
@@ -46,7 +46,7 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
         )
     if message := describe_unknown_age_problem(members):
         return refuse(message)
-    return Verdict("bootstrap", "every node answered, and none was ever in a cluster")
+    return Verdict(Action.BOOTSTRAP, "every node answered, and none was ever in a cluster")
 
 
 def describe_root_lockout(name: str, member: GaleraNodeState | None) -> str:
@@ -75,7 +75,7 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
     if member is None:
         return refuse(f"cannot read the database state of {name}")
     if member.is_synced:
-        return Verdict("nothing", f"{name} is Synced in a primary component of {member.cluster_size}")
+        return Verdict(Action.NOTHING, f"{name} is Synced in a primary component of {member.cluster_size}")
     if message := describe_root_lockout(name, member):
         return refuse(message)
     primary_nodes = {
@@ -100,14 +100,14 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
     if member.local_only_data:
         return refuse(f"{name} {describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}")
     if not primary_nodes:
-        return Verdict("join", f"{name} is joining")
+        return Verdict(Action.JOIN, f"{name} is joining")
     overwrite_note = (
         ", with a full copy that replaces its own databases of unknown age "
         f"({', '.join(member.databases_of_unknown_age)})"
         if member.databases_of_unknown_age
         else ""
     )
-    return Verdict("join", f"{name} can join {', '.join(sorted(primary_nodes))}{overwrite_note}")
+    return Verdict(Action.JOIN, f"{name} can join {', '.join(sorted(primary_nodes))}{overwrite_note}")
 
 
 def find_nodes_yet_to_join(members: GaleraNodeStates) -> list[str]:
@@ -149,7 +149,7 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     if member is None:
         return refuse(f"cannot read the database state of {name}")
     if not member.needs_restart:
-        return Verdict("nothing", f"{name} runs the configuration on disk")
+        return Verdict(Action.NOTHING, f"{name} runs the configuration on disk")
     if message := describe_root_lockout(name, member):
         return refuse(message)
     unsynced = sorted(
@@ -162,7 +162,7 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
         )
     if message := describe_split_brain(members):
         return refuse(message)
-    return Verdict("restart", f"the configuration of {name} changed since mariadbd started")
+    return Verdict(Action.RESTART, f"the configuration of {name} changed since mariadbd started")
 
 
 def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list[str]:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from webha.gluster.state import GlusterNodeState, PoolMember, Volume
 from webha.ground.inventory import CHANGE_NODES_COMMAND, MIN_CLUSTER_NODES
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 
 
 @dataclass(frozen=True)
@@ -24,10 +24,10 @@ def decide_peer_probes(
     again by name, as the how-to does from a second node, so that bricks and peers use the same names.
     """
     if pool is None:
-        return PoolVerdict("refuse", "glusterd does not answer, so its pool cannot be read")
+        return PoolVerdict(Action.REFUSE, "glusterd does not answer, so its pool cannot be read")
     if foreign_peers := find_foreign_peers(names, aliases, pool):
         return PoolVerdict(
-            "refuse",
+            Action.REFUSE,
             (
                 f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: 'gluster "
                 "peer detach' it, or remove this node from its old pool first; "
@@ -37,8 +37,8 @@ def decide_peer_probes(
     known_hostnames = {alias for peer in pool for alias in peer.hostnames}
     missing = tuple(name for name in names if name != local_name and name not in known_hostnames)
     if missing:
-        return PoolVerdict("probe", f"{', '.join(missing)} not in the pool of {local_name} by name", missing)
-    return PoolVerdict("nothing", f"{local_name} knows all nodes by name")
+        return PoolVerdict(Action.PROBE, f"{', '.join(missing)} not in the pool of {local_name} by name", missing)
+    return PoolVerdict(Action.NOTHING, f"{local_name} knows all nodes by name")
 
 
 def find_foreign_peers(
@@ -65,8 +65,8 @@ def decide_volume_creation(  # noqa: PLR0911  # one return per case
         if not _has_expected_bricks(volume, bricks):
             return refuse(_describe_brick_mismatch(volume, bricks))
         if volume.status != "Started":
-            return Verdict("start", f"volume {name} is {volume.status}")
-        return Verdict("nothing", f"volume {name} is started")
+            return Verdict(Action.START, f"volume {name} is {volume.status}")
+        return Verdict(Action.NOTHING, f"volume {name} is started")
     foreign = sorted(node for node, state in known_states.items() if state.brick == "foreign")
     if foreign:
         return refuse(
@@ -78,7 +78,7 @@ def decide_volume_creation(  # noqa: PLR0911  # one return per case
             f"the brick directory on {', '.join(used)} belonged to a volume that no longer exists, "
             "and may have the last copy of its files: save them, then move the directory away"
         )
-    return Verdict("create", f"there is no volume {name}")
+    return Verdict(Action.CREATE, f"there is no volume {name}")
 
 
 def _has_expected_bricks(volume: Volume, desired_bricks: Collection[str]) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from webha.gluster.state import GlusterNodeState, Volume
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 
 GlusterNodeStates = Mapping[str, GlusterNodeState | None]
 
@@ -97,30 +97,30 @@ def decide_uuid_adoption(name: str, states: GlusterNodeStates) -> IdentityVerdic
     """
     local_state = states[name]
     if local_state is None:
-        return IdentityVerdict("refuse", f"cannot read the state of glusterd on {name}")
+        return IdentityVerdict(Action.REFUSE, f"cannot read the state of glusterd on {name}")
     # Ignore other new machines, which have neither a volume nor a pool.
     others = {other: state for other, state in states.items() if other != name and (state is None or state.known)}
     if unresponsive := [
         other for other, state in others.items() if state is None or state.pool is None or not state.uuid
     ]:
         return IdentityVerdict(
-            "refuse",
+            Action.REFUSE,
             f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell by what the pool knows {name}",
         )
     known_uuids = find_peer_uuids(name, states)
     if not known_uuids or local_state.uuid in known_uuids:
-        return IdentityVerdict("nothing", f"the pool knows {name} as it is")
+        return IdentityVerdict(Action.NOTHING, f"the pool knows {name} as it is")
     if len(known_uuids) > 1:
         return IdentityVerdict(
-            "refuse", f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))})"
+            Action.REFUSE, f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))})"
         )
     if local_state.known or local_state.pool:
         return IdentityVerdict(
-            "refuse", f"{name} belongs to another Gluster pool: take it out of that first (gluster peer detach)"
+            Action.REFUSE, f"{name} belongs to another Gluster pool: take it out of that first (gluster peer detach)"
         )
     known_states = {other: state for other, state in others.items() if state is not None}
     return IdentityVerdict(
-        "adopt",
+        Action.ADOPT,
         f"{name} is a new machine",
         uuid=next(iter(known_uuids)),
         operating=next(iter(state.operating for state in known_states.values() if state.operating), ""),
@@ -141,12 +141,12 @@ def decide_brick_reset(name: str, volume: str, brick: str, states: GlusterNodeSt
     if existing_volume is None:
         return refuse(f"there is no volume {volume}: run tasks/gluster.py")
     if f"{name}:{brick}" not in existing_volume.bricks:
-        return Verdict("nothing", f"{name} mounts {volume} and has no brick of it")
+        return Verdict(Action.NOTHING, f"{name} mounts {volume} and has no brick of it")
     if local_state.brick == "foreign":
         return refuse(f"{name}: {brick} has files of no volume: move them away first")
     if local_state.replacing or local_state.brick != "used":
-        return Verdict("fill", f"{brick} on {name} is empty")
-    return Verdict("nothing", f"{brick} on {name} is a brick of {volume}")
+        return Verdict(Action.FILL, f"{brick} on {name} is empty")
+    return Verdict(Action.NOTHING, f"{brick} on {name} is a brick of {volume}")
 
 
 def describe_pending_heals(

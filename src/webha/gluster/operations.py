@@ -18,6 +18,7 @@ from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION, RollingRestart
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER
+from webha.ground.verdict import Action
 from webha.machine.operations import RELOAD_IF_STALE_SCRIPT, Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
@@ -45,9 +46,9 @@ def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds:
     names = to_tuple(nodes)
     pool = host.get_fact(PoolPeers)
     verdict = decisions.decide_peer_probes(host.name, names, aliases, pool)
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         yield shell.build_refusal(verdict.reason)
-    elif verdict.action == "probe":
+    elif verdict.action == Action.PROBE:
         for name in verdict.names:
             yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster peer probe "$1"', name)
         yield shell.build_wait_command(
@@ -252,11 +253,11 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
     bricks = tuple(f"{name}:{brick}" for name in names)
     states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
     verdict = decisions.decide_volume_creation(volume, bricks, states)
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         raise shell.RefusedError(verdict.reason)
     local_state = states[host.name]
     existing = local_state.get_volume(volume) if local_state is not None else None
-    if verdict.action == "create":
+    if verdict.action == Action.CREATE:
         # "force" is needed, as in the how-to, because the bricks are on the root file system.
         yield shell.build_script(
             f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume create "$@" force',
@@ -275,9 +276,9 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
             volume,
             *(word for pair in sorted(changed.items()) for word in pair),
         )
-    if verdict.action in ("create", "start"):
+    if verdict.action in (Action.CREATE, Action.START):
         yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume start "$1"', volume)
-    if verdict.action == "nothing" and not changed:
+    if verdict.action == Action.NOTHING and not changed:
         host.noop(f"volume {volume} is started with its options")
 
 

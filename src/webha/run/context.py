@@ -3,8 +3,9 @@
 import socket
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
@@ -22,7 +23,7 @@ _validated_inputs: dict[str, tuple[Any, ...]] = {}  # host name to the command l
 
 
 def get_settings() -> schema.Settings:
-    """Return the current host's settings; invalid ones are rejected by :func:`nodes`."""
+    """Return the current host's settings; invalid ones are rejected by :func:`start_run`."""
     data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if host.name not in _settings_by_host or _settings_by_host[host.name][0] != data:
         _settings_by_host[host.name] = data, schema.Settings(data, command_line.get_raw_cli_data())
@@ -123,10 +124,26 @@ def iterate_node_turns(names: Iterable[str]) -> Iterator[tuple[str, Callable[[],
         yield name, partial(lambda name: bool(host.name == name), name)
 
 
+@dataclass
+class RunPlan:
+    """The tasks of this run that other tasks adapt to. Each sets its flag while the run is prepared."""
+
+    restores_site: bool = False  # tasks/restore.py brings the site and its code
+    includes_cluster_step: bool = False
+    includes_vip_step: bool = False
+
+
+def get_run_plan() -> RunPlan:
+    """Return the plan that all hosts of this run share."""
+    first_host: Any = get_cluster_hosts()[0]
+    if not hasattr(first_host, "run_plan"):
+        first_host.run_plan = RunPlan()
+    return cast("RunPlan", first_host.run_plan)
+
+
 def is_restore_run() -> bool:
     """Return True if tasks/restore.py precedes this deploy file, restoring the site and its code."""
-    names = (name for op_meta in state.op_meta.values() for name in op_meta.names)
-    return any(name.rpartition("| ")[2].startswith("Restore:") for name in names)
+    return get_run_plan().restores_site
 
 
 def require_control_host() -> None:
@@ -190,10 +207,11 @@ def validate_settings() -> None:
     _validated_inputs[host.name] = (list(sys.argv), *inputs[1:])
 
 
-def nodes() -> tuple[Node, ...]:
-    """Validate the run, set up the cluster lock, and return the nodes in inventory order.
+def start_run() -> tuple[Node, ...]:
+    """Validate the run, install this package's hooks in pyinfra, and return the nodes in inventory order.
 
-    The nodes come from :func:`load_inventory_nodes`. The run holds the cluster lock while it executes.
+    The hooks take the cluster lock while the run executes, cache facts and report progress. Every task calls this;
+    further calls only validate again. To get only the nodes, call :func:`load_inventory_nodes`.
 
     Raises PyinfraError if the run does not reach every node (``--limit``, or a host that did not answer), because no
     decision may be based on a partial view of the cluster. Also raises it while another run holds the lock

@@ -19,7 +19,7 @@ from webha.ground import probe, shell
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe, set_fact_source
 from webha.ground.manifest import NODE_ARCHIVE
-from webha.ground.verdict import Verdict
+from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
 
 T = TypeVar("T")
@@ -139,11 +139,11 @@ def needs_action(verdict: Verdict) -> bool:
 
     Raises RefusedError if the verdict is a refusal, and logs a no-op if there is nothing to do.
     """
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         raise shell.RefusedError(verdict.reason)
-    if verdict.action == "nothing":
+    if verdict.action == Action.NOTHING:
         host.noop(verdict.reason)
-    return verdict.action != "nothing"
+    return verdict.action != Action.NOTHING
 
 
 def build_program_call(name: str, request: Mapping[str, Any]) -> StringCommand:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import RELEASE_MARKER, SiteState
 from webha_node.site.apps import APPS
 
@@ -35,10 +35,10 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
             "or unpack your own Drupal with an index.php"
         )
     if site.code == "complete" and site.unmarked and site.settings == "ours" and site.made:
-        return Verdict("mark", f"the release on the volume has lost its mark, {RELEASE_MARKER}")
+        return Verdict(Action.MARK, f"the release on the volume has lost its mark, {RELEASE_MARKER}")
     if site.code == "complete" and checksum is not None and site.release not in (checksum, None):
         return Verdict(
-            "other",
+            Action.OTHER,
             (
                 f"the volume has the release {site.release}, but the settings name {checksum}: to update, "
                 "run tasks/site.py"
@@ -46,12 +46,12 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
         )
     if site.code == "complete" and version is not None and site.version not in (version, None):
         return Verdict(
-            "other",
+            Action.OTHER,
             f"the volume has Drupal {site.version}, but drupal_version is {version}: to update, run tasks/site.py",
         )
     if site.code == "complete":
-        return Verdict("nothing", "the release is on the volume")
-    return Verdict("unpack", "no release on the volume" if site.code == "none" else "unpacking was interrupted")
+        return Verdict(Action.NOTHING, "the release is on the volume")
+    return Verdict(Action.UNPACK, "no release on the volume" if site.code == "none" else "unpacking was interrupted")
 
 
 def find_site_problems(site: SiteState, root: str) -> list[str]:
@@ -95,18 +95,18 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
     if site.has_foreign_tables:
         return refuse(FOREIGN_TABLES_MESSAGE.format(site.tables))
     if site.settings == "foreign":
-        return Verdict("nothing", "settings.php is not from pyinfra-webha: the site is left to its owner")
+        return Verdict(Action.NOTHING, "settings.php is not from pyinfra-webha: the site is left to its owner")
     if site.code != "complete":
         return refuse("no complete release on the volume, so there is nothing to install from")
     if not site.database:
         return refuse("the site's database does not exist")
     if site.installing:
-        return Verdict("install", "an installation was interrupted")
+        return Verdict(Action.INSTALL, "an installation was interrupted")
     if site.tables:
-        return Verdict("nothing", f"a site is installed ({site.tables} tables)")
+        return Verdict(Action.NOTHING, f"a site is installed ({site.tables} tables)")
     if site.has_lost_tables and confirm is not None:
         return refuse(LOST_TABLES_MESSAGE.format(confirm))
-    return Verdict("install", "the database is empty")
+    return Verdict(Action.INSTALL, "the database is empty")
 
 
 def build_trusted_host_patterns(literals: Sequence[str], patterns: Sequence[str]) -> list[str]:

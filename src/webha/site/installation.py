@@ -10,6 +10,7 @@ from webha.galera.datadir import MANAGED_DATABASE_COMMENT
 from webha.galera.facts import SQL_COMMAND, SQL_STDIN_COMMAND
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.verdict import Action
 from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands, File, build_write_command, build_write_if_absent_command
 from webha.run.fact_cache import operation, read_or_refuse
@@ -257,11 +258,13 @@ def site(
     desired_file = (values or settings) if is_foreign else settings
     extra_files = () if is_foreign else looked_for
     files = host.get_fact(Files, paths=(desired_file.path, *(file.path for file in extra_files)))
-    if files is None or verdict.action == "refuse":
-        raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else f"cannot read {desired_file.path}")
+    if files is None or verdict.action == Action.REFUSE:
+        raise shell.RefusedError(
+            verdict.reason if verdict.action == Action.REFUSE else f"cannot read {desired_file.path}"
+        )
     missing = [file for file in extra_files if not files[file.path].exists]
     yield from map(build_write_if_absent_command, missing)
-    if verdict.action == "install" and install:
+    if verdict.action == Action.INSTALL and install:
         yield build_write_command(closed_settings)
         yield shell.build_script(_INSTALL_SCRIPT, database, installer, stdin=configuration)
         yield build_write_command(settings)
@@ -271,5 +274,7 @@ def site(
         yield build_write_command(desired_file)
     elif not missing:
         host.noop(
-            verdict.reason if verdict.action == "nothing" else "settings are in place; the web installer is left to you"
+            verdict.reason
+            if verdict.action == Action.NOTHING
+            else "settings are in place; the web installer is left to you"
         )

@@ -11,7 +11,7 @@ from pyinfra.context import host
 from webha.formats import normalized_tar
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
-from webha.ground.verdict import Verdict
+from webha.ground.verdict import Action, Verdict
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
 from webha.run.fact_cache import operation
 from webha.run.remote import (
@@ -177,7 +177,7 @@ def rollback(release: str | None, nodes: Iterable[str], where: SiteLocation, con
     verdict = decide_rollback(volumes, read_site_state(where), release, confirmed)
     volume = next((state for state in volumes.values() if state is not None), None)
     target = release or (volume.before if volume else None)
-    request = {"do": "rollback", "release": target, "restore": verdict.action == "restore"}
+    request = {"do": "rollback", "release": target, "restore": verdict.action == Action.RESTORE}
     if volume is not None and volume.unfinished:
         request = {"do": "return"}
     yield from _apply_release_change(verdict, volumes, request, target or "")
@@ -214,20 +214,20 @@ def activate_first_release(
         )
     """
     verdict = decide_unpack(read_site_state(where), named.checksum if named else None, version)
-    if verdict.action == "other":
+    if verdict.action == Action.OTHER:
         add_final_note(verdict.reason)
-    if verdict.action in ("nothing", "other"):
+    if verdict.action in (Action.NOTHING, Action.OTHER):
         host.noop(verdict.reason)
         return
-    if verdict.action == "mark":  # the release's identity can no longer be determined
+    if verdict.action == Action.MARK:  # the release's identity can no longer be determined
         marker = json.dumps({"archive": "unknown", "checksum": "unknown"})
         yield shell.build_script(
             f'cd "$1"; printf %s "$2" > .webha-new; mv .webha-new {RELEASE_MARKER}', where.root, marker
         )
         return
-    if verdict.action == "refuse" or wanted is None:
+    if verdict.action == Action.REFUSE or wanted is None:
         missing_message = "the release on the volume has disappeared: run this again"
-        raise shell.RefusedError(verdict.reason if verdict.action == "refuse" else missing_message)
+        raise shell.RefusedError(verdict.reason if verdict.action == Action.REFUSE else missing_message)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     if volumes.get(host.name) is None:
         raise shell.RefusedError("cannot read the volume")
@@ -331,7 +331,7 @@ def _apply_release_change(verdict: Verdict, volumes: dict[str, Any], request: di
     def change_on_nodes() -> None:
         _distribute_release(volumes, release, all_nodes)
         output_lines = (
-            [] if verdict.action == "follow" else all_nodes.call_program(active_node, "site", request).splitlines()
+            [] if verdict.action == Action.FOLLOW else all_nodes.call_program(active_node, "site", request).splitlines()
         )
         result = json.loads(output_lines[-1]) if output_lines else {}
         all_nodes.call_program_on_all([*others, active_node], "site", {"do": "follow"})

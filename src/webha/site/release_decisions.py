@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.decisions import IMPORT_INTERRUPTED_MESSAGE, decide_unpack
 from webha.site.state import ReleaseState, SiteState
 from webha_node.site.apps import APPS
@@ -50,20 +50,20 @@ def decide_unpack_update(
     if (obstacle := _describe_release_obstacle(volume, site)) or volume is None or site is None:
         return refuse(obstacle)
     if volume.flat and checksum is not None and site.release == checksum:
-        return Verdict("nothing", f"the release {release} runs")
+        return Verdict(Action.NOTHING, f"the release {release} runs")
     if release in volume.placed:
-        return Verdict("nothing", f"the release {release} is on the volume")
-    return Verdict("place", f"the release {release} is not on the volume")
+        return Verdict(Action.NOTHING, f"the release {release} is on the volume")
+    return Verdict(Action.PLACE, f"the release {release} is not on the volume")
 
 
 def decide_unpack_first_release(volume: ReleaseState | None, site: SiteState | None, release: str) -> Verdict:
     """Decide whether to unpack ``release`` as the first release of an empty volume."""
     if volume is not None and release in volume.placed:
-        return Verdict("nothing", f"the release {release} is on the volume")
+        return Verdict(Action.NOTHING, f"the release {release} is on the volume")
     verdict = decide_unpack(site, None)
-    if verdict.action == "unpack" and volume is None:
+    if verdict.action == Action.UNPACK and volume is None:
         return refuse("cannot read the volume")
-    return Verdict("nothing", verdict.reason) if verdict.action == "mark" else verdict
+    return Verdict(Action.NOTHING, verdict.reason) if verdict.action == Action.MARK else verdict
 
 
 def decide_activation(  # noqa: PLR0911 (one return per case)
@@ -79,21 +79,21 @@ def decide_activation(  # noqa: PLR0911 (one return per case)
     if sum(volume.holds for volume in states) != 1:
         return refuse(NO_ACTIVE_NODE_MESSAGE)
     if states[0].unfinished:
-        return Verdict("change", "a change of the release was interrupted")
+        return Verdict(Action.CHANGE, "a change of the release was interrupted")
     if states[0].flat and checksum is not None and site is not None and site.release == checksum:
-        return Verdict("nothing", f"the release {release} runs")
+        return Verdict(Action.NOTHING, f"the release {release} runs")
     outdated_nodes = [
         name
         for name, volume in volumes.items()
         if volume is not None and (volume.told != volume.running or volume.is_local_copy_missing)
     ]
     if states[0].running == release and not outdated_nodes:
-        return Verdict("nothing", f"the release {release} runs")
+        return Verdict(Action.NOTHING, f"the release {release} runs")
     if states[0].running == release:
         return Verdict(
-            "follow", f"{', '.join(outdated_nodes)} runs another release, or does not have this one on its disk"
+            Action.FOLLOW, f"{', '.join(outdated_nodes)} runs another release, or does not have this one on its disk"
         )
-    return Verdict("change", f"the release {states[0].running or 'at the top of the volume'} runs")
+    return Verdict(Action.CHANGE, f"the release {states[0].running or 'at the top of the volume'} runs")
 
 
 def decide_rollback(  # noqa: PLR0911 (one return per case)
@@ -106,22 +106,22 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     """
     verdict = decide_activation(volumes, site, release or "", None)
     volume = next((state for state in volumes.values() if state is not None), None)
-    if verdict.action == "refuse" or volume is None:
+    if verdict.action == Action.REFUSE or volume is None:
         return verdict
     target = release or volume.before
     if volume.unfinished:
-        return Verdict("change", "a change of the release was interrupted")
-    if release is None and volume.returned and verdict.action != "follow":
-        return Verdict("nothing", f"the release {volume.running} runs, after going back to it")
+        return Verdict(Action.CHANGE, "a change of the release was interrupted")
+    if release is None and volume.returned and verdict.action != Action.FOLLOW:
+        return Verdict(Action.NOTHING, f"the release {volume.running} runs, after going back to it")
     if target is None or (target not in volume.placed and target != volume.running):
         available = f"are {', '.join(volume.placed)}" if volume.placed else "is none"
         return refuse(f"there is no release {target or 'before this one'} on the volume: there {available}")
     if target == volume.running:
-        return verdict if verdict.action == "follow" else Verdict("nothing", f"the release {target} runs")
+        return verdict if verdict.action == Action.FOLLOW else Verdict(Action.NOTHING, f"the release {target} runs")
     if site is not None and site.app is not None and not APPS[site.app].program:
-        return Verdict("change", "its database is unknown and stays as it is")
+        return Verdict(Action.CHANGE, "its database is unknown and stays as it is")
     if target == volume.before and not volume.schema:
-        return Verdict("change", "the database was not changed by the update")
+        return Verdict(Action.CHANGE, "the database was not changed by the update")
     if target not in volume.dumped:
         return refuse(f"the database of the release {target} was not saved")
     if not confirmed:
@@ -130,7 +130,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
             "and discards what was written since (a dump of it stays beside the release): to go on, "
             "repeat with --data confirm= and the cluster's name"
         )
-    return Verdict("restore", f"the database goes back with the release {target}")
+    return Verdict(Action.RESTORE, f"the database goes back with the release {target}")
 
 
 def select_stale_local_releases(
@@ -192,7 +192,7 @@ def decide_import(  # noqa: PLR0911 (one return per case)
         return refuse("cannot read the volume")
     if checksum in volume.imported and (kind == "files" or (site.tables and not site.importing)):
         return Verdict(
-            "nothing", f"the {kind} were already imported" if kind == "files" else "the dump was already imported"
+            Action.NOTHING, f"the {kind} were already imported" if kind == "files" else "the dump was already imported"
         )
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(
@@ -214,7 +214,7 @@ def decide_import(  # noqa: PLR0911 (one return per case)
         return refuse(
             "the site's account does not have all rights to its database, which a dump needs: run tasks/drupal.py"
         )
-    return Verdict("bring", f"the {kind} of elsewhere")
+    return Verdict(Action.BRING, f"the {kind} of elsewhere")
 
 
 def select_releases_to_prune(volume: ReleaseState | None, keep: int) -> tuple[str, ...]:

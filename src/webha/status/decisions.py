@@ -14,6 +14,7 @@ from webha.galera.decisions import decide_bootstrap, describe_root_lockout, find
 from webha.galera.durability import find_durability_problems
 from webha.galera.flow_control import describe_slow_nodes
 from webha.gluster import decisions as gluster
+from webha.ground.verdict import Action
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
 from webha.machine.decisions import describe_boot_problem, find_networkd_vip_problems, is_masked
 from webha.status import front_page, hosts, keys, restore_points, site
@@ -169,7 +170,7 @@ def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
                 problems.append(f"{name}: {boot_problem}")
         problems += [f"{name}: {line}" for line in find_membership_problems(status.cluster.status, expected.names)]
         verdict = decide_config_activation(status.cluster)
-        if verdict.action not in ("nothing", "start"):
+        if verdict.action not in (Action.NOTHING, Action.START):
             problems.append(f"{name}: {verdict.reason}")
         if status.cluster.status is not None:
             views.add((status.cluster.status.dc, status.cluster.status.quorate))

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from webha.cluster.state import ClusterNodeState
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip.manifest import VIP_RESOURCE
 
 
@@ -25,13 +25,13 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
         return refuse("Pacemaker does not answer on any node; run tasks/status.py")
     standby_nodes = [member.name for member in status.nodes if member.standby]
     if node in standby_nodes:
-        return Verdict("nothing", f"{node} is out of service")
+        return Verdict(Action.NOTHING, f"{node} is out of service")
     if standby_nodes:
         return refuse(
             f"{standby_nodes[0]} is out of service: bring it back first (tasks/back.py --data "
             f"node={standby_nodes[0]}), one node at a time"
         )
-    return Verdict("leave", f"{node} is in service")
+    return Verdict(Action.LEAVE, f"{node} is in service")
 
 
 def decide_return_to_service(node: str, peers: Mapping[str, ClusterNodeState | None]) -> Verdict:
@@ -40,11 +40,11 @@ def decide_return_to_service(node: str, peers: Mapping[str, ClusterNodeState | N
     has_maintenance_note = any(node in peer.notes for peer in readable_peers)
     status = next((peer.status for peer in readable_peers if peer.status is not None), None)
     if status is None:
-        return Verdict("back", "Pacemaker does not answer")
+        return Verdict(Action.BACK, "Pacemaker does not answer")
     is_serving = any(member.name == node and member.online and not member.standby for member in status.nodes)
     if is_serving and not has_maintenance_note:
-        return Verdict("nothing", f"{node} is in service")
-    return Verdict("back", f"{node} is out of service")
+        return Verdict(Action.NOTHING, f"{node} is in service")
+    return Verdict(Action.BACK, f"{node} is out of service")
 
 
 def sort_nodes_for_update(

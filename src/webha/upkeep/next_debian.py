@@ -11,6 +11,7 @@ from webha.gluster.rolling_restart import RollingRestart
 from webha.gluster.state import get_mount_unit_name
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.verdict import Action
 from webha.machine.operations import Commands
 from webha.run import summary
 from webha.run.fact_cache import operation
@@ -82,13 +83,13 @@ def assert_ready_for_upgrade(
         safe=safe,
         cluster=cluster,
     )
-    if verdict.action == "refuse":
+    if verdict.action == Action.REFUSE:
         yield shell.build_refusal(verdict.reason)
         return
     if dry or "--dry" in sys.argv:
         prefix = (
             "nothing to do: "
-            if verdict.action == "nothing"
+            if verdict.action == Action.NOTHING
             else f"go to Debian {release_checks.VERSION_BY_CODENAME[to]}: "
         )
         summary.add_final_note(f"{prefix}{verdict.reason}")

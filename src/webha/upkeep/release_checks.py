@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from webha.ground.verdict import Verdict, refuse
+from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.source.feed import MIN_PHP_BY_DRUPAL, parse_drupal_version
 from webha_node.upkeep.sources import PREVIOUS_RELEASE
 
@@ -63,7 +63,7 @@ def decide_release_upgrade(
     begun = any(state.begun for state in readable.values())
     older = {name: state for name, state in readable.items() if state.release != to}
     if not older and not begun:
-        return Verdict("nothing", f"all nodes run Debian {VERSION_BY_CODENAME[to]}")
+        return Verdict(Action.NOTHING, f"all nodes run Debian {VERSION_BY_CODENAME[to]}")
     reasons = [line for name, state in older.items() for line in _find_node_problems(name, state, to, begun=begun)]
     if not begun:
         reasons += _find_drupal_version_problems(drupal, to)
@@ -72,7 +72,7 @@ def decide_release_upgrade(
                 "backup_target is None, so there will be no restore point, and there is no way back: "
                 f"set it, or say that you know by --data confirm={cluster}"
             )
-    return refuse("; ".join(reasons)) if reasons else Verdict("move", ", ".join(older) or "all nodes have it")
+    return refuse("; ".join(reasons)) if reasons else Verdict(Action.MOVE, ", ".join(older) or "all nodes have it")
 
 
 def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: bool) -> list[str]:

@@ -77,7 +77,7 @@ from pyinfra.api.operation import operation
 from webha.ground import shell
 from webha.run import context, deploy_lock as holding
 
-nodes = context.nodes()
+nodes = context.start_run()
 
 
 @operation()
