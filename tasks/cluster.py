@@ -110,9 +110,12 @@ if context.is_cluster_node():
 
     node.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
-    wait_for_election = not election.can_skip_election_wait(cluster_states.values())
+    election.record_cluster_step()
 
-    cluster.wait_for_nodes_online(name="Cluster: all nodes online", nodes=names, _if=lambda: wait_for_election)
+    def must_wait_for_election() -> bool:
+        return not election.can_skip_election_wait(cluster_states.values())
+
+    cluster.wait_for_nodes_online(name="Cluster: all nodes online", nodes=names, _if=must_wait_for_election)
 
     node.managed_files(
         name="Cluster: self-isolation files",
@@ -146,7 +149,7 @@ if context.is_cluster_node():
     cluster.cib_objects(
         name="Cluster: Pacemaker properties",
         wanted=DesiredCib(properties=safety.build_cluster_properties(data.stonith_enabled, data.cluster_properties)),
-        _if=lambda: wait_for_election and context.is_first_node(),
+        _if=lambda: must_wait_for_election() and context.is_first_node(),
     )
 
     if not data.stonith_enabled:

@@ -10,7 +10,6 @@ from pyinfra.context import host
 
 from webha.apache.fpm import create_state_folders
 from webha.firewall.state import parse_networks
-from webha.galera import last_join
 from webha.galera import operations as galera
 from webha.ground.inventory import list_site_hostnames
 from webha.machine import operations as node
@@ -79,18 +78,6 @@ if context.is_cluster_node():
 
         if warning := describe_exposed_installer(site_state, data.drupal_install or data.site_source is not None):
             summary.add_final_note(warning)
-
-    releases.unpack_release(
-        name="Drupal: release unpacked while a database joins",
-        wanted=first_release,
-        where=location,
-        first=True,
-        _if=[context.is_first_node, last_join.is_left_to_the_site],
-    )
-
-    galera.wait_for_join(name="Drupal: last database has joined", nodes=names, _if=last_join.is_joining_here)
-
-    galera.assert_synced(name="Drupal: all databases in one cluster", nodes=names, _if=last_join.is_left_to_the_site)
 
     galera.account(name="Drupal: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
 

@@ -5,7 +5,7 @@ The cluster is bootstrapped once, and the other nodes join one at a time.
 
 from webha.cluster.decisions import find_inventory_mismatches
 from webha.cluster.facts import Cluster
-from webha.galera import decisions, encryption, last_join
+from webha.galera import decisions, encryption
 from webha.galera import operations as galera
 from webha.galera.datadir import DATADIR
 from webha.galera.facts import (
@@ -157,8 +157,7 @@ if context.is_cluster_node():
             node=node_name,
             nodes=names,
             vip=data.vip,
-            wait=not last_join.site_waits(),
-            _if=[is_here, last_join.all_have_joined],
+            _if=is_here,
         )
 
     for node_name, is_here in context.iterate_node_turns(names):
@@ -166,7 +165,7 @@ if context.is_cluster_node():
             name="Galera: current configuration is active",
             node=node_name,
             nodes=names,
-            _if=[is_here, last_join.all_have_joined],
+            _if=is_here,
         )
 
     node.managed_files(name="Galera: configuration with final TLS setting", files=[configuration])
@@ -176,10 +175,10 @@ if context.is_cluster_node():
             name="Galera: final TLS setting is active",
             node=node_name,
             nodes=names,
-            _if=[is_here, last_join.all_have_joined],
+            _if=is_here,
         )
 
     if not encrypted:
         node.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))
 
-    galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names, _if=last_join.all_have_joined)
+    galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names)

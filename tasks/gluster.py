@@ -6,8 +6,6 @@ The nodes form one trusted pool. Each mounts the volume at its document root thr
 from pathlib import PurePosixPath
 from typing import Any
 
-from webha.galera import last_join
-from webha.galera import operations as galera
 from webha.gluster import decisions, encryption, identity, replacement
 from webha.gluster import operations as gluster
 from webha.gluster.facts import (
@@ -142,20 +140,6 @@ if context.is_cluster_node():
         )
 
     node.unit(name="Gluster: glusterd is running", unit="glusterd.service")
-
-    galera.wait_for_join(
-        name="Gluster: last database but one has joined",
-        nodes=names,
-        _if=[last_join.is_joining_here, last_join.another_follows],
-    )
-
-    galera.join_cluster(
-        name="Gluster: last database begins to join",
-        node=names[-1],
-        nodes=names,
-        wait=False,
-        _if=last_join.is_next_here,
-    )
 
     gluster.volume_tls(
         name="Gluster: resume an interrupted change to TLS",

@@ -58,6 +58,8 @@ if context.is_cluster_node():
     )
     web_clone = Clone(manifest.WEB_CLONE, web.id)
 
+    election.record_vip_step()
+
     cluster.wait_for_nodes_online(name="VIP: all nodes online", nodes=names, wait=election.is_wait_deferred())
 
     apache.assert_ready_for_pacemaker(name="VIP: Apache is ready for Pacemaker", health_port=data.health_port)

@@ -31,7 +31,7 @@ FORMER_NAMES = {
     "webha.cloud.operations.removed": "webha.cloud.operations.remove_cloud_resources",
     "webha.cloud.operations.security_group_attached": "webha.cloud.operations.attach_security_group",
     "webha.cluster.cib.Wanted": "webha.cluster.cib.DesiredCib",
-    "webha.cluster.election.leave_to_the_last_step": "webha.cluster.election.defer_wait_to_last_step",
+    "webha.cluster.election.leave_to_the_last_step": "webha.compat.do_nothing",
     "webha.cluster.operations.configuration_in_force": "webha.cluster.operations.activate_configuration",
     "webha.cluster.operations.configured": "webha.cluster.operations.cib_objects",
     "webha.cluster.operations.former_forgotten": "webha.cluster.operations.remove_departed_nodes",
@@ -55,6 +55,8 @@ FORMER_NAMES = {
     "webha.firewall.operations.opened": "webha.firewall.operations.remove_firewall",
     "webha.firewall.state.Opening": "webha.firewall.state.AllowRule",
     "webha.galera.facts.Account": "webha.galera.facts.AccountGrants",
+    "webha.galera.last_join": "webha.galera.operations",
+    "webha.galera.last_join.leave_to_the_site": "webha.compat.do_nothing",
     "webha.galera.operations.bootstrapped": "webha.galera.operations.bootstrap_cluster",
     "webha.galera.operations.configuration_in_force": "webha.galera.operations.activate_configuration",
     "webha.galera.operations.configured": "webha.galera.operations.configuration_file",
@@ -113,6 +115,7 @@ FORMER_NAMES = {
     "webha.run.context.described": "webha.run.context.load_inventory_nodes",
     "webha.run.context.members": "webha.run.context.get_cluster_hosts",
     "webha.run.context.new_machines": "webha.run.context.get_new_node_names",
+    "webha.run.context.nodes": "webha.run.context.start_run",
     "webha.run.context.on_a_node": "webha.run.context.is_cluster_node",
     "webha.run.context.on_control": "webha.run.context.is_control_host",
     "webha.run.context.on_first": "webha.run.context.is_first_node",
@@ -204,6 +207,10 @@ def install_aliases() -> None:
         sys.meta_path.insert(0, _AliasFinder())
 
 
+def do_nothing() -> None:
+    """Stand in for a call that deploy files no longer need."""
+
+
 def _resolve_former_name(module: str, name: str) -> Any:
     """Return the replacement of ``module.name`` with a warning. Raises AttributeError if there is none."""
     former = f"{module}.{name}"
@@ -214,7 +221,8 @@ def _resolve_former_name(module: str, name: str) -> Any:
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
     new_module, _, new_name = replacement.rpartition(".")
     value = getattr(import_module(new_module), new_name)
-    warnings.warn(f"{former} is deprecated since 0.4.0: use {replacement}", DeprecationWarning, stacklevel=2)
+    advice = "remove the call" if value is do_nothing else f"use {replacement}"
+    warnings.warn(f"{former} is deprecated since 0.4.0: {advice}", DeprecationWarning, stacklevel=2)
     return value
 
 

@@ -11,7 +11,6 @@ from lab.patience import is_cpu_starved
 from tests.lab.nodes import DOCROOT, STEPS, agree, converge, on, refused, whole
 from tests.lab.standin import write
 from tests.lab.states import DEPLOYED, Machines
-from webha.machine.apt import INSTALL_WORK_DIR
 from webha.machine.facts import POLICY_RC_FILE
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 
@@ -35,9 +34,7 @@ def test_three_bare_machines_become_the_cluster(
         said = agree("deploy.py")
         assert "Galera: packages" in said.partition("Detected changes")[2].partition("Beginning operation run")[0]
     whole()
-    assert on("nodoha2", f"ls -d {INSTALL_WORK_DIR} {POLICY_RC_FILE} 2>/dev/null || :") == "", (
-        "apt's run left something"
-    )
+    assert on("nodoha2", f"ls -d {POLICY_RC_FILE} 2>/dev/null || :") == "", "apt's run left something"
     for kind in ("cli", "fpm"):  # PHP came after its extensions
         assert on("nodoha2", f"cd /etc/php/*/{kind}/conf.d; ls *-gd.ini *-pdo_mysql.ini *-dom.ini | wc -l") == "3"
     machines.now = DEPLOYED

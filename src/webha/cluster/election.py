@@ -5,20 +5,30 @@ and the site do not need a DC, so a full deploy sets them up in the meantime and
 """
 
 from collections.abc import Iterable
-from typing import Any
+
+from pyinfra.context import host
 
 from webha.cluster.state import ClusterNodeState
 from webha.run import context
 
 
-def defer_wait_to_last_step() -> None:
-    """Record that tasks/vip.py follows tasks/cluster.py in this run and will wait for the election."""
-    first_host: Any = context.get_cluster_hosts()[0]
-    first_host.vip_follows = True
+def record_cluster_step() -> None:
+    """Record that this run sets up Pacemaker.
+
+    A layer's ``deploy()`` does not count, because the caller's own operations may need the DC right after it.
+    """
+    context.get_run_plan().includes_cluster_step = not host.in_deploy
+
+
+def record_vip_step() -> None:
+    """Record that this run ends with the virtual IP, whose step can wait for the election."""
+    context.get_run_plan().includes_vip_step = True
 
 
 def is_wait_deferred() -> bool:
-    return hasattr(context.get_cluster_hosts()[0], "vip_follows")
+    """Return True if the run has both steps. Only the last step and executing operations can know that."""
+    plan = context.get_run_plan()
+    return plan.includes_cluster_step and plan.includes_vip_step
 
 
 def can_skip_election_wait(peers: Iterable[ClusterNodeState | None]) -> bool:

@@ -110,22 +110,6 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
     return Verdict(Action.JOIN, f"{name} can join {', '.join(sorted(primary_nodes))}{overwrite_note}")
 
 
-def find_nodes_yet_to_join(members: GaleraNodeStates) -> list[str]:
-    """Return the nodes that have yet to join a new, empty cluster.
-
-    The list is empty if there is a database to copy, or if any member is starting, rejoining or due for a restart.
-    """
-    unjoined = []
-    for name, state in members.items():
-        if state is None or state.databases or state.needs_restart or state.tls_mode == "either":
-            return []
-        if not state.is_synced:
-            if state.is_running or state.was_member:
-                return []
-            unjoined.append(name)
-    return unjoined
-
-
 def choose_sst_donors(name: str, members: GaleraNodeStates, busy: Collection[str]) -> str:
     """Return the wsrep_sst_donor value for node ``name``: the synced nodes that are not ``busy``.
 

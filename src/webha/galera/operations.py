@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
-from webha.galera import encryption, last_join
+from webha.galera import encryption
 from webha.galera.datadir import DATADIR
 from webha.galera.decisions import (
     choose_sst_donors,
@@ -14,7 +14,6 @@ from webha.galera.decisions import (
     decide_restart,
     describe_root_lockout,
     find_cluster_problems,
-    find_nodes_yet_to_join,
 )
 from webha.galera.durability import find_durability_problems
 from webha.galera.encryption import choose_next_tls_mode
@@ -232,7 +231,12 @@ systemctl start mariadb.service
 
 @operation()
 def join_cluster(
-    node: str, nodes: Iterable[str], seconds: int = 1800, vip: str | None = None, *, wait: bool = True
+    node: str,
+    nodes: Iterable[str],
+    seconds: int = 1800,
+    vip: str | None = None,
+    *,
+    wait: bool = True,  # noqa: ARG001  # released in 0.3.0
 ) -> Commands:
     """Start a stopped node so that it joins the cluster, and wait until it is Synced.
 
@@ -244,7 +248,7 @@ def join_cluster(
     + nodes: names of all nodes in the cluster
     + seconds: how long to wait for the node to become Synced
     + vip: the virtual IP, whose node is avoided as a donor
-    + wait: if False, the last two nodes of a new cluster are only started; :func:`wait_for_join` must follow
+    + wait: ignored; the operation always waits
 
     Example::
 
@@ -252,14 +256,6 @@ def join_cluster(
     """
     members = get_fact_from_hosts(Galera, nodes)
     if not needs_action(decide_join(node, members)):
-        return
-    unjoined = find_nodes_yet_to_join(members)
-    remaining = [name for name in unjoined if name != node]
-    if not wait and node in unjoined and remaining in ([], list(members)[-1:]):
-        yield shell.build_script(
-            "systemctl reset-failed mariadb.service || :; systemctl --no-block start mariadb.service"
-        )
-        last_join.note_begun(remaining[0] if remaining else None)
         return
     vip_devices = get_fact_from_hosts(VipDevices, nodes, vip=vip) if vip else {}
     yield shell.build_script(

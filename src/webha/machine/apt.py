@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from webha.machine.facts import INSTALLED_PACKAGES_FILE, POLICY_RC_FILE, POLICY_RC_MARKER
 
-INSTALL_WORK_DIR = "/var/lib/webha/install"  # exists while apt runs; /run and /tmp may be mounted noexec
-INSTALL_LOCK_FILE = f"{INSTALL_WORK_DIR}.lock"  # neither path belongs to a layer, so any reset removes both
+INSTALL_LOCK_FILE = "/var/lib/webha/install.lock"  # belongs to no layer, so any reset removes it
+LEGACY_INSTALL_DIR = "/var/lib/webha/install"  # an interrupted run of 0.3.0 may have left it
 # The first pattern matches extensions that can be installed without the PHP CLI and Apache module. The second matches
 # the packages that provide those.
 _PHP_EXTENSION_PATTERN = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")
@@ -19,17 +19,6 @@ while ! report=$(dpkg --configure -a --force-confdef --force-confold 2>&1); do
   case $report in *"lock was locked"*) ;; *) printf '%s\\n' "$report" >&2; exit 1;; esac
   left=$((left - 1)); [ "$left" -gt 0 ] || { printf '%s\\n' "$report" >&2; exit 1; }; sleep 2
 done"""
-
-# A systemctl wrapper for the packages' maintainer scripts, which request a daemon-reload about 30 times. It defers the
-# reload until a unit is started or reloaded, or until apt ends.
-_SYSTEMCTL_WRAPPER = """#!/bin/sh
-asked=${0%/*}/asked real=/bin/systemctl
-case $* in
-  daemon-reload|"--system daemon-reload") exec touch "$asked";;
-  *start*|*reload*|*--now*) if [ -e "$asked" ]; then "$real" daemon-reload && rm -f "$asked"; fi;;
-esac
-exec "$real" "$@"
-"""
 
 # Package lists younger than an hour are reused. If they lack a package, they are fetched again.
 INSTALL_SCRIPT = f"""
@@ -46,10 +35,7 @@ block={POLICY_RC_FILE}
 if ! [ -e "$block" ]; then
   printf '#!/bin/sh\\n# %s\\nexit 101\\n' '{POLICY_RC_MARKER}' > "$block"; chmod 755 "$block"
 fi
-held={INSTALL_WORK_DIR}
 ended() {{
-  if [ -e "$held/asked" ]; then systemctl daemon-reload || :; fi
-  rm -rf "$held"
   if grep -qs '{POLICY_RC_MARKER}' "$block"; then rm -f "$block"; fi
 }}
 trap ended EXIT
@@ -57,10 +43,7 @@ trap ended EXIT
 [ $# -gt 0 ] || exit 0
 # What was not here before is ours, and goes with a reset. Noted first: an install that is cut off is ours too.
 mkdir -p $(dirname {INSTALLED_PACKAGES_FILE}); printf '%s\\n' "$@" >> {INSTALLED_PACKAGES_FILE}
-mkdir -p "$held"; cat > "$held/new" <<'END'
-{_SYSTEMCTL_WRAPPER}END
-chmod 755 "$held/new"; mv "$held/new" "$held/systemctl"
-path=$PATH; eval "$(apt-config shell path DPkg::Path)"; apt="apt-get -q -y -o DPkg::Path=$held:$path"
+apt="apt-get -q -y"
 # Translated descriptions are a third of the lists. Where the machine has none yet they are left to its next apt update.
 find /var/lib/apt/lists -maxdepth 1 -name '*_Translation-*' | grep -q . || apt="$apt -o Acquire::Languages=none"
 apt="$apt -o Acquire::Retries=3 -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=600 -o \

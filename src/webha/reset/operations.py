@@ -18,7 +18,7 @@ from webha.gluster.facts import Gluster
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER, PROGRAM_DIR, RUNTIME_DIR, Component
-from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE, INSTALL_WORK_DIR
+from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE, LEGACY_INSTALL_DIR
 from webha.machine.facts import INSTALLED_PACKAGES_FILE
 from webha.machine.operations import Commands
 from webha.reset import decisions
@@ -77,7 +77,7 @@ done
 systemctl daemon-reload; systemctl reset-failed
 """.replace("{record}", INSTALLED_PACKAGES_FILE)
     .replace("{superfluous}", decisions.LIST_AUTOREMOVABLE_SCRIPT)
-    .replace("{of apt}", f"{INSTALL_WORK_DIR} {INSTALL_LOCK_FILE}")
+    .replace("{of apt}", f"{LEGACY_INSTALL_DIR} {INSTALL_LOCK_FILE}")
     .replace("{library}", PROGRAM_DIR)
     .replace("{notes}", RUNTIME_DIR)
     .replace("{ours}", decisions.IS_MANAGED_PATH_SCRIPT)

@@ -3,10 +3,9 @@
 ``tar`` takes half as long as Python's tarfile module.
 """
 
-import os
 import stat
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.site.layout import LayoutError
@@ -41,23 +40,25 @@ def unpack_archive(archive: Path, into: Path) -> list[tuple[Path, str]]:
         raise LayoutError(
             f"the release could not be unpacked in {into.parent}: {first_error.rpartition(': ')[2]} ({first_error})"
         )
-    return list(_fix_modes_and_list_symlinks(str(into)))
+    return normalize_modes(into.iterdir())
 
 
-def _fix_modes_and_list_symlinks(folder: str) -> Iterator[tuple[Path, str]]:
-    """Set files and directories to mode 644 or 755, and yield each symlink with its target.
+def normalize_modes(paths: Iterable[Path]) -> list[tuple[Path, str]]:
+    """Set ``paths`` and everything below them to mode 644 or 755; return the symlinks and their targets.
 
     Raises LayoutError for any other file type.
     """
-    for entry in list(os.scandir(folder)):
-        mode = entry.stat(follow_symlinks=False).st_mode
+    symlinks = []
+    for path in list(paths):
+        mode = path.lstat().st_mode
         if stat.S_ISLNK(mode):
-            yield Path(entry), str(Path(entry).readlink())
+            symlinks.append((path, str(path.readlink())))
             continue
         if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
-            raise LayoutError(f"{entry.name} of the archive is neither a file, a folder nor a link")
+            raise LayoutError(f"{path.name} of the archive is neither a file, a folder nor a link")
         desired_mode = 0o755 if stat.S_ISDIR(mode) or mode & stat.S_IXUSR else 0o644
         if stat.S_IMODE(mode) != desired_mode:
-            Path(entry).chmod(desired_mode)
+            path.chmod(desired_mode)
         if stat.S_ISDIR(mode):
-            yield from _fix_modes_and_list_symlinks(entry.path)
+            symlinks += normalize_modes(path.iterdir())
+    return symlinks

@@ -229,19 +229,7 @@ def copy_current_extensions(root: Path, release_dir: Path, archive: str = "") ->
                     shutil.copytree(current_dir / kind / name, served_dir / kind / name, symlinks=True)
                 else:
                     shutil.copy(current_dir / kind / name, served_dir / kind / name)
-                _normalize_modes(served_dir / kind / name)
-
-
-def _normalize_modes(top: Path) -> None:
-    """Set copied code to mode 644 or 755, removing write access for others and setuid or setgid bits."""
-    if top.is_file() and not top.is_symlink():
-        top.chmod(0o644)
-    for folder, _, files in os.walk(top):
-        Path(folder).chmod(0o755)
-        for name in files:
-            path = Path(folder, name)
-            if not path.is_symlink():
-                path.chmod(0o755 if path.stat().st_mode & 0o100 else 0o644)
+                native_tar.normalize_modes([served_dir / kind / name])
 
 
 def remove_release(root: Path, release: str) -> None:

@@ -9,6 +9,7 @@ from webha.cluster import election, operations
 from webha.cluster.cib import Cib, DesiredCib, merge_desired_objects
 from webha.cluster.state import ClusterNodeState
 from webha.ground.manifest import MANAGED_HEADER
+from webha.run import context
 
 from ..prepared import prepare
 from .test_cib import EMPTY, VIP
@@ -26,13 +27,18 @@ FIRST = DesiredCib(first_properties={"stonith-enabled": "false", "no-quorum-poli
         ("deploy.py", {"VIP: all nodes online"}),
         ("tasks/cluster.py", {"Cluster: all nodes online"}),
         ("tasks/vip.py", set()),
+        ("examples/whole/deploy.py", {"Cluster: all nodes online"}),
     ],
 )
 def test_which_step_waits_on_bare_nodes(file, waiting):
-    with patch.object(operations, "wait_for_nodes_online") as online:
+    plan = context.RunPlan()
+    with (
+        patch.object(operations, "wait_for_nodes_online") as online,
+        patch.object(context, "get_run_plan", return_value=plan),
+    ):
         prepare(file)
-    calls = [one.kwargs for one in online.call_args_list]
-    assert {one["name"] for one in calls if one.get("wait", True) and one.get("_if", lambda: True)()} == waiting
+        calls = [call.kwargs for call in online.call_args_list]
+        assert {call["name"] for call in calls if call.get("wait", True) and call.get("_if", lambda: True)()} == waiting
 
 
 @pytest.mark.parametrize(

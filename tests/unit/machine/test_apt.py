@@ -16,9 +16,8 @@ from webha.reset.decisions import find_managed_packages
 from ..stubs import execute, fake_program, perform
 
 APT_GET = """
-for word; do case $word in DPkg::Path=*) path=${word#*=};; esac; done
 echo "$*" >> "$TOP/apt"
-case $* in *" install "*) PATH=$path sh -ec "$SCRIPTS";; esac
+case $* in *" install "*) sh -ec "$SCRIPTS";; esac
 """
 
 
@@ -27,57 +26,22 @@ def installed(top: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) ->
     programs = top / "bin"
     if not programs.exists():
         fake_program(programs, "apt-get", APT_GET)
-        fake_program(programs, "apt-config", f"echo \"path='{programs}:/usr/bin:/bin'\"")
         fake_program(programs, "dpkg", ":")
-        fake_program(programs, "systemctl", 'echo "$*" >> "$TOP/systemctl"; [ "$1" != is-active ] || exit 3')
     (top / "lists").mkdir(exist_ok=True)
-    text = apt.INSTALL_SCRIPT.replace("/bin/systemctl", f"{programs}/systemctl").replace(
-        "/var/lib/apt/lists", f"{top}/lists"
-    )
-    for path in (apt.INSTALL_WORK_DIR, INSTALLED_PACKAGES_FILE, POLICY_RC_FILE):
+    text = apt.INSTALL_SCRIPT.replace("/var/lib/apt/lists", f"{top}/lists")
+    for path in (apt.INSTALL_LOCK_FILE, INSTALLED_PACKAGES_FILE, POLICY_RC_FILE):
         text = text.replace(path, f"{top}/{Path(path).name}")
     env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(top), "SCRIPTS": scripts}
     return execute(shell.build_script(text, *names), env=env)
 
 
-def heard(top: Path, program: str = "systemctl") -> list[str]:
+def heard(top: Path, program: str) -> list[str]:
     return (top / program).read_text().splitlines() if (top / program).exists() else []
 
 
-@pytest.mark.parametrize(
-    ("asked", "done"),
-    [
-        ([], []),
-        (["daemon-reload", "preset a", "--system daemon-reload"], ["preset a", "daemon-reload"]),
-        (["daemon-reload", "try-restart a", "start b"], ["daemon-reload", "try-restart a", "start b"]),
-        (["daemon-reload", "reload a", "daemon-reload"], ["daemon-reload", "reload a", "daemon-reload"]),
-        (["daemon-reload", "enable --now a"], ["daemon-reload", "enable --now a"]),
-        (["--user daemon-reload"], ["--user daemon-reload"]),
-    ],
-)
-def test_systemd_reads_its_units_before_one_starts_and_at_the_end(tmp_path, asked, done):
-    result = installed(tmp_path, "\n".join([":", *(f"systemctl {one}" for one in asked)]))
-    assert (result.returncode, result.stderr) == (0, "")
-    assert heard(tmp_path) == done
-
-
-def test_a_packages_script_gets_systemds_own_answer(tmp_path):
-    assert installed(tmp_path, "systemctl is-active a || echo $?").stdout == "3\n"
-
-
-def test_where_apt_fails_systemd_reads_its_units_and_nothing_of_ours_stays(tmp_path):
-    assert installed(tmp_path, "systemctl daemon-reload; exit 100").returncode == 100
-    assert heard(tmp_path) == ["daemon-reload"]
-    assert not (tmp_path / "install").exists()
+def test_a_failed_installation_removes_the_start_block(tmp_path):
+    assert installed(tmp_path, 'test -x "$TOP/policy-rc.d"; exit 100').returncode == 100
     assert not (tmp_path / "policy-rc.d").exists()
-
-
-def test_the_next_run_does_what_a_killed_one_put_off(tmp_path):
-    (tmp_path / "install").mkdir()
-    (tmp_path / "install/asked").touch()
-    assert installed(tmp_path, names=()).returncode == 0
-    assert (heard(tmp_path), heard(tmp_path, "apt")) == (["daemon-reload"], [])
-    assert not (tmp_path / "install").exists()
 
 
 def test_one_that_a_killed_run_left_does_not_take_the_block_from_the_next(tmp_path):
