@@ -1,5 +1,4 @@
-"""What version 0.2.0 offered goes on working. released/0.2.0.txt has it, one name a line; a failure says which lines
-are gone.
+"""The public names of released versions keep working. released/ lists them, one per line.
 
 A renamed operation, fact, argument or setting stays as an alias. Leave a line out only where a release that says so
 breaks it.
@@ -22,6 +21,7 @@ from .prepared import prepare
 from .stubs import NAMES, ROOT
 
 LINES = (Path(__file__).parent / "released/0.2.0.txt").read_text().splitlines()
+LINES += (Path(__file__).parent / "released/0.3.0.txt").read_text().splitlines()
 # Nodes that take every login and answer nothing.
 SILENT = """
 from pyinfra.connectors.ssh import SSHConnector
@@ -30,6 +30,9 @@ from pyinfra.connectors.util import CommandOutput
 SSHConnector.connect = lambda self: None
 SSHConnector.run_shell_command = lambda self, command, **arguments: (False, CommandOutput([]))
 """
+
+
+pytestmark = pytest.mark.filterwarnings("ignore:webha.* is deprecated since")
 
 
 def offered(kind: str) -> Iterator[list[str]]:

@@ -27,7 +27,7 @@ FIRST = DesiredCib(first_properties={"stonith-enabled": "false", "no-quorum-poli
         ("deploy.py", {"VIP: all nodes online"}),
         ("tasks/cluster.py", {"Cluster: all nodes online"}),
         ("tasks/vip.py", set()),
-        ("examples/whole/deploy.py", {"Cluster: all nodes online"}),
+        ("examples/whole-stack/deploy.py", {"Cluster: all nodes online"}),
     ],
 )
 def test_which_step_waits_on_bare_nodes(file, waiting):

@@ -64,9 +64,9 @@ def test_each_word_has_the_same_places_to_fill_in_in_both_languages() -> None:
 
 
 def test_every_problem_that_the_watch_knows_has_its_words() -> None:
-    source = Path(webha_node.watch.problems.__file__).read_text()
+    source = Path(webha_node.monitor.problems.__file__).read_text()
     codes = set(re.findall(r'Problem\(\s*"([a-z-]+)"', source)) | {
-        code for _, code, _ in webha_node.watch.problems._READINESS_PROBLEMS.values()
+        code for _, code, _ in webha_node.monitor.problems._READINESS_PROBLEMS.values()
     }
     assert len(codes) > 15
     assert {f"code {one}" for one in codes} <= STRINGS_BY_LANGUAGE["en"].keys()

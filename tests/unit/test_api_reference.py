@@ -1,0 +1,36 @@
+"""docs/api.md is current, and documents every argument with a valid example."""
+
+import ast
+from importlib import import_module
+
+import pytest
+
+from tests import api_reference
+
+ENTRIES = list(api_reference.list_entries())
+
+
+def test_the_page_is_current():
+    assert api_reference.PAGE.read_text() == api_reference.render_page(), "run python -m tests.api_reference"
+
+
+@pytest.mark.parametrize("entry", ENTRIES, ids=lambda entry: f"{entry.module}.{entry.name}")
+def test_every_argument_is_described_and_the_example_fits(entry):
+    assert set(entry.arguments) == set(entry.signature.parameters)
+    calls = [node for node in ast.walk(ast.parse(entry.example)) if isinstance(node, ast.Call)]
+    if entry.kind == "fact":
+        call = next(call for call in calls if call.args and ast.unparse(call.args[0]) == entry.name)
+        positional = call.args[1:]
+    else:
+        call = next(call for call in calls if ast.unparse(call.func).rpartition(".")[2] == entry.name)
+        positional = call.args
+    keywords = {keyword.arg: None for keyword in call.keywords if keyword.arg in entry.signature.parameters}
+    assert {keyword.arg for keyword in call.keywords} - set(keywords) <= {"name", "_if"}
+    entry.signature.bind(*positional, **keywords)
+
+
+def test_the_examples_name_only_classes_that_exist():
+    known = {name for module in api_reference.list_modules() for name in vars(module)}
+    known |= set(vars(import_module("pathlib")))
+    used = {node.id for entry in ENTRIES for node in ast.walk(ast.parse(entry.example)) if isinstance(node, ast.Name)}
+    assert {name for name in used if name[0].isupper()} - known == set()

@@ -1,0 +1,48 @@
+"""Names of earlier releases keep working, and warn with their replacement."""
+
+import re
+import subprocess
+import sys
+from importlib import import_module
+
+import pytest
+
+from webha.compat import FORMER_NAMES, do_nothing
+
+MODULES = {name for name in FORMER_NAMES if any(other.startswith(f"{name}.") for other in FORMER_NAMES)}
+
+
+def resolve_name(dotted):
+    module, _, name = dotted.rpartition(".")
+    return getattr(import_module(module), name)
+
+
+@pytest.mark.parametrize("former", sorted(set(FORMER_NAMES) - MODULES))
+def test_a_former_name_is_its_replacement(former):
+    replacement = resolve_name(FORMER_NAMES[former])
+    advice = "remove the call" if replacement is do_nothing else f"use {FORMER_NAMES[former]}"
+    with pytest.warns(DeprecationWarning, match=re.escape(f"{former} is deprecated since 0.4.0: {advice}")):
+        assert resolve_name(former) is replacement
+
+
+@pytest.mark.parametrize("name", ["credentials", "keys", "rotation", "failover", "inventory", "ports"])
+def test_a_former_module_has_the_names_that_did_not_change(name):
+    former, current = import_module(f"webha.run.{name}"), import_module(FORMER_NAMES[f"webha.run.{name}"])
+    public = next(key for key in reversed(vars(current)) if not key.startswith("_"))
+    with pytest.warns(DeprecationWarning, match=current.__name__):
+        assert getattr(former, public) is getattr(current, public)
+
+
+@pytest.mark.parametrize("dotted", ["webha.galera.operations.typo", "webha.site.moves.typo"])
+def test_an_unknown_name_is_still_an_error(dotted):
+    with pytest.raises(AttributeError, match="typo"):
+        resolve_name(dotted)
+
+
+def test_the_warning_points_at_the_callers_line():
+    code = "from webha.run import credentials\nfrom webha.drupal.operations import release\ncredentials.secret"
+    result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert re.findall(r"^<string>:(\d): DeprecationWarning: (\S+)", result.stderr, re.MULTILINE)[-2:] == [
+        ("2", "webha.drupal.operations.release"),
+        ("3", "webha.run.credentials.secret"),
+    ]
