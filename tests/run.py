@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lab.patience import get_timeout_factor, is_cpu_starved, measure_slowdown
-from tests.lab.worth import GREEN, LEFT
+from tests.lab.priority import GREEN, LEFT
 from tests.without_lab import BIN, everything, fast
 
 ROOT = Path(__file__).parents[1]

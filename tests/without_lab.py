@@ -8,20 +8,20 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.lab import reads
+from tests.lab import change_distance
 
 BIN = Path(sys.executable).parent
-UNIT = reads.ROOT / "tests/unit"
+UNIT = change_distance.ROOT / "tests/unit"
 CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",))
 # These start MariaDB, restic, pip or whole runs, wait for real seconds, or simulate days: more than half of the time.
 SLOW = (
     *("cloud/test_without_openstack.py", "lock/test_runs.py", "machine/test_clocks.py", "site/test_tables.py"),
-    *("node/alerts/test_events.py", "node/test_galera_keeper_rounds.py"),
-    *("node/alerts/test_sending.py", "node/alerts/test_speaker.py", "node/test_archive.py"),
+    *("node/monitor/alerts/test_events.py", "node/galera/test_keeper.py"),
+    *("node/monitor/alerts/test_delivery.py", "node/monitor/alerts/test_notifier.py", "node/test_archive.py"),
     *("node/backup/test_drill.py", "node/backup/test_gate.py", "node/backup/test_repository.py"),
-    *("node/backup/test_restic.py", "node/backup/test_until_in_mariadb.py"),
-    *("node/site/test_import.py", "node/site/test_loading.py", "node/site/test_program.py"),
-    *("run/test_looks.py", "run/test_own_files.py", "run/test_real_command_line.py", "run/test_status_login.py"),
+    *("node/backup/test_restic.py", "node/backup/test_point_in_time_mariadb.py"),
+    *("node/site/test_import.py", "node/site/test_dump_loading.py", "node/site/test_program.py"),
+    *("run/test_fact_cache.py", "run/test_user_files.py", "run/test_real_command_line.py", "run/test_status_login.py"),
     *("status/test_status_fact.py", "status/test_status_slow.py", "test_setup.py", "test_wheel.py"),
 )
 NEAR = 2  # imports between a slow test and an edited file
@@ -34,7 +34,7 @@ def everything() -> int:
 
 def fast() -> int:
     """Run all but the slow tests that no edit since the last commit concerns; return the exit code."""
-    left = unconcerned(reads.changed_since("HEAD"))
+    left = unconcerned(change_distance.changed_since("HEAD"))
     code = _run(sorted(set(UNIT.rglob("test_*.py")) - {UNIT / name for name in left}))
     if left:
         print(f"left out {len(left)} slow files that no edit concerns; --no-lab runs them, too: {', '.join(left)}")
@@ -43,7 +43,7 @@ def fast() -> int:
 
 def unconcerned(changed: frozenset[Path]) -> list[str]:
     """Return the slow files that are far from all of the ``changed`` ones."""
-    return [name for name in SLOW if reads.distance(UNIT / name, changed) > NEAR]
+    return [name for name in SLOW if change_distance.distance(UNIT / name, changed) > NEAR]
 
 
 def _run(files: Sequence[Path]) -> int:
@@ -54,7 +54,9 @@ def _run(files: Sequence[Path]) -> int:
 
     def one(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
         program, *words = command
-        return subprocess.run([BIN / program, *words], cwd=reads.ROOT, capture_output=True, text=True, check=False)
+        return subprocess.run(
+            [BIN / program, *words], cwd=change_distance.ROOT, capture_output=True, text=True, check=False
+        )
 
     commands = [*CHECKS, *(("pytest", "-q", *files[half::2]) for half in (0, 1))]
     codes = []

@@ -21,8 +21,8 @@ from tests.faults.acts import NotDoneError, Scene, nothing, wait
 from tests.faults.catalogue import FAULTS
 from tests.faults.course import once, save
 from tests.faults.site import RATE, Site
+from tests.lab.alert_recipients import People, all_speak, settings
 from tests.lab.nodes import ADDRESSES, converge, everywhere
-from tests.lab.people import People, all_speak, settings
 from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
 from webha_node.monitor.alerts import peers
 

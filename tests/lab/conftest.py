@@ -15,7 +15,7 @@ import pytest
 from testinfra.host import Host
 
 from lab.variant import PLAIN, VARIANTS
-from tests.lab import nodes, patching, worth
+from tests.lab import nodes, patching, priority
 from tests.lab.standin import write
 from tests.lab.states import Machines
 from tests.lab.tenant import FLOATING_IP, ON, allowed, ask, floating
@@ -41,7 +41,7 @@ def pytest_configure(config: pytest.Config) -> None:
     for marker in (
         "needs(state): what the nodes have to be: bare, deployed, or any cluster (tests/lab/states.py)",
         "spoils: leaves them otherwise",
-        "core: runs however late it is (tests/lab/worth.py)",
+        "core: runs however late it is (tests/lab/priority.py)",
     ):
         config.addinivalue_line("markers", marker)
 
@@ -49,18 +49,18 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(trylast=True)  # after -m and -k have chosen
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     part = config.getoption("--part")
-    chosen = [one for one in items if part is None or (part == "core") == worth.core(one)]
+    chosen = [one for one in items if part is None or (part == "core") == priority.core(one)]
     if dropped := [one for one in items if one not in chosen]:
         config.hook.pytest_deselected(items=dropped)
-    items[:] = sorted(chosen, key=worth.place)
+    items[:] = sorted(chosen, key=priority.place)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Have the nodes as the test needs them, or leave it out where the time is over."""
     until = item.config.getoption("--until")
-    if until and time.monotonic() > until and not worth.core(item):
-        item.config.stash[_LEFT].append(worth.name(item))
+    if until and time.monotonic() > until and not priority.core(item):
+        item.config.stash[_LEFT].append(priority.name(item))
         pytest.skip("no time left")
     needs = item.get_closest_marker("needs")
     if needs:

@@ -1,5 +1,5 @@
 """An inventory of three other machines, of names and addresses that are not the document's: the lab's own nodes
-after :func:`tests.lab.test_worst_elsewhere.moved`.
+after :func:`tests.lab.test_disaster_recovery_new_addresses.moved`.
 """
 
 from os import environ

@@ -7,9 +7,9 @@ import pytest
 
 from lab import disk
 from lab.layout import GATEWAY, NODES
+from tests.lab.alert_recipients import SET, STARTED, People, all_speak
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, converge, eventually, everywhere, holder, lab, on, refused, whole
-from tests.lab.people import SET, STARTED, People, all_speak
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 

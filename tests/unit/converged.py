@@ -39,8 +39,8 @@ from webha.machine.operations import File, build_write_if_absent_command
 from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, text
+from .fast_pyinfra import quick
 from .prepared import NO_WEB_TIER, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
-from .quick import quick
 from .stubs import NAMES, ROOT, given
 
 SUITE = "trixie"

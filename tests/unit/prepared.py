@@ -31,7 +31,7 @@ from webha.ground.manifest import NODE_VALUES_FILE
 from webha.machine.operations import File
 
 from .captured_facts import BARE, text
-from .quick import quick
+from .fast_pyinfra import quick
 from .stubs import ROOT
 
 SECRETS = {

@@ -9,7 +9,7 @@ import pytest
 from webha.cloud.decisions import plan_address_pairs
 from webha.cloud.removal import plan_full_removal
 
-from .test_cloud import VIP, WANTED, asked, nodes, tenant
+from .test_decisions import VIP, WANTED, asked, nodes, tenant
 
 OURS = frozenset({"prod", WANTED.pair_tag})
 RANGE = f"{VIP}/32"

@@ -17,8 +17,7 @@ from pyinfra_cli.main import main
 
 import webha.run.context
 import webha.run.deploy_lock  # noqa: F401
-
-from ..quick import quick
+from tests.unit.fast_pyinfra import quick
 
 fork, waitpid = get_original("os", "fork"), get_original("os", "waitpid")
 

@@ -4,6 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from tests.unit.cluster.test_membership_changes import configuration
+from tests.unit.status.healthy_stack import MEMBER, peer
 from webha.cluster.state import CrmNode
 from webha.galera.state import GaleraNodeState
 from webha.gluster.state import PoolMember
@@ -11,9 +13,7 @@ from webha.ground.inventory import Node
 from webha.replace import preflight
 from webha.replace.decisions import Membership, describe_node_changes, find_node_change_problems
 
-from ..cluster.test_other_nodes import configuration
 from ..gluster.test_replacement import A, B, C, member, store
-from ..status.whole_stack import MEMBER, peer
 from ..stubs import NAMES
 
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))

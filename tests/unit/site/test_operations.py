@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 from webha.drupal import operations as former
 
+from tests.unit.site.source.test_archive import release as archive
 from webha.machine.facts import Files
 from webha.run import remote
 from webha.site import operations as site
@@ -18,9 +19,8 @@ from webha.site.source.requested import RequestedRelease, resolve_release
 from webha.site.state import SiteLocation
 
 from ..stubs import NAMES, execute, given, perform
-from .test_decisions import FLAT, NEW, OLD, RUNS, SITE, of
 from .test_drupal import site as drupal
-from .test_release import release as archive
+from .test_release_decisions import FLAT, NEW, OLD, RUNS, SITE, of
 
 WHERE = SiteLocation("/srv/www", "10.0.0.250", "drupal", "drupal")
 WANTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")

@@ -7,11 +7,11 @@ from dataclasses import replace
 
 import pytest
 
+from tests.unit.status.healthy_stack import SITE, B, found, with_
 from webha.ground import probe
 from webha.site.decisions import find_site_problems
 from webha.site.facts import SiteInstallation
 
-from ..status.whole_stack import SITE, B, found, with_
 from .test_drupal import site
 
 ROOT = "/var/www/html/drupal"

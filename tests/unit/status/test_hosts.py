@@ -2,8 +2,8 @@
 
 from webha.status.facts import Status
 
+from .healthy_stack import HARDWARE, A, B, found, with_
 from .test_status_fact import CONVERGED, answered
-from .whole_stack import HARDWARE, A, B, found, with_
 
 
 def test_a_machine_that_was_replaced_and_is_on_again_is_noticed():

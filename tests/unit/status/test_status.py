@@ -12,7 +12,7 @@ from webha.status.hosts import DISK_FULL_PERCENT
 from webha.status.state import NodeStatus, UnitStatus
 
 from ..stubs import NAMES
-from .whole_stack import (
+from .healthy_stack import (
     EXPECTED,
     MEMBER,
     NOT_REACHED,

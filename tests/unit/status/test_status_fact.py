@@ -20,7 +20,7 @@ from webha.status.state import NodeStatus
 
 from ..captured_facts import CAPTURED, CONVERGED, FACTS, fact, text
 from ..stubs import fake_program
-from .whole_stack import UNITS, answer_of, changed
+from .healthy_stack import UNITS, answer_of, changed
 
 ARGUMENTS = FACTS["status"][1]
 PROBES = ("firewall", "galera", "cluster", "gluster", "drupal", "releases", "machine")

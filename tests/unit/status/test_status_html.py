@@ -14,8 +14,8 @@ from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, StatusPage
 from webha_node.monitor.state import Failover
 
+from .healthy_stack import EXPECTED, NOW, PEER, POINTS, A, B, C, whole, with_
 from .test_status_report import in_trouble
-from .whole_stack import EXPECTED, NOW, PEER, POINTS, A, B, C, whole, with_
 
 
 def shown(nodes):

@@ -8,7 +8,7 @@ from webha.ground import probe
 from webha.status import parsers
 from webha.status.state import UnitStatus
 
-from .whole_stack import MEMBER, MOUNT, UNITS, B, found, with_
+from .healthy_stack import MEMBER, MOUNT, UNITS, B, found, with_
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from webha.status.decisions import build_report
 from webha.status.facts import Status
 
 from ..captured_facts import CONVERGED
+from .healthy_stack import AUTHORITY, CERTIFICATE, EXPECTED, NOW, VIP, A, B, expecting, found, with_
 from .test_status_fact import answered
-from .whole_stack import AUTHORITY, CERTIFICATE, EXPECTED, NOW, VIP, A, B, expecting, found, with_
 
 OTHER = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.org"], NOW)))
 OLD = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.org"], NOW - timedelta(days=800))))

@@ -10,7 +10,7 @@ from webha.status.decisions import LAYERS, build_report
 
 from ..lock.runs import NOW, entry, held, run
 from ..stubs import NAMES
-from .whole_stack import EXPECTED, NOT_REACHED, A, B, C, changed, whole, with_
+from .healthy_stack import EXPECTED, NOT_REACHED, A, B, C, changed, whole, with_
 
 
 def in_trouble():

@@ -9,7 +9,7 @@ from webha.cluster.state import parse_crm_mon
 from webha.status.decisions import build_report
 
 from ..captured_facts import CONVERGED, fact
-from .whole_stack import PEER, STORE, B, expecting, peer, with_
+from .healthy_stack import PEER, STORE, B, expecting, peer, with_
 
 PROPERTIES = {"no-quorum-policy": "stop", "cluster-recheck-interval": "60s"}
 WANTED = build_cluster_properties(False, PROPERTIES)

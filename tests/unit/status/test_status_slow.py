@@ -17,8 +17,8 @@ from webha.status.parsers import parse_brick_status
 
 from ..captured_facts import text
 from ..stubs import fake_program
+from .healthy_stack import EXPECTED, A, B, with_
 from .test_status_fact import ARGUMENTS, answered
-from .whole_stack import EXPECTED, A, B, with_
 
 
 def paced(seconds, **changes):

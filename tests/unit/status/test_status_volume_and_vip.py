@@ -9,7 +9,7 @@ from webha.status.decisions import build_report
 from webha.status.state import NodeStatus
 
 from ..stubs import NAMES
-from .whole_stack import (
+from .healthy_stack import (
     BRICKS,
     EXPECTED,
     HARDWARE,

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
+from tests.unit.site import sample_dumps
+from tests.unit.site.sample_dumps import mysqldump, table
+from tests.unit.site.transfer.test_dumps import MYSQL8, TAKEN
 from webha.site.transfer import dumps
 from webha_node.site import import_checks, importer
 from webha_node.site.layout import ChangeError
 from webha_node.system import sql
 
-from ...site import written
-from ...site.test_dumps import MYSQL8, TAKEN
-from ...site.written import mysqldump, table
 from ..mariadb import PRESENT, server
 from .volume import Site, volume
 
@@ -22,7 +22,7 @@ __all__ = ["server"]
 
 pytestmark = PRESENT
 PASSWORD = "of the site"
-SHOP = mysqldump(table() + written.ROWS + written.TRIGGER + written.VIEW)
+SHOP = mysqldump(table() + sample_dumps.ROWS + sample_dumps.TRIGGER + sample_dumps.VIEW)
 DEFINERS = "SELECT definer FROM information_schema.{} WHERE {}_schema='drupal'"
 
 
@@ -66,7 +66,7 @@ def test_a_dump_of_every_program_arrives_with_its_letters_and_its_key(root, tmp_
 @pytest.mark.parametrize("collation", ["utf8_unicode_ci", "utf8_general_ci", "utf8_bin"])
 def test_a_collation_is_taken_under_its_older_name(root, tmp_path, collation):
     """The server lists it as utf8mb3_… alone."""
-    take(root, tmp_path, mysqldump(table("utf8", collation) + written.ROWS))
+    take(root, tmp_path, mysqldump(table("utf8", collation) + sample_dumps.ROWS))
     assert as_the_site("SELECT title FROM node WHERE nid=1") == "Peña año"
 
 
@@ -84,7 +84,7 @@ def test_the_site_logs_in_afterwards_with_its_own_password_alone(server, root, t
     assert server.ask("SHOW CREATE USER web@localhost") == before
     importer.database.drop_all_objects("drupal")
     with pytest.raises(ChangeError, match="ERROR 1050"):
-        take(root, tmp_path, mysqldump(f"CREATE TABLE a (i INT);\nCREATE TABLE a (i INT);\n{written.ROWS}"))
+        take(root, tmp_path, mysqldump(f"CREATE TABLE a (i INT);\nCREATE TABLE a (i INT);\n{sample_dumps.ROWS}"))
     assert server.ask("SHOW CREATE USER web@localhost") == before
 
 
@@ -143,7 +143,7 @@ def test_rows_with_their_history_hold_still_whichever_version_dumped_them(server
 
 @pytest.mark.parametrize("end", ["", " SEQUENCE=1"], ids=["phpMyAdmin", "MySQL's mysqldump"])
 def test_a_sequence_that_was_written_as_a_table_goes_on_where_it_was(root, tmp_path, end):
-    take(root, tmp_path, mysqldump(table() + written.ROWS + written.SEQUENCE.format(end=end)))
+    take(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + sample_dumps.SEQUENCE.format(end=end)))
     assert as_the_site("SELECT NEXTVAL(node_seq); SELECT NEXTVAL(node_seq)").split() == ["1100", "1105"]
     assert "nocache" in as_the_site("SHOW CREATE SEQUENCE node_seq")
 
@@ -183,7 +183,7 @@ def test_a_dump_without_settings_is_taken_as_mysqldump_means_it(root, tmp_path):
     take(
         root,
         tmp_path,
-        child + written.table() + "INSERT INTO node VALUES (0,'anonymous');\nINSERT INTO a VALUES (1,0);\n",
+        child + sample_dumps.table() + "INSERT INTO node VALUES (0,'anonymous');\nINSERT INTO a VALUES (1,0);\n",
     )
     assert as_the_site("SELECT nid FROM node") == "0"
 
@@ -199,7 +199,7 @@ def test_a_dump_without_settings_is_taken_as_mysqldump_means_it(root, tmp_path):
 )
 def test_a_statement_that_is_refused_is_said_with_what_helps(root, tmp_path, statement, way):
     with pytest.raises(ChangeError, match=f"ERROR 1.*{way}"):
-        take(root, tmp_path, mysqldump(f"{table()}{written.ROWS}{statement};\n"))
+        take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
 
 
 def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
@@ -211,7 +211,7 @@ def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
         "DO SLEEP(0); GRANT ALL ON *.* TO web@localhost",
     ):
         with pytest.raises(ChangeError, match=r"ERROR 1(044|142|045)"):
-            take(root, tmp_path, mysqldump(f"{table()}{written.ROWS}{statement};\n"))
+            take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
 
 
 def test_a_broken_file_leaves_no_second_password(server, root, tmp_path):

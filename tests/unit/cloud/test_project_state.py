@@ -1,0 +1,146 @@
+"""What Neutron says of a project, as it is asked and read."""
+
+import json
+
+import pytest
+
+from webha.cloud import neutron
+from webha.cloud.removal import plan_full_removal
+from webha.cloud.state import Cloud, FloatingIp, Network, Port, Rule, SecurityGroup, Subnet, parse_project
+from webha.ground.probe import ProbeError
+
+from .test_decisions import NODES, VIP, WANTED
+from .test_neutron import answer
+
+
+class Project:
+    """A connection to a project that lists what it was made of."""
+
+    def __init__(self, **lists):
+        self.network, self.lists, self.asked = self, lists, []
+
+    def get_endpoint(self):
+        return "http://c"
+
+    def get(self, path, params):
+        self.asked.append((path, params))
+        key = path.removeprefix("/").replace("-", "_")
+        return answer(200, {key: self.lists.get("holders" if "id" in params else key, [])})
+
+
+def raw_port(identity, address, **more):
+    at = [{"subnet_id": "s", "ip_address": address}]
+    port = {"id": identity, "name": "", "network_id": "n", "fixed_ips": at, "device_owner": "", "device_id": ""}
+    return port | more
+
+
+def raw_floating(port=None, address="192.0.2.1", **more):
+    fixed = VIP if port else None
+    return {"id": "f", "floating_ip_address": address, "port_id": port, "fixed_ip_address": fixed} | more
+
+
+def raw_rule(**more):
+    rule = {"protocol": "tcp", "port_range_min": 80, "port_range_max": 80, "remote_group_id": None}
+    return rule | {"direction": "ingress", "ethertype": "IPv4", "remote_ip_prefix": None} | more
+
+
+def seen(project, floating_ip=None, groups=True):
+    return parse_project(json.dumps(neutron.query_project(project, WANTED.addresses, WANTED.tag, floating_ip, groups)))
+
+
+def test_what_is_observed_is_read():
+    whole = {"name": "vip", "device_owner": "o", "device_id": "d", "description": "x", "tags": ["t"]}
+    whole |= {"allowed_address_pairs": [{"ip_address": "10.9.0.1"}], "security_groups": ["g"]}
+    whole |= {"port_security_enabled": False, "revision_number": 3}
+    group = {"id": "g", "name": "web", "description": None, "security_group_rules": [raw_rule(remote_group_id="g")]}
+    project = Project(
+        networks=[{"id": "n", "name": "red"}, {"id": "m", "name": "externa", "router:external": True}],
+        subnets=[{"id": "s", "network_id": "n", "cidr": "10.0.0.0/24"}],
+        ports=[raw_port("p", VIP, **whole), raw_port("q", "10.0.0.1", description=None, allowed_address_pairs=None)],
+        floatingips=[raw_floating("p", tags=["t"]), raw_floating()],
+        security_groups=[group],
+    )
+    at, other = (("s", VIP),), (("s", "10.0.0.1"),)
+    assert seen(project) == Cloud(
+        networks=(Network("n", "red", False), Network("m", "externa", True)),
+        subnets=(Subnet("s", "n", "10.0.0.0/24"),),
+        ports=(
+            Port("p", "vip", "n", at, "o", "d", "x", frozenset("t"), ({"ip_address": "10.9.0.1"},), ("g",), False, 3),
+            Port("q", "", "n", other, revision=None),
+        ),
+        floating=(FloatingIp("f", "192.0.2.1", "p", VIP, frozenset("t")), FloatingIp("f", "192.0.2.1")),
+        groups=(SecurityGroup("g", "web", "", frozenset(), frozenset({Rule("tcp", 80, 80, "g")})),),
+    )
+
+
+def lists(**damage):
+    """Return what is printed of a project, with some of it damaged."""
+    lists = {
+        "networks": [{"id": "n", "name": "red"}],
+        "subnets": [{"id": "s", "network_id": "n", "cidr": "10.0.0.0/24"}],
+    }
+    lists |= {"ports": [raw_port("p", VIP, tags=[])], "floatingips": [raw_floating()], "security_groups": []}
+    return json.dumps({key: value for key, value in (lists | damage).items() if value != "left out"})
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "",
+        "Traceback (most recent call last):",
+        "null",
+        "[]",
+        '"x"',
+        lists()[:-5],
+        "{}",
+        *(lists(**{key: "left out"}) for key in json.loads(lists())),
+        lists(ports=None),
+        lists(networks=[{"id": "a"}]),
+        lists(floatingips=[{"id": "f", "floating_ip_address": "192.0.2.1"}]),
+        lists(ports=[raw_port("p", VIP, fixed_ips=[{"ip_address": VIP}])]),
+        lists(ports=[raw_port("p", VIP, tags=5)]),
+    ],
+)
+def test_a_damaged_answer_is_an_error_and_no_empty_project(text):
+    assert len(parse_project(lists()).ports) == 1
+    with pytest.raises(ProbeError, match="not in the expected form"):
+        parse_project(text)
+
+
+@pytest.mark.parametrize("groups", [True, False])
+def test_only_ports_at_the_addresses_and_with_our_tag_are_asked_for(groups):
+    project = Project(security_groups=[{"id": "g", "name": "web", "security_group_rules": []}])
+    assert len(seen(project, groups=groups).groups) == groups
+    ports = [params for path, params in project.asked if path == "/ports"]
+    at = {"fixed_ips": [f"ip_address={address}" for address in (VIP, *(address for _, address in NODES))]}
+    assert sorted(ports, key=repr) == [at, {"tags": "webha-hacloud"}]
+
+
+def test_the_wanted_floating_ips_holder_is_looked_up_wherever_it_is():
+    ips = [raw_floating("p"), raw_floating("x", "192.0.2.9"), raw_floating(None, "192.0.2.8")]
+    project = Project(floatingips=ips, holders=[raw_port("p", "10.0.0.7")])
+    assert [port.id for port in seen(project, "192.0.2.1").ports] == ["p"]
+    assert [params["id"] for _, params in project.asked if "id" in params] == ["p"]
+
+
+def test_a_rule_for_others_opens_nothing_to_anyone():
+    rules = [raw_rule(direction="egress"), raw_rule(ethertype="IPv6"), raw_rule(remote_ip_prefix="10.0.0.0/8")]
+    project = Project(security_groups=[{"id": "g", "name": "web", "security_group_rules": rules}])
+    assert seen(project).groups[0].rules == frozenset()
+
+
+@pytest.mark.parametrize(
+    ("rule", "rules"),
+    [
+        ({"remote_ip_prefix": "0.0.0.0/0"}, {Rule("tcp", 80, 80, None)}),
+        ({"remote_address_group_id": "a"}, set()),
+    ],
+)
+def test_from_anywhere_is_what_neutron_takes_for_it(rule, rules):
+    project = Project(security_groups=[{"id": "g", "name": "web", "security_group_rules": [raw_rule(**rule)]}])
+    assert seen(project).groups[0].rules == rules
+
+
+def test_an_allocated_address_is_known_by_its_description_where_the_tag_is_missing():
+    project = Project(floatingips=[raw_floating(None, description=WANTED.description)])
+    assert [one.verb for one in plan_full_removal(seen(project), WANTED)] == ["DELETE"]

@@ -1,0 +1,208 @@
+"""Whatever an archive was packed with, the nodes get the same site out of it, or it is said here what is wrong with
+it.
+"""
+
+import gzip
+import shutil
+import subprocess
+import tarfile
+import zipfile
+
+import pytest
+
+from tests.unit.site.archives import DRUPAL, below, tar, unpacked
+from webha.formats import normalized_tar
+from webha.site.source.archive import ReleaseError, find_application_root, find_upload_links, read_archive_version
+from webha.site.source.composer import pack_project
+from webha_node.site.apps import DRUPAL as APP
+from webha_node.site.apps import PHP, WORDPRESS
+
+
+def sent(path, app=APP):
+    held = find_application_root(path, app)
+    return normalized_tar.normalize_archive(held, path.parent / "cache", "sent.tar", find_upload_links(held, app))
+
+
+def zipped(path, files, separator="/", mode=0o644):
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as out:
+        for name, text in files.items():
+            info = zipfile.ZipInfo("x")
+            info.filename = name.replace("/", separator)
+            info.create_system = 0 if separator == "\\" else 3
+            info.external_attr = 0 if separator == "\\" else (0o755 if text.startswith("#!") else mode) << 16
+            out.writestr(info, text)
+    return path
+
+
+@pytest.mark.parametrize("folder", ["mysite/", "./mysite/", "/var/www/mysite/", "var/www/mysite/", "./", "", "web/"])
+def test_the_folders_around_a_site_do_not_matter(tmp_path, folder):
+    path = tar(tmp_path / "site.gz", below(folder, DRUPAL))
+    assert read_archive_version(path) == "11.1.9"
+    assert unpacked(sent(path)) == DRUPAL
+
+
+@pytest.mark.parametrize("suffix", ["tar", "gz", "bz2", "xz"])
+def test_an_archive_that_the_nodes_can_read_is_sent_as_it_is(tmp_path, suffix):
+    path = tar(tmp_path / f"site.{suffix}", below("mysite/", DRUPAL))
+    assert sent(path) == path
+
+
+def test_a_zip_is_taken_also_one_of_windows(tmp_path):
+    for number, separator in enumerate("/\\"):
+        path = zipped(tmp_path / f"site{number}.zip", below("mysite/", DRUPAL), separator)
+        assert read_archive_version(path) == "11.1.9"
+        assert unpacked(sent(path)) == DRUPAL
+        (tmp_path / "cache" / "sent.tar.unpacked").rename(tmp_path / f"before{number}")
+
+
+def test_a_program_of_the_site_can_be_run_afterwards(tmp_path):
+    path = sent(zipped(tmp_path / "site.zip", below("mysite/", DRUPAL)))
+    with tarfile.open(path) as archive:
+        assert {one.name: one.mode for one in archive if "vendor" in one.name} == {
+            "site/vendor/autoload.php": 0o644,
+            "site/vendor/bin/drush": 0o755,
+        }
+
+
+def test_zstd_and_what_a_browser_compressed_once_more_are_taken(tmp_path):
+    plain = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
+    twice = tmp_path / "twice.tar.gz"
+    twice.write_bytes(gzip.compress(gzip.compress(plain.read_bytes())))
+    assert unpacked(sent(twice)) == DRUPAL
+    if shutil.which("zstd") is None:
+        pytest.skip("no zstd here")
+    subprocess.run(["zstd", "-q", plain, "-o", tmp_path / "site.tar.zst"], check=True)
+    shutil.rmtree(tmp_path / "cache")
+    assert unpacked(sent(tmp_path / "site.tar.zst")) == DRUPAL
+    (tmp_path / "cut.tar.zst").write_bytes((tmp_path / "site.tar.zst").read_bytes()[:-30])
+    with pytest.raises(ReleaseError, match="damaged or not complete"):
+        sent(tmp_path / "cut.tar.zst")
+
+
+def test_what_a_mac_adds_stays_out(tmp_path):
+    files = below("mysite/", DRUPAL)
+    notes = {
+        "._mysite": "\x00",
+        "mysite/web/._index.php": "\x00",
+        "mysite/.DS_Store": "x",
+        "__MACOSX/mysite/._web": "x",
+    }
+    assert unpacked(sent(tar(tmp_path / "site.gz", notes | files))) == DRUPAL
+    own = {"mysite/web/._kept": "nothing is called kept"}
+    assert "web/._kept" in unpacked(sent(tar(tmp_path / "own.gz", files | own)))
+
+
+def test_hard_links_and_sparse_files_are_files(tmp_path):
+    path = tar(tmp_path / "site.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "mysite/web/index.php"})
+    assert unpacked(sent(path)) == DRUPAL | {"web/again.php": "<?php"}
+    lost = tar(tmp_path / "lost.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "elsewhere/index.php"})
+    with pytest.raises(ReleaseError, match=r"only as a hard link to elsewhere/index\.php"):
+        sent(lost)
+
+
+@pytest.mark.parametrize("form", ["gnu", "posix"])
+def test_a_sparse_file_comes_whole(tmp_path, form):
+    for name, text in DRUPAL.items():
+        (tmp_path / "mysite" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "mysite" / name).write_text(text)
+    with (tmp_path / "mysite" / "data").open("wb") as file:
+        file.seek(1 << 20)
+        file.write(b"end")
+    subprocess.run(["tar", "-S", f"--format={form}", "-czf", "site.tgz", "./mysite"], cwd=tmp_path, check=True)
+    assert unpacked(sent(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
+
+
+def test_of_an_archive_that_was_added_to_the_last_file_counts(tmp_path):
+    path = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
+    (tmp_path / "mysite").mkdir()
+    (tmp_path / "mysite" / "composer.json").write_text("newer")
+    subprocess.run(["tar", "-rf", path, "mysite/composer.json"], cwd=tmp_path, check=True)
+    assert unpacked(sent(path)) == DRUPAL | {"composer.json": "newer"}
+
+
+def test_a_link_in_the_place_of_the_uploads_is_left_out_and_another_one_refused(tmp_path):
+    files = below("mysite/", DRUPAL)
+    path = tar(
+        tmp_path / "site.gz", files, links={"mysite/web/sites/default/files": "/srv/files", "mysite/web/a": "index.php"}
+    )
+    assert unpacked(sent(path)) == DRUPAL | {"web/a": "<?php"}
+    path = tar(tmp_path / "out.gz", files, links={"mysite/web/libraries": "../../shared/libraries"})
+    with pytest.raises(ReleaseError, match=r"web/libraries is a link that leads out of the site, to \.\./\.\./shared"):
+        sent(path)
+
+
+def test_a_folder_with_such_links_is_packed_or_refused_alike(tmp_path):
+    folder = tmp_path / "mine"
+    for name, text in DRUPAL.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    (folder / "web/sites/default/files").symlink_to("/nowhere/files")
+    (folder / "web/sites/default/private").symlink_to("/nowhere/private")
+    assert unpacked(sent(pack_project(folder, tmp_path / "cache"))) == DRUPAL
+    (folder / "web/libraries").symlink_to("/nowhere/libraries")
+    with pytest.raises(ReleaseError, match="web/libraries is a link that leads out of the site, to /nowhere/libraries"):
+        pack_project(folder, tmp_path / "cache")
+
+
+@pytest.mark.parametrize(
+    ("content", "words"),
+    [
+        (b"<!DOCTYPE html><title>404</title>", "is a web page"),
+        (b"\xef\xbb\xbf\n<html>", "is a web page"),
+        (b'{"message": "Not Found"}', "is an answer in JSON"),
+        (b"7z\xbc\xaf\x27\x1c" + bytes(600), r"is a 7z archive: unpack it \(7z x brought\)"),
+        (b"Rar!\x1a\x07\x01\x00" + bytes(600), "is a RAR archive"),
+        (b"version https://git-lfs.github.com/spec/v1\noid sha256:1", "git lfs pull"),
+        (b"!<arch>\ndebian-binary", "is a Debian package"),
+        (b"", "is empty"),
+        (bytes(2000), "is empty"),
+        (gzip.compress(b"-- MySQL dump 10.13"), "is a database dump: give it as --data database=brought"),
+        (b"something else" * 100, "is not an archive of a known format"),
+    ],
+)
+def test_what_is_no_archive_is_named(tmp_path, content, words):
+    (tmp_path / "brought").write_bytes(content)
+    with pytest.raises(ReleaseError, match=words):
+        find_application_root(tmp_path / "brought")
+
+
+def test_a_zip_that_cannot_be_read_says_why(tmp_path):
+    path = zipped(tmp_path / "site.zip", below("mysite/", DRUPAL))
+    (tmp_path / "cut.zip").write_bytes(path.read_bytes()[:-40])
+    with pytest.raises(ReleaseError, match="damaged or not complete"):
+        find_application_root(tmp_path / "cut.zip")
+    locked = bytearray(path.read_bytes())
+    locked[locked.index(b"PK\x01\x02") + 8] |= 1  # the flag of a password in the list at the end
+    (tmp_path / "locked.zip").write_bytes(locked)
+    with pytest.raises(ReleaseError, match="has a password"):
+        find_application_root(tmp_path / "locked.zip")
+
+
+def test_a_tar_that_lost_its_end_or_a_header_is_not_taken_for_a_shorter_one(tmp_path):
+    whole = tar(tmp_path / "site.tar", below("mysite/", DRUPAL)).read_bytes()
+    for number, content in enumerate((whole[: 512 * 8], whole[: 512 * 8] + b"\xff" * 512 + whole[512 * 9 :])):
+        (tmp_path / str(number)).write_bytes(content)
+        with pytest.raises(ReleaseError, match="damaged or not complete"):
+            find_application_root(tmp_path / str(number))
+
+
+@pytest.mark.parametrize(
+    ("app", "files"),
+    [
+        (PHP, {"index.php": "<?php", "lib/a.php": "<?php"}),
+        (
+            WORDPRESS,
+            {
+                "index.php": "1",
+                "wp-includes/version.php": "$wp_version = '6.8';",
+                "wp-admin/a": "1",
+                "wp-settings.php": "1",
+            },
+        ),
+    ],
+)
+def test_other_applications_are_found_alike(tmp_path, app, files):
+    path = tar(tmp_path / "site.gz", below("./public_html/", files))
+    assert unpacked(sent(path, app)) == files
+    with pytest.raises(ReleaseError, match=r"is (PHP|WordPress)|has no"):
+        find_application_root(path)

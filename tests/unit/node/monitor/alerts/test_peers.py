@@ -1,0 +1,136 @@
+"""What the nodes tell each other by Pacemaker's attribute, and why nobody is called."""
+
+import json
+import os
+import time
+import zlib
+from base64 import urlsafe_b64decode, urlsafe_b64encode
+from dataclasses import replace
+
+import pytest
+
+from tests.unit.stubs import fake_program
+from webha_node.monitor.alerts import silence
+from webha_node.monitor.alerts.events import NodeReport
+from webha_node.monitor.alerts.peers import ReportExchange, decode_report, encode_report
+from webha_node.monitor.state import Failover, Problem
+from webha_node.system import lock, maintenance
+
+REPORT = NodeReport(
+    (Problem("database", "galera", 'it\'s "gone" <&>', "help", "", 5.0),),
+    True,
+    False,
+    "a run",
+    {"nodoha": (2, True)},
+    (Failover(5.0, "a", "b", "database", "gone"),),
+)
+
+
+def test_a_report_survives_the_way_whatever_is_in_it():
+    value = encode_report(REPORT)
+    assert not set(value) & set("\"'<>& \n")
+    assert decode_report(value) == REPORT
+
+
+def test_a_node_that_was_not_deployed_to_yet_is_heard_without_failovers():
+    told = json.loads(zlib.decompress(urlsafe_b64decode(encode_report(REPORT))))
+    del told["failovers"]
+    assert decode_report(urlsafe_b64encode(zlib.compress(json.dumps(told).encode())).decode()) == replace(
+        REPORT, failovers=()
+    )
+
+
+@pytest.mark.parametrize("value", ["", "x", "1000", "eJw=", "ñ", encode_report(REPORT)[:-9]])
+def test_anything_else_is_no_report(value):
+    assert decode_report(value) is None
+
+
+@pytest.fixture
+def clock(monkeypatch):
+    """Seconds since the machine's start."""
+    there = [1000.0]
+    monkeypatch.setattr(time, "monotonic", lambda: there[0])
+    return there
+
+
+def test_the_attribute_is_written_when_it_changes_and_every_minute(tmp_path, monkeypatch, clock):
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    fake_program(tmp_path, "attrd_updater", f'echo "$*" >> {tmp_path}/asked; [ ! -e {tmp_path}/down ]')
+    peers = ReportExchange()
+    (tmp_path / "down").touch()
+    peers.publish_report(REPORT)
+    (tmp_path / "down").unlink()
+    for _ in range(3):
+        peers.publish_report(REPORT)
+    peers.publish_report(NodeReport())
+    assert len((tmp_path / "asked").read_text().splitlines()) == 3
+    clock[0] += 60
+    peers.publish_report(NodeReport())
+    assert len((tmp_path / "asked").read_text().splitlines()) == 4
+
+
+def test_who_hangs_is_not_heard_for_ever(tmp_path, monkeypatch, clock):
+    """Pacemaker keeps what it said; a node of before that is told again counts as it is."""
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+
+    def say(**beats):
+        rows = (
+            f'name="webha-watch" host="{name}" value="{encode_report(NodeReport(beat=beat))}"'
+            for name, beat in beats.items()
+        )
+        (tmp_path / "said").write_text("\n".join(rows))
+
+    fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said")
+    peers = ReportExchange()
+    for minute in range(1, 6):
+        say(a=minute, b=1, c=0)
+        heard = peers.read_reports().keys()
+        clock[0] += 60
+    assert heard == {"a", "c"}
+    say(a=6, b=2, c=0)
+    assert peers.read_reports().keys() == {"a", "b", "c"}
+
+
+def test_the_others_are_heard(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    lines = [
+        f'name="webha-watch" host="{name}" value="{value}"'
+        for name, value in (("a", encode_report(REPORT)), ("b", "?"))
+    ]
+    (tmp_path / "said").write_text("\n".join(lines))
+    fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said")
+    assert ReportExchange().read_reports() == {"a": REPORT}
+
+
+@pytest.fixture(autouse=True)
+def calm(tmp_path, monkeypatch):
+    monkeypatch.setattr(lock, "LOCK_PATH", tmp_path / "lock")
+    monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
+    monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 1e6)
+
+
+def test_a_run_silences_for_an_hour_at_most():
+    assert silence.get_silence_reason() == ""
+    lock.LOCK_PATH.touch()
+    assert silence.get_silence_reason() == "a run"
+    os.utime(lock.LOCK_PATH, (time.time() - 3700,) * 2)
+    assert silence.get_silence_reason() == ""
+
+
+def test_a_node_that_has_just_started_calls_nobody(monkeypatch):
+    monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 20.0)
+    assert silence.get_silence_reason() == "this node has just started"
+
+
+CIB = """<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id="b" name="maintenance-mode" value="{mode}"/>
+</cluster_property_set></crm_config><nodes><node id="1" uname="nodoha"><instance_attributes id="c"><nvpair id="d" name="standby" value="on"/>
+</instance_attributes></node><node id="2" uname="nodoha2"/></nodes></configuration></cib>"""  # noqa: E501
+
+
+def test_planned_work_is_read_from_pacemakers_configuration():
+    assert maintenance.read_out_of_service_nodes() == {}
+    maintenance.CIB_PATH.write_text(CIB.format(mode="false"))
+    assert (silence.get_silence_reason(), maintenance.read_out_of_service_nodes().keys()) == ("", {"nodoha"})
+    maintenance.CIB_PATH.write_text(CIB.format(mode="true"))
+    assert silence.get_silence_reason() == "maintenance mode"
+    assert silence.get_silence_reason(silence.MAX_MAINTENANCE_SILENCE_SECONDS) == ""

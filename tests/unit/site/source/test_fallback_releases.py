@@ -1,0 +1,86 @@
+"""What is installed where drupal.org's list cannot be asked: nothing old, nothing that is known to have a hole."""
+
+import subprocess
+from datetime import date, timedelta
+from typing import Any
+
+import pytest
+from pyinfra.api.exceptions import PyinfraError
+
+from tests.unit.prepared import prepare
+from tests.unit.settings.drawn_data import DEFAULTS
+from tests.unit.stubs import ROOT
+from webha.site.source import feed
+from webha.site.source.archive import Release, ReleaseError
+
+SUM = "sha512:" + "1" * 128
+TODAY = date(2026, 12, 18)
+OF_BEFORE = {  # a folder that an earlier release's `webha init` made has these
+    "13": ("https://ftp.drupal.org/files/projects/drupal-11.4.4.tar.gz", SUM, "2026-07-15"),
+    "12": ("https://ftp.drupal.org/files/projects/drupal-10.5.4.tar.gz", SUM, "2025-10-09"),
+}
+
+
+def outdated(releases: dict[str, Any] | None, today: date) -> list[str]:
+    """Which of our defaults nobody may be given any more: three months old, of an unknown day, or with a hole."""
+    return [
+        archive
+        for archive, _, *day in (releases or {}).values()
+        if not day
+        or date.fromisoformat(day[0]) < today - timedelta(days=92)
+        or feed.is_known_insecure(feed._parse_version_from_filename(archive))
+    ]  # fmt: skip
+
+
+def test_no_default_is_three_months_older_than_the_project():
+    asked = subprocess.run(["git", "log", "-1", "--format=%cs"], cwd=ROOT, capture_output=True, text=True, check=False)
+    released = date.fromisoformat(asked.stdout.strip()) if asked.returncode == 0 else date.today()  # a copy without git
+    assert outdated(DEFAULTS["drupal_releases"], released) == []
+    assert len(outdated(OF_BEFORE, TODAY)) == 2
+
+
+@pytest.mark.parametrize(
+    ("number", "is_holed"),
+    [
+        *((one, True) for one in ("11.4.13", "10.6.22", "11.2.9", "10.5.12")),
+        *((one, False) for one in ("11.4.14", "10.6.23", "11.3.23", "11.5.0", "12.0.0", None)),
+    ],
+)
+def test_the_hole_of_november_2026_is_known_without_the_list(number, is_holed):
+    assert feed.is_known_insecure(number) == is_holed
+
+
+def wish(**changes: Any) -> feed.ReleaseSettings:
+    return feed.ReleaseSettings(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip  # noqa: E501
+
+
+def test_without_the_list_and_a_default_the_run_says_what_to_set():
+    with pytest.raises(ReleaseError, match="fetch a release and set drupal_archive"):
+        feed.choose_fallback_release(wish(), "no", TODAY)
+    named = feed.choose_fallback_release(wish(version="11.4.14", checksum=SUM), "no", TODAY)
+    assert named[0] == Release("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", SUM)
+
+
+def test_a_default_that_somebody_keeps_is_taken_and_its_hole_said():
+    release, notes = feed.choose_fallback_release(wish(default=OF_BEFORE["13"]), "no", TODAY)
+    assert release == Release(*OF_BEFORE["13"][:2])
+    assert "Drupal 11.4.4 is INSECURE" in notes[-1]
+
+
+def test_bare_nodes_are_left_alone_where_no_release_is_known():
+    with pytest.raises(PyinfraError, match="set drupal_archive"):
+        prepare("tasks/drupal.py", drupal_releases=None)
+    assert "Drupal: site settings and installation" in prepare("tasks/drupal.py", drupal_releases=OF_BEFORE).operations
+
+
+def test_a_restore_needs_no_release_for_the_site_brings_its_own():
+    there = {"drupal_releases": None, "backup_target": "/mnt/points", "confirm": "hacloud"}
+    assert "Drupal: site settings and installation" in prepare("tasks/restore.py", **there).operations
+
+
+@pytest.mark.parametrize("left_out", ["mdhash", "md5"])
+def test_the_archives_sum_is_read_where_the_list_has_it(left_out):
+    text = (ROOT / "tests/unit/site/current.xml").read_text()
+    without = text.replace(f"<{left_out}>", "<other>").replace(f"</{left_out}>", "</other>")
+    release, _ = feed.choose_from_feed(feed.parse_feed(without.encode()), wish(), 13)
+    assert release.checksum == feed.choose_from_feed(feed.parse_feed(text.encode()), wish(), 13)[0].checksum

@@ -1,0 +1,273 @@
+"""A dump that somebody brings: taken in whatever spelling and packing, or refused for what it is, before it reaches
+a node.
+"""
+
+import bz2
+import gzip
+import io
+import lzma
+import shutil
+import sqlite3
+import subprocess
+import tarfile
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from tests.unit.site import sample_dumps
+from tests.unit.site.sample_dumps import mysqldump, table, uncommented
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.transfer import dumps
+
+MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
+PLAIN = mysqldump()
+PACKED = {
+    "gzip": gzip.compress,
+    "bzip2": bz2.compress,
+    "xz": lzma.compress,
+    "gzip twice, as some browsers save it": lambda raw: gzip.compress(gzip.compress(raw)),
+    "zip": lambda raw: zipped(**{"mysite.sql": raw, "__MACOSX/._mysite.sql": b"x"}),
+    "gzip in zip": lambda raw: zipped(**{"mysite.sql.gz": gzip.compress(raw)}),
+    "zstd": lambda raw: subprocess.run(["zstd", "-qc"], input=raw, capture_output=True, check=True).stdout,
+}
+TAKEN = {
+    "mysqldump 5.7": PLAIN,
+    "mariadb-dump 10.11.8": mysqldump(first=f"/*!999999\\- enable the sandbox mode */ \n{sample_dumps.MARIADB}"),
+    "mariadb-dump 11": mysqldump(first=f"/*M!999999\\- enable the sandbox mode */ \n{sample_dumps.MARIADB}"),
+    "--skip-comments": uncommented(PLAIN),
+    "--compact": table() + sample_dumps.ROWS,
+    "phpMyAdmin": sample_dumps.PHPMYADMIN,
+    "Adminer": sample_dumps.ADMINER,
+    "HeidiSQL": sample_dumps.HEIDISQL,
+    "Navicat": sample_dumps.NAVICAT,
+    "a byte-order mark": "\ufeff" + PLAIN,
+    "a warning first": "mysqldump: [Warning] Using a password on the command line interface can be insecure.\n" + PLAIN,
+    "the question for the password first": "Enter password: \r\n" + PLAIN,
+    "what ssh said first": "Warning: Permanently added 'old' (ED25519) to the list of known hosts.\n" + PLAIN,
+    "line ends of Windows": PLAIN.replace("\n", "\r\n"),
+}
+
+
+@pytest.fixture(autouse=True)
+def _another_run():
+    dumps.convert_dump.cache_clear()
+
+
+def zipped(**files: bytes) -> bytes:
+    whole = io.BytesIO()
+    with zipfile.ZipFile(whole, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return whole.getvalue()
+
+
+def sent(tmp_path: Path, content: bytes, name: str = "d.sql") -> str:
+    (tmp_path / name).write_bytes(content)
+    found = dumps.prepare_dump(tmp_path / name, tmp_path / "cache")
+    assert found.checksum == compute_file_checksum(tmp_path / name)
+    assert found.path.stat().st_mode & 0o777 == 0o600
+    assert [one.name for one in (tmp_path / "cache").iterdir()] == [found.path.name]
+    return gzip.decompress(found.path.read_bytes()).decode()
+
+
+def refused(tmp_path: Path, content: bytes | Path) -> str:
+    path = content if isinstance(content, Path) else tmp_path / "d.sql"
+    if isinstance(content, bytes):
+        path.write_bytes(content)
+    with pytest.raises(ReleaseError) as found:
+        dumps.prepare_dump(path, tmp_path / "cache")
+    assert not (tmp_path / "cache").exists() or list((tmp_path / "cache").iterdir()) == []
+    assert str(path) in str(found.value)
+    return str(found.value)
+
+
+@pytest.mark.parametrize("form", TAKEN)
+def test_a_dump_of_every_program_is_taken_with_its_rows(tmp_path, form):
+    text = sent(tmp_path, TAKEN[form].encode()).replace("\r\n", "\n")
+    assert "CREATE TABLE `node`" in text
+    assert "'Peña año')" in text
+    assert "Warning" not in text
+    assert "Enter password" not in text
+
+
+@pytest.mark.parametrize("packing", PACKED)
+def test_a_dump_is_taken_however_it_is_packed(tmp_path, packing):
+    if packing == "zstd" and shutil.which("zstd") is None:
+        pytest.skip("no zstd here")
+    assert "'Peña año')" in sent(tmp_path, PACKED[packing](PLAIN.encode()), "named.otherwise")
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
+def test_text_in_utf_16_is_taken_with_its_letters(tmp_path, encoding):
+    mark = "" if encoding != "utf-16-be" else "\ufeff"
+    assert "'Peña año')" in sent(tmp_path, (mark + PLAIN).encode(encoding))
+
+
+@pytest.mark.parametrize("page", ["cp850", "cp437"])
+def test_letters_that_powershell_changed_are_refused_with_the_way_round_it(tmp_path, page):
+    said = refused(tmp_path, ("\ufeff" + PLAIN.encode().decode(page)).encode("utf-16-le"))
+    assert "where 'ñ' was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql" in said
+
+
+def test_a_dump_that_an_editor_saved_in_another_code_page_is_refused(tmp_path):
+    assert "iconv -f windows-1252 -t utf-8" in refused(tmp_path, PLAIN.encode("cp1252"))
+
+
+def test_a_dump_that_says_its_character_set_and_one_with_binary_values_are_taken(tmp_path):
+    latin = PLAIN.replace("NAMES utf8mb4", "NAMES latin1").encode("latin1")
+    (tmp_path / "l.sql").write_bytes(latin)
+    assert dumps.prepare_dump(tmp_path / "l.sql", tmp_path / "cache")
+    binary = PLAIN.encode().replace("'Peña año'".encode(), b"_binary 'Pe\xf1a \xff\xfe'")
+    (tmp_path / "b.sql").write_bytes(binary)
+    assert b"Pe\xf1a \xff\xfe" in gzip.decompress(
+        dumps.prepare_dump(tmp_path / "b.sql", tmp_path / "cache").path.read_bytes()
+    )
+
+
+@pytest.mark.parametrize("form", [one for one in TAKEN if one != "--compact"])
+def test_a_dump_that_was_cut_off_anywhere_is_refused(tmp_path, form):
+    """In the middle of the rows, and behind them, where phpMyAdmin's keys are still missing."""
+    text = TAKEN[form].encode()
+    rows = text.index(b"Pe\xc3")
+    for size in (rows, text.index(b";", text.index(b"b; c") + 4) + 2):
+        assert "is incomplete" in refused(tmp_path, text[:size])
+
+
+def test_a_compact_dump_that_ends_within_a_statement_is_refused(tmp_path):
+    assert "ends within a statement" in refused(tmp_path, TAKEN["--compact"].encode()[:-6])
+
+
+OTHERS = {
+    "a dump of PostgreSQL": b"PGDMP\x01\x0e\0",
+    "a backup of SQL Server": b"TAPE\0\0\x03\0",
+    "a database of Access": b"\0\x01\0\0Standard ACE DB\0",
+    "a dump of Oracle": b"\x03\x03iEXPORT:V11.02.00\n",
+    "a dump of MongoDB": b"\x6d\xe2\x99\x81",
+    "a program": b"#!/bin/sh\nmysqldump shop\n",
+    "a web page": b"<!DOCTYPE html>\n<html><body>Please log in</body></html>\n",
+    "a PHP script": b"<?php\n$connection = Database::getConnection();\n",
+    "CSV": b'"nid","title"\n"1","-- a"\n',
+    "has no tables: dump them": b"TRUNCATE TABLE `node`;\nINSERT INTO `node` VALUES (1);\n",
+    "JSON": b'[\n{"type":"header","comment":"Export to JSON plugin for PHPMyAdmin"},\n',
+    "XML": b'<?xml version="1.0"?>\n<mysqldump xmlns:xsi="x">\n',
+    "a file of a server's data directory": bytes(8) + b"\xff" * 8 + bytes(6) + b"\xb2\x87\0\x08" + bytes(99),
+    "packed with 7-Zip": b"7z\xbc\xaf\x27\x1c\0\4",
+    "encrypted": b"-----BEGIN PGP MESSAGE-----\n",
+    "a pointer of Git LFS": b"version https://git-lfs.github.com/spec/v1\noid sha256:0\n",
+    "made by mysqlpump": b"-- Dump created by MySQL pump utility, version: 8.0.30, Linux (x86_64)\n",
+    "is empty": b"\n",
+    "it begins with binary data": b"\x7fELF\2\1\1\0\0\0",
+    "it begins with 'nid;title'": b"nid;title\n1;a\n",
+    "has no dump, only an error: mysqldump: Got error: 1045": b"mysqldump: Got error: 1045: Access denied for user\n",
+    "it ends with an error: mysqldump: Error 2013": f"{PLAIN[:900]}\nmysqldump: Error 2013: Lost connection\n".encode(),
+    "it ends with an error: <b>Fatal error</b>": (
+        f"{PLAIN[:900]}\n<br />\n<b>Fatal error</b>: Maximum execution time\n"
+    ).encode(),
+    "has tables, but no rows": mysqldump(table()).encode(),
+    "has tables, but no rows: dump both": mysqldump(
+        f"{table()}DELIMITER ;;\nCREATE TRIGGER t BEFORE INSERT ON node FOR EACH ROW BEGIN\n"
+        "  INSERT INTO log VALUES (1);\nEND;;\nDELIMITER ;\n"
+    ).encode(),
+    "has no tables": mysqldump(sample_dumps.ROWS).encode(),
+    "it has several databases (a, b)": mysqldump(f"USE `a`;\n{table()}{sample_dumps.ROWS}USE `b`;\n").encode(),
+    "is damaged": gzip.compress(PLAIN.encode())[:-20],
+    "has 2 files": zipped(**{"a.sql": b"x", "b.sql": b"x"}),
+}
+
+
+@pytest.mark.parametrize("what", OTHERS)
+def test_what_is_no_dump_is_named_for_what_it_is(tmp_path, what):
+    assert what in refused(tmp_path, OTHERS[what])
+
+
+# Written by hand after files of their own programs, Adminer, DBeaver, Navicat and others.
+SCRIPTS = {
+    "PostgreSQL": (
+        "--\n-- PostgreSQL database dump\n--\n\nSET statement_timeout = 0;\n",
+        "SET statement_timeout = 0;\nCREATE TABLE node (nid integer);\n",
+        "create table public.node\n(\n    nid serial primary key\n);\nalter table public.node owner to drupal;\n",
+        '-- Adminer 4.8.1 PostgreSQL 15.3 dump\n\nDROP TABLE IF EXISTS "node";\n',
+        (
+            "/*\n Navicat Premium Data Transfer\n\n Source Server Type    : PostgreSQL\n*/\n\n"
+            'DROP TABLE IF EXISTS "public"."node";\n'
+        ),
+    ),
+    "SQLite": (
+        "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE a(b);\n",
+        'BEGIN TRANSACTION;\nCREATE TABLE "node" (\n\t"nid"\tINTEGER\n);\n',
+        "--\n-- File generated with SQLiteStudio\n--\nPRAGMA foreign_keys = off;\n",
+    ),
+    "SQL Server": (
+        "USE [shop]\r\nGO\r\n/****** Object:  Database [shop] ******/\r\n",
+        "CREATE TABLE [shop].[node](\n\t[nid] [int] NOT NULL\n);\n",
+        "-- shop.dbo.node definition\n\nCREATE TABLE shop.dbo.node (\n\tnid int IDENTITY(1,1) NOT NULL\n);\n",
+    ),
+    "Oracle": (
+        '--  DDL for Table NODE\n\n  CREATE TABLE "SHOP"."NODE" \n   (\t"NID" NUMBER(10,0)\n   );\n',
+        "REM INSERTING into SHOP.NODE\nSET DEFINE OFF;\nInsert into SHOP.NODE (NID) values (1);\n",
+        "prompt Creating NODE...\ncreate table NODE\n(\n  nid NUMBER not null\n)\n;\n",
+    ),
+    "DB2": ('-- This CLP file was created using DB2LOOK Version "11.5" \n\nCONNECT TO SHOP;\n',),
+    "Firebird": ("SET SQL DIALECT 3; \n\nCREATE GENERATOR GEN_NODE;\n",),
+    "H2 or HSQLDB": ('-- H2 2.2.224; \n;\nCREATE CACHED TABLE "PUBLIC"."NODE"(\n    "NID" INTEGER\n);\n',),
+    "ClickHouse": ("CREATE TABLE default.node\n(\n    `nid` UInt32\n)\nENGINE = MergeTree\nORDER BY nid;\n",),
+}
+
+
+@pytest.mark.parametrize(("server", "text"), [(server, text) for server, texts in SCRIPTS.items() for text in texts])
+def test_a_script_for_another_server_is_named_with_the_way_here(tmp_path, server, text):
+    said = refused(tmp_path, text.encode())
+    assert (
+        f"is a script for {server}, not for MariaDB or MySQL: copy that database into a MariaDB or MySQL first" in said
+    )
+
+
+@pytest.mark.parametrize("before", [table(), "CREATE TABLE node (nid INT, title TEXT);\n"])
+def test_words_of_another_server_in_rows_change_nothing(tmp_path, before):
+    rows = "INSERT INTO `node` VALUES (3,'PostgreSQL: CREATE TABLE public.a (b VARCHAR2(9));');\n"
+    assert rows in sent(tmp_path, (before + rows).encode())
+
+
+@pytest.mark.parametrize(
+    ("names", "what"),
+    [
+        (["metadata", "mysite-schema-create.sql", "mysite.node.sql"], "a dump of mydumper"),
+        (["node.sql", "node.txt"], "mysqldump --tab"),
+        (["@.json", "@.done.json"], "MySQL Shell"),
+        (["ibdata1", "node.ibd"], "data directory"),
+        (["mysite_node.sql", "mysite_users.sql"], "dump the database again as one file"),
+        (["mysite.sql"], "is a folder: name the dump in it"),
+    ],
+)
+def test_a_folder_is_named_for_what_it_is(tmp_path, names, what):
+    folder = tmp_path / "folder"
+    folder.mkdir()
+    for name in names:
+        (folder / name).touch()
+    assert what in refused(tmp_path, folder)
+
+
+def test_databases_and_archives_of_real_programs_are_named(tmp_path):
+    with sqlite3.connect(tmp_path / "site.sqlite") as database:
+        database.execute("CREATE TABLE node (nid INT)")
+    assert "a database of SQLite" in refused(tmp_path, tmp_path / "site.sqlite")
+    with tarfile.open(tmp_path / "site.tar.gz", "w:gz") as archive:
+        archive.add(MYSQL8, "mysite.sql")
+    assert "a tar archive" in refused(tmp_path, tmp_path / "site.tar.gz")
+
+
+def test_a_machine_without_zstd_says_so(tmp_path, monkeypatch):
+    monkeypatch.setattr(shutil, "which", lambda _: None)
+    assert "apt-get install zstd" in refused(tmp_path, b"\x28\xb5\x2f\xfdx")
+
+
+def test_a_file_that_is_not_there_is_said(tmp_path):
+    assert "no such file" in refused(tmp_path, tmp_path / "none")
+
+
+def test_a_dump_is_read_once_for_all_nodes(tmp_path, monkeypatch):
+    (tmp_path / "d.sql").write_text(PLAIN)
+    found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
+    monkeypatch.setattr(dumps, "open_decompressed", None)
+    assert dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache") is found

@@ -1,0 +1,195 @@
+"""What of somebody's site is sent and fetched: looked at on the control machine first."""
+
+import base64
+import json
+import tarfile
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from pyinfra.api.exceptions import PyinfraError
+
+from tests.unit.site.test_operations import WHERE
+from tests.unit.site.test_release_decisions import FLAT, SITE, of
+from tests.unit.stubs import NAMES, given, perform
+from webha.machine.operations import SCRATCH_DIR
+from webha.run import remote
+from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.release_decisions import decide_import
+from webha.site.source.archive import ReleaseError, compute_file_checksum, verify_archive
+from webha.site.source.composer import pack_project
+from webha.site.transfer import inputs, operations
+
+MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
+EMPTY = replace(SITE, tables=0)
+
+
+def test_what_is_not_there_is_said():
+    with pytest.raises(ReleaseError, match="say what to import"):
+        inputs.parse_import_paths(None, None)
+    assert inputs.parse_import_paths("/d.sql", None) == (Path("/d.sql"), None)
+
+
+@pytest.mark.parametrize(
+    ("volume", "found", "what", "action"),
+    [
+        (FLAT, EMPTY, "database", "bring"),
+        (FLAT, SITE, "files", "bring"),
+        (FLAT, replace(SITE, importing=True), "database", "bring"),
+        (FLAT, replace(SITE, installing=True), "database", "refuse"),
+        (replace(FLAT, imported=("sha256:1",)), EMPTY, "database", "bring"),
+        (replace(FLAT, imported=("sha256:1",)), replace(SITE, importing=True), "database", "bring"),
+        (replace(FLAT, imported=("sha256:1",)), EMPTY, "files", "nothing"),
+        (FLAT, SITE, "database", "refuse"),
+        (FLAT, replace(EMPTY, tables=None), "database", "refuse"),
+        (FLAT, replace(EMPTY, privileges=False), "database", "refuse"),
+        (FLAT, replace(EMPTY, settings="absent"), "database", "refuse"),
+        (FLAT, replace(EMPTY, code="none"), "files", "refuse"),
+        (replace(FLAT, mounted=False), EMPTY, "files", "refuse"),
+        (replace(FLAT, imported=("sha256:1",)), SITE, "database", "nothing"),
+        (None, EMPTY, "files", "refuse"),
+        (FLAT, None, "files", "refuse"),
+    ],
+)
+def test_a_site_comes_in_once_and_over_none(volume, found, what, action):
+    assert decide_import(volume, found, what, "sha256:1").action == action
+
+
+def test_settings_of_somebodys_and_ours_are_both_taken():
+    assert decide_import(FLAT, replace(EMPTY, settings="foreign"), "database", "sha256:1").action == "bring"
+
+
+class Nodes:
+    """Nodes that note what they are asked, and say something."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, said: str = "") -> None:
+        self.asked, self.said, self.told, self.pieces, self.sizes = [], said, [], [], []
+        monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda name: name))
+        monkeypatch.setattr(remote, "get_operation_privileges", dict)
+        monkeypatch.setattr(remote, "run_or_raise", self.answered)
+        monkeypatch.setattr(operations, "add_final_note", self.told.append)
+
+    def answered(self, name, command, _seconds, _more):
+        text = command.get_raw_value()
+        if "exec /usr/bin/python3" in text:
+            self.asked.append((name, json.loads(given(command))))
+            return self.said
+        if "base64 -w" in text:
+            return self.pieces.pop(0) if self.pieces else ""
+        if "timeout 60 mariadb" in text:
+            return "basket\tInnoDB\t\t0\n"
+        if "stat" in text:
+            return str(self.sizes.pop(0))
+        self.asked.append((name, "remove" if "rm -rf" in text else "room" if "df -Pk" in text else "send"))
+        return ""
+
+
+def run(operation, *arguments, found=SITE, volumes=None, **named):
+    done = perform(
+        operation, *arguments, facts={SiteInstallation: found, SiteReleases: FLAT}, peers=volumes or of(FLAT), **named
+    )
+    for one in done.commands:
+        if hasattr(one, "function"):
+            one.function()
+    return done
+
+
+def test_a_dump_goes_to_the_holder_and_in(monkeypatch, tmp_path):
+    nodes = Nodes(monkeypatch, "2 updates of the database\n")
+    one = inputs.ImportFile(MYSQL8, "sha256:1")
+    run(operations.import_data, "database", one, NAMES, WHERE, found=EMPTY)
+    assert nodes.asked == [
+        ("nodoha", "room"),
+        ("nodoha", "send"),
+        (
+            "nodoha",
+            {"do": "bring", "what": "database", "path": f"{SCRATCH_DIR}/webha-import-database", "checksum": "sha256:1"},
+        ),
+    ]
+    assert nodes.told[0] == "2 updates of the database"
+    assert nodes.told[1].startswith("the table basket has no primary key: USE `drupal`; ALTER TABLE `basket` ADD ")
+    assert run(operations.import_data, "database", None, NAMES, WHERE).idle
+    assert run(operations.import_data, "database", one, NAMES, WHERE).refused
+    assert run(
+        operations.import_data, "database", one, NAMES, WHERE, found=EMPTY, volumes=dict.fromkeys(NAMES, FLAT)
+    ).refused
+    assert tmp_path.is_dir()
+
+
+def test_every_node_has_room_for_the_database(monkeypatch):
+    nodes = Nodes(monkeypatch)
+    run(
+        operations.import_data,
+        "database",
+        inputs.ImportFile(MYSQL8, "sha256:1", unpacked=1 << 20),
+        NAMES,
+        WHERE,
+        found=EMPTY,
+    )
+    assert sorted(nodes.asked[:4]) == sorted([("nodoha", "room"), *((name, "room") for name in NAMES)])
+
+
+def test_a_site_is_fetched_in_pieces_into_a_new_folder(monkeypatch, tmp_path):
+    nodes = Nodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
+    nodes.pieces = [base64.b64encode(one).decode() for one in (b"co", b"de", b"db")]
+    nodes.sizes = [4, 2, 0]
+    out = tmp_path / "out"
+    run(operations.export_site, str(out), "hacloud", NAMES, WHERE)
+    assert {one.name: one.read_bytes() for one in out.iterdir()} == {
+        "code.tar.gz": b"code",
+        "database.sql.gz": b"db",
+        "files.tar.gz": b"",
+    }
+    assert nodes.asked == [("nodoha", {"do": "export"}), ("nodoha", "remove")]
+    assert str(out) in nodes.told[0]
+    assert run(operations.export_site, str(out), "hacloud", NAMES, WHERE).refused
+    assert run(operations.export_site, str(tmp_path / "b"), "hacloud", NAMES, WHERE, found=EMPTY).refused
+
+
+def test_an_archive_that_does_not_come_whole_is_said(monkeypatch, tmp_path):
+    nodes = Nodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
+    nodes.sizes = [4]
+    with pytest.raises(PyinfraError, match=r"nodoha: /x/code\.tar\.gz has 4 bytes, but only 0 arrived"):
+        operations._download_file("nodoha", "/x/code.tar.gz", tmp_path / "out", remote.NodeRunner())
+
+
+def test_what_a_node_says_instead_is_not_removed(monkeypatch, tmp_path):
+    nodes = Nodes(monkeypatch, "/etc\n")
+    run(operations.export_site, str(tmp_path / "out"), "hacloud", NAMES, WHERE)
+    assert nodes.asked == [("nodoha", {"do": "export"})]
+
+
+def test_drush_gets_its_words(monkeypatch):
+    nodes = Nodes(monkeypatch, "ok\n")
+    run(operations.drush, "sql:query 'SELECT 1'", NAMES, WHERE)
+    assert nodes.asked == [("nodoha", {"do": "drush", "words": ["sql:query", "SELECT 1"]})]
+    assert nodes.told == ["ok"]
+    assert run(operations.drush, None, NAMES, WHERE).refused
+
+
+def test_a_folder_of_somebodys_becomes_the_same_release_every_time(tmp_path):
+    folder = tmp_path / "mine"
+    for name in (
+        "web/index.php",
+        "web/core/lib/Drupal.php",
+        "vendor/autoload.php",
+        "web/sites/default/settings.php",
+        ".git/config",
+        "web/sites/default/files/a.png",
+    ):
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(name)
+    path = pack_project(folder, tmp_path / "cache")
+    again = pack_project(folder, tmp_path / "cache")
+    assert path == again
+    with tarfile.open(path) as archive:
+        names = set(archive.getnames())
+    assert "project/web/sites/default/settings.php" in names
+    assert not any(".git" in one or "a.png" in one for one in names)
+    assert verify_archive(path, None) == compute_file_checksum(path)
+
+
+def test_a_folder_that_composer_has_not_built_is_refused(tmp_path):
+    with pytest.raises(ReleaseError, match="composer install"):
+        pack_project(tmp_path, tmp_path / "cache")

@@ -1,0 +1,66 @@
+"""How far an import is, as the run sees it on the node: while the file is sent, and while it is read there."""
+
+import gzip
+import subprocess
+from pathlib import Path
+from types import SimpleNamespace
+
+import gevent
+import pytest
+
+from tests.unit.site.archives import tar
+from webha.run.progress import Progress
+from webha.site.transfer import report
+from webha_node.site import progress, release_store
+
+
+@pytest.fixture
+def seen(monkeypatch):
+    """Really run what the node is asked, here; return what was shown."""
+    monkeypatch.setattr(report, "_POLL_INTERVAL_SECONDS", 0.01)
+    monkeypatch.setattr(Progress, "detail", "")
+
+    def run(_name: str, command: object, _seconds: float) -> str:
+        return subprocess.run(["sh", "-c", command.get_raw_value()], capture_output=True, text=True, check=True).stdout
+
+    def shown(path: Path, size: int) -> str:
+        with report.show_import_progress(SimpleNamespace(run=run), "nodoha", str(path), size):
+            while not Progress.detail:
+                gevent.sleep(0.01)
+        return Progress.detail
+
+    return shown
+
+
+def test_a_file_that_is_sent_is_measured_under_its_name_of_the_moment(seen, tmp_path):
+    (tmp_path / "dump.aB3dE6").write_bytes(bytes(30))
+    assert seen(tmp_path / "dump", 120) == "25 % sent"
+
+
+def test_a_dump_that_is_read_notes_how_much_of_it(seen, tmp_path):
+    path = tmp_path / "dump"
+    path.write_bytes(gzip.compress(b"x\n"))
+    with path.open("rb") as packed, gzip.open(packed) as lines:
+        read = progress.track_read_progress(lines, packed, path)
+        assert next(read) == b"x\n"
+        assert seen(path, 1).endswith(" % imported")
+        assert list(read) == []
+    assert [one.name for one in tmp_path.iterdir()] == ["dump"]
+
+
+def test_uploads_that_are_unpacked_note_how_much_of_them(seen, tmp_path):
+    path = tar(tmp_path / "files.gz", {f"files/{number}": "x" for number in range(3)})
+    (tmp_path / "into").mkdir()
+    shown = []
+    write = release_store._write_file
+
+    def watching(*words: object) -> None:
+        shown.append(seen(path, 1))
+        write(*words)
+
+    with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 0)  # written as it is read
+        patched.setattr(release_store, "_write_file", watching)
+        release_store.unpack_archive(path, tmp_path / "into")
+    assert [one.endswith(" % imported") for one in shown] == [True] * 3
+    assert sorted(one.name for one in tmp_path.iterdir()) == ["files.gz", "into"]

@@ -1,0 +1,164 @@
+"""Uploads come in from whatever archive they are brought in, all of them, or it is said why not before anything is
+sent.
+"""
+
+import shutil
+import zipfile
+from types import SimpleNamespace
+
+import pytest
+
+from tests.unit.site.archives import DRUPAL, below, tar, unpacked
+from tests.unit.site.test_operations import WHERE
+from tests.unit.stubs import NAMES
+from webha.machine.operations import SCRATCH_DIR
+from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.transfer import operations
+from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
+from webha_node.site import importer, program
+
+from .test_operations import Nodes, run
+
+SEND = operations.build_upload_command
+FILES = {"2026-10/bild ä.png": "an image", "b.txt": "text", ".htaccess": "# closed"}
+
+
+def arrived(path):
+    found = read_uploads_archive(path)
+    assert found.checksum == compute_file_checksum(path)
+    with found.prepare_for_transfer(path.parent / "cache") as sent:
+        seen = unpacked(sent)
+    assert len(seen) == found.file_count
+    assert list((path.parent / "cache").glob("*.tar")) == [], "a copy that was made for the nodes goes"
+    return seen
+
+
+@pytest.mark.parametrize(
+    "folder",
+    [
+        *("files/", "./files/", "./", "sites/default/files/", "/var/www/web/sites/default/files/"),
+        *("wp-content/uploads/", "./web/sites/default/files/", "./wp-content/uploads/", "./default/files/"),
+    ],
+)
+def test_the_folder_of_uploads_is_found(tmp_path, folder):
+    assert arrived(tar(tmp_path / "f.gz", below(folder, FILES))) == FILES
+
+
+def test_one_of_the_documented_form_is_sent_as_it_is(tmp_path):
+    path = tar(tmp_path / "f.gz", below("files/", FILES))
+    with read_uploads_archive(path).prepare_for_transfer(tmp_path / "cache") as sent:
+        assert sent == path
+
+
+def test_a_macs_notes_hard_links_and_a_zip_are_no_trouble(tmp_path):
+    files = below("files/", FILES)
+    assert arrived(tar(tmp_path / "mac.gz", {"._files": "x", "files/._b.txt": "x"} | files)) == FILES
+    assert arrived(tar(tmp_path / "hard.gz", files, same={"files/c.txt": "files/b.txt"})) == FILES | {"c.txt": "text"}
+    with zipfile.ZipFile(tmp_path / "f.zip", "w") as out:
+        for name, text in files.items():
+            out.writestr(name, text)
+    assert arrived(tmp_path / "f.zip") == FILES
+
+
+@pytest.mark.parametrize(
+    ("files", "links", "words"),
+    [
+        ({}, {"files": "../../../shared/files"}, "the folder of uploads is a link.*tar -C sites/default -hczf"),
+        (below("files/", FILES), {"files/old": "/srv/old"}, "old is a link: pack it with -h"),
+        ({"a": "", "b": ""}, {}, "does not have exactly one folder of uploads: pack it with: tar -C sites/default"),
+        ({"files/../x": ""}, {}, r"files/\.\./x reaches out of it"),
+        (below("mysite/", DRUPAL), {}, "has the uploads below mysite"),
+        ({}, {}, "is empty"),
+    ],
+)
+def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, links, words):
+    with pytest.raises(ReleaseError, match=words):
+        read_uploads_archive(tar(tmp_path / "f.gz", files, links))
+
+
+@pytest.mark.parametrize("folder", ["./", "files/", "./public_html/"])
+@pytest.mark.parametrize(
+    "site",
+    [
+        ["web/index.php", "web/core/lib/Drupal.php", "web/sites/default/files/a.jpg", "backup.sql"],
+        ["default/settings.php", "default/files/a.jpg"],
+        ["index.php", "wp-config.php", "wp-content/uploads/a.jpg"],
+        ["wp-content/plugins/own/own.php", "wp-content/uploads/a.jpg"],
+        ["old/copy/sites/example.org/settings.php", "a.jpg"],
+    ],
+    ids=lambda names: names[0],
+)
+def test_an_archive_that_contains_a_site_is_refused(tmp_path, folder, site):
+    with pytest.raises(ReleaseError, match=r"contains a site, not only uploads \(it has .+\).*pack it with"):
+        read_uploads_archive(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
+
+
+def test_a_plain_php_application_is_refused(tmp_path):
+    with pytest.raises(ReleaseError, match=r"it has config\.php"):
+        read_uploads_archive(tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""}))
+
+
+@pytest.mark.parametrize(
+    "files",
+    [{"index.php": "", "plugin/index.php": "", "plugin/settings.php": "", "a.jpg": ""}, {"2026/files/a.jpg": ""}],
+    ids=["plugin files", "a subfolder named files"],
+)
+def test_uploads_that_only_resemble_a_site_arrive_unchanged(tmp_path, files):
+    assert arrived(tar(tmp_path / "f.gz", below("./", files))) == files
+
+
+def test_names_that_pages_may_miss_are_kept_and_said(tmp_path):
+    latin = tar(tmp_path / "latin.tar", {"files/peña.png": "1"}, form=0, encoding="cp1252")
+    found = read_uploads_archive(latin)
+    assert [name.encode(errors="surrogateescape") for name in found.held.names] == [b"pe\xf1a.png"]
+    assert "1 uploads have names that are not UTF-8 (one is like peña.png)" in describe_filename_problems(found.held)[0]
+    assert (
+        "as a Mac writes them"
+        in describe_filename_problems(
+            read_uploads_archive(tar(tmp_path / "mac.gz", {"files/pen\u0303a.png": "1"})).held
+        )[0]
+    )
+    assert describe_filename_problems(read_uploads_archive(tar(tmp_path / "f.gz", below("files/", FILES))).held) == []
+
+
+def test_a_zip_with_names_in_an_unnamed_code_page_is_not_guessed(tmp_path):
+    path = tmp_path / "f.zip"
+    with zipfile.ZipFile(path, "w") as out:
+        out.writestr("files/pe_a.png", "1")
+    path.write_bytes(path.read_bytes().replace(b"pe_a", b"pe\xa4a"))  # ñ in code page 850
+    with pytest.raises(ReleaseError, match="names in a code page of Windows"):
+        read_uploads_archive(path)
+    path.write_bytes(
+        path.read_bytes().replace(b"pe\xa4a.png", "peña.pn".encode()[:8])
+    )  # a Mac's: UTF-8 without its flag
+    assert read_uploads_archive(path).held.names == {"peña.pn"}
+
+
+def test_what_is_sent_is_what_the_nodes_program_imports_and_counts(monkeypatch, tmp_path, capsys):
+    """From the archive on the control machine to the volume, with the node's own program; only the way between is
+    not there.
+    """
+    root = tmp_path / "volume"
+    (root / "sites/default/files").mkdir(parents=True)
+    monkeypatch.setattr(importer, "WEB_SERVER_USER", None)  # nobody but root may give a file to another account
+    monkeypatch.setattr(operations, "CACHE_DIR", tmp_path / "cache")
+    arriving = tmp_path / "arriving.tar"
+    monkeypatch.setattr(
+        operations, "build_upload_command", lambda path, remote: shutil.copy(path, arriving) and SEND(path, remote)
+    )
+    nodes = Nodes(monkeypatch, "4 uploads were imported\n")
+    path = tar(tmp_path / "f.gz", {"._files": "x"} | below("files/", FILES), same={"files/c.txt": "files/b.txt"})
+
+    run(operations.import_data, "files", read_uploads_archive(path), NAMES, WHERE)
+
+    (_, asked) = nodes.asked[-1]
+    assert asked.pop("do") == "bring"
+    assert asked["path"] == f"{SCRATCH_DIR}/webha-import-files"
+    assert nodes.told == ["4 uploads were imported"]
+    program.import_database_or_uploads(SimpleNamespace(root=root), **asked | {"path": str(arriving)})
+    home = root / "sites/default/files"
+    assert {str(one.relative_to(home)): one.read_text() for one in home.rglob("*") if one.is_file()} == FILES | {
+        "c.txt": "text"
+    }
+    assert capsys.readouterr().out == "4 uploads were imported\n"
+    assert list((tmp_path / "cache").iterdir()) == []
