@@ -18,7 +18,7 @@ from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
 from webha.ground.inventory import list_certificate_names
 from webha.ground.render import render
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
@@ -28,7 +28,7 @@ from webha.run import context, summary, survey
 from webha.secrets import certificates, keys, status_page
 from webha.secrets.decisions import describe_missing_issuer
 from webha.site import preflight
-from webha.upkeep import decisions as turns
+from webha.upkeep import decisions as upkeep_decisions
 from webha.upkeep import operations as upkeep
 
 if context.is_cluster_node():
@@ -43,7 +43,7 @@ if context.is_cluster_node():
     sizes = read_sizes(data, GALERA_CONF_PATH)
     summary.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
 
-    node.packages(
+    machine.packages(
         name="Apache: packages",
         names=packages.get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
     )
@@ -77,15 +77,17 @@ if context.is_cluster_node():
         name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.is_first_node
     )
 
-    node.managed_files(
+    machine.managed_files(
         name="Apache: PHP settings, health page, resource agent",
         files=[
             web_php_ini,
             cli_php_ini,
             php.render_prepend_script(data, tier, sizes),
-            node.File(RESOURCE_AGENT_PATH, render("apache/agent.sh.j2"), mode="755"),
-            node.File(f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)),
-            node.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
+            machine.File(RESOURCE_AGENT_PATH, render("apache/agent.sh.j2"), mode="755"),
+            machine.File(
+                f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)
+            ),
+            machine.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
         ],
     )
 
@@ -96,25 +98,25 @@ if context.is_cluster_node():
             name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian)
         )
 
-        node.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
+        machine.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
 
-        node.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
+        machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
 
         fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
     if certificate:
-        certificate_file = node.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
+        certificate_file = machine.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
 
         validation.validate_config(
             name="Apache: OpenSSL accepts the site's certificate", file=certificate_file, trial=TLS_VALIDATOR
         )
 
-        node.managed_files(name="Apache: site's key and certificate", files=[certificate_file])
+        machine.managed_files(name="Apache: site's key and certificate", files=[certificate_file])
 
     if status_htpasswd:
-        node.managed_files(
+        machine.managed_files(
             name="Apache: status page's password",
-            files=[node.File(manifest.STATUS_HTPASSWD_PATH, status_htpasswd, mode="640", owner="root:www-data")],
+            files=[machine.File(manifest.STATUS_HTPASSWD_PATH, status_htpasswd, mode="640", owner="root:www-data")],
         )
 
     apache.webroot(name="Apache: web root", docroot=data.drupal_root)
@@ -147,11 +149,13 @@ if context.is_cluster_node():
         if tier.is_fpm:
             apache.sites(name="Apache: the new handler's configuration is valid", **configuration, check_only=True)
 
-        node.managed_files(name="Apache: programs on the nodes", files=build_program_files(nodes))
+        machine.managed_files(name="Apache: programs on the nodes", files=build_program_files(nodes))
 
         for name, is_here in context.iterate_node_turns(
-            turns.sort_nodes_for_update(
-                tier.to_switch, turns.find_out_of_service_nodes(peers), turns.find_active_nodes(peers)
+            upkeep_decisions.sort_nodes_for_update(
+                tier.to_switch,
+                upkeep_decisions.find_out_of_service_nodes(peers),
+                upkeep_decisions.find_active_nodes(peers),
             )
         ):
             step = f"Apache: {name} switches to {tier.handler}"
@@ -160,7 +164,7 @@ if context.is_cluster_node():
 
             upkeep.take_out_of_service(name=f"{step}: leave", node=name, nodes=names, reason="PHP switch", _if=is_here)
 
-            node.packages(
+            machine.packages(
                 name=f"{step}: install", names=packages.get_packages_by_layer(data, tier.handler)["apache"], _if=is_here
             )
 
@@ -181,7 +185,7 @@ if context.is_cluster_node():
     if not tier.is_fpm:
         fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
 
-    node.remove_managed_files(
+    machine.remove_managed_files(
         name="Apache: unused files removed",
         paths=(
             *((manifest.get_php_ini_path(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),

@@ -6,7 +6,7 @@ This task does not create a restore point itself.
 from webha.backup import access, manifest, operations
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.ground.render import render
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages
 from webha.programs import rights
 from webha.programs.values import build_program_files
@@ -24,13 +24,13 @@ if context.is_cluster_node():
             name="Backup: disabled", parts=manifest.PARTS, why=operations.BACKUPS_DISABLED_MESSAGE
         )
     else:
-        node.packages(name="Backup: restic", names=packages.get_packages_by_layer(data)["backup"])
+        machine.packages(name="Backup: restic", names=packages.get_packages_by_layer(data)["backup"])
 
-        node.managed_files(
+        machine.managed_files(
             name="Backup: credentials, page gate and timers",
             files=[
                 *build_program_files(nodes),
-                node.File(
+                machine.File(
                     manifest.ENVIRONMENT_PATH,
                     render(
                         "backup/backup.env.j2",
@@ -41,18 +41,18 @@ if context.is_cluster_node():
                     mode="600",
                 ),
                 *(
-                    node.File(path, text, mode="600")
+                    machine.File(path, text, mode="600")
                     for path, text in context.call_or_abort(
                         access.build_ssh_files, data.backup_target, data.backup_host_key
                     ).items()
                 ),
-                node.File(
+                machine.File(
                     manifest.TMPFILES_PATH,
                     render("backup/tmpfiles.conf.j2", gates=manifest.GATE_LOCK_PATHS, content=gate_content),
                 ),
-                *(node.File(path, gate_content) for path in manifest.GATE_LOCK_PATHS),
+                *(machine.File(path, gate_content) for path in manifest.GATE_LOCK_PATHS),
                 *(
-                    node.File(
+                    machine.File(
                         f"{UNIT_DIR}/{unit}",
                         render(
                             "backup/points.service.j2",
@@ -73,7 +73,7 @@ if context.is_cluster_node():
                     )
                 ),
                 *(
-                    node.File(
+                    machine.File(
                         f"{UNIT_DIR}/{unit}", render("backup/points.timer.j2", description=description, at=schedule)
                     )
                     for unit, description, schedule in (
@@ -92,12 +92,12 @@ if context.is_cluster_node():
             ],
         )
 
-        node.unit(name="Backup: daily timer", unit=manifest.BACKUP_TIMER, starts=(manifest.BACKUP_SERVICE,))
+        machine.unit(name="Backup: daily timer", unit=manifest.BACKUP_TIMER, starts=(manifest.BACKUP_SERVICE,))
 
-        node.unit(name="Backup: weekly drill timer", unit=manifest.DRILL_TIMER, starts=(manifest.DRILL_SERVICE,))
+        machine.unit(name="Backup: weekly drill timer", unit=manifest.DRILL_TIMER, starts=(manifest.DRILL_SERVICE,))
 
         if data.galera_binlog:
-            node.unit(name="Backup: binary log timer", unit=manifest.LOGS_TIMER, starts=(manifest.LOGS_SERVICE,))
+            machine.unit(name="Backup: binary log timer", unit=manifest.LOGS_TIMER, starts=(manifest.LOGS_SERVICE,))
         else:
             operations.disable_backups(
                 name="Backup: binary logs disabled",

@@ -17,7 +17,7 @@ from webha.cluster.manifest import (
 from webha.cluster.validation import COROSYNC
 from webha.galera.manifest import KEEPER_UNIT
 from webha.ground.render import render
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.facts import UPGRADE_RECORD_FILE
 from webha.machine.logs import build_tmpfiles_command, log_directories
@@ -57,12 +57,12 @@ if context.is_cluster_node():
         Cluster(),
     )
 
-    node.packages(name="Cluster: packages", names=packages.get_packages_by_layer(data)["cluster"])
+    machine.packages(name="Cluster: packages", names=packages.get_packages_by_layer(data)["cluster"])
 
     log_directories(name="Cluster: log folders", path=TMPFILES_PATH, task="cluster", folders=LOG_DIRECTORIES)
 
     # Without logrotate, the logs of Corosync and Gluster grow forever. Debian's minimal images do not include it.
-    node.unit(name="Cluster: log rotation", unit="logrotate.timer", wish=True)
+    machine.unit(name="Cluster: log rotation", unit="logrotate.timer", wish=True)
 
     cluster.remove_default_cluster(
         name="Cluster: Debian's default cluster removed", cluster_name=data.cluster_name, nodes=names
@@ -72,15 +72,15 @@ if context.is_cluster_node():
 
     cluster.copy_authkey(name="Cluster: Corosync key on every node", nodes=names)
 
-    corosync_file = node.File(COROSYNC_CONF_PATH, configuration, shipped=True)
+    corosync_file = machine.File(COROSYNC_CONF_PATH, configuration, shipped=True)
 
     validation.validate_config(name="Cluster: Corosync accepts its configuration", file=corosync_file, trial=COROSYNC)
 
-    node.managed_files(
+    machine.managed_files(
         name="Cluster: configuration",
         files=[
             corosync_file,
-            node.File(
+            machine.File(
                 COROSYNC_DROP_IN,
                 render(
                     "cluster/corosync.service.conf.j2",
@@ -93,7 +93,7 @@ if context.is_cluster_node():
                     upgrade=UPGRADE_RECORD_FILE,
                 ),
             ),
-            node.File(
+            machine.File(
                 PACEMAKER_DROP_IN,
                 render("cluster/pacemaker.service.conf.j2", logs=build_tmpfiles_command(TMPFILES_PATH)),
             ),
@@ -106,9 +106,9 @@ if context.is_cluster_node():
     if context.can_change_membership():
         cluster.remove_departed_nodes(name="Cluster: nodes that left are forgotten", nodes=names)
 
-    node.unit(name="Cluster: Corosync is running", unit="corosync.service")
+    machine.unit(name="Cluster: Corosync is running", unit="corosync.service")
 
-    node.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
+    machine.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
     election.record_cluster_step()
 
@@ -117,7 +117,7 @@ if context.is_cluster_node():
 
     cluster.wait_for_nodes_online(name="Cluster: all nodes online", nodes=names, _if=must_wait_for_election)
 
-    node.managed_files(
+    machine.managed_files(
         name="Cluster: self-isolation files",
         files=[
             *build_program_files(nodes),
@@ -127,10 +127,10 @@ if context.is_cluster_node():
         ],
     )
 
-    node.daemon(name="Cluster: self-isolation service", unit=SELF_ISOLATION_UNIT, program="aside")
+    machine.daemon(name="Cluster: self-isolation service", unit=SELF_ISOLATION_UNIT, program="aside")
 
     # This belongs here rather than in tasks/galera.py because the nodes share their database state through Pacemaker.
-    node.managed_files(
+    machine.managed_files(
         name="Cluster: Galera recovery files",
         files=[
             *build_program_files(nodes),
@@ -144,7 +144,7 @@ if context.is_cluster_node():
         ],
     )
 
-    node.daemon(name="Cluster: automatic recovery service", unit=KEEPER_UNIT, program="galera-keeper")
+    machine.daemon(name="Cluster: automatic recovery service", unit=KEEPER_UNIT, program="galera-keeper")
 
     cluster.cib_objects(
         name="Cluster: Pacemaker properties",

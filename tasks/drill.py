@@ -4,7 +4,7 @@ The result is compared with the restore point's own record of its contents.
 """
 
 from webha.backup import operations
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site.state import SiteLocation
@@ -13,7 +13,7 @@ if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
 
-    node.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))
+    machine.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))
 
     operations.run_restore_drill(
         name="Drill: try the newest restore point",

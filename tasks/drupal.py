@@ -12,7 +12,7 @@ from webha.apache.fpm import create_state_folders
 from webha.firewall.state import parse_networks
 from webha.galera import operations as galera
 from webha.ground.inventory import list_site_hostnames
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.run import context, summary, survey
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation, settings_files
@@ -111,7 +111,7 @@ if context.is_cluster_node():
 
     create_state_folders(name="Drupal: folders for sessions and temporary files", root=root, _if=context.is_first_node)
 
-    node.managed_files(
+    machine.managed_files(
         name="Drupal: scripts and cron",
         files=settings_files.render_app_scripts(
             app, root, data.vip, data.drupal_cron_minutes, settings_files.build_site_url(data.server_name, data.https)
@@ -156,4 +156,4 @@ if context.is_cluster_node():
         _if=context.is_first_node,
     )
 
-    node.unit(name="Drupal: cron timer", unit=CRON_TIMER, starts=(CRON_SERVICE,))
+    machine.unit(name="Drupal: cron timer", unit=CRON_TIMER, starts=(CRON_SERVICE,))

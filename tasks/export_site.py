@@ -6,7 +6,7 @@ Options:
 See docs/sites.md.
 """
 
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site.state import SiteLocation
@@ -16,7 +16,7 @@ if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
 
-    node.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))
+    machine.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))
 
     operations.export_site(
         name="Site: export code, database and uploads",

@@ -10,7 +10,7 @@ from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT
 from webha.ground import ports
 from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.ground.render import render
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages
 from webha.programs import rights
 from webha.programs.values import build_program_files
@@ -21,7 +21,7 @@ if context.is_cluster_node():
     data = context.get_settings()
 
     if data.firewall:
-        node.packages(name="Firewall: packages", names=packages.get_packages_by_layer(data)["firewall"])
+        machine.packages(name="Firewall: packages", names=packages.get_packages_by_layer(data)["firewall"])
 
         operations.firewall_rules(
             name="Firewall: rules, closed by default",
@@ -38,11 +38,11 @@ if context.is_cluster_node():
             ssh_sources=data.ssh_sources,
         )
 
-        node.managed_files(
+        machine.managed_files(
             name="Firewall: systemd unit and drop-in",
             files=[
                 *build_program_files(nodes),
-                node.File(
+                machine.File(
                     f"{UNIT_DIR}/{SSH_UNIT}",
                     render(
                         "firewall/webha-ssh.service.j2",
@@ -52,18 +52,18 @@ if context.is_cluster_node():
                     ),
                     at_boot=True,
                 ),
-                node.File(
+                machine.File(
                     f"{UNIT_DIR}/{UNIT}",
                     render("firewall/webha-firewall.service.j2", rules=RULES_FILE, rights=rights.FIREWALL_RIGHTS),
                     at_boot=True,
                 ),
-                node.File(NFTABLES_DROP_IN, render("firewall/nftables.service.conf.j2", rules=RULES_FILE)),
+                machine.File(NFTABLES_DROP_IN, render("firewall/nftables.service.conf.j2", rules=RULES_FILE)),
             ],
         )
 
-        node.unit(name="Firewall: enabled at boot", unit=UNIT)
+        machine.unit(name="Firewall: enabled at boot", unit=UNIT)
 
-        node.unit(name="Firewall: follows sshd's port", unit=SSH_UNIT)
+        machine.unit(name="Firewall: follows sshd's port", unit=SSH_UNIT)
     else:
         operations.remove_firewall(name="Firewall: rules removed")
 

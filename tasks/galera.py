@@ -20,7 +20,7 @@ from webha.galera.manifest import MARIADB_DROP_IN, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
 from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.releases import require_same_release
 from webha.machine.repository import repository
@@ -66,19 +66,19 @@ if context.is_cluster_node():
             **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
         )
 
-    node.packages(name="Galera: packages", names=packages.get_packages_by_layer(data)["galera"])
+    machine.packages(name="Galera: packages", names=packages.get_packages_by_layer(data)["galera"])
 
     if node_keys:
-        node.managed_files(
+        machine.managed_files(
             name="Galera: TLS key and trusted authorities",
             files=[
-                node.File(
+                machine.File(
                     TLS_KEY_PAIR_PATH,
                     f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.pair}",
                     mode="640",
                     owner="root:mysql",
                 ),
-                node.File(TLS_CA_PATH, f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.trusted}"),
+                machine.File(TLS_CA_PATH, f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.trusted}"),
             ],
         )
 
@@ -91,7 +91,7 @@ if context.is_cluster_node():
     sizes = read_sizes(data, GALERA_CONF_PATH)
 
     transitional_configuration, configuration = (
-        node.File(
+        machine.File(
             GALERA_CONF_PATH,
             render(
                 "galera/galera.cnf.j2",
@@ -117,10 +117,10 @@ if context.is_cluster_node():
 
     validation.validate_config(name="Galera: MariaDB accepts its configuration", file=configuration, trial=MARIADB)
 
-    node.managed_files(
+    machine.managed_files(
         name="Galera: systemd drop-in for MariaDB",
         files=[
-            node.File(
+            machine.File(
                 MARIADB_DROP_IN,
                 render(
                     "galera/mariadb.service.conf.j2",
@@ -143,7 +143,7 @@ if context.is_cluster_node():
         tls=encrypted,
     )
 
-    node.unit(name="Galera: MariaDB enabled at boot", unit="mariadb.service", running=None)
+    machine.unit(name="Galera: MariaDB enabled at boot", unit="mariadb.service", running=None)
 
     galera.wait_for_start_or_stop(name="Galera: wait for a pending start or stop")
 
@@ -168,7 +168,7 @@ if context.is_cluster_node():
             _if=is_here,
         )
 
-    node.managed_files(name="Galera: configuration with final TLS setting", files=[configuration])
+    machine.managed_files(name="Galera: configuration with final TLS setting", files=[configuration])
 
     for node_name, is_here in context.iterate_node_turns(names):
         galera.activate_configuration(
@@ -179,6 +179,6 @@ if context.is_cluster_node():
         )
 
     if not encrypted:
-        node.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))
+        machine.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))
 
     galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names)

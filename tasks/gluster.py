@@ -29,7 +29,7 @@ from webha.gluster.state import get_mount_unit_name
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.hosts import operations as hosts
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages
 from webha.machine.logs import build_tmpfiles_command, log_directories
 from webha.machine.releases import require_same_release
@@ -91,15 +91,15 @@ if context.is_cluster_node():
 
     hosts.assert_node_entries(name="Gluster: node names resolve", nodes=nodes)
 
-    node.packages(name="Gluster: packages", names=packages.get_packages_by_layer(data)["gluster"])
+    machine.packages(name="Gluster: packages", names=packages.get_packages_by_layer(data)["gluster"])
 
     log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)
 
-    node.managed_files(
+    machine.managed_files(
         name="Gluster: systemd drop-in for glusterd",
         files=[
-            node.File(GSYNCD_PYTHON, render("gluster/gsyncd-python.sh.j2"), mode="755"),
-            node.File(
+            machine.File(GSYNCD_PYTHON, render("gluster/gsyncd-python.sh.j2"), mode="755"),
+            machine.File(
                 GLUSTERD_DROP_IN,
                 render(
                     "gluster/glusterd.service.conf.j2",
@@ -113,10 +113,10 @@ if context.is_cluster_node():
     )
 
     if node_keys:
-        node.managed_files(
+        machine.managed_files(
             name="Gluster: TLS key and trusted authorities",
             files=[
-                node.File(
+                machine.File(
                     f"{folder}/{PurePosixPath(path).name}", f"# {MANAGED_HEADER} (tasks/gluster.py)\n{text}", mode=mode
                 )
                 for folder in tls_directories
@@ -139,7 +139,7 @@ if context.is_cluster_node():
             _if=context.is_new_node,
         )
 
-    node.unit(name="Gluster: glusterd is running", unit="glusterd.service")
+    machine.unit(name="Gluster: glusterd is running", unit="glusterd.service")
 
     gluster.volume_tls(
         name="Gluster: resume an interrupted change to TLS",
@@ -193,10 +193,10 @@ if context.is_cluster_node():
 
     gluster.immutable_mountpoint(name="Gluster: immutable mount point", brick=brick, root=root)
 
-    node.managed_files(
+    machine.managed_files(
         name="Gluster: mount units",
         files=[
-            node.File(
+            machine.File(
                 f"{UNIT_DIR}/{mount}",
                 render(
                     "gluster/docroot.mount.j2",
@@ -207,7 +207,7 @@ if context.is_cluster_node():
                 at_boot=True,
             ),
             *build_program_files(nodes),
-            node.File(
+            machine.File(
                 f"{UNIT_DIR}/{KEEPER_SERVICE}",
                 render(
                     "gluster/webha-docroot.service.j2",
@@ -215,11 +215,11 @@ if context.is_cluster_node():
                     rights=rights.get_program_rights("docroot-keeper"),
                 ),
             ),
-            node.File(f"{UNIT_DIR}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2"), at_boot=True),
+            machine.File(f"{UNIT_DIR}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2"), at_boot=True),
         ],
     )
 
-    node.unit(name="Gluster: mount enabled at boot", unit=mount, running=None)
+    machine.unit(name="Gluster: mount enabled at boot", unit=mount, running=None)
 
     gluster.mount_volume(name="Gluster: mounted at the docroot", unit=mount, brick=brick, root=root)
 
@@ -236,7 +236,7 @@ if context.is_cluster_node():
             name="Gluster: current TLS keys are active", **volume_arguments, _if=context.is_first_node
         )
     else:
-        node.remove_managed_files(
+        machine.remove_managed_files(
             name="Gluster: unused TLS keys removed",
             paths=tuple(
                 f"{folder}/{PurePosixPath(path).name}"
@@ -245,4 +245,4 @@ if context.is_cluster_node():
             ),
         )
 
-    node.unit(name="Gluster: timer that restores lost mounts", unit=KEEPER_TIMER, starts=(KEEPER_SERVICE,))
+    machine.unit(name="Gluster: timer that restores lost mounts", unit=KEEPER_TIMER, starts=(KEEPER_SERVICE,))

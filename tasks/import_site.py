@@ -9,7 +9,7 @@ Options:
 See docs/sites.md.
 """
 
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.programs import values as programs
 from webha.run import context
 from webha.site import preflight
@@ -28,7 +28,7 @@ if context.is_cluster_node():
 
     preflight.require_same_application(data)
 
-    node.managed_files(
+    machine.managed_files(
         name="Site: programs on the nodes",
         files=[*programs.build_program_files(nodes), *render_update_script(APPS[data.app])],
     )

@@ -5,7 +5,7 @@ You provide the Prometheus server.
 
 from webha.galera import operations as galera
 from webha.ground.exporters import EXPORTERS
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages
 from webha.metrics import operations
 from webha.metrics.manifest import EXPORTER_ACCOUNT
@@ -20,7 +20,7 @@ if context.is_cluster_node():
     if not data.metrics:
         operations.disable_exporters(name="Metrics: disabled")
     else:
-        node.packages(name="Metrics: exporters", names=packages.get_packages_by_layer(data)["metrics"])
+        machine.packages(name="Metrics: exporters", names=packages.get_packages_by_layer(data)["metrics"])
 
         galera.account(name="Metrics: exporter's database account", **EXPORTER_ACCOUNT, _if=context.is_first_node)
 
@@ -36,7 +36,7 @@ if context.is_cluster_node():
             for exporter in EXPORTERS
         ]
 
-        node.managed_files(
+        machine.managed_files(
             name="Metrics: systemd drop-ins of the exporters", files=[exporter.file for exporter in exporters]
         )
 

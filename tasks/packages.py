@@ -6,7 +6,7 @@ This saves running apt and dpkg once for each step.
 from pyinfra.context import host
 
 from webha.apache.tier import read_web_tier
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages
 from webha.machine.repository import repository
 from webha.run import context
@@ -23,4 +23,4 @@ if context.is_cluster_node():
 
     handler = read_web_tier(data).get_handler_to_install(host.name)
 
-    node.packages(name="Packages: all steps' packages", names=packages.list_deploy_packages(data, handler))
+    machine.packages(name="Packages: all steps' packages", names=packages.list_deploy_packages(data, handler))

@@ -22,7 +22,7 @@ from webha.galera import manifest as galera
 from webha.gluster import manifest as gluster
 from webha.gluster.state import get_mount_unit_name
 from webha.hosts import operations as hosts
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine import packages
 from webha.metrics import manifest as metrics
 from webha.reset import decisions as reset
@@ -168,7 +168,7 @@ if context.is_cluster_node():
 
     if {"vip", "gluster", "cluster", "galera"} & set(plan.layers):
         # This also removes the archive of the node programs, unless a remaining unit runs one of them.
-        node.remove_obsolete_programs(
+        machine.remove_obsolete_programs(
             name=f"Reset {plan.layers[-1]}: leftover programs of any version",
             known=manifest.list_managed_paths(context.get_debian_release()),
         )

@@ -15,7 +15,7 @@ See docs/backup.md.
 from pyinfra import local
 
 from webha.backup import operations
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.secrets.credentials import get_or_create_secret
@@ -36,7 +36,7 @@ if context.is_cluster_node():
     context.get_run_plan().restores_site = True
     location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
 
-    node.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
+    machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 
     if is_full_restore:
         installation.database(

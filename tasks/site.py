@@ -5,7 +5,7 @@ See docs/sites.md.
 
 from pyinfra.context import host
 
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site import operations, preflight
@@ -25,7 +25,7 @@ if context.is_cluster_node():
 
     preflight.require_same_application(data)
 
-    node.managed_files(
+    machine.managed_files(
         name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(app)]
     )
 

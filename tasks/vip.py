@@ -16,7 +16,7 @@ from webha.gluster.state import get_mount_unit_name
 from webha.ground import ports
 from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, UNIT_DIR, build_program_command
 from webha.ground.render import render
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.machine.releases import require_same_release
 from webha.programs import rights
 from webha.programs.daemons import build_daemon_unit
@@ -87,7 +87,7 @@ if context.is_cluster_node():
                 description="Let go of a virtual IP that others may hold, and of connections to nodes that are lost",
                 urgent=True,
             ),
-            node.File(
+            machine.File(
                 f"{UNIT_DIR}/{manifest.HANDOVER_UNIT}",
                 render(
                     "vip/webha-handover.service.j2",
@@ -97,15 +97,15 @@ if context.is_cluster_node():
                 ),
                 at_boot=True,
             ),
-            node.File(
+            machine.File(
                 manifest.MARIADB_DROP_IN,
                 render("vip/mariadb.service.conf.j2", program=build_program_command("departure")),
             ),
-            node.File(
+            machine.File(
                 manifest.APT_UPGRADE_DROP_IN,
                 render("vip/apt-daily-upgrade.service.conf.j2", program=build_program_command("upgrades")),
             ),
-            node.File(
+            machine.File(
                 manifest.APT_CONFIG,
                 render(
                     "vip/apt.conf.j2",
@@ -118,13 +118,13 @@ if context.is_cluster_node():
         networkd=render("vip/networkd.conf.j2"),
     )
 
-    node.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
+    machine.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
 
-    node.daemon(name="VIP: address guard service", unit=manifest.GUARD_UNIT, program="guard")
+    machine.daemon(name="VIP: address guard service", unit=manifest.GUARD_UNIT, program="guard")
 
-    node.unit(name="VIP: handover before a shutdown", unit=manifest.HANDOVER_UNIT)
+    machine.unit(name="VIP: handover before a shutdown", unit=manifest.HANDOVER_UNIT)
 
-    node.remove_obsolete_programs(
+    machine.remove_obsolete_programs(
         name="VIP: remove leftovers of other versions",
         known=(*list_managed_paths(context.get_debian_release()), NODE_ARCHIVE, NODE_VALUES_FILE),
     )

@@ -5,7 +5,7 @@ See docs/monitoring.md.
 
 from webha.alerts import channels as alerts
 from webha.alerts.manifest import WATCH_UNIT
-from webha.machine import operations as node
+from webha.machine import operations as machine
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.run import context, summary
@@ -15,11 +15,11 @@ if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
 
-    node.managed_files(
+    machine.managed_files(
         name="Watch: files",
         files=[
             *build_program_files(nodes),
-            node.File(
+            machine.File(
                 str(channels.CHANNELS_FILE), context.call_or_abort(alerts.render_channels_file, data), mode="600"
             ),
             build_daemon_unit(
@@ -34,7 +34,7 @@ if context.is_cluster_node():
         ],
     )
 
-    node.daemon(name="Watch: service", unit=WATCH_UNIT, program="watch")
+    machine.daemon(name="Watch: service", unit=WATCH_UNIT, program="watch")
 
     if not (data.alert_mail or data.alert_url):
         summary.add_final_note(alerts.ALERTS_DISABLED_MESSAGE)

@@ -76,7 +76,7 @@ class Webroot(Probe[str]):
 class Apache(Probe[state.ApacheState]):
     """Apache's state: its enabled modules and sites, and when it last loaded its configuration.
 
-    Returns an :class:`ApacheState`.
+    Returns an :class:`webha.apache.state.ApacheState`.
 
     + health_port: port of the loopback virtual host that serves server-status
 

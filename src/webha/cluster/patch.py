@@ -15,7 +15,8 @@ for try in 1 2 3 4 5 6 7 8 9 10; do
     echo "the cluster's configuration changed while it was read ($1, now $admin.$epoch): run this again" >&2; exit 1
   fi
   cp before after; CIB_file=$folder/after cibadmin --replace --scope configuration --xml-file wanted || refused
-  crm_diff --original before --new after > patch || [ $? = 1 ] || refused # 1: they differ
+  # crm_diff exits with 1 if the two files differ.
+  crm_diff --original before --new after > patch || [ $? = 1 ] || refused
   code=0; timeout 60 cibadmin --patch --xml-file patch || code=$?
   [ $code != 0 ] || exit 0
   [ $code = 103 ] || refused

@@ -179,7 +179,7 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
 
     Example::
 
-        assert_web_ports_open(vip="10.0.0.250", ports=ports.table(https="self-signed"))
+        assert_web_ports_open(vip="10.0.0.250", ports=list_stack_ports(https="self-signed"))
     """
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: nft list ruleset")
     if problem := decisions.describe_blocked_web_ports(state, vip, ports):

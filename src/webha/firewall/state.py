@@ -19,7 +19,7 @@ NFTABLES_DROP_IN = get_drop_in_path("nftables.service")
 class AllowRule:
     """A firewall rule that allows traffic to the ports ``first`` to ``last`` of ``protocol``.
 
-    ``why`` names the rule's purpose. For a protocol without ports (see ``PROTOCOLS``), both port numbers are 0.
+    ``why`` names the rule's purpose. For a protocol without ports (see ``PORTLESS_PROTOCOLS``), both numbers are 0.
     """
 
     why: str

@@ -69,7 +69,8 @@ _LIST_DATADIR_SCRIPT = """
 [ -d {0} ] || { [ ! -L {0} ] || echo "l $(readlink {0})"; exit 0; }
 mountpoint -q {0} || [ -L {0} ] || echo "d ."
 list() { find -L {0}/ -mindepth 1 -maxdepth 1 ! -name test -printf '%y %f\\n'; }
-list 2>/dev/null || list # a file that goes away meanwhile is not there the second time
+# find fails if a file disappears while it runs, so try a second time.
+list 2>/dev/null || list
 [ ! -e {0}/test ] || [ -z "$(find -L {0}/test ! -path {0}/test ! -name db.opt -print -quit)" ] || echo "d test"
 """.replace("{0}", datadir.DATADIR)
 

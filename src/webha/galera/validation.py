@@ -55,7 +55,7 @@ for try in 1 2 3; do
 done
 words=$(printf '%s\n' "$said" | sed -n 's/^.*\[ERROR\] //p' | grep -v '^Aborting' | head -n 3)
 [ -n "$words" ] || words=$(printf '%s\n' "$said" | tail -n 5)
-# Where the database has a disk of its own, its gcache need not fit on this one, and that is all that was found.
+# If the database is on a separate disk, its gcache need not fit on this one, so ignore that error.
 case $words in *'exceeds available storage space'*) [ "$(stat -L -c %d /var/lib/mysql)" = "$(stat -c %d "$folder")" ] || exit 0;; esac
 printf '%s\n' "$words"; exit 1
 """  # noqa: E501

@@ -33,7 +33,8 @@ _FIND_STALE_PROCESSES_SCRIPT = """
 [ -e {key} ] || exit 0
 newest=$(stat -c %Y {certificate} {key} {authorities}) || exit 1
 newest=$(printf '%s\\n' $newest | sort -n | tail -n 1); now=$(date +%s)
-[ $newest -le $now ] || exit 0 # by a clock that went back nothing is told
+# If the clock was set back, the times cannot be compared, so report nothing.
+[ $newest -le $now ] || exit 0
 older() {{ pid=$(pgrep -n -f "$2") || return 0; [ $((now - $(ps -o etimes= -p $pid) + 1)) -ge $newest ] || echo $1; }}
 older glusterd '^/usr/sbin/glusterd( |$)'; older brick "^/usr/sbin/glusterfsd .*--brick-name {brick} "; \
 older client "^/usr/sbin/glusterfs .* {root}$"

@@ -17,7 +17,7 @@ GlusterNodeStates = Mapping[str, GlusterNodeState | None]
 class IdentityVerdict(Verdict):
     """A verdict on whether a node adopts the identity of the machine that it replaces.
 
-    For the action ``adopt``, ``uuid`` is the UUID to adopt, ``operating`` is the pool's operating-version, and
+    For ``Action.ADOPT``, ``uuid`` is the UUID to adopt, ``operating`` is the pool's operating-version, and
     ``peers`` holds the (name, UUID) pairs of the other nodes.
     """
 

@@ -59,7 +59,8 @@ systemctl restart glusterd.service
 change_gluster volume reset-brick "$1" "$2:$3" start
 change_gluster volume reset-brick "$1" "$2:$3" "$2:$3" commit force
 sync; rm {REPLACING_MARKER_PATH}
-change_gluster volume heal "$1" || : # now, not when the daemon looks again (cluster.heal-timeout)
+# Start healing now instead of at the next scan of the self-heal daemon (cluster.heal-timeout).
+change_gluster volume heal "$1" || :
 """  # noqa: E501
 
 

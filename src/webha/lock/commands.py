@@ -32,7 +32,8 @@ if [ -e {LOCK_FILE} ] || [ -L {LOCK_FILE} ]; then
   is "$1" || {{ {STALE_LOCK_TEST}; }} || {{ head -c {MAX_LOCK_BYTES} {LOCK_FILE} | base64 -w0; exit; }}
 fi
 base64 -d > {LOCK_DIR}/.lock; chmod 644 {LOCK_DIR}/.lock; sync {LOCK_DIR}/.lock
-mv -fT {LOCK_DIR}/.lock {LOCK_FILE}; sync {LOCK_DIR} || : # not every file system syncs a folder
+# Not every file system can sync a directory.
+mv -fT {LOCK_DIR}/.lock {LOCK_FILE}; sync {LOCK_DIR} || :
 echo {REPLY_ACQUIRED}
 """
 _RELEASE_SCRIPT = f"""
@@ -40,12 +41,13 @@ _RELEASE_SCRIPT = f"""
 line=$(base64 -d)
 note() {{
   mkdir -p {LOCK_DIR} && umask 027 && touch {JOURNAL_FILE} || return
-  [ -z "$(tail -c 1 {JOURNAL_FILE})" ] || echo >> {JOURNAL_FILE} # the end of one that was cut off
+  # End the last line if an earlier write was interrupted.
+  [ -z "$(tail -c 1 {JOURNAL_FILE})" ] || echo >> {JOURNAL_FILE}
   printf '%s\\n' "$line" >> {JOURNAL_FILE} || return
   [ "$(wc -l < {JOURNAL_FILE})" -le {MAX_JOURNAL_LINES} ] || sed -i 1d {JOURNAL_FILE}
 }}
 if [ "$2" = forget ]; then rm -f {JOURNAL_FILE}
-elif [ -n "$line" ]; then note || : # a full disk must not keep the lock
+elif [ -n "$line" ]; then note || : # A full disk must not prevent releasing the lock.
 fi
 if [ -f {LOCK_FILE} ] && is "$1"; then rm -f {LOCK_FILE}; fi
 rmdir {LOCK_DIR} 2>/dev/null || :

@@ -25,7 +25,7 @@ class LockAndJournal(Probe[state.NodeLockState]):
     Example::
 
         host.get_fact(LockAndJournal, last=5)
-        # NodeLockState(lock=None, journal=(JournalEntry(run=Run(...), result="done", ...),))
+        # NodeLockState(lock=None, journal=(JournalEntry(run=LockHolder(...), result="done", ...),))
     """
 
     lasting: ClassVar = False  # other runs can take the lock at any time, so never cache it

@@ -22,12 +22,13 @@ done"""
 
 # Package lists younger than an hour are reused. If they lack a package, they are fetched again.
 INSTALL_SCRIPT = f"""
-# In the locale C the packages' own scripts, which start thousands of programs, take a tenth less.
+# Maintainer scripts start thousands of programs, and take about 10% less time in the C locale.
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
-# needrestart may be set to restart daemons by itself, a cluster's on all nodes at once. Put off: \
-the next apt does its work (its apt-pinvoke).
+# needrestart may be configured to restart daemons automatically, which would restart the cluster daemons on all nodes
+# at once. Suspend it: the next apt run does the postponed work (see apt-pinvoke in needrestart).
 export NEEDRESTART_SUSPEND=1
-# One that a killed run left goes on, and would take the block away from this one when it ends.
+# An installation left by a killed run keeps running. Wait for it, because on exit it would remove the policy-rc.d
+# that this installation needs.
 mkdir -p $(dirname {INSTALL_LOCK_FILE}); umask 077; exec 9> {INSTALL_LOCK_FILE}; umask 022
 flock -w 1800 9 || {{ echo "refused: an earlier run still installs packages: look for its apt-get, \
 then run this again" >&2; exit 1; }}
@@ -41,17 +42,19 @@ ended() {{
 trap ended EXIT
 {FINISH_DPKG_SCRIPT}
 [ $# -gt 0 ] || exit 0
-# What was not here before is ours, and goes with a reset. Noted first: an install that is cut off is ours too.
+# Packages that were not installed before are managed, and a reset removes them. Record them first, so that an
+# interrupted installation is covered too.
 mkdir -p $(dirname {INSTALLED_PACKAGES_FILE}); printf '%s\\n' "$@" >> {INSTALLED_PACKAGES_FILE}
 apt="apt-get -q -y"
-# Translated descriptions are a third of the lists. Where the machine has none yet they are left to its next apt update.
+# Translated descriptions make up a third of the package lists. If the machine has none yet, leave them to its next
+# apt update.
 find /var/lib/apt/lists -maxdepth 1 -name '*_Translation-*' | grep -q . || apt="$apt -o Acquire::Languages=none"
 apt="$apt -o Acquire::Retries=3 -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=600 -o \
 Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
-# apt's fetcher was seen to wait for ever for a proxy that had closed; a slow line gets the longer time.
+# apt has been seen to hang forever after a proxy closed the connection. The longer second timeout is for slow links.
 update() {{ timeout -k 10 120 $apt update || timeout -k 10 1200 $apt update; }}
 find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . || update
-# Not at the price of a package that somebody has: apt would remove what conflicts, a MySQL say.
+# Never remove an installed package. By default apt would remove conflicting ones, such as MySQL.
 apt="$apt --no-remove"
 {{ $apt install --no-install-recommends "$@" || {{ update; $apt install --no-install-recommends "$@"; }}; }} 9>&-
 """

@@ -40,7 +40,8 @@ lists=$(mktemp -d); trap 'rm -rf "$lists"' EXIT
 {ours}
 superfluous() { {superfluous}; }
 : > "$lists/paths"; : > "$lists/installed"; : > "$lists/configured"
-for path do ! ours "$path" || printf '%s\\n' "$path" >> "$lists/paths"; done # before their neighbours go
+# List the managed paths before any files around them are removed.
+for path do ! ours "$path" || printf '%s\\n' "$path" >> "$lists/paths"; done
 eval "$prepare"
 if [ -n "$packages" ]; then
   export DEBIAN_FRONTEND=noninteractive
@@ -52,7 +53,8 @@ if [ -n "$packages" ]; then
     esac
   done
   if [ -s "$lists/installed" ]; then
-    apt-mark manual $(cat "$lists/installed") >/dev/null # as it was, where a run was cut off below
+    # Restore the manual marks, in case an earlier run was interrupted after apt-mark auto below.
+    apt-mark manual $(cat "$lists/installed") >/dev/null
     superfluous > "$lists/before"
     trap 'apt-mark manual $(dpkg-query -W -f "\\${db:Status-Abbrev} \\${Package}\\n" $(cat "$lists/installed") \
 2>/dev/null | sed -n "s/^ii  *//p") >/dev/null; rm -rf "$lists"' EXIT
@@ -97,7 +99,7 @@ def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
 
     Example::
 
-        remove_part(part=Part("firewall", units=("webha-firewall.service",)), packages=["nftables"])
+        remove_part(part=Component("firewall", units=("webha-firewall.service",)), packages=["nftables"])
     """
     leftovers = read_or_refuse(
         LayerLeftovers, "cannot read what is left of this layer", packages=to_tuple(packages), paths=part.paths
@@ -115,7 +117,7 @@ if grep -qs '^# {header}' "/etc/systemd/system/$unit"; then
   systemctl -q disable --now "$unit" || :; rm -f "/etc/systemd/system/$unit"; systemctl daemon-reload
 fi
 while [ "$(findmnt -n -o SOURCE --mountpoint "$root" | tail -n 1)" = "$what" ]; do umount -l "$root"; done
-# Bricks and self-heal outlive glusterd (KillMode=process); systemd still knows them as the unit's.
+# Brick and self-heal processes outlive glusterd (KillMode=process), but systemd still tracks them in its unit.
 systemctl kill --kill-whom=all -s KILL glusterd.service 2>/dev/null || :; \
 systemctl stop glusterd.service 2>/dev/null || :
 if [ -d "$root" ] && ! mountpoint -q "$root"; then
@@ -161,7 +163,8 @@ if [ "$3" = used ]; then
   find . -mindepth 1 -maxdepth 1 ! -name lost+found ! -name .webha-release -exec rm -rf --one-file-system {} +
   rm -f .webha-release
   id=trusted.glusterfs.volume-id
-  for entry in lost+found .; do # the one is e2fsck's and stays, without the number that the volume gave it
+  # lost+found belongs to e2fsck and stays, but loses the gfid that the volume gave it.
+  for entry in lost+found .; do
     for name in $(getfattr -h -d -m '^trusted\\.' $entry 2>/dev/null | sed -n 's/=.*//p' | grep '^trusted' | grep \
 -vx $id); do setfattr -h -x "$name" $entry; done
   done
@@ -169,7 +172,7 @@ if [ "$3" = used ]; then
   cd /
   mountpoint -q "$1" || [ -L "$1" ] || rmdir "$1"
 fi
-# A glusterd that stays, for it was here before us, forgets the volume and its peers.
+# If glusterd stays because it was installed before this project, it must forget the volume and its peers.
 rm -rf "/var/lib/glusterd/vols/$4" /var/lib/glusterd/peers/*
 """
 
@@ -209,7 +212,8 @@ _ERASE_DATA_SCRIPT = f"""
 if [ "$1" = all ]; then
   cd {DATADIR}; find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {{}} +
   cd /; mountpoint -q {DATADIR} || [ -L {DATADIR} ] || rmdir {DATADIR}
-  rm -f /etc/mysql/debian.cnf; rmdir /etc/mysql 2>/dev/null || : # what the package leaves
+  # Remove what the package leaves behind.
+  rm -f /etc/mysql/debian.cnf; rmdir /etc/mysql 2>/dev/null || :
 elif [ "$1" = state ]; then
   rm -f {DATADIR}/grastate.dat {DATADIR}/gvwstate.dat {DATADIR}/galera.cache
 fi

@@ -156,7 +156,7 @@ class Status(ParallelProbe[NodeStatus]):
         """Return the script that runs all status queries in parallel, or just those in ``only``.
 
         glusterd has one lock for the whole pool, so each node delays the queries that take it by ``turn`` seconds.
-        :meth:`again` sets ``only`` and ``seconds`` for a retry.
+        :meth:`plan_retry` sets ``only`` and ``seconds`` for a retry.
         """
         volume_command = f"gluster --mode=script volume {{}} {quote(volume)}"
         # The clock is read after all other queries: the more recent the reading, the more accurate the comparison.

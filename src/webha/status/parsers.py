@@ -1,6 +1,6 @@
 """Parsers for the command output that the status fact collects from a node.
 
-A parser of plain text raises one of ``MALFORMED`` if the output has an unexpected form.
+A parser of plain text raises one of ``PARSE_ERRORS`` if the output has an unexpected form.
 """
 
 import re
