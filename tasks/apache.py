@@ -12,8 +12,7 @@ from webha.apache import operations as apache
 from webha.apache.facts import APACHE_PID_FILE
 from webha.apache.state import RESOURCE_AGENT_PATH, list_required_modules, read_owner_rules
 from webha.apache.tier import read_web_tier
-from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator
-from webha.apache.validation import build_php_validator as php_of
+from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
 from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
 from webha.ground.inventory import list_certificate_names
@@ -71,7 +70,9 @@ if context.is_cluster_node():
 
     web_php_ini, cli_php_ini = context.call_or_abort(lambda: php.render_php_settings(data, debian, is_fpm=tier.is_fpm))
 
-    validation.validate_config(name="Apache: PHP accepts its settings", file=web_php_ini, trial=php_of(debian))
+    validation.validate_config(
+        name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
+    )
 
     fpm.create_state_folders(
         name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.is_first_node

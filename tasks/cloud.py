@@ -4,7 +4,7 @@ Manages a port for the virtual IP, the nodes' allowed address pairs and the floa
 """
 
 from webha.cloud import operations as cloud
-from webha.cloud.decisions import build_desired_cloud as cloud_wanted
+from webha.cloud.decisions import build_desired_cloud
 from webha.run import context, summary
 
 context.validate_settings()
@@ -15,7 +15,7 @@ if cloud_name is None:
     summary.add_final_note("openstack_cloud is None: the cloud step (port, address pairs, floating IP) is skipped.")
 else:
     context.require_control_host()
-    desired = cloud_wanted(data, context.load_inventory_nodes())
+    desired = build_desired_cloud(data, context.load_inventory_nodes())
 
     cloud.vip_port(name="Cloud: port for the virtual IP", cloud_name=cloud_name, wanted=desired)
 

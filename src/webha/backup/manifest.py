@@ -3,10 +3,9 @@
 The repository is not among them, and its password is also kept in ``secrets/``.
 """
 
-from webha.galera.datadir import DATADIR as DATA
+from webha.galera.datadir import DATADIR
 from webha.ground.manifest import Component
-from webha_node.backup.binlog import BINLOG_BASENAME
-from webha_node.backup.binlog import BINLOG_STAGING_DIR as COPIES
+from webha_node.backup.binlog import BINLOG_BASENAME, BINLOG_STAGING_DIR
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.backup.repository import ENVIRONMENT_FILE as _ENVIRONMENT
 from webha_node.backup.staging import BACKUP_WORK_DIR
@@ -28,11 +27,11 @@ RESTORE_POINTS_PART = Component(
 )
 # Delete the binary logs that have our base name, but only if MariaDB itself reports that logging is off.
 _REMOVE_UNUSED_BINLOGS_SCRIPT = (
-    f'[ "$(mariadb -N -B -e "SELECT @@log_bin" 2>/dev/null)" != 0 ] || rm -f -- {DATA}/{BINLOG_BASENAME}.*'
+    f'[ "$(mariadb -N -B -e "SELECT @@log_bin" 2>/dev/null)" != 0 ] || rm -f -- {DATADIR}/{BINLOG_BASENAME}.*'
 )
 BINLOGS_PART = Component(
     "binary logs",
-    files=(str(COPIES),),
+    files=(str(BINLOG_STAGING_DIR),),
     units=(LOGS_TIMER,),
     companions=(LOGS_SERVICE,),
     stop=f"systemctl stop {LOGS_SERVICE} 2>/dev/null || :; {_REMOVE_UNUSED_BINLOGS_SCRIPT}",

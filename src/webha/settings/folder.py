@@ -31,6 +31,7 @@ MANUAL_PAGES = (
     "install.md",
     "sites.md",
     "web-server.md",
+    "api.md",
     "operations.md",
     "monitoring.md",
     "troubleshooting.md",

@@ -28,8 +28,8 @@ from webha.site.state import (
 from webha_node.site import layout
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.change import REASON_REQUESTED
-from webha_node.site.htaccess import METADATA_KEY as UNREAD
-from webha_node.site.importer import IMPORT_RECORD_FILE as IMPORTED
+from webha_node.site.htaccess import METADATA_KEY
+from webha_node.site.importer import IMPORT_RECORD_FILE
 from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
 from webha_node.site.web_server import SERVED_RELEASE_FILE
@@ -196,7 +196,7 @@ class SiteInstallation(Probe[SiteState]):
             importing=IMPORTING_TABLE in (tables or ()),
             app=_detect_app_name(settings, marker),
             password_hash=probe.get_first_word(answers["user"]) if answers["user"].ok else None,
-            unread=tuple(marker.get(UNREAD, ())),
+            unread=tuple(marker.get(METADATA_KEY, ())),
             other_hashes=tuple(answers["user"].lines[1:]) if answers["user"].ok else (),
             privileges=answers["privileges"].ok,
             settings=probe.get_first_word(answers["settings"]) or "foreign",
@@ -242,7 +242,7 @@ class SiteReleases(Probe[ReleaseState]):
                 "journal": f"{enter_volume}; [ ! -e {RELEASES_DIR}/{FILE_NAME} ] || cat {RELEASES_DIR}/{FILE_NAME}",
                 "holds": f"ip -4 -o address show | grep -qF ' {vip}/'",
                 "told": f"cat {SERVED_RELEASE_FILE} 2>/dev/null || :",
-                "imported": f"{enter_volume}; [ ! -e {IMPORTED} ] || cat {IMPORTED}",
+                "imported": f"{enter_volume}; [ ! -e {IMPORT_RECORD_FILE} ] || cat {IMPORT_RECORD_FILE}",
                 "here": f"[ ! -d {layout.LOCAL_RELEASES_DIR} ] || ls -1 {layout.LOCAL_RELEASES_DIR}",
             }
         )
@@ -264,7 +264,7 @@ class SiteReleases(Probe[ReleaseState]):
                     for filename in filenames
                     if filename.endswith(".json") and filename[0] != "."
                 )
-                if f"{name}.json" not in (FILE_NAME, PurePosixPath(IMPORTED).name)
+                if f"{name}.json" not in (FILE_NAME, PurePosixPath(IMPORT_RECORD_FILE).name)
                 and (not name.endswith(layout.LOCAL_SUFFIX) or f"{name}.tar.gz" in filenames)
             ),
             dumped=tuple(

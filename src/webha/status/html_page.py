@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from webha.cluster.state import PageResponse as Answer
+from webha.cluster.state import PageResponse
 from webha.status.state import ExpectedStack, NodeStatus, Report
 from webha_node.monitor.page.state import PageProblem, StatusPage
 from webha_node.monitor.watch.failovers import merge_failovers
@@ -57,7 +57,7 @@ def build_status_page(
     )
 
 
-def _is_site_served(pages: Collection[Answer | None], site: str) -> bool | None:
+def _is_site_served(pages: Collection[PageResponse | None], site: str) -> bool | None:
     """Return True if any node received a page of the site from the virtual IP.
 
     If none did, return False, or None if a node's result is unknown.
