@@ -93,7 +93,7 @@ def perform(
     asked = (
         {}
         if peers is None
-        else {"facts_of_all": lambda _fact, names, **_arguments: {name: peers[name] for name in names}}
+        else {"get_fact_from_hosts": lambda _fact, names, **_arguments: {name: peers[name] for name in names}}
     )
     try:
         with patch.multiple(module, **asked) if asked else nullcontext():
