@@ -277,7 +277,7 @@ class TestWhatWasCompiled:
         (node.folder / "run").mkdir()
         node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print('source')\n"
         assert node("handover").stdout == "source\n"
-        return node.folder / "run/compiled/webha_node.handover"
+        return node.folder / "run/compiled/webha_node.failover.handover"
 
     def test_is_run_the_next_time_and_is_roots_alone(self, node, kept):
         other = compile("print('kept'); raise SystemExit", "", "exec")

@@ -39,10 +39,10 @@ def guarded(monkeypatch):
     def run(rounds, hears=lambda _now: None, holds=True, extra=(), **world):
         script, clock, said = guard, Clock(rounds, extra), []
 
-        class Quorum:
+        class QuorumMonitor:
             def __init__(self, values):
                 assert values is VALUES
-                self.heard, self.lost, self.news = clock.now, False, self
+                self.last_quorate_at, self.quorum_lost, self.loss_event = clock.now, False, self
 
             def poll_or_exit(self):
                 pass
@@ -50,7 +50,7 @@ def guarded(monkeypatch):
             def wait(self, seconds):
                 clock.passes(seconds)
                 hears_at = hears(clock.now)
-                self.heard = self.heard if hears_at is None else hears_at
+                self.last_quorate_at = self.last_quorate_at if hears_at is None else hears_at
 
             def clear(self):
                 pass
@@ -58,22 +58,26 @@ def guarded(monkeypatch):
             def get_missing_and_departed_nodes(self):
                 return AWAY
 
-        class Detach:
+        class DetachTracker:
             def __init__(self, *words):
                 assert words == ("nodoha", NODES, VIP)
 
-            def keeps(self, *words):
+            def can_keep_vip(self, *words):
                 assert words == AWAY
                 return world.get("detached", False)
 
-            def calm(self, heard):
+            def reset_grace_period(self, has_quorum):
                 pass
 
-        monkeypatch.setattr(script, "Detach", Detach)
-        monkeypatch.setattr(script.maintenance, "on", lambda: world.get("maintenance", world.get("detached", False)))
+        monkeypatch.setattr(script, "DetachTracker", DetachTracker)
+        monkeypatch.setattr(
+            script.maintenance, "is_enabled", lambda: world.get("maintenance", world.get("detached", False))
+        )
         monkeypatch.setattr(script.time, "monotonic", lambda: clock.now)
-        monkeypatch.setattr(script, "Quorum", Quorum)
-        monkeypatch.setattr(script, "held", lambda vip: holds and vip == VIP and len(said) < world.get("tries", 1))
+        monkeypatch.setattr(script, "QuorumMonitor", QuorumMonitor)
+        monkeypatch.setattr(
+            script, "is_vip_local", lambda vip: holds and vip == VIP and len(said) < world.get("tries", 1)
+        )
         monkeypatch.setattr(
             script, "release_vip", lambda _vip, reason: said.append((round(clock.now - 100, 1), reason))
         )
@@ -137,14 +141,14 @@ def published(monkeypatch):
         rounds = iter(opinions)
         state = {}
 
-        class Opinion:
+        class CheckStatus:
             made = 0
 
-            def __init__(self, patience):
-                assert patience == 8
-                self.which, Opinion.made = Opinion.made, Opinion.made + 1
+            def __init__(self, timeout):
+                assert timeout == 8
+                self.which, CheckStatus.made = CheckStatus.made, CheckStatus.made + 1
 
-            def good(self, _now):
+            def is_healthy(self, _now):
                 if self.which == 0:
                     state["now"] = next(rounds)
                 return state["now"][self.which] in (None, "") if state["now"] else None
@@ -159,9 +163,13 @@ def published(monkeypatch):
 
         monkeypatch.setattr(script.time, "monotonic", lambda: clock.now)
         monkeypatch.setattr(script.time, "sleep", clock.passes)
-        monkeypatch.setattr(script.readiness, "note", lambda _findings: None)
-        monkeypatch.setattr(script.Looks, "describe_galera_minority", lambda _self, now: minority(now))
-        for name, other in (("Opinion", Opinion), ("publish", publish), ("watch", lambda *_: None)):
+        monkeypatch.setattr(script.readiness, "write_report", lambda _findings: None)
+        monkeypatch.setattr(script.ReadinessChecks, "describe_galera_minority", lambda _self, now: minority(now))
+        for name, other in (
+            ("CheckStatus", CheckStatus),
+            ("publish_score", publish),
+            ("run_check_forever", lambda *_: None),
+        ):
             monkeypatch.setattr(script, name, other)
         with pytest.raises((EnoughError, StopIteration)):
             script.main(script.Values("nodoha", 3, "/var/www/html/drupal", 8081, interval=1, patience=8))

@@ -178,7 +178,7 @@ def watched(monkeypatch, *connections, peers=(), number=1, departed=()):
     quorum.last_quorate_at, quorum.quorum_lost, quorum.loss_event = 0.0, False, threading.Event()
     library = Corosync(*connections)
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
-    quorum.values, quorum.departures = VALUES, SimpleNamespace(read=lambda: None, names=set(departed))
+    quorum.values, quorum.departures = VALUES, SimpleNamespace(update_from_log=lambda: None, names=set(departed))
     library.peers, library.number = list(peers), number
     clock = iter(range(1, 1000))
     monkeypatch.setattr(module.time, "monotonic", lambda: next(clock))

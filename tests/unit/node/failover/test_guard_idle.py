@@ -40,7 +40,7 @@ def test_checks_are_slow_only_while_all_are_members_and_the_log_is_quiet(monkeyp
     library.peers, library.number = [both, both, both, both, one_lost], 1
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
     quorum = module.QuorumMonitor(replace(VALUES, detection=8.0))
-    quorum.departures = SimpleNamespace(read=iter([False, True, False, False, False]).__next__, names=set())
+    quorum.departures = SimpleNamespace(update_from_log=iter([False, True, False, False, False]).__next__, names=set())
     quorum._start_connection_cleanup = lambda _: None
     monkeypatch.setattr(module.time, "monotonic", iter([1, 2, 3, 100, 101, 102, 103]).__next__)
     monkeypatch.setattr(module.time, "sleep", sleeps.append)

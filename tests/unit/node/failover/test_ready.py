@@ -42,7 +42,7 @@ def test_nothing_is_believed_before_two_looks_agree():
 def test_two_good_looks_are_good_and_two_bad_ones_are_bad_from_the_start():
     assert opinion(*GOOD).is_healthy(3) is True
     bad = opinion(ILL, ILL)
-    assert bad.good(5) is False
+    assert bad.is_healthy(5) is False
     assert bad.problem == BAD
 
 
@@ -60,7 +60,7 @@ def test_two_good_looks_bring_it_back_and_one_does_not():
     assert opinion(ILL, ILL, WELL).is_healthy(5) is False
     assert opinion(ILL, ILL, WELL, ILL, WELL).is_healthy(5) is False
     back = opinion(ILL, ILL, WELL, WELL)
-    assert (back.good(5), back.problem) == (True, None)
+    assert (back.is_healthy(5), back.problem) == (True, None)
 
 
 def test_one_slow_look_that_ended_well_moves_nothing():
@@ -230,7 +230,7 @@ def test_what_a_look_raises_is_its_problem(monkeypatch, error, problem):
     def look():
         raise error
 
-    seen = SimpleNamespace(begins=lambda _: None, ends=lambda _, problem: ended.append(problem))
+    seen = SimpleNamespace(record_start=lambda _: None, record_result=lambda _, problem: ended.append(problem))
     with pytest.raises(EnoughError):
         module.run_check_forever(look, seen, 1)
     assert problem in ended[0]

@@ -51,17 +51,17 @@ def formed(*memberships):
     ],
 )
 def test_who_forms_two_memberships_without_a_majority_disturbs(script, counts, unsettled):
-    seen = script.Memberships(VALUES)
+    seen = script.MembershipHistory(VALUES)
     for now, count in enumerate(counts):
         formed(count)
-        seen.read(float(now))
+        seen.update_from_log(float(now))
     assert seen.is_flapping() is unsettled
 
 
 def test_what_was_in_the_log_before_does_not_count(script):
     formed(1, 1, 1)
-    seen = script.Memberships(VALUES)
-    seen.read(1.0)
+    seen = script.MembershipHistory(VALUES)
+    seen.update_from_log(1.0)
     assert seen.is_flapping() is False
     assert seen.has_recently_lost_majority(99.0) is False
 
@@ -80,10 +80,10 @@ def test_what_was_in_the_log_before_does_not_count(script):
 )
 def test_who_was_with_the_majority_and_is_not_has_left_it(script, before, counts, left):
     formed(*before)
-    seen = script.Memberships(VALUES)
+    seen = script.MembershipHistory(VALUES)
     for count in counts:
         formed(count)
-        seen.read(5.0)
+        seen.update_from_log(5.0)
     assert seen.has_recently_lost_majority(5.5) is False  # too early to tell
     assert seen.has_recently_lost_majority(6.0) is left
     assert (
@@ -97,11 +97,11 @@ def test_a_node_that_was_lost_before_is_no_broken_link(script, monkeypatch, own)
     clock = Clock(monkeypatch, script)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha1"])
     formed(3, "2 3")
-    seen = script.Memberships(replace(VALUES, name=own))
+    seen = script.MembershipHistory(replace(VALUES, name=own))
     formed(own[-1])
-    seen.read(clock.now - 2)
+    seen.update_from_log(clock.now - 2)
     assert seen.has_recently_lost_majority(clock.now) is True
-    assert script.link_broken(seen) is False
+    assert script.needs_isolation_for_broken_link(seen) is False
 
 
 @pytest.mark.parametrize(
@@ -118,11 +118,11 @@ def test_a_node_that_reaches_one_of_the_others_has_a_broken_link(script, monkeyp
     lost = [NODES[name] for name in gone]
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address not in lost)
     formed(3)
-    seen = script.Memberships(replace(VALUES, name=own))
+    seen = script.MembershipHistory(replace(VALUES, name=own))
     formed(1)
-    seen.read(clock.now - 2)
+    seen.update_from_log(clock.now - 2)
     begin = clock.now
-    assert script.link_broken(seen) is (then != "nothing")
+    assert script.needs_isolation_for_broken_link(seen) is (then != "nothing")
     assert (clock.now > begin) is (then == "later")
 
 
@@ -130,29 +130,29 @@ def test_the_earlier_end_stays_where_the_other_one_has_gone_meanwhile(script, mo
     clock = Clock(monkeypatch, script)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
     formed(3)
-    seen = script.Memberships(replace(VALUES, name="nodoha1"))
+    seen = script.MembershipHistory(replace(VALUES, name="nodoha1"))
     formed(1)
-    seen.read(clock.now)
+    seen.update_from_log(clock.now)
     formed(2)
-    assert script.link_broken(seen) is False
+    assert script.needs_isolation_for_broken_link(seen) is False
 
 
 def test_memberships_far_apart_are_no_disturbance(script):
-    seen = script.Memberships(VALUES)
+    seen = script.MembershipHistory(VALUES)
     formed(1)
-    seen.read(0.0)
+    seen.update_from_log(0.0)
     formed(1)
-    seen.read(11.0)
+    seen.update_from_log(11.0)
     assert seen.is_flapping() is False
 
 
 def test_a_log_that_was_rotated_is_read_from_its_beginning(script):
     formed(3, 3, 3)
-    seen = script.Memberships(VALUES)
+    seen = script.MembershipHistory(VALUES)
     corosync_log.COROSYNC_LOG_PATH.unlink()
-    seen.read(0.0)
+    seen.update_from_log(0.0)
     formed(1, 1)
-    seen.read(1.0)
+    seen.update_from_log(1.0)
     assert seen.is_flapping() is True
 
 
@@ -197,7 +197,7 @@ def noted(script, monkeypatch, state="inactive\ninactive\n"):
 def test_it_comes_back_as_soon_as_all_are_reached(script, monkeypatch, capsys):
     clock, done = Clock(monkeypatch, script), noted(script, monkeypatch)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != "127.0.0.2" or clock.now > 105)
-    script.stay_aside(VALUES, 0)
+    script.wait_and_rejoin(VALUES, 0)
     assert done == [("systemctl", "start", "corosync.service", "pacemaker.service")]
     assert "back after 6 s" in capsys.readouterr().out
 
@@ -209,7 +209,7 @@ def test_where_a_node_stays_out_of_reach_it_comes_back_after_a_growing_while(
     Clock(monkeypatch, script)
     noted(script, monkeypatch)
     monkeypatch.setattr(reachability, "is_reachable", lambda _: False)
-    script.stay_aside(VALUES, times)
+    script.wait_and_rejoin(VALUES, times)
     assert f"back after {seconds} s" in capsys.readouterr().out
 
 
@@ -224,7 +224,7 @@ def test_where_a_node_stays_out_of_reach_it_comes_back_after_a_growing_while(
 def test_daemons_that_do_not_end_are_killed(script, monkeypatch, state, killed):
     Clock(monkeypatch, script)
     done = noted(script, monkeypatch, state)
-    script.step_aside()
+    script.stop_cluster_daemons()
     assert done[0] == ("systemctl", "--no-block", "stop", "pacemaker.service", "corosync.service")
     assert [words[-1] for words in done if words[1] == "kill"] == killed
 
@@ -266,14 +266,14 @@ def test_any_other_node_does_nothing(script, monkeypatch, counts):
 
 
 def test_what_its_forerunner_stopped_it_starts(script, monkeypatch):
-    script.NOTE.parent.mkdir(parents=True)
-    script.NOTE.touch()
+    script.ISOLATION_MARKER_PATH.parent.mkdir(parents=True)
+    script.ISOLATION_MARKER_PATH.touch()
     assert rounds(script, monkeypatch, 3) == ["start"]
-    assert not script.NOTE.exists()
+    assert not script.ISOLATION_MARKER_PATH.exists()
 
 
 def test_a_node_with_a_broken_link_stops_and_starts_its_daemons(script, monkeypatch):
-    monkeypatch.setattr(script, "link_broken", lambda _: True)
+    monkeypatch.setattr(script, "needs_isolation_for_broken_link", lambda _: True)
     assert rounds(script, monkeypatch, 3, 1, None, None, None) == ["--no-block", "start"]
 
 

@@ -156,7 +156,7 @@ class Pretended:
         self.world.log.append((self.name, text))
         return True
 
-    def read_peer_marks(self):
+    def read_members_and_states(self):
         node, dice = self.node, self.world.dice
         node.delivered = dice.randint(node.delivered, len(self.world.log))
         if dice.random() < 0.7:

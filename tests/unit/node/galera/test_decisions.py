@@ -210,8 +210,8 @@ def test_a_pause_holds_back():
 
 @pytest.mark.parametrize("state", [PRIMARY, WAITING, down(None), down(0), down(9, "", safe=True), claim()])
 def test_a_value_is_read_back_as_it_was_said(state):
-    assert decisions.parse_database_state(state.text("1fx3")) == state
-    assert state.text("1") != state.text("2")
+    assert decisions.parse_database_state(state.to_attribute_value("1fx3")) == state
+    assert state.to_attribute_value("1") != state.to_attribute_value("2")
 
 
 @pytest.mark.parametrize("text", ["", "primary", f"down/{OURS}/x/0/wants/1", f"down/{OURS}/-1/0/wants/1", "🜁"])

@@ -154,15 +154,15 @@ def test_members_and_values_come_from_pacemaker(node):
     fake_program(node.programs, "crm_node", "echo 'nodoha nodoha2 '")
     fake_program(node.programs, "attrd_updater", """echo 'name="webha-galera" host="nodoha" value="x/1"'""")
     assert node.machine.read_members_and_states() == ({"nodoha", "nodoha2"}, {"nodoha": "x/1"})
-    assert node.machine.tell("x")
+    assert node.machine.publish_state("x")
 
 
 def test_without_pacemaker_nobody_is_a_member_and_nothing_was_said(node):
     assert node.machine.read_members_and_states() == (set(), {})
-    assert not node.machine.tell("x")
+    assert not node.machine.publish_state("x")
 
 
-@pytest.mark.parametrize(("word", "stays"), [("bootstrap", True), ("recover", False)])
+@pytest.mark.parametrize(("word", "stays"), [("bootstrap_cluster", True), ("start_position_recovery", False)])
 def test_a_bootstrap_that_takes_long_is_left_to_systemd_and_a_reading_is_ended(node, word, stays):
     """galera_new_cluster takes its mark away when it ends: killed, it would leave every later start a bootstrap."""
     for program in ("galera_new_cluster", "runuser"):

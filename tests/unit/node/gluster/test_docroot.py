@@ -35,7 +35,7 @@ class Node:
         self.mounted, self.dead, self.serves, self.glusterd = True, False, True, 0
         self.port = "57664"
         self.processes = {"shd": [SHD], "mount": [MOUNT], "brick": [BRICK]}
-        keeper.run, keeper.run_gluster, keeper.pids = self.run, self.gluster, self.pids
+        keeper.run_command, keeper.run_gluster, keeper.find_pids = self.run, self.gluster, self.pids
         keeper.is_mounted = lambda: self.mounted
         keeper.is_mount_disconnected = lambda: self.dead
         self.holds, self.lets_go = False, True

@@ -25,7 +25,7 @@ def test_a_healthy_node_is_checked_without_a_process_until_something_changes(nod
         node.processes["brick"] = [str(brick.pid)]
         assert not node.keeper.is_still_healthy()
         node.look()
-        node.keeper.run = node.keeper.pids = None
+        node.keeper.run_command = node.keeper.find_pids = None
         assert node.keeper.is_still_healthy()
         {
             "a connection": lambda: open_sockets.update({SHD: frozenset({"socket:[3]"})}),

@@ -21,7 +21,7 @@ def refusing(node, monkeypatch, words, times):
         return next(answers) or node.gluster(*rest[1:])
 
     del node.keeper.run_gluster
-    node.keeper.run = run
+    node.keeper.run_command = run
     monkeypatch.setattr(docroot.time, "sleep", lambda _: None)
 
 

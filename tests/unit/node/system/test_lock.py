@@ -19,8 +19,8 @@ HOLDS = """
 import sys
 from pathlib import Path
 from webha_node.system import lock
-lock.LOCK = Path(sys.argv[1])
-with lock.held("upgrades", "security updates"):
+lock.LOCK_PATH = Path(sys.argv[1])
+with lock.hold_node_lock("upgrades", "security updates"):
     sys.stdin.readline()
 """
 
