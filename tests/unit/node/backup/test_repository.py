@@ -123,12 +123,12 @@ def test_one_does_it_and_the_next_does_nothing_until_somebody_asks(cluster):
 
     def make():
         made.append(1)
-        record.update_backup_state(cluster.folder, last={"when": time.time()})
+        record.update_backup_state(cluster.control_dir, last={"when": time.time()})
 
     for _ in range(2):
         coordinator.run_on_one_node(cluster, ("last",), make)
     assert made == [1]
-    (cluster.folder / record.REQUEST_FILE_NAME).write_text(str(time.time()))
+    (cluster.control_dir / record.REQUEST_FILE_NAME).write_text(str(time.time()))
     coordinator.run_on_one_node(cluster, ("last",), make)
     assert made == [1, 1]
 
@@ -145,7 +145,7 @@ def test_one_does_it_and_the_next_does_nothing_until_somebody_asks(cluster):
 def test_what_stands_for_the_timers_own(cluster, monkeypatch, last, again):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 5 * 86400.0)
     coordinator.prepare_control_dir(cluster)
-    record.update_backup_state(cluster.folder, last=last | {"when": time.time() - last["when"]})
+    record.update_backup_state(cluster.control_dir, last=last | {"when": time.time() - last["when"]})
     made = []
     coordinator.run_on_one_node(cluster, ("last",), lambda: made.append(1))
     assert bool(made) == again
@@ -154,7 +154,7 @@ def test_what_stands_for_the_timers_own(cluster, monkeypatch, last, again):
 def test_a_node_that_was_off_at_the_time_makes_none_alone(cluster, monkeypatch):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 60.0)
     coordinator.prepare_control_dir(cluster)
-    record.update_backup_state(cluster.folder, last={"when": time.time() - 4 * 3600})
+    record.update_backup_state(cluster.control_dir, last={"when": time.time() - 4 * 3600})
     made = []
     coordinator.run_on_one_node(cluster, ("last",), lambda: made.append(1))
     assert made == []
@@ -166,14 +166,16 @@ def test_how_long_a_node_is_up_is_told():
 
 def test_what_failed_for_one_is_not_tried_by_the_next(cluster):
     coordinator.prepare_control_dir(cluster)
-    record.update_backup_state(cluster.folder, failed={"at": time.time()})
+    record.update_backup_state(cluster.control_dir, failed={"at": time.time()})
     coordinator.run_on_one_node(cluster, ("last", "failed"), lambda: pytest.fail("tried"))
 
 
 @pytest.mark.parametrize(("node", "tries"), [("b", True), ("a", False)])
 def test_what_is_another_nodes_own_trouble_is_tried_by_the_next(cluster, node, tries):
     coordinator.prepare_control_dir(cluster)
-    record.update_backup_state(cluster.folder, failed={"at": time.time(), "node": node, "why": "no room", "own": True})
+    record.update_backup_state(
+        cluster.control_dir, failed={"at": time.time(), "node": node, "why": "no room", "own": True}
+    )
     made = []
     coordinator.run_on_one_node(cluster, ("last", "failed"), lambda: made.append(1))
     assert bool(made) == tries
@@ -192,7 +194,7 @@ def test_whose_trouble_it_was_is_remembered(cluster, monkeypatch):
         monkeypatch.setattr(cluster.staging_area, "precopy_volume", fails)
         with pytest.raises(BackupError, match=str(error)):
             coordinator.create_restore_point(cluster, ())
-        assert record.read_backup_state(cluster.folder)["failed"]["own"] is own
+        assert record.read_backup_state(cluster.control_dir)["failed"]["own"] is own
 
 
 def test_a_volume_that_is_not_mounted_is_refused(cluster, monkeypatch):

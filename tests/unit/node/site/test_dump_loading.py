@@ -43,7 +43,7 @@ OF_11 = b"/*!40103 SET @OLD_TIME_ZONE=@@TIME_ZONE */;\n" + TABLE % (BEGUN, INSER
 
 
 def count(server):
-    return int(server.ask("SELECT COUNT(*) FROM large"))
+    return int(server.run_query("SELECT COUNT(*) FROM large"))
 
 
 @PRESENT
@@ -53,12 +53,12 @@ def test_a_table_larger_than_a_write_set_comes_back_from_a_dump_of_mariadb_11(se
     path.write_bytes(gzip.compress(OF_11, 1))
     database.restore_database("drupal", path)
     assert count(server) == ROWS
-    server.ask("DELETE FROM large LIMIT 3")
+    server.run_query("DELETE FROM large LIMIT 3")
     plain = tmp_path / "d.sql"
     plain.write_bytes(OF_11)
     restore._restore_table(plain, "large", "drupal")
     assert count(server) == ROWS
-    server.ask("DROP TABLE large")
+    server.run_query("DROP TABLE large")
     server.load_dump(plain)  # what the drill does
     assert count(server) == ROWS
 
@@ -81,12 +81,12 @@ def test_the_drill_fails_where_no_write_set_could_carry_a_statement(server, tmp_
 
 @PRESENT
 def test_a_row_comes_back_whose_text_is_longer_than_the_packet_that_wrote_it(server, tmp_path):
-    server.ask(f"SET GLOBAL max_allowed_packet={1 << 20}")
-    server.ask("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
+    server.run_query(f"SET GLOBAL max_allowed_packet={1 << 20}")
+    server.run_query("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
     database.restore_database("drupal", tmp_path / "d.sql.gz")
-    assert server.ask("SELECT LENGTH(v) FROM quotes").strip() == "600000"
-    assert server.ask("SELECT @@GLOBAL.max_allowed_packet").strip() == str(1 << 20)
+    assert server.run_query("SELECT LENGTH(v) FROM quotes").strip() == "600000"
+    assert server.run_query("SELECT @@GLOBAL.max_allowed_packet").strip() == str(1 << 20)
 
 
 @PRESENT
@@ -100,29 +100,29 @@ def test_what_was_refused_is_said_without_all_of_the_statement(tmp_path):
 
 @PRESENT
 def test_a_function_comes_back_that_may_say_something_else_each_time(server, tmp_path):
-    server.ask("CREATE FUNCTION dice() RETURNS INT RETURN 4")
+    server.run_query("CREATE FUNCTION dice() RETURNS INT RETURN 4")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
-    server.ask("SET GLOBAL log_bin_trust_function_creators=0")
+    server.run_query("SET GLOBAL log_bin_trust_function_creators=0")
     database.restore_database("drupal", tmp_path / "d.sql.gz")
-    assert server.ask("SELECT dice(), @@GLOBAL.log_bin_trust_function_creators").split() == ["4", "0"]
-    server.ask("SET GLOBAL log_bin_trust_function_creators=1")
+    assert server.run_query("SELECT dice(), @@GLOBAL.log_bin_trust_function_creators").split() == ["4", "0"]
+    server.run_query("SET GLOBAL log_bin_trust_function_creators=1")
 
 
 @PRESENT
 def test_one_view_comes_back_whole_and_one_table_brings_nothing_else_along(server, tmp_path):
-    server.ask(
+    server.run_query(
         "CREATE TABLE a (i INT); CREATE TABLE z (i INT); INSERT INTO a VALUES (1); "
         "CREATE VIEW b AS SELECT i + 1 AS j FROM a; CREATE SEQUENCE s; CREATE PROCEDURE p() SELECT 1"
     )
     database.dump_database("drupal", tmp_path / "d.sql.gz")
     plain = tmp_path / "d.sql"
     plain.write_bytes(gzip.decompress((tmp_path / "d.sql.gz").read_bytes()))
-    server.ask("DROP VIEW b; DROP TABLE z; DROP PROCEDURE p; SELECT NEXT VALUE FOR s")
+    server.run_query("DROP VIEW b; DROP TABLE z; DROP PROCEDURE p; SELECT NEXT VALUE FOR s")
     restore._restore_table(plain, "z", "drupal")
-    assert server.ask("SELECT NEXT VALUE FOR s").strip() != "1"
-    assert server.ask("SHOW PROCEDURE STATUS WHERE db='drupal'") == ""
+    assert server.run_query("SELECT NEXT VALUE FOR s").strip() != "1"
+    assert server.run_query("SHOW PROCEDURE STATUS WHERE db='drupal'") == ""
     restore._restore_table(plain, "b", "drupal")
-    assert server.ask("SELECT j FROM b").strip() == "2"
+    assert server.run_query("SELECT j FROM b").strip() == "2"
 
 
 def test_what_begins_a_transaction_is_dropped_and_bodies_are_left_alone():
@@ -154,16 +154,16 @@ def test_what_begins_a_transaction_is_dropped_and_bodies_are_left_alone():
 @PRESENT
 def test_what_came_after_a_dump_is_gone_when_it_is_restored(server, tmp_path):
     database.drop_all_objects("drupal")
-    server.ask("CREATE TABLE kept (i INT)")
+    server.run_query("CREATE TABLE kept (i INT)")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
-    server.ask(
+    server.run_query(
         "CREATE TABLE `a``b` (i INT) WITH SYSTEM VERSIONING; CREATE SEQUENCE s; CREATE VIEW v AS SELECT 1; CREATE "
         "FUNCTION f() RETURNS INT RETURN 1; CREATE PROCEDURE p() SELECT 1; "
         "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO SELECT 1"
     )
     database.restore_database("drupal", tmp_path / "d.sql.gz")
-    assert server.ask("SHOW TABLES").split() == ["kept"]
-    assert server.ask("SELECT name FROM mysql.proc WHERE db='drupal' UNION SELECT name FROM mysql.event") == ""
+    assert server.run_query("SHOW TABLES").split() == ["kept"]
+    assert server.run_query("SELECT name FROM mysql.proc WHERE db='drupal' UNION SELECT name FROM mysql.event") == ""
 
 
 def test_a_client_that_says_much_before_it_reads_on_is_heard_to_its_end():

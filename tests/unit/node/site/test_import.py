@@ -30,7 +30,7 @@ DEFINERS = "SELECT definer FROM information_schema.{} WHERE {}_schema='drupal'"
 def root(server, tmp_path):
     """The web server's client has to reach the socket."""
     Path(sql.SOCKET_PATH).parent.chmod(0o755)
-    server.ask(
+    server.run_query(
         "DROP DATABASE drupal; CREATE DATABASE drupal; CREATE OR REPLACE USER web@localhost IDENTIFIED BY "
         f"'{PASSWORD}'; GRANT ALL PRIVILEGES ON drupal.* TO web@localhost; USE drupal"
     )
@@ -74,29 +74,29 @@ def test_views_and_triggers_belong_to_the_sites_own_account_and_work(server, roo
     take(root, tmp_path, SHOP)
     assert capsys.readouterr().out.strip() == "imported: 1 table, 1 view, 1 trigger"
     assert as_the_site("INSERT INTO node (title) VALUES ('señal'); SELECT title FROM published WHERE nid=3") == "SEÑAL"
-    assert server.ask(DEFINERS.format("views", "table")).strip() == "web@localhost"
-    assert server.ask(DEFINERS.format("triggers", "trigger")).strip() == "web@localhost"
+    assert server.run_query(DEFINERS.format("views", "table")).strip() == "web@localhost"
+    assert server.run_query(DEFINERS.format("triggers", "trigger")).strip() == "web@localhost"
 
 
 def test_the_site_logs_in_afterwards_with_its_own_password_alone(server, root, tmp_path):
-    before = server.ask("SHOW CREATE USER web@localhost")
+    before = server.run_query("SHOW CREATE USER web@localhost")
     take(root, tmp_path, SHOP)
-    assert server.ask("SHOW CREATE USER web@localhost") == before
+    assert server.run_query("SHOW CREATE USER web@localhost") == before
     importer.database.drop_all_objects("drupal")
     with pytest.raises(ChangeError, match="ERROR 1050"):
         take(root, tmp_path, mysqldump(f"CREATE TABLE a (i INT);\nCREATE TABLE a (i INT);\n{sample_dumps.ROWS}"))
-    assert server.ask("SHOW CREATE USER web@localhost") == before
+    assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 
 def real(server, made: str, *more: str) -> bytes:
     """Return the dump of another database, written by the mariadb-dump of this machine with ``more`` options."""
-    server.ask(
+    server.run_query(
         "CREATE OR REPLACE DATABASE shop; CREATE OR REPLACE USER owner@localhost; "
         f"GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {made}"
     )
     options = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--routines", "--events", *more)
     done = subprocess.run(("mariadb-dump", *options, "--databases", "shop"), capture_output=True, check=True)
-    server.ask("DROP DATABASE shop; DROP USER owner@localhost")
+    server.run_query("DROP DATABASE shop; DROP USER owner@localhost")
     return done.stdout
 
 
@@ -124,7 +124,7 @@ def test_a_shop_that_a_real_server_dumped_works_here(server, root, tmp_path, cap
     assert as_the_site("SELECT sum FROM bill WHERE id=3; CALL clean()").split() == ["3.00", "0"]
     assert as_the_site("SELECT COUNT(*) FROM `order`") == "3"
     for table_, schema in (("routines", "routine"), ("events", "event"), ("triggers", "trigger")):
-        assert set(server.ask(DEFINERS.format(table_, schema)).split()) == {"web@localhost"}
+        assert set(server.run_query(DEFINERS.format(table_, schema)).split()) == {"web@localhost"}
 
 
 @pytest.mark.parametrize("last", ["2038-01-19 03:14:07", "2106-02-07 06:28:15"], ids=["before 11.5", "since 11.5"])
@@ -150,7 +150,7 @@ def test_a_sequence_that_was_written_as_a_table_goes_on_where_it_was(root, tmp_p
 
 def test_what_cannot_work_here_is_said_and_nothing_is_changed_by_looking(server, root, tmp_path, capsys):
     """A trigger and a view that need another database of the old server."""
-    server.ask("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
+    server.run_query("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
     dumped = real(
         server,
         (
@@ -159,7 +159,7 @@ def test_what_cannot_work_here_is_said_and_nothing_is_changed_by_looking(server,
             "CREATE VIEW near AS SELECT id FROM t"
         ),
     )
-    server.ask("DROP DATABASE crm")
+    server.run_query("DROP DATABASE crm")
     take(root, tmp_path, dumped)
     said = capsys.readouterr().out
     assert "a trigger of the table t fails (UPDATE): ERROR 1142" in said or "ERROR 1146" in said
@@ -204,7 +204,7 @@ def test_a_statement_that_is_refused_is_said_with_what_helps(root, tmp_path, sta
 
 def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
     """Statements that the reader does not know as such reach the server, and are refused there."""
-    server.ask("CREATE OR REPLACE DATABASE others; CREATE TABLE others.t (i INT)")
+    server.run_query("CREATE OR REPLACE DATABASE others; CREATE TABLE others.t (i INT)")
     for statement in (
         "DELETE FROM others.t",
         "CREATE DATABASE/**/mine",
@@ -215,12 +215,12 @@ def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
 
 
 def test_a_broken_file_leaves_no_second_password(server, root, tmp_path):
-    before = server.ask("SHOW CREATE USER web@localhost")
+    before = server.run_query("SHOW CREATE USER web@localhost")
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(SHOP.encode())[:-12])
     with pytest.raises(ChangeError, match="it is damaged"):
         importer.import_database(Site(root), "drupal", path, "sha256:1")
-    assert server.ask("SHOW CREATE USER web@localhost") == before
+    assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 
 def test_the_dump_of_mysql_8_that_the_lab_imports_works(root, tmp_path, capsys):

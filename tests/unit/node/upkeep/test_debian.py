@@ -22,7 +22,7 @@ def node(tmp_path, monkeypatch):
     def step(name):
         return lambda *_, **__: done.append(name)
 
-    for name, text in {"RELEASE": "VERSION_CODENAME=bookworm\n", "BOOT": f"{BOOT}\n"}.items():
+    for name, text in {"OS_RELEASE_FILE": "VERSION_CODENAME=bookworm\n", "BOOT_ID_FILE": f"{BOOT}\n"}.items():
         path = tmp_path / name
         path.write_text(text)
         monkeypatch.setattr(debian, name, path)
@@ -30,7 +30,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(debian, "MARIADB_DROP_IN", tmp_path / "unit.d/00.conf")
     monkeypatch.setattr(debian, "run", lambda *words, **_: done.append(words[0]) or SimpleNamespace(returncode=0))
     monkeypatch.setattr(debian.php, "enable_newest_php", step("php"))
-    for name in ("SYSCTL", "READ", "CRYPTTAB"):
+    for name in ("SYSCTL_CONF", "SYSCTL_LINK", "CRYPTTAB"):
         monkeypatch.setattr(debian, name, tmp_path / name)
     monkeypatch.setattr(debian.sources, "list_debian_archive_uris", lambda: {"http://deb.debian.org/debian"})
     monkeypatch.setattr(debian.sources, "switch_sources", lambda *_: ({"file": "before"}, []))

@@ -91,7 +91,7 @@ def test_the_hook_finds_the_upgrade_itself_and_not_its_short_lived_fork(root):
     """Like libapt: the process forks to run its hook, and the fork keeps the name."""
     hook = (
         f"{sys.executable} -c 'import os; from webha_node.upkeep import apt_hook as invoked; "
-        "print(invoked.ancestor(os.getppid()))'"
+        "print(invoked.find_unattended_upgrade_ancestor(os.getppid()))'"
     )
     program = root / apt_hook.UPGRADER_PROCESS_NAME
     program.write_text(

@@ -107,7 +107,11 @@ def test_an_upgrade_of_grub_that_would_fail_is_refused_before_the_node_leaves(
 )
 def test_only_the_arm64_cloud_image_gets_the_cloud_boot_loader(tmp_path, monkeypatch, machine, own_loader, installed):
     calls = []
-    for name, path in (("EFI", tmp_path), ("CLOUD_RELEASE", tmp_path), ("ENABLE_CLOUD", tmp_path / "enable_cloud")):
+    for name, path in (
+        ("EFI_DIR", tmp_path),
+        ("CLOUD_RELEASE_FILE", tmp_path),
+        ("ENABLE_CLOUD_FILE", tmp_path / "enable_cloud"),
+    ):
         monkeypatch.setattr(boot_loader, name, path)
     monkeypatch.setattr(boot_loader.platform, "machine", lambda: machine)
     monkeypatch.setattr(packages, "is_installed", lambda _: own_loader)

@@ -31,13 +31,13 @@ def people():
 def node(tmp_path, monkeypatch, people):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     for module, name, value in (
-        (outbox, "FILE", tmp_path / "kept/alerts"),
-        (channels, "FILE", tmp_path / "alerts.json"),
-        (lock, "LOCK", tmp_path / "lock"),
-        (maintenance, "CIB", tmp_path / "cib.xml"),
-        (readiness, "NOTE", tmp_path / "ready.json"),
-        (silence, "up", lambda: 1e6),
-        (notifier, "connects", lambda *_: True),
+        (outbox, "OUTBOX_FILE", tmp_path / "kept/alerts"),
+        (channels, "CHANNELS_FILE", tmp_path / "alerts.json"),
+        (lock, "LOCK_PATH", tmp_path / "lock"),
+        (maintenance, "CIB_PATH", tmp_path / "cib.xml"),
+        (readiness, "REPORT_PATH", tmp_path / "ready.json"),
+        (silence, "get_uptime_seconds", lambda: 1e6),
+        (notifier, "probe_tcp_port", lambda *_: True),
     ):
         monkeypatch.setattr(module, name, value)
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said 2>/dev/null")

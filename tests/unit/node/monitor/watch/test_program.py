@@ -59,8 +59,8 @@ def test_what_the_looks_found_is_put_together(watch):
         bricks=(2, 3),
         heal=4,
         disks={"/": 0.63},
-        points={"last": {"when": 400.0}, "drill": {"at": 100.0, "why": ""}},
-        expiry=5000.0,
+        restore_points={"last": {"when": 400.0}, "drill": {"at": 100.0, "why": ""}},
+        certificate_expiry=5000.0,
     )
     found = json.loads(state.serialize_state("nodoha", 1000.0, [], watch.collect_snapshot(1000.0).seen))["values"]
     assert found["nodes_online"] == 2
@@ -94,7 +94,7 @@ def test_the_site_is_served_where_the_addresss_holder_serves(watch, monkeypatch,
 
 
 def test_a_drill_that_failed_is_no_proof(watch):
-    see(watch, points={"drill": {"at": 100.0, "why": "5 files differ"}})
+    see(watch, restore_points={"drill": {"at": 100.0, "why": "5 files differ"}})
     assert watch.collect_snapshot(1000.0).seen.drill_age is None
 
 
@@ -118,8 +118,8 @@ def test_a_problem_keeps_its_beginning_and_its_words(watch):
         ("units", ("x.service",), (), "unit-failed"),
         ("heal", 4, 0, "gluster-heal"),
         ("bricks", (2, 3), (3, 3), "brick-away"),
-        ("expiry", 2000.0, 9e9, "certificate"),
-        ("points", {"failed": {"why": "no room"}}, {"last": {"when": 1000.0}}, "backup-failed"),
+        ("certificate_expiry", 2000.0, 9e9, "certificate"),
+        ("restore_points", {"failed": {"why": "no room"}}, {"last": {"when": 1000.0}}, "backup-failed"),
     ],
 )
 def test_what_cannot_be_seen_any_more_is_not_over(watch, look, bad, good, code):
@@ -131,10 +131,10 @@ def test_what_cannot_be_seen_any_more_is_not_over(watch, look, bad, good, code):
 
 def test_a_certificate_that_is_not_wanted_any_more_is_no_problem(watch):
     readiness.write_report(ReadinessReport(1000, {}, {}))
-    see(watch, expiry=2000.0)
+    see(watch, certificate_expiry=2000.0)
     assert watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)
     watch.values = replace(VALUES, https=0)
-    see(watch, expiry=None)
+    see(watch, certificate_expiry=None)
     assert watch.update_problems(watch.collect_snapshot(1000.0), 1000.0) == []
 
 
@@ -150,7 +150,7 @@ def test_the_part_of_time_that_writes_stood_still_is_that_since_the_last_look(wa
 
 def look(watch, now):
     facts = watch.collect_snapshot(now)
-    watch.tell(facts, watch.update_problems(facts, now), now)
+    watch.report_status(facts, watch.update_problems(facts, now), now)
 
 
 @pytest.mark.parametrize("wanted", [0, 1])
