@@ -37,7 +37,7 @@ def compute_save_name(suite: str, variant: str) -> str:
             digest.update(f"{path.relative_to(ROOT)} {hashlib.sha256(path.read_bytes()).hexdigest()}\n".encode())
     archive = os.environ.get("WEBHA_DRUPAL_ARCHIVE")
     digest.update(Path(archive).read_bytes() if archive else b"")
-    vms = "".join(f"-{compute_save_name}={kind}" for compute_save_name, kind in vm.get_kinds().items())
+    vms = "".join(f"-{name}={kind}" for name, kind in vm.get_kinds().items())
     return f"{suite}-{variant}{vms}-{digest.hexdigest()[:12]}"
 
 

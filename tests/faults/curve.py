@@ -25,8 +25,8 @@ place = Path("/var/tmp/webha-curve")
 shutil.rmtree(place, ignore_errors=True)
 place.mkdir()
 (place / "env").write_text(f"RESTIC_REPOSITORY={place}/repository\\nRESTIC_PASSWORD=of-a-simulation\\n")
-repository.ENVIRONMENT, repository.CACHE = place / "env", place / "cache"
-repository.restic("init")
+repository.ENVIRONMENT_FILE, repository.CACHE_DIR = place / "env", place / "cache"
+repository.run_restic("init")
 site = place / "site"
 site.mkdir()
 def put(name, size):
@@ -42,10 +42,10 @@ for day in range(days):
         rows[number] = os.urandom(250).hex()
     (site / "database.sql").write_text("\\n".join(rows))
     since = time.monotonic()
-    said = repository.saved(site, "ha", (repository.TAG,), begin + day * 86400, 0)
-    repository.forgotten("ha", keep)
+    said = repository.save_snapshot(site, "ha", (repository.RESTORE_POINT_TAG,), begin + day * 86400, 0)
+    repository.prune_snapshots("ha", keep)
     size = sum(path.stat().st_size for path in (place / "repository").rglob("*") if path.is_file())
-    print(json.dumps([day + 1, size, said.get("data_added_packed", said.get("data_added")), len(repository.points("ha")), round(time.monotonic() - since, 1)]), flush=True)
+    print(json.dumps([day + 1, size, said.get("data_added_packed", said.get("data_added")), len(repository.list_restore_points("ha")), round(time.monotonic() - since, 1)]), flush=True)
 site = sum(path.stat().st_size for path in site.rglob("*"))
 print(json.dumps(["site", site]))
 shutil.rmtree(place)

@@ -137,7 +137,7 @@ import sys, time
 sys.path.insert(0, "/usr/local/lib/webha/node.pyz")
 from webha_node.system import lock
 try:
-    with lock.one_node_at_a_time("a test", "its turn"):
+    with lock.hold_cluster_turn("a test", "its turn"):
         print("begun", flush=True)
         time.sleep(5)
 except lock.LockedError as error:

@@ -108,8 +108,8 @@ def test_pages_stay_away_while_a_database_is_put_back_and_not_when_that_has_died
         one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "1"
     )
     restoring = (
-        "import os\nfrom webha_node.site.application import block_pages_during_restore as away\nwith away(): "
-        f"os.system({asked!r})"
+        "import os\nfrom webha_node.site.application import block_pages_during_restore\n"
+        f"with block_pages_during_restore(): os.system({asked!r})"
     )
     assert on(holder, f"chmod 770 /run/webha; PYTHONPATH={NODE_ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
     assert on(holder, f"printf 4194304 > {note}; {asked}; rm {note}") == "200"  # no process has that number

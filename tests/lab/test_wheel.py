@@ -70,15 +70,15 @@ web = [(name, {"ssh_hostname": address, "ssh_user": "debian", "ssh_key": KEY, "s
 from webha.gluster import operations as gluster
 from webha.run import context
 
-names = [one.name for one in context.nodes()]
+names = [one.name for one in context.start_run()]
 gluster.volume(name="Their volume", volume="fs_ha", nodes=names, brick="/gluster", root="/var/www/html/drupal", options={},
-               _sudo=True, _if=context.on_first)
+               _sudo=True, _if=context.is_first_node)
 """,  # noqa: E501
     "fails.py": """
 from pyinfra.operations import server
 from webha.run import context
 
-context.nodes()
+context.start_run()
 server.shell(name="One fails", commands=["[ $(hostname) != nodoha2 ]"])
 server.shell(name="The others go on", commands=["touch /tmp/webha-went-on"])
 """,
