@@ -55,7 +55,7 @@ def test_the_database_is_for_database_sources_and_not_even_for_the_nodes():
 
 
 def test_an_operator_opens_more():
-    wishes = opened(further=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
+    wishes = opened(extra_rules=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
     assert enters(wishes, STRANGER, "tcp", 9100)
     assert not enters(wishes, "10.0.1.1", "tcp", 9100)
     assert enters(wishes, "8.8.8.8", "udp", 60500)
@@ -63,10 +63,10 @@ def test_an_operator_opens_more():
 
 
 def test_a_protocol_without_ports_is_opened_by_its_number_and_so_is_what_switches_ask():
-    (vrrp, groups) = opened(further=["vrrp from 10.0.0.0/24"])[-2:]
+    (vrrp, groups) = opened(extra_rules=["vrrp from 10.0.0.0/24"])[-2:]
     assert vrrp.rules == ["ip saddr { 10.0.0.0/24 } meta l4proto 112 accept"]
     assert groups.rules == ["meta l4proto 2 accept"]
-    (esp,) = opened(further=["esp"])[-1:]
+    (esp,) = opened(extra_rules=["esp"])[-1:]
     assert (esp.rules, esp.ports) == (["meta l4proto 50 accept"], "")
 
 
@@ -108,7 +108,7 @@ def test_what_is_shut_out_is_named():
     state = replace(CLOSED, listeners=listeners)
     ssh = firewall.build_ssh_rules([22], ["10.0.0.1"])
     assert firewall.describe_blocked_listeners(state, (*opened(), *ssh)) == ["node_exporter (tcp 9100)"]
-    assert firewall.describe_blocked_listeners(state, (*opened(further=["tcp 9100"]), *ssh)) == []
+    assert firewall.describe_blocked_listeners(state, (*opened(extra_rules=["tcp 9100"]), *ssh)) == []
 
 
 @pytest.mark.parametrize(

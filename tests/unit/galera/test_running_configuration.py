@@ -92,7 +92,7 @@ def runs(name="warner", addresses="10.0.0.1,10.0.0.2:4567,10.0.0.3?pc.wait_prim=
     )
 
 
-WANTED = {"called": "warner", "addresses": {"c": "10.0.0.3", "a": "10.0.0.1", "b": "10.0.0.2"}}
+WANTED = {"cluster_name": "warner", "addresses": {"c": "10.0.0.3", "a": "10.0.0.1", "b": "10.0.0.2"}}
 
 
 def test_a_cluster_of_that_name_and_of_these_nodes_is_gone_on_with():

@@ -90,7 +90,7 @@ def test_a_masked_exporter_is_left_alone_and_an_unknown_state_is_said():
 
 
 def off(state, account={"USAGE"}, synced=True):  # noqa: B006 (nothing changes it)
-    facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(synced=synced), AccountGrants: account}
+    facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(is_synced=synced), AccountGrants: account}
     return perform(operations.disable_exporters, facts=facts)
 
 

@@ -160,7 +160,7 @@ def test_apaches_files_are_whole_for_each(app, proxies):
 
 def test_a_docroot_of_ones_own_is_there_without_tables():
     one = site(tables=0, app="php")
-    assert one.installed
+    assert one.is_installed
     assert not one.has_lost_tables
     assert find_site_problems(one, "/srv/www") == []
     assert find_site_problems(site(tables=0, app="wordpress"), "/srv/www") != []

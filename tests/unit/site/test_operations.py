@@ -6,9 +6,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from webha.drupal import operations as former
 
 from tests.unit.site.source.test_archive import release as archive
+from webha import compat_operations
 from webha.machine.facts import Files
 from webha.run import remote
 from webha.site import operations as site
@@ -230,26 +230,28 @@ def test_a_release_that_goes_while_the_run_looks_is_not_chosen_anew():
 
 
 def test_by_its_former_name_a_first_release_runs_on_the_volume(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):
+    with pytest.warns(DeprecationWarning, match="webha.drupal"):
+        from webha.drupal.operations import release as former_release  # noqa: PLC0415 (importing it warns)
     hosts = [SimpleNamespace(name=name) for name in NAMES]
     monkeypatch.setattr(
-        former,
+        compat_operations,
         "context",
         SimpleNamespace(
-            nodes=list,
-            members=lambda: hosts,
-            or_stop=lambda f, *a: f(*a),
-            settings=lambda: SimpleNamespace(vip="10.0.0.250"),
+            start_run=list,
+            get_cluster_hosts=lambda: hosts,
+            call_or_abort=lambda f, *a: f(*a),
+            get_settings=lambda: SimpleNamespace(vip="10.0.0.250"),
         ),
     )
-    monkeypatch.setattr(former, "build_program_files", lambda _: [])
+    monkeypatch.setattr(compat_operations, "build_program_files", lambda _: [])
     monkeypatch.setattr(site, "get_fact_from_hosts", lambda _fact, names, **_: dict.fromkeys(names, FLAT))
     monkeypatch.setattr(remote, "get_operation_privileges", dict)
-    monkeypatch.setattr(former, "host", SimpleNamespace(noop=str))
+    monkeypatch.setattr(compat_operations, "host", SimpleNamespace(noop=str))
     release = Release(str(archive(tmp_path / "drupal-11.2.10.tar.gz")), None)
     named = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
     facts = {SiteInstallation: drupal(code="none"), SiteReleases: FLAT, Files: {}}
-    done = perform(former.release, release, facts=facts, **named)
+    done = perform(former_release, release, facts=facts, **named)
     assert json.loads(given(done.commands[-2]))["do"] == "place"
     assert hasattr(done.commands[-1], "function")
-    assert perform(former.release, release, facts={SiteInstallation: drupal()}, **named).idle
-    assert perform(former.release, None, facts={SiteInstallation: drupal()}, by_links=True, **named).commands == []
+    assert perform(former_release, release, facts={SiteInstallation: drupal()}, **named).idle
+    assert perform(former_release, None, facts={SiteInstallation: drupal()}, by_links=True, **named).commands == []

@@ -31,26 +31,26 @@ UNFIT = {
 
 
 def found(server):
-    return tables.parse_table_problems("drupal", server.ask(tables.build_table_check_query("drupal")))
+    return tables.parse_table_problems("drupal", server.run_query(tables.build_table_check_query("drupal")))
 
 
 @PRESENT
 def test_tables_with_a_key_are_fit_and_so_are_views_and_sequences(server):
-    server.ask(FIT)
+    server.run_query(FIT)
     assert found(server) == ()
 
 
 @PRESENT
 @pytest.mark.parametrize("made", UNFIT.values(), ids=UNFIT)
 def test_the_statement_that_is_named_mends_the_table_and_keeps_its_rows(server, made):
-    server.ask(f"DROP TABLE IF EXISTS t, t_old; {made}")
-    before = server.ask("SELECT * FROM t")
+    server.run_query(f"DROP TABLE IF EXISTS t, t_old; {made}")
+    before = server.run_query("SELECT * FROM t")
     seen = found(server)
     assert {one.name for one in seen} == {"t"}
-    server.ask(" ".join(one.mend for one in seen))
-    server.ask("DROP TABLE IF EXISTS t_old")
+    server.run_query(" ".join(one.mend for one in seen))
+    server.run_query("DROP TABLE IF EXISTS t_old")
     assert found(server) == ()
-    assert server.ask("SELECT * FROM t") == before
+    assert server.run_query("SELECT * FROM t") == before
 
 
 def test_few_tables_are_named_with_their_statement_and_the_others_by_name():

@@ -25,5 +25,5 @@ def test_the_last_line_of_the_nodes_program_counts() -> None:
 
 @pytest.mark.parametrize("answer", ["", "done", "done {}", "Traceback (most recent call last):"])
 def test_anything_else_is_no_answer(answer: str) -> None:
-    with pytest.raises(Exception, match=r"cannot read Work"):
+    with pytest.raises(Exception, match=r"cannot read PendingUpdates"):
         PendingUpdates().process(said(answer))

@@ -80,7 +80,7 @@ def test_a_restore_needs_no_release_for_the_site_brings_its_own():
 
 @pytest.mark.parametrize("left_out", ["mdhash", "md5"])
 def test_the_archives_sum_is_read_where_the_list_has_it(left_out):
-    text = (ROOT / "tests/unit/site/current.xml").read_text()
+    text = (ROOT / "tests/unit/site/source/current.xml").read_text()
     without = text.replace(f"<{left_out}>", "<other>").replace(f"</{left_out}>", "</other>")
     release, _ = feed.choose_from_feed(feed.parse_feed(without.encode()), wish(), 13)
     assert release.checksum == feed.choose_from_feed(feed.parse_feed(text.encode()), wish(), 13)[0].checksum
