@@ -32,5 +32,7 @@ def test_every_argument_is_described_and_the_example_fits(entry):
 def test_the_examples_name_only_classes_that_exist():
     known = {name for module in api_reference.list_modules() for name in vars(module)}
     known |= set(vars(import_module("pathlib")))
-    used = {node.id for entry in ENTRIES for node in ast.walk(ast.parse(entry.example)) if isinstance(node, ast.Name)}
+    nodes = [node for entry in ENTRIES for node in ast.walk(ast.parse(entry.example))]
+    known |= {name for node in nodes if isinstance(node, ast.ImportFrom) for name in vars(import_module(node.module))}
+    used = {node.id for node in nodes if isinstance(node, ast.Name)}
     assert {name for name in used if name[0].isupper()} - known == set()

@@ -61,7 +61,7 @@ def test_the_document_of_a_converged_run_shows_every_operation(plan):
         ("Galera: a primary component exists", "Galera: state transfer account"),
         ("Galera: state transfer account", "Galera: nodes join one by one"),
         ("Galera: nodes join one by one", "Galera: current configuration is active"),
-        ("Drupal: last database has joined", "Drupal: health page's database account"),
+        ("Galera: all nodes in one cluster", "Drupal: health page's database account"),
         ("Cluster: all nodes online", "Cluster: automatic recovery service"),
         ("Apache: virtual hosts and modules", "Apache: managed by Pacemaker, not systemd"),
         ("Cluster: Debian's default cluster removed", "Cluster: Corosync key exists"),
@@ -163,7 +163,7 @@ def test_a_reset_of_one_layer_touches_no_other():
     assert all(name.startswith("Reset apache") for name in names)
 
 
-LOCKED = RUNS.replace("\n\n@@webha-end lock 3", f"\n{encoded(run().raw)}\n@@webha-end lock 0")
+LOCKED = RUNS.replace("\n\n@@webha-end lock 3", f"\n{encoded(run().file_content)}\n@@webha-end lock 0")
 
 
 @pytest.mark.parametrize(

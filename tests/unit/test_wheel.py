@@ -80,7 +80,7 @@ def test_the_wheel_makes_a_folder_whose_tasks_it_finds_in_itself(wheel: Path, tm
     assert len(files(tmp_path / "own/tasks")) == len(files(ROOT / "tasks"))
     place = run(
         "-c",
-        "from webha.ground import package_data as shipped; print(shipped.TASKS)",
+        "from webha.ground import package_data; print(package_data.TASKS_DIR)",
         folder=tmp_path,
         PYTHONPATH=str(wheel),
     )

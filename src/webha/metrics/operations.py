@@ -34,8 +34,10 @@ def exporter_services(exporters: Iterable[ExporterUnit]) -> Commands:
 
     Example::
 
+        from webha.ground.exporters import NODE_EXPORTER
+
         exporter = build_exporter_unit(
-            NODE, debian=13, address="10.0.0.1", health_port=8081, rights=UnitRights(), docroot="/var/www/html/drupal"
+            NODE_EXPORTER, debian=13, address="10.0.0.1", health_port=8081, rights=UnitRights(), docroot="/var/www/site"
         )
         exporter_services(exporters=[exporter])
     """

@@ -75,7 +75,7 @@ from gevent import sleep
 from pyinfra.context import host
 from pyinfra.api.operation import operation
 from webha.ground import shell
-from webha.run import context, deploy_lock as holding
+from webha.run import context, deploy_lock
 
 nodes = context.start_run()
 
@@ -89,12 +89,12 @@ def still():
 
 @operation()
 def refuses():
-    yield shell.refusal("it is somebody's")
+    yield shell.build_refusal("it is somebody's")
 
 
 @operation()
 def says(command):
-    yield shell.run("sh", "-c", command)
+    yield shell.build_command("sh", "-c", command)
 
 
 @operation()

@@ -17,7 +17,7 @@ def run(number=0, **changes):
 
 
 def lock(one):
-    return state.decode_lock(encoded(one.raw))
+    return state.decode_lock(encoded(one.file_content))
 
 
 def held(one, *journal):

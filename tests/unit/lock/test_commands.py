@@ -33,44 +33,44 @@ def node(tmp_path):
 
     say.folder = tmp_path / "webha"
     say.lock, say.journal = say.folder / "lock", say.folder / "journal"
-    say.feed_line = lambda *words: say(commands.build_acquire_command(*words))
+    say.take = lambda *words: say(commands.build_acquire_command(*words))
     say.give_back = lambda *words: say(commands.build_release_command(*words))
     return say
 
 
 def test_the_first_one_has_it_and_the_second_one_learns_who(node):
-    assert node.feed_line(run(1)) == REPLY_ACQUIRED
-    assert node.feed_line(run(2)) == encoded(run(1).raw)
-    assert node.feed_line(run(2), Lock("0" * 64, None)) == encoded(run(1).raw)
-    assert node.lock.read_bytes() == run(1).raw
+    assert node.take(run(1)) == REPLY_ACQUIRED
+    assert node.take(run(2)) == encoded(run(1).file_content)
+    assert node.take(run(2), Lock("0" * 64, None)) == encoded(run(1).file_content)
+    assert node.lock.read_bytes() == run(1).file_content
     assert node.lock.stat().st_mode & 0o777 == 0o644
     assert [one.name for one in node.folder.iterdir()] == ["lock"]
 
 
 def test_exactly_the_lock_that_was_seen_is_replaced(node):
-    node.feed_line(run(1))
-    assert node.feed_line(run(2), lock(run(1))) == REPLY_ACQUIRED
-    assert node.feed_line(run(3), lock(run(1))) == encoded(run(2).raw)
+    node.take(run(1))
+    assert node.take(run(2), lock(run(1))) == REPLY_ACQUIRED
+    assert node.take(run(3), lock(run(1))) == encoded(run(2).file_content)
     node.lock.unlink()
-    assert node.feed_line(run(3), lock(run(1))) == REPLY_ACQUIRED, "given back meanwhile"
+    assert node.take(run(3), lock(run(1))) == REPLY_ACQUIRED, "given back meanwhile"
 
 
 @pytest.mark.parametrize("raw", [b"", b"\xff\x00", b"x" * 100_000])
 def test_whatever_lies_there_can_be_replaced(node, raw):
     node.folder.mkdir()
     node.lock.write_bytes(raw)
-    seen = state.decode_lock(node.feed_line(run(1)))
+    seen = state.decode_lock(node.take(run(1)))
     assert seen.run is None
-    assert node.feed_line(run(1), seen) == REPLY_ACQUIRED
+    assert node.take(run(1), seen) == REPLY_ACQUIRED
 
 
 @pytest.mark.parametrize("instead", [None, run(0)])
 def test_of_many_at_once_one_has_it(node, instead):
     if instead:
-        node.feed_line(instead)
+        node.take(instead)
     seen = instead and lock(instead)
     with ThreadPoolExecutor(6) as pool:
-        answers = list(pool.map(lambda number: node.feed_line(run(number), seen), range(1, 7)))
+        answers = list(pool.map(lambda number: node.take(run(number), seen), range(1, 7)))
     assert answers.count(REPLY_ACQUIRED) == 1
     (winner,) = {state.decode_lock(one).run.id for one in answers if one != REPLY_ACQUIRED}
     assert answers[int(winner, 16) - 1] == REPLY_ACQUIRED
@@ -80,46 +80,46 @@ def test_a_program_on_the_node_has_it_as_long_as_it_lives(node):
     """It keeps the file locked (flock); what a deploy leaves is no such thing."""
     node.folder.mkdir()
     program = run(1, flock=True)
-    node.lock.write_bytes(program.raw)
+    node.lock.write_bytes(program.file_content)
     with subprocess.Popen(["flock", "-o", node.lock, "cat"], stdin=subprocess.PIPE) as alive:
         while subprocess.run(["flock", "-n", "-s", node.lock, "true"], check=False).returncode == 0:
             time.sleep(0.05)
-        assert node.feed_line(run(2)) == encoded(program.raw)
+        assert node.take(run(2)) == encoded(program.file_content)
         alive.kill()
         subprocess.run(["flock", node.lock, "true"], check=True)
-    assert node.feed_line(run(2)) == REPLY_ACQUIRED
+    assert node.take(run(2)) == REPLY_ACQUIRED
 
 
 def test_what_a_killed_taker_left_is_cleaned_away(node):
     node.folder.mkdir()
     (node.folder / ".lock").touch()
-    node.feed_line(run(1))
+    node.take(run(1))
     assert [one.name for one in node.folder.iterdir()] == ["lock"]
 
 
 def test_ones_own_is_given_back_and_the_folder_goes_with_it(node):
-    node.feed_line(run(1))
+    node.take(run(1))
     assert node.give_back(run(1), None) == REPLY_RELEASED
     assert not node.folder.exists()
     assert node.give_back(run(1), None) == REPLY_RELEASED, "gone is given back"
 
 
 def test_anothers_is_not_given_back(node):
-    node.feed_line(run(1))
+    node.take(run(1))
     assert node.give_back(run(2), entry(run(2))) == REPLY_RELEASED
-    assert node.lock.read_bytes() == run(1).raw
+    assert node.lock.read_bytes() == run(1).file_content
     assert node.journal.read_bytes() == entry(run(2)).raw
 
 
 def test_what_else_is_in_the_folder_stays(node):
-    node.feed_line(run(1))
+    node.take(run(1))
     (node.folder / "packages").write_text("mariadb-server\n")
     assert node.give_back(run(1), None) == REPLY_RELEASED
     assert [one.name for one in node.folder.iterdir()] == ["packages"]
 
 
 def test_lines_come_one_after_the_other_and_a_node_that_forgets_has_none(node):
-    node.feed_line(run(1))
+    node.take(run(1))
     node.give_back(run(1), entry(run(1), changed={"it's $(reboot) `x`": ("nodoha",)}))
     with node.journal.open("ab") as file:
         file.write(b'{"run": cut off')
@@ -127,7 +127,7 @@ def test_lines_come_one_after_the_other_and_a_node_that_forgets_has_none(node):
     read = state.decode_journal(encoded(node.journal.read_bytes()))
     assert [one.run for one in read] == [run(1), run(2)]
     assert node.journal.stat().st_mode & 0o777 == 0o640
-    node.feed_line(run(3))
+    node.take(run(3))
     assert node.give_back(run(3), entry(run(3)), True) == REPLY_RELEASED
     assert not node.folder.exists()
 

@@ -249,7 +249,9 @@ def test_operations_without_roots_privileges_take_no_lock(here):
 
 
 def test_a_run_that_leaves_nothing_takes_the_journal_with_it_if_it_ends_well(here):
-    assert here.run(f'{CHANGE}holding.leave_nothing()\nsays(name="It fails", command="false")\n').code == 1
+    assert (
+        here.run(f'{CHANGE}deploy_lock.remove_journal_on_success()\nsays(name="It fails", command="false")\n').code == 1
+    )
     assert len(told(here)) == 1
-    assert here.run(f"{CHANGE}holding.leave_nothing()\n").code == 0
+    assert here.run(f"{CHANGE}deploy_lock.remove_journal_on_success()\n").code == 0
     assert folders(here) == []

@@ -41,8 +41,8 @@ JSON = st.recursive(
 @given(st.fixed_dictionaries(WORDS), st.integers(0, 2**22), st.integers(0, 2**35))
 def test_what_a_run_says_of_itself_is_read_again_whatever_its_folder_is_called(words, pid, since):
     one = run(7, **{key: sanitize_for_display(word) for key, word in words.items()}, pid=pid, since=since)
-    assert state.decode_lock(encoded(one.raw)).run == one
-    assert len(one.raw.splitlines()) == 1
+    assert state.decode_lock(encoded(one.file_content)).run == one
+    assert len(one.file_content.splitlines()) == 1
 
 
 def test_a_line_is_read_again():
@@ -126,7 +126,7 @@ def test_a_node_without_the_folder_is_free(tmp_path):
 
 def test_a_node_says_its_lock_the_last_lines_and_those_of_a_run(tmp_path):
     (tmp_path / "webha").mkdir()
-    (tmp_path / "webha/lock").write_bytes(run(9).raw)
+    (tmp_path / "webha/lock").write_bytes(run(9).file_content)
     lines = [entry(run(number)) for number in range(8)]
     (tmp_path / "webha/journal").write_bytes(b"".join(one.raw for one in lines))
     assert asked(tmp_path) == held(run(9))
@@ -160,7 +160,7 @@ def test_an_output_that_is_cut_off_is_unknown(output):
 
 
 def test_a_journal_that_cannot_be_read_is_unknown_and_the_lock_is_known():
-    frames = (("lock", encoded(run().raw), 0), ("journal", "Permission denied", 1))
+    frames = (("lock", encoded(run().file_content), 0), ("journal", "Permission denied", 1))
     output = [
         line
         for name, text, code in frames

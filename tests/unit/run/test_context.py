@@ -30,20 +30,20 @@ def of(monkeypatch):
     ("groups", "data"), [({"nodes": NAMES}, {}), ({"web": NAMES, "nodes": ["other"]}, {"nodes_group": "web"})]
 )
 def test_the_nodes_are_a_groups_whose_name_is_a_datum(of, groups, data):
-    assert [one.name for one in of(groups, **data).members()] == list(NAMES)
+    assert [one.name for one in of(groups, **data).get_cluster_hosts()] == list(NAMES)
     assert (context.is_first_node(), context.is_second_node()) == (False, True)
 
 
 @pytest.mark.parametrize("data", [{}, {"nodes_group": "web"}])
 def test_an_inventory_without_that_group_is_refused_by_its_name(of, data):
     with pytest.raises(PyinfraError, match=f"no group '{data.get('nodes_group', 'nodes')}'"):
-        of({"others": NAMES}, **data).members()
+        of({"others": NAMES}, **data).get_cluster_hosts()
 
 
 def test_the_control_machine_is_in_a_group_of_its_own_name_too(of):
-    assert of({"control": ["@local"]}).controllers() == [HOSTS["@local"]]
-    assert of({"me": ["@local"]}, control_group="me").controllers() == [HOSTS["@local"]]
-    assert of({}).controllers() == []
+    assert of({"control": ["@local"]}).get_control_hosts() == [HOSTS["@local"]]
+    assert of({"me": ["@local"]}, control_group="me").get_control_hosts() == [HOSTS["@local"]]
+    assert of({}).get_control_hosts() == []
 
 
 @pytest.mark.parametrize(("failed", "percent"), [([NAMES[0]], 0), (NAMES, 0), (["other"], None)])

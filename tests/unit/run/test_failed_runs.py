@@ -5,19 +5,19 @@ import pytest
 from ..lock.control import Control
 
 SUMMARY = """
-from webha.run import summary as ending
+from webha.run import summary
 
 
 @operation()
 def serves():
-    ending.served("10.0.0.250", "nodoha")
-    ending.say_at_end("a note")
+    summary.report_page_served("10.0.0.250", "nodoha")
+    summary.add_final_note("a note")
     host.noop("served")
     return
     yield
 
 
-ending.close_with(page="http://10.0.0.250/", at_risk="no fencing", next="tasks/status.py")
+summary.set_summary_rows(page="http://10.0.0.250/", at_risk="no fencing", next="tasks/status.py")
 serves(name="The page")
 """
 FACT = """
@@ -29,7 +29,7 @@ class Count(Probe):
     lasting = {lasting}
 
     def command(self):
-        return probe.script({{"first": "echo 1", "count": {command!r} if host.name == "nodoha2" else "echo 2"}})
+        return probe.build_script({{"first": "echo 1", "count": {command!r} if host.name == "nodoha2" else "echo 2"}})
 
     def answer(self, answers):
         return int(answers["first"].text) + int(answers["count"].text)

@@ -18,7 +18,7 @@ DEPLOY = """
 from pyinfra.operations import server
 from webha.run import context
 
-context._stop_for_a_failed_node(context.members())
+context._abort_run_on_node_failure(context.get_cluster_hosts())
 server.shell(name="one", commands=["step-one"])
 server.shell(name="two", commands=["step-two"])
 """
@@ -45,9 +45,9 @@ from pyinfra.operations import python
 python.call(name="changes", function=lambda: Path("changed").touch())
 """
 HEALTHY = """
-from webha.status.screen import print_report_and_exit as show
+from webha.status.screen import print_report_and_exit
 from webha.status.state import Report
-show(Report(layers={}), None)
+print_report_and_exit(Report(layers={}), None)
 """
 
 

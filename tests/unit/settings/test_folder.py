@@ -31,7 +31,8 @@ def test_a_folder_has_the_data_that_only_its_owner_can_decide(own):
 def test_a_folder_has_every_task_as_a_thin_file(own):
     names = sorted(path.name for path in (ROOT / "tasks").glob("*.py"))
     assert sorted(path.name for path in (own / "tasks").iterdir()) == names
-    assert max(len((own / "tasks" / name).read_text().splitlines()) for name in names) == 5
+    after_docstrings = [(own / "tasks" / name).read_text().split('"""', 2)[2] for name in names]
+    assert max(len(text.splitlines()) for text in after_docstrings) == 5
 
 
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/galera.py", "tasks/vip.py"])
