@@ -5,8 +5,10 @@ This module does no I/O.
 
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 
 from webha.formats import sql_dialects
+from webha_node.site.dump import HARMLESS_MESSAGE_PATTERN
 
 DUMP_COMMAND = "mysqldump --single-transaction --routines DATABASE | gzip > site.sql.gz"
 _START_SERVER_HINT = "start that server, and dump it"
@@ -61,7 +63,7 @@ _SQL_START = re.compile(
     ),
     re.IGNORECASE | re.MULTILINE,
 )
-_MAX_PREAMBLE_LINES = 20  # of program output before the SQL
+_MAX_PREAMBLE_LINES = 20  # of unknown program output before the SQL
 _MAX_EXCERPT_LENGTH = 150  # of a line quoted in a message
 _UTF8_BOM = b"\xef\xbb\xbf"
 _ERROR_LINE = re.compile(
@@ -72,6 +74,8 @@ _ERROR_LINE = re.compile(
 # restore the settings that they saved.
 _HEADER_FOOTER_PAIRS = (
     (rb"SET @OLD_\w+\s*=\s*@@", rb"=\s*(IFNULL\()?@OLD_"),
+    # These two are also restored in the middle of a dump, after a trigger or a table.
+    (rb"SET @OLD_(?!SQL_MODE|AUTOCOMMIT)\w+\s*=\s*@@", rb"=\s*(IFNULL\()?@OLD_(?!SQL_MODE|AUTOCOMMIT)"),
     (rb"^-- (MySQL|MariaDB) dump ", rb"-- Dump completed"),
     (rb"^-- Adminer ", rb"^-- \d{4}-\d\d-\d\d \d\d:\d\d:\d\d.*\s*\Z"),
     (rb"Navicat(?s:.)*^SET FOREIGN_KEY_CHECKS = 0;", rb"^SET FOREIGN_KEY_CHECKS = 1;"),
@@ -103,7 +107,7 @@ def find_sql_start(head: bytes) -> tuple[int, str]:
     match = _SQL_START.search(head, start)
     if (
         match is not None
-        and head.count(b"\n", 0, match.start(1)) <= _MAX_PREAMBLE_LINES
+        and _count_unknown_lines(head[start : match.start(1)]) <= _MAX_PREAMBLE_LINES
         and b"\0" not in head[: match.start(1)]
     ):
         return match.start(1), ""
@@ -113,8 +117,13 @@ def find_sql_start(head: bytes) -> tuple[int, str]:
     return 0, f"is not a database dump (it begins with {description}): make one, {DUMP_COMMAND}"
 
 
+def _count_unknown_lines(text: bytes) -> int:
+    return sum(bool(line.strip()) and not HARMLESS_MESSAGE_PATTERN.match(line) for line in text.splitlines())
+
+
 def describe_incomplete_dump(head: bytes, tail: bytes) -> str:
     """Return an error message if the dump does not end as its header implies, else an empty string."""
+    tail = b"\n".join(line for line in tail.split(b"\n") if not HARMLESS_MESSAGE_PATTERN.match(line))
     if (error_match := _ERROR_LINE.search(tail)) is not None:
         return f"is incomplete, it ends with an error: {_format_excerpt(error_match[1])}"
     for header, footer in _HEADER_FOOTER_PAIRS:
@@ -150,6 +159,7 @@ class CodePageDetector:
 
     def __init__(self) -> None:
         self._has_code_page_letters = self._is_accepted = False
+        self._garbled_text: tuple[str, str] | None = None  # an example, and what it meant
 
     def inspect_line(self, line: bytes) -> None:
         """Inspect one line of the dump.
@@ -158,7 +168,9 @@ class CodePageDetector:
         """
         if self._is_accepted or line.isascii():
             return
-        if _UTF8_MULTIBYTE.search(line) or _BINARY_DATA.search(line):
+        if garbled := _find_console_garbling(line):
+            self._garbled_text = self._garbled_text or garbled
+        elif _UTF8_MULTIBYTE.search(line) or _BINARY_DATA.search(line):
             self._is_accepted = True
         elif _CODE_PAGE_LETTER.search(line):
             self._has_code_page_letters = True
@@ -168,6 +180,11 @@ class CodePageDetector:
 
         A dump whose ``head`` declares a character set other than UTF-8 is accepted.
         """
+        if self._garbled_text and not self._is_accepted:
+            return (
+                f"has {self._garbled_text[0]!r} where {self._garbled_text[1]!r} was meant: Windows PowerShell changed "
+                "it. Dump again with --result-file=site.sql instead of >"
+            )
         charsets = {charset.lower() for charset in _SET_NAMES.findall(head)}
         if (
             not self._has_code_page_letters
@@ -179,6 +196,19 @@ class CodePageDetector:
             "is not in UTF-8, as it says, but in an old code page: an editor saved it so, and letters like ñ would be "
             "lost. Take the dump as it was made, or convert it: iconv -f windows-1252 -t utf-8 OLD > NEW"
         )
+
+
+def _find_console_garbling(line: bytes) -> tuple[str, str] | None:
+    """Return an example if all non-ASCII text of the line is UTF-8 that was read in a DOS code page, else None.
+
+    Windows-1252 does not count, because many old databases really store such text.
+    """
+    for code_page in ("cp850", "cp437"):
+        with suppress(UnicodeError):
+            line.decode().encode(code_page).decode()
+            example = re.findall(r"[^\x00-\x7f]+", line.decode())[0]
+            return example, example.encode(code_page).decode()
+    return None
 
 
 def _format_excerpt(text: bytes) -> str:

@@ -1,14 +1,15 @@
 """Rewrite a foreign SQL dump, line by line, so that MariaDB accepts it and Galera replicates it.
 
-This module does no I/O. Row data is never changed: everything from a line that starts with INSERT or REPLACE to the
-line that ends with an unquoted semicolon counts as data. A continuation line is never mistaken for a new statement, for
-example in the body of a routine or where a column is named like a command.
+This module does no I/O. Row data is never changed: an INSERT or REPLACE statement passes through byte for byte,
+wherever it starts and whatever its strings contain.
 """
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from typing import Literal
+
+from webha_node.site.sql_lexer import StatementLexer
 
 DATA_PATTERN = re.compile(rb"[ \t]*(INSERT|REPLACE)\b", re.IGNORECASE)
 CREATE_TABLE_PATTERN = re.compile(rb"[ \t]*CREATE\s+(OR\s+REPLACE\s+)?TABLE\b", re.IGNORECASE)
@@ -93,6 +94,15 @@ _TRANSACTION_START_PATTERN = re.compile(
     rb"(SET\s+(@OLD_AUTOCOMMIT\b|(@@|SESSION\s+)?AUTOCOMMIT\s*=)|START TRANSACTION\s*;)", re.IGNORECASE
 )
 DELIMITER_PATTERN = re.compile(rb"DELIMITER\s+(\S+)", re.IGNORECASE)
+_COMMENT_START_PATTERN = re.compile(rb"/\*(?!M?!)")
+_NO_STATEMENT_PATTERN = re.compile(rb"\s*((--|#|/\*M?!999999).*|/\*(?!M?!)((?!\*/).)*(\*/\s*)?)?", re.DOTALL)
+_VERSIONED_DATA_PATTERN = re.compile(rb"(/\*M?!\d*\s*)?(INSERT|REPLACE)\b", re.IGNORECASE)
+# Messages that end up in a dump if standard error is merged into it (docker exec -t, ssh -t). None means lost data.
+HARMLESS_MESSAGE_PATTERN = re.compile(
+    rb"(mysqldump|mariadb-dump)(\.exe)?: (\[Warning\]|Deprecated|Error: 'Access denied;.* PROCESS .* tablespaces)"
+    rb"|Warning: (A partial dump from a server that has GTIDs|Using a password|Using unique option prefix)"
+    rb"|(PHP )?(Deprecated|Notice|Warning): .* on line \d+|Connection to \S+ closed\.|Enter password: *\r?$"
+)
 
 
 class DumpError(Exception):
@@ -105,13 +115,28 @@ def strip_transaction_starts(lines: Iterable[bytes]) -> Iterator[bytes]:
     Galera replicates a transaction as one write set, which is held in memory and limited to 2 GB (wsrep_max_ws_size).
     The bodies of routines are left unchanged.
     """
-    in_routine_body = False
+    lexer, in_statement = StatementLexer(), False
     for line in lines:
-        if (match := DELIMITER_PATTERN.match(line)) is not None:
-            in_routine_body = match[1] != _DEFAULT_DELIMITER
-        elif not in_routine_body and _TRANSACTION_START_PATTERN.match(line):
-            continue
-        yield line
+        rest = line
+        while rest:
+            if not in_statement and (match := DELIMITER_PATTERN.match(rest)) is not None:
+                lexer.delimiter = match[1]
+                yield rest
+                break
+            starts_transaction = not in_statement and not lexer.open_token and _TRANSACTION_START_PATTERN.match(rest)
+            was_in_comment = lexer.open_token == b"/*" and not in_statement
+            end = lexer.find_statement_end(rest)
+            piece, rest = _split_line(rest, end)
+            is_comment = was_in_comment or (not in_statement and _NO_STATEMENT_PATTERN.fullmatch(piece))
+            in_statement = end is None and not is_comment
+            if not (starts_transaction and end is not None):
+                yield piece
+
+
+def _split_line(line: bytes, end: int | None) -> tuple[bytes, bytes]:
+    """Split a line after the offset ``end`` and any white space that follows it."""
+    rest = b"" if end is None else line[end:].lstrip()
+    return line[: len(line) - len(rest)], rest
 
 
 def rewrite_dump(lines: Iterable[bytes], collation: Callable[[bytes], bytes] = bytes) -> Iterator[bytes]:
@@ -125,9 +150,7 @@ def rewrite_dump(lines: Iterable[bytes], collation: Callable[[bytes], bytes] = b
     """
     rewriter = _DumpRewriter(collation)
     for line in lines:
-        ready_lines = rewriter.feed_line(line)
-        if not rewriter.in_system_database:
-            yield from ready_lines
+        yield from rewriter.feed_line(line)
     yield from rewriter.flush_statement()  # a final statement without a delimiter
 
 
@@ -137,7 +160,7 @@ class _DumpRewriter:
     def __init__(self, collation: Callable[[bytes], bytes]) -> None:
         self.in_system_database = False  # true while the lines belong to a system database
         self._map_collation = collation
-        self._delimiter, self._in_string = _DEFAULT_DELIMITER, False
+        self._lexer = StatementLexer()
         self._state: Literal["", "data", "dropped", "statement", "comment"] = ""  # "": between statements
         self._databases: dict[bytes, None] = {}
         self._tables = {b"new", b"old"}  # in a trigger, NEW and OLD name rows
@@ -149,28 +172,44 @@ class _DumpRewriter:
 
         Row data is returned at once, other statements when they end, and dropped statements never.
         """
-        text = line if self._state else line.lstrip(b" \t")
-        if self._state == "data" or (not self._state and DATA_PATTERN.match(text)):
-            rewritten_line = line if self._state else self._strip_database_from_insert(line)
-            self._in_string ^= _has_odd_quote_count(line)
-            self._state = "data" if self._in_string or not line.rstrip().endswith(self._delimiter) else ""
-            return (rewritten_line,)
-        if self._state == "comment" or (not self._state and text.startswith((b"/* ", b"/*\n", b"/*\r", b"/**"))):
-            self._state = "" if b"*/" in line else "comment"
-            return (self._scan_comment_for_database(line),)
-        if not self._state:
-            if (match := DELIMITER_PATTERN.match(text)) is not None:
-                self._delimiter = match[1]
-                return (line,)
-            if not text.strip() or text.startswith((b"--", b"#")) or _SANDBOX_PATTERN.match(text):
-                return () if _SANDBOX_PATTERN.match(text) else (self._scan_comment_for_database(line),)
-            self._state = self._classify_statement(text)
-        if self._state == "statement":
-            self._pending_lines.append(line)
-        if not line.rstrip().endswith(self._delimiter):
+        ready: list[bytes] = []
+        while line:
+            pieces, line = self._take_piece(line)
+            ready += () if self.in_system_database else pieces
+        return ready
+
+    def _take_piece(self, line: bytes) -> tuple[Sequence[bytes], bytes]:
+        """Process ``line`` up to the end of a statement or comment; return the output and the rest of the line."""
+        text = line if self._state else line.lstrip(b" 	")
+        if self._state == "comment" or (not self._state and _COMMENT_START_PATTERN.match(text)):
+            close = line.find(b"*/", 0 if self._state else line.index(b"/*") + 2)
+            self._state = "comment" if close < 0 else ""
+            comment, rest = _split_line(line, None if close < 0 else close + 2)
+            return (self._scan_comment_for_database(comment),), rest
+        is_first_line = not self._state
+        if is_first_line:
+            if (output := self._process_non_statement(line, text)) is not None:
+                return output, b""
+            self._state = "data" if _VERSIONED_DATA_PATTERN.match(text) else self._classify_statement(text)
+        state, end = self._state, self._lexer.find_statement_end(line)
+        piece, rest = _split_line(line, end)
+        self._state = state if end is None else ""
+        if state == "data":
+            return (self._strip_database_from_insert(piece) if is_first_line else piece,), rest
+        if state == "statement":
+            self._pending_lines.append(piece)
+        return () if end is None else self.flush_statement(), rest
+
+    def _process_non_statement(self, line: bytes, text: bytes) -> Sequence[bytes] | None:
+        """Return the output for a line between statements, or None if the line starts a statement."""
+        if (match := DELIMITER_PATTERN.match(text)) is not None:
+            self._lexer.delimiter = match[1]
+            return (line,)
+        if _SANDBOX_PATTERN.match(text) or HARMLESS_MESSAGE_PATTERN.match(text):
             return ()
-        self._state = ""
-        return self.flush_statement()
+        if not text.strip() or text.startswith((b"--", b"#")):
+            return (self._scan_comment_for_database(line),)
+        return None
 
     def flush_statement(self) -> Sequence[bytes]:
         """Return the rewritten lines of the buffered statement, and clear the buffer."""
@@ -239,12 +278,14 @@ class _DumpRewriter:
         )
 
     def _rewrite_statement_line(self, line: bytes) -> bytes:
-        line = _COLLATION_PATTERN.sub(
-            lambda match: match[1] + match[2] + self._map_collation(match[3]) + match[2], line
+        line = _replace_outside_strings(
+            _COLLATION_PATTERN, lambda match: match[1] + match[2] + self._map_collation(match[3]) + match[2], line
         )
-        engine_pattern = _ENGINE_PATTERN if self._delimiter == _DEFAULT_DELIMITER else _ENGINE_IN_BODY_PATTERN
-        line = _REMOVED_OPTIONS_PATTERN.sub(b"", engine_pattern.sub(lambda match: match[1] or b"ENGINE=InnoDB", line))
-        line = _DEFINER_PATTERN.sub(b"", _SEQUENCE_CACHE_PATTERN.sub(rb"\1nocache", line))
+        engine_pattern = _ENGINE_PATTERN if self._lexer.delimiter == _DEFAULT_DELIMITER else _ENGINE_IN_BODY_PATTERN
+        line = engine_pattern.sub(lambda match: match[1] or b"ENGINE=InnoDB", line)
+        line = _SEQUENCE_CACHE_PATTERN.sub(rb"\1nocache", line)
+        for removed in (_REMOVED_OPTIONS_PATTERN, _DEFINER_PATTERN):
+            line = _replace_outside_strings(removed, lambda _: b"", line)
         for pattern, replacement in _INVISIBLE_REWRITES if b"INVISIBLE" in line else ():
             line = pattern.sub(replacement, line)
         return line
@@ -274,12 +315,16 @@ def _compile_insert_prefix_pattern(database: bytes) -> re.Pattern[bytes]:
     return re.compile(rb"^(\s*(?:INSERT|REPLACE)(?:\s+\w+)*?\s+)(?:`%s`|%s)\s*\.\s*" % (name, name), re.IGNORECASE)
 
 
-def _has_odd_quote_count(line: bytes) -> bool:
-    """Return True if the line opens a string without closing it, or the reverse.
-
-    All dump programs put values in single quotes.
-    """
-    return line.replace(b"\\\\", b"").replace(b"\\'", b"").count(b"'") % 2 == 1
+def _replace_outside_strings(
+    pattern: re.Pattern[bytes], replace: Callable[[re.Match[bytes]], bytes], line: bytes
+) -> bytes:
+    """Replace the matches that do not start inside a string, such as a column's default or a value in a trigger."""
+    if not pattern.search(line):
+        return line
+    strings = [match.span() for match in re.finditer(_STRING_REGEX, line)]
+    return pattern.sub(
+        lambda match: match[0] if any(start < match.start() < end for start, end in strings) else replace(match), line
+    )
 
 
 def decode_for_display(raw: bytes) -> str:

@@ -180,11 +180,12 @@ def test_the_servers_own_databases_are_left_out():
 def test_the_old_databases_name_before_another_name_is_left_out(names):
     trigger = (
         b"BEGIN INSERT INTO shop.log VALUES (`shop` . `f`(shop.log.i), 'shop.log', \"it's shop.log\", workshop.a); "
-        b"END;\n"
+        b"END;;\n"
     )
     rows = b"INSERT IGNORE INTO `shop`.`log` VALUES ('shop.log'),\n"
-    assert taken(names, trigger, rows, b"('insert into shop.log');\n")[-3:] == [
-        b"BEGIN INSERT INTO log VALUES (`f`(log.i), 'shop.log', \"it's shop.log\", workshop.a); END;\n",
+    assert taken(names, b"DELIMITER ;;\n", trigger, b"DELIMITER ;\n", rows, b"('insert into shop.log');\n")[-4:] == [
+        b"BEGIN INSERT INTO log VALUES (`f`(log.i), 'shop.log', \"it's shop.log\", workshop.a); END;;\n",
+        b"DELIMITER ;\n",
         b"INSERT IGNORE INTO `log` VALUES ('shop.log'),\n",
         b"('insert into shop.log');\n",
     ]
@@ -205,9 +206,10 @@ def test_what_has_the_databases_name_keeps_it_before_its_columns(lines):
 
 def test_what_is_only_said_of_the_old_database_is_no_alias():
     body = (
+        b"DELIMITER ;;\n",
         b"BEGIN -- as the shop wants it\n",
         b"/* shop */ INSERT INTO shop.log VALUES ('the shop'); # shop\n",
-        b"END;\n",
+        b"END;;\n",
     )
     assert taken(b"USE `shop`;\n", *body) == [one.replace(b"shop.log", b"log") for one in body]
 
