@@ -5,9 +5,16 @@ Run deploy.py with site_source first.
 Options:
     --data database=DUMP    the SQL dump to import
     --data files=ARCHIVE    the uploads to import
+    --data private=ARCHIVE  Drupal's private files
+
+One archive, such as a hoster's backup, may be given for several options.
 
 See docs/sites.md.
 """
+
+from functools import partial
+
+from pyinfra.api.exceptions import PyinfraError
 
 from webha.machine import operations as machine
 from webha.programs import values as programs
@@ -24,7 +31,14 @@ if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
     location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
-    dump_path, uploads_path = context.call_or_abort(inputs.parse_import_paths, data.database, data.files)
+    dump_path, uploads_path, private_path = context.call_or_abort(
+        inputs.parse_import_paths, data.database, data.files, data.private
+    )
+
+    if private_path and data.app != "drupal":
+        raise PyinfraError(
+            f"only Drupal has private files, but the setting app is {data.app!r}: leave out --data private"
+        )
 
     preflight.require_same_application(data)
 
@@ -37,6 +51,15 @@ if context.is_cluster_node():
         name="Site: import uploads",
         what="files",
         path=context.call_or_abort(read_uploads_archive, uploads_path) if uploads_path else None,
+        nodes=[member.name for member in nodes],
+        where=location,
+        _if=context.is_first_node,
+    )
+
+    operations.import_data(
+        name="Site: import private files",
+        what="private",
+        path=context.call_or_abort(partial(read_uploads_archive, private=True), private_path) if private_path else None,
         nodes=[member.name for member in nodes],
         where=location,
         _if=context.is_first_node,

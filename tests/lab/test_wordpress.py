@@ -1,7 +1,10 @@
 """Another application: Debian's own WordPress, which needs no archive at hand; used by a person, and updated."""
 
+import gzip
 import json
 import re
+import shutil
+import subprocess
 import sys
 import tarfile
 import urllib.parse
@@ -226,16 +229,29 @@ def test_it_goes_out(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("written")
-def test_and_comes_in_elsewhere(tmp_path: Path) -> None:
-    out = tmp_path / "out"
+def test_it_comes_back_from_a_hosters_backup(tmp_path: Path, written: str) -> None:
+    out, account = tmp_path / "out", tmp_path / "backup-1.2.2026_user"
     converge("tasks/export_site.py", *APP, "--data", f"to={out}")
+    site = account / "homedir/public_html"
+    for archive, folder in (("code", site), ("files", site / "wp-content/uploads")):
+        folder.mkdir(parents=True)
+        subprocess.run(["tar", "-xf", out / f"{archive}.tar.gz", "-C", folder, "--strip-components=1"], check=True)
+    for name in ("homedir/mail/cur/1", "homedir/.ssh/id_rsa", "homedir/public_html/wp-config.php", "mysql.sql"):
+        (account / name).parent.mkdir(parents=True, exist_ok=True)
+        (account / name).write_text("of-the-hoster")
+    (account / "mysql").mkdir()
+    (account / "mysql/user_wp.sql").write_bytes(gzip.decompress((out / "database.sql.gz").read_bytes()))
+    backup = shutil.make_archive(str(account), "gztar", tmp_path, account.name)
+
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
-    each("--data", f"site_source={out / 'code.tar.gz'}", "--data", "drupal_install=False")
-    archives = ("--data", f"database={out / 'database.sql.gz'}", "--data", f"files={out / 'files.tar.gz'}")
-    converge("tasks/import_site.py", *APP, *archives)
+    _, deploy, _ = each("--data", f"site_source={backup}", "--data", "drupal_install=False")
+    assert f"{account.name}/homedir/mail" in deploy.text.partition("not sent: ")[2]
+    converge("tasks/import_site.py", *APP, "--data", f"database={backup}", "--data", f"files={backup}")
     whole()
     assert "Written through the VIP" in page()
+    assert status_of(written.removeprefix(f"http://{VIP}/")) == "200"
+    Person(tmp_path).log_in()
+    assert on("nodoha", f"grep -rl of-the-hoster /var/lib/webha/site/*/ {SHARED}/ || :") == ""
 
 
 @pytest.mark.long

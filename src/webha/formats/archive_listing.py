@@ -7,6 +7,7 @@ import json
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TypeVar
@@ -55,3 +56,9 @@ def iter_with_progress(
                 f"    reading {path}: {template.format(count=count, mb=total_bytes >> 20)}", file=sys.stderr, flush=True
             )
         yield item
+
+
+@cache
+def print_selection(text: str) -> None:
+    """Print which part of an archive will be used, once per run."""
+    print(f"    {text}", file=sys.stderr, flush=True)

@@ -18,6 +18,7 @@ from typing import IO, Any, Literal
 
 from webha.formats.compression import open_decompressed
 from webha.formats.errors import ReleaseError
+from webha_node.site.dump import DumpError
 
 CHUNK_BYTES = 1 << 20
 ARCHIVE_READ_ERRORS = (
@@ -28,11 +29,12 @@ ARCHIVE_READ_ERRORS = (
     EOFError,
     OSError,
     NotImplementedError,
+    UnicodeError,
 )
 _HEAD_BYTES = 1024  # enough to identify the file type
-_ZIP_MAGIC = b"PK\x03\x04"
+ZIP_MAGIC = b"PK\x03\x04"
 # Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
-MAGIC_UNSUPPORTED_ON_NODES = (_ZIP_MAGIC, b"\x28\xb5\x2f\xfd")
+MAGIC_UNSUPPORTED_ON_NODES = (ZIP_MAGIC, b"\x28\xb5\x2f\xfd")
 _ZIP_UTF8_FLAG = 0x800  # marks a file name as UTF-8: APPNOTE.TXT, 4.4.4, bit 11
 # Files that users supply instead of a supported archive: signature, description and remedy.
 _OTHER_FILE_TYPES = {
@@ -92,6 +94,8 @@ def translate_archive_errors(path: Path) -> Generator[None]:
     """Convert errors from reading a damaged archive into a ReleaseError that suggests a remedy."""
     try:
         yield
+    except DumpError as error:
+        raise ReleaseError(f"{path} is a database dump: give it as --data database={path.name}") from error
     except ARCHIVE_READ_ERRORS as error:
         raise ReleaseError(
             f"{path} is a broken archive, damaged or not complete ({error}): download or pack it again"
@@ -106,7 +110,7 @@ def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
     with translate_archive_errors(path):
         if not read_magic_bytes(path):
             raise ReleaseError(f"{path} is empty: download or pack it again")
-        if read_magic_bytes(path) == _ZIP_MAGIC:
+        if read_magic_bytes(path) == ZIP_MAGIC:
             yield from _iter_zip_members(path)
             return
         with open_decompressed(path) as file:
@@ -117,7 +121,7 @@ def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
 
 def read_magic_bytes(path: Path) -> bytes:
     with path.open("rb") as file:
-        return file.read(len(_ZIP_MAGIC))
+        return file.read(len(ZIP_MAGIC))
 
 
 def _iter_tar_or_reject(path: Path, file: BufferedReader) -> Generator[tuple[ArchiveMember, ContentOpener], None, bool]:

@@ -52,11 +52,15 @@ def open_decompressed(path: Path) -> Generator[io.BufferedReader]:
         elif signature == _ZIP_MAGIC:
             file = stack.enter_context(_open_dump_in_zip(path))
         reader = io.BufferedReader(file, READ_CHUNK_BYTES)
-        for _ in range(_MAX_COMPRESSION_LAYERS):
+        for layer in range(_MAX_COMPRESSION_LAYERS + 1):
             head = reader.peek(READ_CHUNK_BYTES)
             decoder = next((candidate for magic, candidate in _DECODERS.items() if head.startswith(magic)), None)
             if decoder is None:
                 break
+            if layer == _MAX_COMPRESSION_LAYERS:
+                raise ReleaseError(
+                    f"{path} is compressed more than {_MAX_COMPRESSION_LAYERS} times over: unpack it first"
+                )
             reader = io.BufferedReader(decoder(reader), READ_CHUNK_BYTES)
         yield reader
 

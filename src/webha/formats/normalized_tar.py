@@ -4,7 +4,7 @@ That form is a tar archive with one top-level directory. It contains only files,
 inside that directory.
 """
 
-import os
+import posixpath
 import re
 import shutil
 import tarfile
@@ -32,6 +32,7 @@ from webha.ground.atomic_file import write_atomically
 from webha_node.site.apps import APPS
 
 BLOCK_BYTES = 4096
+MAX_MEMBERS, MAX_UNPACKED_BYTES, MAX_DEPTH = 5_000_000, 1 << 40, 64  # stated in docs/sites.md
 _MAX_SPOOL_BYTES = 64 << 20  # buffer for a file that has hard links
 _PROGRESS_TEMPLATE = "{count} files, {mb} MB"
 _MACOS_METADATA_NAMES = ("__MACOSX", ".DS_Store")
@@ -128,7 +129,10 @@ def _scan_archive(path: Path, _mtime_ns: int, _size: int) -> ArchiveContents:
 def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> Iterator[ArchiveMember]:
     """Yield the archive's members, and record in ``versions`` the application versions they declare."""
     version_files = [(f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version]
+    total_bytes = 0
     for index, (member, content) in enumerate(iter_members(path)):
+        total_bytes += member.size
+        _check_limits(path, member, index + 1, total_bytes)
         for suffix, pattern in version_files:
             if member.kind == "file" and f"/{member.name}".endswith(suffix):
                 with translate_archive_errors(path):
@@ -136,6 +140,17 @@ def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> It
                 if match:
                     versions[index] = match[1].decode()
         yield member
+
+
+def _check_limits(path: Path, member: ArchiveMember, count: int, total_bytes: int) -> None:
+    """Raise ReleaseError if the archive exceeds a limit. This happens before the member's content is read."""
+    if member.name.count("/") > MAX_DEPTH:
+        raise ReleaseError(f"{path} has folders nested more than {MAX_DEPTH} deep, in {member.name[:80]}…: remove them")
+    if count > MAX_MEMBERS or total_bytes > MAX_UNPACKED_BYTES:
+        raise ReleaseError(
+            f"{path} has more than {MAX_MEMBERS:,} files or {MAX_UNPACKED_BYTES >> 30} GB: split it, "
+            "and import the parts"
+        )
 
 
 def _find_macos_metadata(path: Path, listing: Listing) -> Iterator[int]:
@@ -209,7 +224,7 @@ def _find_hard_link_targets(archive_contents: ArchiveContents) -> set[str]:
 
 def is_escaping_link(path: str, target: str) -> bool:
     """Return True if the symlink at the relative ``path`` points outside the top-level directory."""
-    return os.path.normpath(os.path.join(os.path.dirname(path), target)).startswith(("..", "/"))  # noqa: PTH118, PTH120 (archive member names)
+    return f"{posixpath.normpath(posixpath.join(posixpath.dirname(path), target))}/".startswith(("../", "/"))
 
 
 def normalize_archive(archive_contents: ArchiveContents, cache: Path, name: str, without: Iterable[str] = ()) -> Path:

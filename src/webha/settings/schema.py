@@ -31,6 +31,7 @@ class TaskOptions:
     release: Any = None
     database: Any = None
     files: Any = None
+    private: Any = None
     to: Any = None
     run: Any = None
     point: Annotated[str | None, accept_text(r"[0-9a-f]{8,64}|latest", "the id of a restore point, or latest")] = None

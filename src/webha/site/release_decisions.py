@@ -190,9 +190,9 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     """
     if volume is None or site is None or site.code is None:
         return refuse("cannot read the volume")
-    if checksum in volume.imported and (kind == "files" or (site.tables and not site.importing)):
+    if checksum in volume.imported and (kind != "database" or (site.tables and not site.importing)):
         return Verdict(
-            Action.NOTHING, f"the {kind} were already imported" if kind == "files" else "the dump was already imported"
+            Action.NOTHING, "the files were already imported" if kind != "database" else "the dump was already imported"
         )
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(

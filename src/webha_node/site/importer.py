@@ -47,6 +47,7 @@ _DEFAULT_HINT = "If another program than mysqldump made the dump, make it with t
 INSTALL_MARKER_TABLE = "webha_installing"  # marker table that exists while the installer is running
 IMPORT_MARKER_TABLE = "webha_importing"  # marker table that exists until the import is complete
 UPLOADS_STAGING_DIR = ".webha-files"  # staging directory next to the uploads, used during an import
+PRIVATE_DIR = "private"  # beside the uploads; Apache never serves it
 SETTINGS_INCLUDE = """
 // Added by pyinfra-webha (tasks/import_site.py): this cluster's database and addresses.
 include $app_root . '/' . $site_path . '/settings.webha.php';
@@ -63,7 +64,7 @@ def read_import_checksums(root: Path) -> dict[str, str]:
 
 
 def record_import(root: Path, kind: str, checksum: str) -> None:
-    """Record the checksum of a completed import of ``database`` or ``files``."""
+    """Record the checksum of a completed import of ``database``, ``files`` or ``private``."""
     (root / IMPORT_RECORD_FILE).parent.mkdir(mode=0o755, exist_ok=True)
     write_atomically(root / IMPORT_RECORD_FILE, json.dumps(read_import_checksums(root) | {kind: checksum}))
 
@@ -104,7 +105,9 @@ def import_database(site: Application, database_name: str, path: Path, checksum:
     print("\n".join(messages))
 
 
-def import_uploads(root: Path, archive: Path, checksum: str, files: int | None = None) -> None:
+def import_uploads(
+    root: Path, archive: Path, checksum: str, files: int | None = None, *, private: bool = False
+) -> None:
     """Unpack an archive of uploads, owned by the web server, without overwriting existing files.
 
     ``files`` is the expected number of files. If a different number arrives on the volume, none is imported and
@@ -112,6 +115,10 @@ def import_uploads(root: Path, archive: Path, checksum: str, files: int | None =
     """
     uploads_dir = root / detect_current_app(root).uploads
     staging_dir = uploads_dir.with_name(UPLOADS_STAGING_DIR)
+    if private:
+        uploads_dir = uploads_dir.with_name(PRIVATE_DIR)
+        uploads_dir.mkdir(mode=0o750, exist_ok=True)
+        shutil.chown(uploads_dir, WEB_SERVER_USER, WEB_SERVER_USER)
     shutil.rmtree(staging_dir, ignore_errors=True)
     staging_dir.mkdir()
     try:
@@ -128,7 +135,9 @@ def import_uploads(root: Path, archive: Path, checksum: str, files: int | None =
         f"{unpacked_count - skipped_count} uploads were imported"
         + (f", {skipped_count} already existed and were not changed" if skipped_count else "")
     )
-    record_import(root, "files", checksum)
+    if private:
+        print(f"The site's settings.php needs: $settings['file_private_path'] = '{uploads_dir.relative_to(root)}';")
+    record_import(root, "private" if private else "files", checksum)
 
 
 def _move_missing_files(source_dir: Path, target_dir: Path) -> int:

@@ -170,7 +170,7 @@ def import_database_or_uploads(
 ) -> None:
     """Import a database dump or an archive of uploads from ``path``, and then delete that file.
 
-    ``what`` is ``database`` or ``files``. The argument ``files`` is the number of files in the archive.
+    ``what`` is ``database``, ``files`` or ``private``. The argument ``files`` is the number of files in the archive.
     """
     try:
         if what == "database":
@@ -179,7 +179,7 @@ def import_database_or_uploads(
             if line := htaccess.describe_ignored_directives(htaccess.read_recorded_directives(site.root)):
                 print(line)
         else:
-            importer.import_uploads(site.root, Path(path), checksum, files)
+            importer.import_uploads(site.root, Path(path), checksum, files, private=what == "private")
     finally:
         Path(path).unlink(missing_ok=True)
 

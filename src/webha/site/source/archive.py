@@ -9,8 +9,10 @@ from pathlib import Path
 from urllib.parse import urlparse
 
 from webha.formats import normalized_tar
+from webha.formats.archive_listing import print_selection
 from webha.formats.errors import ReleaseError
 from webha.formats.normalized_tar import ArchiveContents
+from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.conversions import JsonSerializable
 from webha_node.site import apps
 from webha_node.site.apps import App
@@ -90,10 +92,13 @@ def read_archive_version(path: Path, app: App = apps.DRUPAL) -> str | None:
         return None
     version_files = frozenset(apps.join_docroot_path(docroot, app.sign) for docroot in app.docroots)
     try:
-        roots = _list_candidate_roots(normalized_tar.read_archive_contents(path))
+        contents = normalized_tar.read_archive_contents(path)
     except ReleaseError:
         return None
-    contents = next((root for root in roots if _detect_app(root.names) is app), roots[0])
+    try:
+        contents = _locate_application(contents, app)
+    except ReleaseError:  # an incomplete release may still name its version
+        contents = _list_candidate_roots(contents)[0]
     return _find_declared_version(contents, version_files)
 
 
@@ -130,12 +135,7 @@ def find_application_root(path: Path, app: App = apps.DRUPAL) -> ArchiveContents
     because they are not part of a release.
     """
     contents = normalized_tar.read_archive_contents(path)
-    roots = _list_candidate_roots(contents)
-    app_root = next(
-        (root for root in roots if not _find_missing_paths(root.names, app) and _detect_app(root.names) is app), None
-    )
-    if app_root is None:
-        raise ReleaseError(_describe_invalid_release(contents, roots, app))
+    app_root = _locate_application(contents, app)
     if escaping := [link for link in app_root.escaping_links if link[0] not in find_upload_links(app_root, app)]:
         name, target = escaping[0]
         raise ReleaseError(
@@ -143,6 +143,40 @@ def find_application_root(path: Path, app: App = apps.DRUPAL) -> ArchiveContents
             "or pack with tar -h"
         )
     return app_root
+
+
+@lru_cache(maxsize=4)
+def _locate_application(contents: ArchiveContents, app: App) -> ArchiveContents:
+    """Return the archive's only site. An archive that is one project is taken whole, with anything nested in it."""
+    roots = _list_candidate_roots(contents)
+    if project := next((root for root in roots if _is_complete_application(root, app)), None):
+        return project
+    parts = locate_site_parts(contents.iter_names())
+    require_single_candidate(
+        contents.path, parts.sites, "sites", "unpack it, and give one site's folder as site_source"
+    )
+    if parts.drush_archive is not None and not any(site.app is app for site in parts.sites):
+        raise ReleaseError(
+            f"{contents.path} is from drush archive:dump, which leaves out what Composer installs: unpack it, run "
+            "composer install --no-dev in code/, and give that folder as site_source"
+        )
+    for site in parts.sites:
+        if site.app is not app and site.app is not apps.PHP:
+            raise ReleaseError(
+                f"{contents.path} is {site}, but the setting app is {app.name!r}: set it to {site.app.name!r}"
+            )
+        if _is_complete_application(root := contents.descend_into(site.root), app):
+            print_selection(
+                describe_selection(
+                    contents.path, contents.iter_names(), site.root, f"becomes the site's code ({app.title})"
+                )
+            )
+            return root
+    raise ReleaseError(_describe_invalid_release(contents, roots, app))
+
+
+def _is_complete_application(root: ArchiveContents, app: App) -> bool:
+    return _detect_app(root.names) is app and not _find_missing_paths(root.names, app)
 
 
 def find_upload_links(app_root: ArchiveContents, app: App) -> list[str]:

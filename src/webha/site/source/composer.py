@@ -6,7 +6,9 @@ import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from webha.formats.archive_listing import print_selection
 from webha.formats.normalized_tar import is_escaping_link
+from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha_node.site.apps import DRUPAL, App, detect_app_in_directory, join_docroot_path
@@ -15,7 +17,7 @@ _PLACEHOLDER_PAGE = b"""<!DOCTYPE html>
 <title>It works</title>
 <p>Your own site goes here: name it as site_source, and run tasks/site.py.</p>
 """
-EXCLUDED_DIRS = frozenset({".git", ".ddev", "node_modules"})  # directories that no site serves
+EXCLUDED_DIRS = frozenset({".git", ".ddev"})  # directories that no site serves
 
 
 def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
@@ -24,12 +26,13 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
     The archive includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
     built.
     """
+    folder = _find_project_folder(folder)
     if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
         raise ReleaseError(f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first")
     unnamed_archive = cache / f"project-{os.getpid()}.tar"
     try:
         with write_atomically(unnamed_archive) as temporary_path, tarfile.open(temporary_path, "w") as archive:
-            for path in _iter_project_paths(folder, _find_shared_paths(folder, app)):
+            for path in _iter_project_paths(folder, _find_shared_paths(folder, app) | _find_build_tools(folder)):
                 archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has written
                 archive.inodes.clear()  # type: ignore[attr-defined]  # store hard links as regular files
                 info = archive.gettarinfo(path, f"project/{path.relative_to(folder)}")
@@ -39,6 +42,8 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
                     with path.open("rb") as file:
                         archive.addfile(info, file)
                 elif info.issym() and is_escaping_link(str(path.relative_to(folder)), info.linkname):
+                    if "node_modules" in path.relative_to(folder).parts:  # npm link, or a package manager's store
+                        continue
                     raise ReleaseError(
                         f"{path} is a link that leads out of the site, to {info.linkname}: "
                         "put a copy of what it leads to in its place"
@@ -50,6 +55,27 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
         )
     except OSError as error:
         raise ReleaseError(f"{folder} could not be packed: {error}") from error
+
+
+def _find_project_folder(folder: Path) -> Path:
+    """Return ``folder`` if it is a project, and otherwise the only site below it, as in an unpacked backup."""
+    if detect_app_in_directory(folder) is not None:
+        return folder
+    names = [str(Path(top, name).relative_to(folder)) for top, _, files in os.walk(folder) for name in files]
+    sites = locate_site_parts(names).sites
+    require_single_candidate(folder, sites, "sites", "give one site's folder as site_source")
+    if not sites:
+        return folder
+    print_selection(describe_selection(folder, names, sites[0].root, "becomes the site's code"))
+    return folder / sites[0].root
+
+
+def _find_build_tools(folder: Path) -> set[Path]:
+    """Return the node_modules that no page can load: the one outside the served directory, and that of Drupal's
+    core.
+    """
+    _, docroot = detect_app_in_directory(folder) or (None, "")
+    return {folder / docroot / "core/node_modules", *([folder / "node_modules"] if docroot else [])}
 
 
 def _find_shared_paths(folder: Path, app: App) -> set[Path]:

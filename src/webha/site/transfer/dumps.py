@@ -3,21 +3,32 @@
 import gzip
 import io
 import lzma
+import re
+import shutil
+import tarfile
 import threading
+import zipfile
 import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import cache
 from itertools import chain
 from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import IO
 
-from webha.formats import dump_types
-from webha.formats.archive_listing import iter_with_progress
+from webha.formats import dump_types, normalized_tar
+from webha.formats.archive_listing import iter_with_progress, print_selection
+from webha.formats.archive_reader import ZIP_MAGIC, iter_members, read_magic_bytes, translate_archive_errors
 from webha.formats.compression import READ_CHUNK_BYTES, open_decompressed
+from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.site.dump import CREATE_TABLE_PATTERN, DATA_PATTERN, DELIMITER_PATTERN, DumpError, rewrite_dump
 
+MAX_LINE_BYTES = 1 << 30  # the largest statement that MariaDB accepts (max_allowed_packet)
+_INLINE_DATA = re.compile(rb"(;|\*/)\s*(INSERT|REPLACE)\s", re.IGNORECASE)  # after another statement or a comment
 _TAIL_BYTES = 8192
 _READ_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, UnicodeError)
 _conversion_lock = threading.Lock()
@@ -40,11 +51,48 @@ def convert_dump(path: Path, folder: Path) -> ImportFile:
         raise ReleaseError(f"{path} {dump_types.describe_dump_directory(entry.name for entry in path.iterdir())}")
     if not path.is_file():
         raise ReleaseError(f"{path}: no such file on the control machine")
-    checksum = compute_file_checksum(path)
+    if not _is_site_archive(path):
+        return _convert_sql_file(path, path, folder)
+    folder.mkdir(parents=True, exist_ok=True)
+    with NamedTemporaryFile(dir=folder, prefix="extracted-") as extracted:
+        member = _extract_dump(path, extracted)
+        return _convert_sql_file(Path(extracted.name), path / member, folder)
+
+
+def _is_site_archive(path: Path) -> bool:
+    """Return True for a tar archive, and for a zip archive with more than dumps in it."""
+    with suppress(zipfile.BadZipFile, *_READ_ERRORS, DumpError):
+        if read_magic_bytes(path) == ZIP_MAGIC:
+            with zipfile.ZipFile(path) as archive:
+                return any(name.endswith((".php", "MANIFEST.yml")) for name in archive.namelist())
+        with open_decompressed(path) as file:
+            return file.read(tarfile.BLOCKSIZE)[257:].startswith(b"ustar")
+    return False  # reading it as a dump reports what is wrong
+
+
+def _extract_dump(path: Path, target: IO[bytes]) -> str:
+    """Copy the only dump of an archive into ``target``, and return its name in the archive."""
+    contents = normalized_tar.read_archive_contents(path)
+    dumps = locate_site_parts(contents.iter_names()).dumps
+    require_single_candidate(path, dumps, "dumps", "unpack the site's own, and give that as database")
+    if not dumps:
+        raise ReleaseError(f"{path} is an archive without a .sql file: make a dump, {dump_types.DUMP_COMMAND}")
+    print_selection(describe_selection(path, contents.iter_names(), dumps[0], "becomes the site's database"))
+    with translate_archive_errors(path):
+        for (member, open_content), name in zip(iter_members(path), contents.paths, strict=True):
+            if name == dumps[0] and member.kind == "file":
+                shutil.copyfileobj(open_content(), target)
+    target.flush()
+    return dumps[0]
+
+
+def _convert_sql_file(file: Path, path: Path, folder: Path) -> ImportFile:
+    """Convert the dump in ``file``. Messages call it ``path``."""
+    checksum = compute_file_checksum(file)
     output_path = folder / f"dump-{checksum[-16:]}.sql.gz"
     try:
         with (
-            open_decompressed(path) as source,
+            open_decompressed(file) as source,
             write_atomically(output_path) as temporary_path,
             gzip.open(temporary_path, "wb", compresslevel=1) as target,
             io.BufferedWriter(target, 1 << 20) as writer,
@@ -71,15 +119,15 @@ def _iter_validated_lines(path: Path, source: io.BufferedReader) -> Iterator[byt
     detector, tail, has_tables, has_rows, in_body = dump_types.CodePageDetector(), b"", False, False, False
     first_lines = list(io.BytesIO(head[start:]))
     if not first_lines[-1].endswith(b"\n"):
-        first_lines[-1] += source.readline()
-    lines = iter_with_progress(chain(first_lines, source), len, path, "{mb} MB of SQL")
+        first_lines[-1] += next(_read_limited_lines(source), b"")
+    lines = iter_with_progress(chain(first_lines, _read_limited_lines(source)), len, path, "{mb} MB of SQL")
     for line in lines:
         detector.inspect_line(line)
         tail = line[-_TAIL_BYTES:] if len(line) >= _TAIL_BYTES else (tail + line)[-_TAIL_BYTES:]
         has_tables = has_tables or CREATE_TABLE_PATTERN.match(line) is not None
         if (match := DELIMITER_PATTERN.match(line)) is not None:
             in_body = match[1] != b";"  # inside the body of a trigger or routine
-        has_rows = has_rows or (not in_body and DATA_PATTERN.match(line) is not None)
+        has_rows = has_rows or (not in_body and (DATA_PATTERN.match(line) or _INLINE_DATA.search(line)) is not None)
         yield line
     problem = (
         dump_types.describe_incomplete_dump(head, tail)
@@ -88,6 +136,15 @@ def _iter_validated_lines(path: Path, source: io.BufferedReader) -> Iterator[byt
     )
     if problem:
         raise ReleaseError(f"{path} {problem}")
+
+
+def _read_limited_lines(source: io.BufferedReader) -> Iterator[bytes]:
+    while line := source.readline(MAX_LINE_BYTES + 1):
+        if len(line) > MAX_LINE_BYTES:
+            raise DumpError(
+                f"a statement has more than {MAX_LINE_BYTES >> 20} MB: dump again with --net-buffer-length=1M"
+            )
+        yield line
 
 
 def _describe_missing_content(has_tables: bool, has_rows: bool) -> str:

@@ -18,8 +18,8 @@ class ImportFile:
     unpacked: int = field(default=0, kw_only=True)
 
 
-def parse_import_paths(database: str | None, uploads: str | None) -> tuple[Path | None, Path | None]:
-    """Return the paths of the dump and the uploads archive. Raises ReleaseError if both are unset."""
-    if not (database or uploads):
+def parse_import_paths(*paths: str | None) -> tuple[Path | None, ...]:
+    """Return the paths of the files to import, with None for unset ones. Raises ReleaseError if all are unset."""
+    if not any(paths):
         raise ReleaseError("say what to import: --data database=DUMP, --data files=ARCHIVE, or both")
-    return tuple(Path(path).expanduser() if path else None for path in (database, uploads))  # type: ignore[return-value]  # always two items
+    return tuple(Path(str(path)).expanduser() if path else None for path in paths)

@@ -42,7 +42,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
     Does nothing if the same file was imported before. An interrupted database import starts again from the beginning.
     Refuses if the site has no code yet, and refuses a dump if the database already has tables.
 
-    + what: ``database`` for a dump, or ``files`` for an archive of uploads
+    + what: ``database`` for a dump, ``files`` for uploads, or ``private`` for Drupal's private files
     + path: the validated file to import, or None to do nothing
     + nodes: names of all nodes in the cluster
     + where: location of the site

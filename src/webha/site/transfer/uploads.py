@@ -8,8 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webha.formats import normalized_tar
+from webha.formats.archive_listing import print_selection
 from webha.formats.normalized_tar import ArchiveContents
-from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
+from webha.site.source.archive import ReleaseError, compute_file_checksum, compute_text_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.site.apps import DRUPAL, WORDPRESS
 
@@ -53,18 +55,49 @@ class UploadsArchive(ImportFile):
                 path.unlink(missing_ok=True)
 
 
-def read_uploads_archive(path: Path) -> UploadsArchive:
-    """Read and validate an archive of uploads.
+def read_uploads_archive(path: Path, *, private: bool = False) -> UploadsArchive:
+    """Find and validate the uploads, or Drupal's ``private`` files, in an archive.
 
-    Raises ReleaseError unless it holds one directory that contains only files and directories.
+    Raises ReleaseError unless exactly one such directory exists and contains only files and directories.
     """
-    contents = _find_uploads_directory(normalized_tar.read_archive_contents(path))
-    _reject_site_files(contents)
+    archive = normalized_tar.read_archive_contents(path)
+    contents = _select_private_files(archive) if private else _select_uploads(archive)
+    destination = "becomes the site's private files" if private else "becomes the site's public uploads"
+    print_selection(describe_selection(path, archive.iter_names(), contents.top.removesuffix("/"), destination))
     links = [name for member, name in contents.members_with_paths if member.kind == "link" and name is not None]
     if links:
         problem = f"{links[0]} is a link" if links[0] else "the folder of uploads is a link, so it has no uploads"
         raise ReleaseError(f"{path}: {problem}: {_DEREFERENCE_HINT}")
-    return UploadsArchive(path, compute_file_checksum(path), contents)
+    checksum = compute_file_checksum(path)
+    # The nodes know an import by its checksum, and one archive may hold both kinds of files.
+    return UploadsArchive(path, compute_text_checksum(f"private {checksum}") if private else checksum, contents)
+
+
+def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
+    """Return the uploads of an archive that holds only those, or else of the site or backup that it holds."""
+    try:
+        contents = _find_uploads_directory(archive)
+        _reject_site_files(contents)
+    except ReleaseError:
+        folders = locate_site_parts(archive.iter_names()).uploads
+        if not folders:
+            raise
+        require_single_candidate(archive.path, folders, "folders of uploads", f"unpack it, and {_PACK_HINT}")
+        contents = archive.descend_into(folders[0])
+        _reject_site_files(contents)
+    return contents
+
+
+def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
+    enclosing = [folder for folder in archive.iter_enclosing_dirs() if folder.rpartition("/")[2] == "private"]
+    folders = enclosing[:1] or locate_site_parts(archive.iter_names()).private
+    hint = "pack that folder with: tar -czf private.tar.gz private"
+    require_single_candidate(archive.path, folders, "folders named private", hint)
+    if not folders:
+        raise ReleaseError(
+            f"{archive.path} has no folder named private: rename the one in file_private_path, and {hint}"
+        )
+    return archive.descend_into(folders[0])
 
 
 def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:

@@ -253,8 +253,8 @@ def test_databases_and_archives_of_real_programs_are_named(tmp_path):
         database.execute("CREATE TABLE node (nid INT)")
     assert "a database of SQLite" in refused(tmp_path, tmp_path / "site.sqlite")
     with tarfile.open(tmp_path / "site.tar.gz", "w:gz") as archive:
-        archive.add(MYSQL8, "mysite.sql")
-    assert "a tar archive" in refused(tmp_path, tmp_path / "site.tar.gz")
+        archive.add(MYSQL8, "mysite.txt")
+    assert "an archive without a .sql file" in refused(tmp_path, tmp_path / "site.tar.gz")
 
 
 def test_a_machine_without_zstd_says_so(tmp_path, monkeypatch):

@@ -80,15 +80,14 @@ def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, l
 @pytest.mark.parametrize(
     "site",
     [
-        ["web/index.php", "web/core/lib/Drupal.php", "web/sites/default/files/a.jpg", "backup.sql"],
         ["default/settings.php", "default/files/a.jpg"],
-        ["index.php", "wp-config.php", "wp-content/uploads/a.jpg"],
-        ["wp-content/plugins/own/own.php", "wp-content/uploads/a.jpg"],
+        ["web/index.php", "web/core/lib/Drupal.php", "backup.sql"],
+        ["index.php", "wp-config.php", "wp-content/plugins/own/own.php"],
         ["old/copy/sites/example.org/settings.php", "a.jpg"],
     ],
     ids=lambda names: names[0],
 )
-def test_an_archive_that_contains_a_site_is_refused(tmp_path, folder, site):
+def test_a_site_without_a_folder_of_uploads_is_refused(tmp_path, folder, site):
     with pytest.raises(ReleaseError, match=r"contains a site, not only uploads \(it has .+\).*pack it with"):
         read_uploads_archive(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
 

@@ -1,0 +1,130 @@
+"""Find a site's code, uploads and dump among the file names of an archive or directory, whatever surrounds them."""
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from posixpath import basename, dirname, join
+
+from webha.formats.errors import ReleaseError
+from webha_node.site.apps import DRUPAL, PHP, WORDPRESS, App
+
+_MARKER_FILES = (
+    "/index.php",
+    f"/{DRUPAL.sign}",
+    f"/{WORDPRESS.sign}",
+    "/composer.json",
+    "/autoload.php",
+    "/MANIFEST.yml",
+)
+_UPLOADS_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/files|wp-content/uploads)(?=/)")
+_PRIVATE_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/)?private(?=/)")
+_DUMP_FILE = re.compile(r"\.(my)?sql(\.(gz|bz2|xz|zst|zip))?$", re.IGNORECASE)
+# cPanel also saves the accounts' grants and the databases of its webmail.
+_HOSTER_DUMP = re.compile(r"(^|/)(mysql\.sql|mysql/(horde|roundcube)\.sql)$")
+_MAX_LISTED = 8
+
+
+@dataclass(frozen=True)
+class Site:
+    """An application's code. ``root`` is the project's directory, and ``docroot`` the served one. "" is the top."""
+
+    app: App
+    root: str
+    docroot: str
+
+    def __str__(self) -> str:
+        return f"{self.app.title} in {self.root or '.'}"
+
+
+@dataclass(frozen=True)
+class SiteParts:
+    """The candidates for each part of a site, as paths from the top."""
+
+    sites: tuple[Site, ...]
+    uploads: tuple[str, ...]
+    private: tuple[str, ...]
+    dumps: tuple[str, ...]
+    drush_archive: str | None  # the directory with the MANIFEST.yml of drush archive:dump
+
+
+def locate_site_parts(names: Iterable[str]) -> SiteParts:
+    """Return the parts of a site that these file paths contain. Only a few of the paths are kept in memory."""
+    markers, uploads, private, dumps, files_dirs = set(), set(), set(), [], set()
+    for name in names:
+        if "/files/" in name or "/uploads/" in name or name.startswith("files/"):
+            files_dirs.add(f"/{name}".partition("/files/")[0][1:] if "/files/" in f"/{name}" else None)
+            if match := _UPLOADS_DIR.match(name):
+                uploads.add(match[0])
+                continue
+        if f"/{name}".endswith(_MARKER_FILES):
+            markers.add(name)
+        if "private/" in name and (match := _PRIVATE_DIR.match(name)):
+            private.add(match[0])
+        if _DUMP_FILE.search(name) and not _HOSTER_DUMP.search(name):
+            dumps.append(name)
+
+    sites = _find_sites(markers)
+    drush_archive = next((dirname(dirname(name)) for name in dumps if _is_drush_dump(name, markers)), None)
+    # Drush's archives and plain PHP sites keep their uploads in "files".
+    owners = {drush_archive, *(site.docroot for site in sites if site.app is PHP)}
+    uploads |= {join(owner, "files") for owner in owners & files_dirs if owner is not None}
+    tops = {folder for site in sites for folder in (site.root, site.docroot)}
+    # SQL files deeper in the code are fixtures and schemas.
+    outside = [name for name in dumps if not any(is_inside(name, folder) for folder in (*tops, *uploads))]
+    dumps = outside or [name for name in dumps if dirname(name) in tops]
+    homes = {"", *tops, *map(dirname, tops), *map(dirname, uploads)}
+    private = {folder for folder in private if dirname(folder) in homes}
+    return SiteParts(sites, tuple(sorted(uploads)), tuple(sorted(private)), tuple(sorted(dumps)), drush_archive)
+
+
+def is_inside(path: str, folder: str) -> bool:
+    """Return True if ``path`` is ``folder`` or is below it."""
+    return not folder or f"{path}/".startswith(f"{folder}/")
+
+
+def require_single_candidate(source: object, candidates: Iterable[object], plural: str, remedy: str) -> None:
+    """Raise ReleaseError with a list if ``source`` has more than one candidate."""
+    names = list(map(str, candidates))
+    if len(names) > 1:
+        listed = ", ".join(names[:_MAX_LISTED]) + (", …" if len(names) > _MAX_LISTED else "")
+        raise ReleaseError(f"{source} has {len(names)} {plural} ({listed}): {remedy}")
+
+
+def describe_selection(source: object, names: Iterable[str], selected: str, destination: str) -> str:
+    """Say which path of ``source`` is used for what, and which paths beside it are left out."""
+    others = set()
+    for name in names:
+        if not is_inside(name, selected) and not is_inside(selected, name):
+            parts = name.split("/")
+            depth = next(
+                index for index, pair in enumerate(zip(parts, selected.split("/"), strict=False)) if pair[0] != pair[1]
+            )
+            others.add("/".join(parts[: depth + 1]))
+    listed = ", ".join(sorted(others)[:_MAX_LISTED]) + (
+        f" and {len(others) - _MAX_LISTED} more" if len(others) > _MAX_LISTED else ""
+    )
+    return f"{source}: {selected or 'everything'} {destination}" + (f"; not sent: {listed}" if others else "")
+
+
+def _is_drush_dump(name: str, markers: set[str]) -> bool:
+    return f"/{name}".endswith("/database/database.sql") and join(dirname(dirname(name)), "MANIFEST.yml") in markers
+
+
+def _find_sites(markers: set[str]) -> tuple[Site, ...]:
+    """Return each Drupal and WordPress. Without either, return the outermost directories that have an index.php."""
+    docroots = sorted(dirname(name) for name in markers if basename(name) == "index.php")
+    found = [(app, folder) for folder in docroots for app in (DRUPAL, WORDPRESS) if join(folder, app.sign) in markers]
+    if not found:
+        unique = set(docroots)
+        found = [(PHP, folder) for folder in docroots if not _has_parent_in(folder, unique)]
+    return tuple(Site(app, _find_project_root(app, docroot, markers), docroot) for app, docroot in found)
+
+
+def _has_parent_in(folder: str, folders: set[str]) -> bool:
+    return bool(folder) and (dirname(folder) in folders or _has_parent_in(dirname(folder), folders))
+
+
+def _find_project_root(app: App, docroot: str, markers: set[str]) -> str:
+    parent = dirname(docroot)
+    is_composer_project = not markers.isdisjoint({join(parent, "composer.json"), join(parent, "vendor/autoload.php")})
+    return parent if basename(docroot) in app.docroots and is_composer_project else docroot

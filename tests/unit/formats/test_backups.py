@@ -1,0 +1,187 @@
+"""Hosters' backups and other archives that hold more than one part of a site."""
+
+import gzip
+import io
+import tarfile
+import zipfile
+
+import pytest
+
+from webha.formats import archive_listing, normalized_tar
+from webha.formats.errors import ReleaseError
+from webha.site.source.archive import find_application_root
+from webha.site.source.composer import pack_project
+from webha.site.transfer import dumps
+from webha.site.transfer.uploads import read_uploads_archive
+from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
+
+TABLE = b"CREATE TABLE t (a text);\nINSERT INTO t VALUES ('%s');\n"
+DUMP = TABLE % b"a row"
+WP = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-includes/version.php", "wp-content/uploads/2026/a.jpg")
+CORE = ("index.php", "core/lib/Drupal.php", "core/tests/a.sql", "sites/default/settings.php")
+
+
+def nest(folder, names):
+    return tuple(f"{folder}/{name}" for name in names)
+
+
+HOSTER = ("homedir/mail/a/cur/1", "homedir/.ssh/id_rsa", "ssl/private/site.key", "mysql.sql", "mysql/roundcube.sql")
+CPANEL = nest("backup-1", (*nest("homedir/public_html", WP), *HOSTER, "mysql/user_wp.sql"))
+PROJECT = (*nest("web", CORE), "composer.json", "vendor/autoload.php")
+DRUSH = ("MANIFEST.yml", "code/composer.json", "database/database.sql", "files/2026/a.jpg")
+
+
+@pytest.fixture(params=["tar", "dotted tar", "zip"])
+def pack(request, tmp_path):
+    def write_archive(names):
+        path, contents = tmp_path / "backup", {name: DUMP if name.endswith(".sql") else b"a" for name in names}
+        if request.param == "zip":
+            with zipfile.ZipFile(path, "w") as archive:
+                for name, content in contents.items():
+                    archive.writestr(name, content)
+            return path
+        with tarfile.open(path, "w:gz") as archive:
+            for name, content in contents.items():
+                info = tarfile.TarInfo(f"./{name}" if request.param == "dotted tar" else name)
+                info.size = len(content)
+                archive.addfile(info, io.BytesIO(content))
+        return path
+
+    archive_listing.print_selection.cache_clear()
+    return write_archive
+
+
+def list_sent(contents, tmp_path):
+    with tarfile.open(normalized_tar.normalize_archive(contents, tmp_path, "sent.tar")) as archive:
+        return {name.partition("/")[2] for name in archive.getnames()}
+
+
+@pytest.mark.parametrize(
+    ("names", "app", "code"),
+    [
+        (CPANEL, WORDPRESS, WP),
+        ((*nest("public_html", (*CORE, "vendor/a")), "site.sql"), DRUPAL, (*CORE, "vendor/a")),
+        ((*nest("code", PROJECT), *DRUSH), DRUPAL, PROJECT),
+        (("www/index.php", "www/admin/index.php", "mail/1"), PHP, ("index.php", "admin/index.php")),
+    ],
+)
+def test_only_the_site_is_sent_as_code(pack, tmp_path, capsys, *, names, app, code):
+    assert list_sent(find_application_root(pack(names), app), tmp_path) == set(code)
+    assert f"becomes the site's code ({app.title}); not sent: " in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "names", [CPANEL, DRUSH, (*PROJECT, "web/sites/default/files/2026/a.jpg"), (WP[-1], "wp-content/plugins/a/a.php")]
+)
+def test_only_the_uploads_become_public(pack, tmp_path, names):
+    assert list_sent(read_uploads_archive(pack(names)).held, tmp_path) == {"2026/a.jpg"}
+
+
+@pytest.mark.parametrize("folder", ["private", "web/sites/default/private"])
+def test_private_files_are_found_apart_from_the_uploads(pack, tmp_path, folder):
+    path = pack((*PROJECT, "web/sites/default/files/a.jpg", f"{folder}/b.pdf", "vendor/a/private/c"))
+    private = read_uploads_archive(path, private=True)
+    assert list_sent(private.held, tmp_path) == {"b.pdf"}
+    assert private.checksum != read_uploads_archive(path).checksum
+
+
+def test_a_hosters_keys_are_not_taken_for_private_files(pack):
+    with pytest.raises(ReleaseError, match="has no folder named private"):
+        read_uploads_archive(pack(CPANEL), private=True)
+
+
+@pytest.mark.parametrize("names", [CPANEL, DRUSH, (*PROJECT, "backup.sql")])
+def test_the_sites_dump_is_found(pack, tmp_path, names):
+    assert gzip.decompress(dumps.prepare_dump(pack(names), tmp_path / "cache").path.read_bytes()) == DUMP
+    assert len(list((tmp_path / "cache").iterdir())) == 1
+
+
+def test_several_candidates_are_listed(pack, tmp_path):
+    path = pack((*CPANEL, *nest("backup-1/homedir/public_html/other.test", WP), "backup-1/mysql/user_other.sql"))
+    with pytest.raises(ReleaseError, match=r"2 sites \(WordPress in \S+public_html, WordPress in \S+other.test\)"):
+        find_application_root(path, WORDPRESS)
+    with pytest.raises(ReleaseError, match=r"2 folders of uploads \(.*other.test"):
+        read_uploads_archive(path)
+    with pytest.raises(ReleaseError, match=r"2 dumps \(.*user_other.sql"):
+        dumps.prepare_dump(path, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("names", "words"),
+    [(CPANEL, "is WordPress in "), (nest("wordpress", WP), "set it to 'wordpress'"), (DRUSH, "composer install")],
+)
+def test_what_was_found_instead_of_drupal_is_named(pack, names, words):
+    with pytest.raises(ReleaseError, match=words):
+        find_application_root(pack(names), DRUPAL)
+
+
+def test_an_unpacked_backup_gives_its_site_with_the_scripts_that_pages_load(tmp_path):
+    served, tools = "web/themes/a/node_modules/b.js", ("node_modules/c.js", "web/core/node_modules/d.js")
+    for name in (*nest("home/site", (*PROJECT, served, *tools)), "home/mail/1"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text("a")
+    with tarfile.open(pack_project(tmp_path / "home", tmp_path / "cache")) as archive:
+        assert {member.name for member in archive if member.isfile()} == set(nest("project", (*PROJECT, served)))
+
+
+@pytest.mark.parametrize(
+    ("limit", "words"),
+    [
+        ("MAX_MEMBERS", "more than 2 files"),
+        ("MAX_UNPACKED_BYTES", "split it"),
+        ("MAX_DEPTH", "nested more than 2 deep"),
+    ],
+)
+def test_an_archive_beyond_a_limit_is_refused(pack, monkeypatch, limit, words):
+    monkeypatch.setattr(normalized_tar, limit, 2)
+    with pytest.raises(ReleaseError, match=words):
+        read_uploads_archive(pack(CPANEL))
+
+
+HEADER = (
+    b"/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE */;\n/*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;\n"
+)
+
+
+@pytest.mark.parametrize(
+    ("content", "words"),
+    [
+        (TABLE % "Peña".encode().decode("cp850").encode(), "where 'ñ' was meant"),
+        (TABLE % "Привет".encode().decode("cp437").encode(), "where 'Привет' was meant"),
+        (HEADER + DUMP + b"/*!50003 SET SESSION SQL_MODE=@OLD_SQL_MODE */;\n", "is incomplete"),
+        (HEADER + DUMP + b"SET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n", "is incomplete"),
+        (DUMP + b"mysqldump: Error 2013: Lost connection\n", "ends with an error"),
+        (gzip.compress(gzip.compress(gzip.compress(gzip.compress(gzip.compress(DUMP))))), "more than 4 times"),
+        (TABLE % (b"a" * 100_000), "a statement has more than"),
+    ],
+    ids=range(7),
+)
+def test_a_spoiled_dump_is_refused(tmp_path, monkeypatch, content, words):
+    monkeypatch.setattr(dumps, "MAX_LINE_BYTES", 10_000)
+    (tmp_path / "dump").write_bytes(content)
+    with pytest.raises(ReleaseError, match=words):
+        dumps.prepare_dump(tmp_path / "dump", tmp_path)
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        b"mysqldump: Error: 'Access denied; you need the PROCESS privilege(s)' when trying to dump tablespaces\r\n",
+        b"Warning: A partial dump from a server that has GTIDs will by default include them. If you don't want to\n",
+        b"\nDeprecated: f(): a is deprecated in /a.php on line 1\n" * 30,
+        b"Connection to old.test closed.\r\n",
+    ],
+    ids=["tablespaces", "GTIDs", "PHP", "ssh"],
+)
+def test_a_tools_message_is_dropped_wherever_it_is(tmp_path, message):
+    first, second = TABLE % "├▒ or ñ".encode(), TABLE % b"b"
+    (tmp_path / "dump").write_bytes(message + first + message + second + message)
+    converted = gzip.decompress(dumps.prepare_dump(tmp_path / "dump", tmp_path).path.read_bytes())
+    assert converted.split() == (first + second).split()
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_a_dump_given_as_uploads_is_named(tmp_path, encoding):
+    (tmp_path / "dump").write_bytes("-- Pe├▒a\n".encode(encoding))
+    with pytest.raises(ReleaseError, match="is a database dump: give it as --data database="):
+        read_uploads_archive(tmp_path / "dump")
