@@ -259,9 +259,16 @@ https_hsts = None
 # visitor's address from their X-Forwarded-For header.
 trusted_proxies = []
 
-# The mail server that accepts the site's mail from the nodes without a password, such as "mail.example.org" or
-# "mail.example.org:587". None: no mail is sent.
+# The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
+# 465 and 587 require TLS with a valid certificate. None: no mail is sent.
 site_mail_relay = None
+
+# The account at that server. Write its password into secrets/site_mail_password; it is sent only over TLS with a
+# valid certificate. None: the server accepts mail without a login.
+site_mail_user = None
+
+# The sender's address. None: site_mail_user if that is an address, otherwise drupal_admin_mail.
+site_mail_from = None
 
 # A file on the control machine with your own Apache directives for the site, such as redirects, a second
 # application or password protection. None: no extra directives.

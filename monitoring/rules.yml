@@ -20,6 +20,14 @@ groups:
           summary: "{{ $labels.host }}: the exporter at {{ $labels.instance }} does not answer, so some alerts cannot fire."
           manual: docs/monitoring.md#an-exporter-does-not-answer
 
+      - alert: WebhaExporterBlind
+        expr: mysql_up{job="webha"} == 0 or apache_up{job="webha"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.host }}: the exporter at {{ $labels.instance }} cannot query MariaDB or Apache."
+          manual: docs/troubleshooting.md#look-closer
+
       - alert: WebhaStateOld
         expr: >-
           time() - webha_state_timestamp_seconds > 300
@@ -71,7 +79,7 @@ groups:
           manual: docs/troubleshooting.md#look-closer
 
       - alert: WebhaDatabaseWaits
-        expr: rate(mysql_global_status_wsrep_flow_control_paused_ns[5m]) / 1e9 > 0.2
+        expr: rate(mysql_global_status_wsrep_flow_control_paused_ns{job="webha"}[5m]) / 1e9 > 0.2
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -79,7 +87,7 @@ groups:
           manual: docs/performance.md
 
       - alert: WebhaDatabaseConnections
-        expr: mysql_global_status_threads_connected / mysql_global_variables_max_connections > 0.9
+        expr: mysql_global_status_threads_connected{job="webha"} / mysql_global_variables_max_connections{job="webha"} > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -87,7 +95,7 @@ groups:
           manual: docs/performance.md
 
       - alert: WebhaApacheBusy
-        expr: apache_workers{state="idle"} == 0
+        expr: apache_workers{job="webha", state="idle"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -95,7 +103,7 @@ groups:
           manual: docs/performance.md
 
       - alert: WebhaResourceFailed
-        expr: max by (cluster, resource) (ha_cluster_pacemaker_resources{status=~"failed|blocked"}) == 1
+        expr: max by (cluster, resource) (ha_cluster_pacemaker_resources{job="webha", status=~"failed|blocked"}) == 1
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -10,6 +10,7 @@ from pyinfra.context import host
 from webha.apache import fpm, limits, manifest, php, virtual_hosts
 from webha.apache import operations as apache
 from webha.apache.facts import APACHE_PID_FILE
+from webha.apache.mail import render_mail_files
 from webha.apache.state import RESOURCE_AGENT_PATH, list_required_modules, read_owner_rules
 from webha.apache.tier import read_web_tier
 from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
@@ -26,6 +27,7 @@ from webha.programs.values import build_program_files
 from webha.run import context, summary, survey
 from webha.secrets import certificates, keys, status_page
 from webha.secrets.decisions import describe_missing_issuer
+from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.site import preflight
 from webha.upkeep import decisions as upkeep_decisions
 from webha.upkeep import operations as upkeep
@@ -68,7 +70,10 @@ if context.is_cluster_node():
 
     status_htpasswd = context.call_or_abort(status_page.build_htpasswd, data.https) if data.status_page else ""
 
-    web_php_ini, cli_php_ini = context.call_or_abort(lambda: php.render_php_settings(data, debian, is_fpm=tier.is_fpm))
+    web_php_ini, cli_php_ini = php.render_php_settings(data, debian, is_fpm=tier.is_fpm)
+    mail = context.call_or_abort(read_mail_settings, data)
+    if warning := describe_sender_problem(mail):
+        summary.add_final_note(warning)
 
     validation.validate_config(
         name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
@@ -81,6 +86,7 @@ if context.is_cluster_node():
     machine.managed_files(
         name="Apache: PHP settings, health page, resource agent",
         files=[
+            *render_mail_files(mail),
             web_php_ini,
             cli_php_ini,
             php.render_prepend_script(data, tier, sizes),
@@ -91,6 +97,9 @@ if context.is_cluster_node():
             machine.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
         ],
     )
+
+    if not data.site_mail_user:
+        machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
 
     if tier.is_fpm:
         pools, drop_in = php.render_fpm_files(data, debian, sizes)

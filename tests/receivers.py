@@ -29,6 +29,7 @@ class Receivers:
         """Listen; not yet where the port is another one's."""
         self.mail, self.web = 250, 200
         self.offers = ""  # an extension of SMTP
+        self.goodbye = b"221 bye\r\n"
         self.got: list[dict[str, Any]] = []
         self.told: Callable[[dict[str, Any]], None] = self.got.append
         self.over = threading.Event()
@@ -94,7 +95,7 @@ class Receivers:
                 if word.startswith(b"EHLO") and self.offers:
                     one.wfile.write(f"250-here\r\n250 {self.offers}\r\n".encode())
                     continue
-                one.wfile.write(b"221 bye\r\n" if word == b"QUIT" else b"250 well\r\n")
+                one.wfile.write(self.goodbye if word == b"QUIT" else b"250 well\r\n")
                 if word == b"QUIT":
                     return
 

@@ -3,6 +3,7 @@
 import json
 
 from webha.ground.manifest import MANAGED_HEADER
+from webha.secrets.mail import read_mail_settings
 from webha.settings.schema import Settings
 
 ALERTS_DISABLED_MESSAGE = (
@@ -18,14 +19,17 @@ def render_channels_file(settings: Settings) -> str:
     """
     if settings.alert_mail is not None and settings.site_mail_relay is None:
         raise ValueError("alert_mail needs a mail server: set site_mail_relay, which the site's own mail uses, too")
+    mail = read_mail_settings(settings)
+    account = {"user": mail.relay.user, "password": mail.relay.password} if mail and mail.relay.user else {}
     return (
         json.dumps(
             {
                 "": f"{MANAGED_HEADER} (tasks/watch.py). Root's alone: the addresses may hold secrets.",
                 "cluster": settings.cluster_name,
                 "mail": settings.alert_mail,
-                "sender": settings.drupal_admin_mail,
+                "sender": mail.sender if mail else settings.drupal_admin_mail,
                 "relay": settings.site_mail_relay,
+                **account,
                 "url": settings.alert_url,
                 "alive": settings.alert_alive_url,
             },

@@ -10,12 +10,13 @@ from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 
-SEND_TIMEOUT_SECONDS = 120  # allows for a mail server and a webhook that both hang
+SEND_TIMEOUT_SECONDS = 180  # allows for servers that all hang
+_SETTING_BY_CHANNEL = {"mail": "alert_mail", "url": "alert_url", "alive": "alert_alive_url"}
 
 
 @operation()
 def send_test_alert(nodes: Iterable[str]) -> Commands:
-    """Send a test message from each node, by mail and to the webhook, and report the responses.
+    """Send a test message from each node, by mail, webhook and heartbeat, and report the responses.
 
     Run this on one node only. It fails with the servers' responses if a message is not accepted.
 
@@ -31,7 +32,7 @@ def send_test_alert(nodes: Iterable[str]) -> Commands:
         failures = []
         for node, output in all_nodes.call_program_on_all(names, "alert", {}).items():
             for channel, (delivered, response) in json.loads(output).items():
-                line = f"{node}, {'alert_mail' if channel == 'mail' else 'alert_url'}: {response}"
+                line = f"{node}, {_SETTING_BY_CHANNEL[channel]}: {response}"
                 add_final_note(line) if delivered else failures.append(line)
         if failures:
             raise PyinfraError("; ".join(failures))

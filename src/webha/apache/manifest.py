@@ -13,6 +13,8 @@ STATUS_HTPASSWD_PATH = "/etc/apache2/webha-status.htpasswd"  # users who may vie
 APACHE_DROP_IN = get_drop_in_path(APACHE_UNIT)
 TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
 PREPEND_SCRIPT_PATH = f"{PROGRAM_DIR}/prepend.php"
+SENDMAIL_PATH = f"{PROGRAM_DIR}/sendmail"
+MAIL_PASSWORD_PATH = "/etc/php/webha-mail-password"
 PHP_RUNTIME_DIR = "/run/webha-php"  # lock files of prepend.php and the page cache
 # /var/log/apache2 has the same mode and owner as in Debian's package
 TMPFILES_DIRS = {
@@ -59,6 +61,8 @@ def build_apache_manifest(debian: int) -> Component:
             f"/etc/apache2/conf-available/{SERVER_CONF}.conf",
             *list_fpm_files(debian),
             PREPEND_SCRIPT_PATH,
+            SENDMAIL_PATH,
+            MAIL_PASSWORD_PATH,
             str(OVERLOAD_MARKER),
             PHP_RUNTIME_DIR,
             SWITCH_MARKER,

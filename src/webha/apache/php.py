@@ -2,7 +2,6 @@
 
 from webha.apache import limits, manifest
 from webha.apache.handler import WebTier
-from webha.apache.state import build_sendmail_setting
 from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
 from webha.machine.logs import build_tmpfiles_command
@@ -22,12 +21,9 @@ _FPM_WAIT_SECONDS, _MOD_PHP_WAIT_SECONDS = 5, 3
 
 
 def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) -> tuple[File, File]:
-    """Return the php.ini additions for web requests and for the command line.
-
-    Raises ValueError if the sender's mail address is unusable.
-    """
+    """Return the php.ini additions for web requests and for the command line."""
     values = {
-        **build_sendmail_setting(data.site_mail_relay, data.drupal_admin_mail),
+        **({"sendmail_path": manifest.SENDMAIL_PATH} if data.site_mail_relay else {}),
         "session.save_path": f"{data.drupal_root}/{state_folders.SESSIONS_DIR}",
         "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,

@@ -4,7 +4,6 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
 
@@ -121,22 +120,3 @@ def read_owner_rules(path: str | None) -> str:
         return Path(path).expanduser().read_text(encoding="utf-8").rstrip()
     except (OSError, UnicodeDecodeError) as error:
         raise ValueError(f"{path} (apache_rules): cannot be read on this machine ({error})") from error
-
-
-def build_sendmail_setting(relay: str | None, sender: str) -> dict[str, str]:
-    """Return the PHP setting that sends mail through ``relay`` with msmtp(1).
-
-    ``relay`` is a host with an optional port. Port 587 uses TLS. Without a relay the result is empty; PHP then finds no
-    mail program and reports that. Raises ValueError if ``sender`` contains characters that are special to the shell.
-    """
-    if relay is None:
-        return {}
-    if quote(sender) != sender:
-        raise ValueError(
-            f"drupal_admin_mail {sender!r} has characters that the mail command (site_mail_relay) cannot take: "
-            "use a plainer address"
-        )
-    server, _, port = relay.partition(":")
-    command = ["/usr/bin/msmtp", f"--host={server}", f"--port={port or 25}", f"--from={sender}", "--timeout=20"]
-    command += ["--tls=on", "--tls-trust-file=system"] if port == "587" else ["--tls=off"]
-    return {"sendmail_path": " ".join((*command, "-t"))}

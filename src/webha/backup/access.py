@@ -7,7 +7,11 @@ from webha.backup.manifest import KNOWN_HOSTS_PATH, SSH_KEY_PATH
 from webha.backup.target import is_s3_target, parse_sftp_target
 from webha.ground.manifest import MANAGED_HEADER
 from webha.secrets.certificates import encode_private_key
-from webha.secrets.credentials import SECRETS_DIR, get_secret_from_env, read_or_create_secret_file, write_secret_file
+from webha.secrets.credentials import (
+    read_or_create_secret_file,
+    read_supplied_secret,
+    write_secret_file,
+)
 from webha_node.backup.repository import SFTP_COMMAND_VARIABLE
 
 SSH_KEY_SECRET_NAME = "backup_ssh_key"
@@ -23,18 +27,13 @@ def build_target_environment(target: str) -> dict[str, str]:
     if server is not None:
         return {SFTP_COMMAND_VARIABLE: server.command}
     return (
-        {variable: _read_s3_credential(name, target) for variable, name in _S3_SECRET_NAMES.items()}
+        {
+            variable: read_supplied_secret(name, f"{target} asks for an access key")
+            for variable, name in _S3_SECRET_NAMES.items()
+        }
         if is_s3_target(target)
         else {}
     )
-
-
-def _read_s3_credential(name: str, target: str) -> str:
-    path = SECRETS_DIR / name
-    credential = get_secret_from_env(name) or (path.read_text().strip() if path.exists() else "")
-    if not credential or "\n" in credential:
-        raise ValueError(f"{target} asks for an access key: write it into {path}, one line (or WEBHA_{name.upper()})")
-    return credential
 
 
 def build_ssh_files(target: str, host_key: str | None) -> dict[str, str]:

@@ -11,6 +11,7 @@ from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.machine.state import parse_active_states
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
 from webha_node.galera.grastate import parse_start_position as parse_position
+from webha_node.galera.table_locks import LOCK_WAIT_QUERY
 from webha_node.system import sql
 
 GALERA_CONF_PATH = "/etc/mysql/mariadb.conf.d/99-webha-galera.cnf"
@@ -30,7 +31,7 @@ _QUERIED_VARIABLES = (
 _STATUS_SCRIPT = f"""
 systemctl is-active -q mariadb || exit 0
 ask="SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN \
-({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); {ROW_SEARCH_QUERY}"
+({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); {ROW_SEARCH_QUERY}; {LOCK_WAIT_QUERY}"
 said=$({SQL_COMMAND} "$ask" 2>&1); code=$?
 printf '%s\\n' "$said"
 ! printf '%s\\n' "$said" | grep -qE '{sql.LOGIN_DENIED_PATTERN}' || \

@@ -4,6 +4,7 @@ While one node cannot keep up with the cluster's writes, every write of the site
 """
 
 from webha.galera.state import GaleraNodeStates
+from webha_node.galera.table_locks import describe_table_lock
 
 # Find an applier thread that is searching for a changed row. Return the elapsed milliseconds and only the first words
 # of the statement, because its values may be confidential.
@@ -20,6 +21,9 @@ def describe_slow_nodes(members: GaleraNodeStates) -> list[str]:
     problems = []
     for name, member in sorted(members.items()):
         status = member.status if member is not None else {}
+        if "webha_locked" in status:
+            problems.append(f"{name}: {describe_table_lock(status['webha_locked'])}")
+            continue
         elapsed_ms, _, statement = status.get("webha_searched", "0 ").partition(" ")
         is_throttling = status.get("wsrep_flow_control_requested") == "true"
         if not is_throttling and float(elapsed_ms) < SLOW_ROW_SEARCH_MILLISECONDS:

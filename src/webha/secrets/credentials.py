@@ -43,6 +43,17 @@ def get_or_create_secret(name: str, directory: Path | None = None) -> str:
     )
 
 
+def read_supplied_secret(name: str, purpose: str) -> str:
+    """Return a one-line secret that the user must supply. Raises ValueError, starting with ``purpose``, without it."""
+    path = SECRETS_DIR / name
+    secret = get_secret_from_env(name)
+    if secret is None and path.is_file() and path.read_bytes().strip():
+        secret = read_or_create_secret_file(name, str, SECRETS_DIR).removeprefix("\ufeff")
+    if not secret or "\n" in secret:
+        raise ValueError(f"{purpose}: write it into {path}, one line (or WEBHA_{name.upper()})")
+    return secret
+
+
 def read_or_create_secret_file(name: str, generate: Callable[[], str], directory: Path = SECRETS_DIR) -> str:
     """Return the text of the secret file ``name``, first creating it with ``generate`` if it is missing.
 

@@ -48,6 +48,7 @@ class MonitorSnapshot:
     - ``maintenance``: True in maintenance mode, when Pacemaker moves nothing.
     - ``upgrades``: since when Debian's upgrades have been waiting for this node's turn, and why.
     - ``answering``: the MAC addresses that answer for the virtual IP.
+    - ``table_lock``: a description of the lock on this node that stalls the cluster's writes.
     """
 
     seen: Measurements
@@ -65,6 +66,7 @@ class MonitorSnapshot:
     maintenance: bool = False
     upgrades: tuple[float, str] | None = None
     answering: tuple[str, ...] | None = ()
+    table_lock: str = ""
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -152,6 +154,8 @@ def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
         if is_donor_message(detail):
             code = "galera-donor"
         yield Problem(code, layer, f"{check}: {detail}", help_command)
+    if facts.table_lock:
+        yield Problem("table-lock", "galera", facts.table_lock, "mariadb -e 'SHOW PROCESSLIST'")
     if facts.seen.overloaded:
         message = "overloaded: visitors get 503 because all PHP workers are busy"
         yield Problem("overload", "apache", message, "tail /var/log/apache2/access.log; top")

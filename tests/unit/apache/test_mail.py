@@ -1,29 +1,121 @@
-"""How mail leaves: by whom, and from whom."""
+"""The site's mail (msmtp) and the alerts' mail, through a real Exim."""
+
+import os
+import shutil
+import subprocess
 
 import pytest
 
-from webha.apache.state import build_sendmail_setting
+from tests.mail_server import PASSWORD, USER, run_mail_server
+from webha.apache.mail import render_mail_files
+from webha.apache.manifest import MAIL_PASSWORD_PATH
+from webha.secrets import credentials
+from webha.secrets.mail import MailSettings, describe_sender_problem, read_mail_settings
+from webha.settings.schema import Settings
+from webha_node.monitor.alerts.channels import Channels, SendError
+from webha_node.monitor.alerts.message import Message
+from webha_node.system.smtp import Relay
 
-SENDER = "admin@example.org"
+from ..prepared import prepare
+from ..stubs import fake_program
 
-
-def test_without_a_relay_none_leaves():
-    assert build_sendmail_setting(None, SENDER) == {}
-
-
-@pytest.mark.parametrize(
-    ("relay", "port", "tls"),
-    [("mail.example.org", "25", "off"), ("10.0.0.9:2525", "2525", "off"), ("mail.example.org:587", "587", "on")],
-)
-def test_msmtp_is_told_all_on_its_command_line(relay, port, tls):
-    line = build_sendmail_setting(relay, SENDER)["sendmail_path"].split()
-    assert line[0] == "/usr/bin/msmtp"
-    assert {f"--host={relay.partition(':')[0]}", f"--port={port}", f"--tls={tls}", f"--from={SENDER}"} <= set(line)
-    assert line[-1] == "-t"
+MESSAGE = Message("a-1", "test", 1_700_000_000.0, "hacloud", "a", "a subject", "A body.")
+SENDER = "o'clock@mail.test"
 
 
-@pytest.mark.parametrize("sender", ["a;b@c.d", "a'b@c.d", "$(x)@c.d", "a&b@c.d"])
-def test_a_sender_that_a_shell_would_read_otherwise_is_refused(sender):
-    with pytest.raises(ValueError, match=r"drupal_admin_mail .* has characters that the mail command"):
-        build_sendmail_setting("mail.example.org", sender)
-    assert build_sendmail_setting(None, sender) == {}
+@pytest.fixture(scope="module", params=["PLAIN", "LOGIN"])
+def server(request):
+    if not (shutil.which("exim4") and shutil.which("msmtp") and os.geteuid() == 0):
+        pytest.skip("needs Debian's packages exim4-daemon-light and msmtp, and root")
+    with run_mail_server("127.0.0.25", request.param) as server:
+        yield server
+
+
+@pytest.fixture(params=["site", "alert"])
+def send(request, server, tmp_path, monkeypatch):
+    """A function that sends one mail, and returns an error message or an empty string."""
+
+    def send_as_site(relay, trust_file):
+        for file in render_mail_files(MailSettings(relay, SENDER)):
+            text = file.content.replace(MAIL_PASSWORD_PATH, f"{tmp_path}/webha-mail-password")
+            assert file.mode == "640" or PASSWORD not in text
+            (tmp_path / file.path.rpartition("/")[2]).write_text(text.replace("file=system", f"file={trust_file}"))
+        fake_program(tmp_path / "bin", "hostname", "echo node.mail.test")
+        result = subprocess.run(
+            ["sh", tmp_path / "sendmail"],
+            input="To: ops@mail.test\nSubject: a subject\n\nA body.\n",
+            env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        return result.stderr if result.returncode else ""
+
+    def send_as_alert(relay, trust_file):
+        monkeypatch.setenv("SSL_CERT_FILE", str(trust_file))
+        channels = Channels("hacloud", "ops@mail.test", SENDER, relay.address, user=relay.user, password=relay.password)
+        try:
+            channels.send("mail", MESSAGE)
+        except SendError as error:
+            return str(error)
+        return ""
+
+    def send_mail(port, *account, is_trusted=True):
+        trust_file = server.certificate if is_trusted else "/etc/ssl/certs/ca-certificates.crt"
+        sender = send_as_site if request.param == "site" else send_as_alert
+        return sender(Relay(f"{server.address}:{port}", *account), trust_file)
+
+    return send_mail
+
+
+@pytest.mark.parametrize("port", [25, 465, 587])
+def test_the_right_password_delivers_over_tls(server, send, port):
+    assert send(port, USER, PASSWORD) == ""
+    (mail,) = server.take_mails()
+    assert all(text in mail for text in ("esmtpsa", f"<{SENDER}>", "A body."))
+
+
+@pytest.mark.parametrize("port", [25, 465, 587])
+def test_a_wrong_password_is_reported_without_being_shown(server, send, port):
+    error = send(port, USER, "wrong-secret")
+    assert ("535" in error, "wrong-secret" in error, server.take_mails()) == (True, False, [])
+
+
+@pytest.mark.parametrize(("port", "account"), [(25, (USER, PASSWORD)), (465, ()), (587, ())])
+def test_an_unknown_certificate_is_refused_where_tls_is_required(server, send, port, account):
+    assert "certificate" in send(port, *account, is_trusted=False)
+    assert server.take_mails() == []
+
+
+def test_a_password_is_never_sent_without_tls(send):
+    assert "STARTTLS" in send(2525, USER, PASSWORD)
+
+
+@pytest.mark.parametrize(("port", "is_encrypted"), [(25, True), (2525, False)])
+def test_an_open_relay_works_with_or_without_tls(server, send, port, is_encrypted):
+    assert send(port, is_trusted=False) == ""
+    (mail,) = server.take_mails()
+    assert ("esmtps" in mail) == is_encrypted
+
+
+def test_the_account_needs_a_relay_and_a_password(tmp_path, monkeypatch):
+    monkeypatch.setattr(credentials, "SECRETS_DIR", tmp_path)
+    with pytest.raises(ValueError, match="set site_mail_relay"):
+        read_mail_settings(Settings({"site_mail_user": USER}))
+    settings = Settings({"site_mail_user": USER, "site_mail_relay": "mail.test:465"})
+    with pytest.raises(ValueError, match="site_mail_password, one line"):
+        read_mail_settings(settings)
+    (tmp_path / "site_mail_password").write_text(f"\ufeff{PASSWORD}\r\n")
+    assert read_mail_settings(settings) == MailSettings(Relay("mail.test:465", USER, PASSWORD), USER)
+
+
+def test_the_default_sender_gets_a_warning():
+    relay = {"site_mail_relay": "mail.test"}
+    assert "set site_mail_from" in describe_sender_problem(read_mail_settings(Settings(relay)))
+    assert describe_sender_problem(read_mail_settings(Settings(relay | {"site_mail_from": SENDER}))) == ""
+
+
+@pytest.mark.parametrize("relay", [None, "mail.test"])
+def test_php_gets_a_mail_command_only_with_a_relay(relay):
+    rendered = prepare("tasks/apache.py", site_mail_relay=relay).rendered
+    assert {"sendmail_path" in text for _, name, _, text in rendered if name.endswith(".ini.j2")} == {bool(relay)}

@@ -21,6 +21,11 @@ SEARCHES = {"webha_searched": "556.814 UPDATE old_log SET"}
         (WAITS, ("writes wait for this node (24 to catch up on)", "SHOW PROCESSLIST")),
         (WAITS | SEARCHES, ("writes wait for this node", '"UPDATE old_log SET …", so the table needs a primary key')),
         (SEARCHES, ("falls behind, and writes will wait", "UPDATE old_log")),
+        (
+            WAITS | {"webha_locked": "41 root: SELECT /*!40001 SQL_NO_CACHE"},
+            ('connection 41 ("root: SELECT', "--single-"),
+        ),
+        ({"webha_locked": ""}, ("a table lock stalls", "an idle connection")),
     ],
 )
 def test_the_node_that_the_others_wait_for_is_named(status, words):

@@ -22,7 +22,7 @@ tests:
       - {series: 'webha_files_to_heal{cluster="c", host="a"}', values: "0x60"}
       - {series: 'webha_restore_point_timestamp_seconds{cluster="c", host="a"}', values: "0x60"}
       - {series: 'webha_certificate_expires_timestamp_seconds{cluster="c", host="a"}', values: "8640000x60"}
-      - {series: 'apache_workers{cluster="c", host="a", state="idle"}', values: "5x60"}
+      - {series: 'apache_workers{job="webha", cluster="c", host="a", state="idle"}', values: "5x60"}
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 59m, exp_samples: [{value: 0}]}
 
@@ -111,12 +111,12 @@ tests:
       - {series: 'webha_restore_point_timestamp_seconds{cluster="c", host="a"}', values: "-180000x60"}
       - {series: 'webha_drill_timestamp_seconds{cluster="c", host="a"}', values: "-700000x60"}
       - {series: 'webha_certificate_expires_timestamp_seconds{cluster="c", host="a"}', values: "864000x60"}
-      - {series: 'apache_workers{cluster="c", host="a", state="idle"}', values: "0x60"}
-      - {series: 'mysql_global_status_threads_connected{cluster="c", host="a"}', values: "150x60"}
-      - {series: 'mysql_global_variables_max_connections{cluster="c", host="a"}', values: "151x60"}
+      - {series: 'apache_workers{job="webha", cluster="c", host="a", state="idle"}', values: "0x60"}
+      - {series: 'mysql_global_status_threads_connected{job="webha", cluster="c", host="a"}', values: "150x60"}
+      - {series: 'mysql_global_variables_max_connections{job="webha", cluster="c", host="a"}', values: "151x60"}
       - {series: 'node_memory_MemAvailable_bytes{job="webha", cluster="c", host="a"}', values: "10x60"}
       - {series: 'node_memory_MemTotal_bytes{job="webha", cluster="c", host="a"}', values: "1000x60"}
-      - {series: 'ha_cluster_pacemaker_resources{cluster="c", host="a", node="b", resource="WebServer", status="failed"}', values: "1x60"}
+      - {series: 'ha_cluster_pacemaker_resources{job="webha", cluster="c", host="a", node="b", resource="WebServer", status="failed"}', values: "1x60"}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 45m
@@ -138,12 +138,36 @@ tests:
   - name: writes wait for a slow node
     interval: 1m
     input_series:
-      - {series: 'mysql_global_status_wsrep_flow_control_paused_ns{cluster="c", host="a"}', values: "0+30000000000x60"}
+      - {series: 'mysql_global_status_wsrep_flow_control_paused_ns{job="webha", cluster="c", host="a"}', values: "0+30000000000x60"}
     alert_rule_test:
       - eval_time: 30m
         alertname: WebhaDatabaseWaits
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: c, host: a}
+          - exp_labels: {severity: warning, job: webha, cluster: c, host: a}
             exp_annotations:
               summary: "a: writes wait for a slow node in 50% of the time."
               manual: docs/performance.md
+
+  - name: the exporters cannot query MariaDB and Apache
+    interval: 1m
+    input_series:
+      - {series: 'mysql_up{job="webha", cluster="c", host="a", instance="10.0.0.1:9104"}', values: "0x60"}
+      - {series: 'apache_up{job="webha", cluster="c", host="a", instance="10.0.0.1:9117"}', values: "0x60"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WebhaExporterBlind", alertstate="firing"})', eval_time: 10m, exp_samples: [{value: 2}]}
+
+  - name: servers of another job are in trouble
+    interval: 1m
+    input_series:
+      - {series: 'up{job="other"}', values: "0x60"}
+      - {series: 'mysql_up{job="other"}', values: "0x60"}
+      - {series: 'apache_up{job="other"}', values: "0x60"}
+      - {series: 'apache_workers{job="other", state="idle"}', values: "0x60"}
+      - {series: 'mysql_global_status_threads_connected{job="other"}', values: "150x60"}
+      - {series: 'mysql_global_variables_max_connections{job="other"}', values: "151x60"}
+      - {series: 'mysql_global_status_wsrep_flow_control_paused_ns{job="other"}', values: "0+30000000000x60"}
+      - {series: 'ha_cluster_pacemaker_resources{job="other", status="failed"}', values: "1x60"}
+      - {series: 'node_memory_MemAvailable_bytes{job="other"}', values: "10x60"}
+      - {series: 'node_memory_MemTotal_bytes{job="other"}', values: "1000x60"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 59m, exp_samples: [{value: 0}]}

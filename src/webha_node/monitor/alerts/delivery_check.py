@@ -26,7 +26,8 @@ def main(values: Values) -> None:
         configured = channels.read_channels()
     except OSError as error:
         sys.exit(f"refused: {error}")
-    if not configured.names:
+    names = (*configured.names, *(["alive"] if configured.alive else []))
+    if not names:
         sys.exit("refused: no mail address and no webhook is set on this node: run tasks/watch.py")
     now = time.time()
     message = Message(
@@ -38,11 +39,11 @@ def main(values: Values) -> None:
         summary=f"test message from {values.name}",
         text=f"Nothing is wrong. {values.name} can tell you when something is.",
     )
-    print(json.dumps({name: _try_send_message(configured, name, message) for name in configured.names}))
+    print(json.dumps({name: _try_send_message(configured, name, message) for name in names}))
 
 
 def _try_send_message(configured: channels.Channels, channel: str, message: Message) -> tuple[bool, str]:
     try:
-        return True, configured.send(channel, message)
+        return True, configured.send_heartbeat() if channel == "alive" else configured.send(channel, message)
     except SendError as error:
         return False, str(error)

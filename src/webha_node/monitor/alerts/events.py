@@ -43,6 +43,7 @@ NODE_DOWN_CODES = ("node-away", "node-left")  # problems of a node other than th
 LOCAL_VIEW_CODES = (*NODE_DOWN_CODES, *SITE_DELAY_SECONDS)  # problems that each node determines for itself
 OTHER_DELAY_SECONDS = {
     "disk-full": (25.0, 60.0),
+    "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "brick-away": (60.0, 300.0),
     "unit-failed": (120.0, 600.0),

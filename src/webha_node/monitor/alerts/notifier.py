@@ -66,7 +66,7 @@ class Notifier:
             self.channels.check_connection(channel)
             # The first try may hit the kernel's cached ARP failure
             if self._is_site_served_by_others() or self._is_site_served_by_others():
-                raise SendError("others serve, and may have told it", answered=True)
+                raise SendError("others serve, and may have told it", answered=False)
         return self.channels.send(channel, message)  # uses the current configuration
 
     def _read_peer_marks(self) -> AlertMarks:
@@ -151,9 +151,10 @@ class Notifier:
 
         A missing heartbeat reveals the failures that no node can report.
         """
-        error_logged = False
+        error_logged, due = False, 0.0
         while True:
-            if self.channels.alive and vip.is_vip_local(self.vip):
+            if self.channels.alive and time.monotonic() >= due and vip.is_vip_local(self.vip):
+                due = time.monotonic() + HEARTBEAT_INTERVAL_SECONDS
                 try:
                     self.channels.send_heartbeat()
                     error_logged = False
@@ -161,4 +162,4 @@ class Notifier:
                     if not error_logged:
                         print(f"no sign of life was sent: alert_alive_url {error}", flush=True)
                     error_logged = True
-            time.sleep(HEARTBEAT_INTERVAL_SECONDS)
+            time.sleep(HEARTBEAT_INTERVAL_SECONDS / 6)  # so that a failover leaves only a short gap

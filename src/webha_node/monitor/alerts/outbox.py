@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
-from webha_node.monitor.alerts.channels import SendError
+from webha_node.monitor.alerts.channels import ChannelUnsetError, SendError
 from webha_node.monitor.alerts.events import AlertMarks, is_already_sent, merge_marks, parse_marks
 from webha_node.monitor.alerts.message import Message
 from webha_node.system import files
@@ -50,6 +50,7 @@ class Outbox:
         self.sent_marks, self._queue = _load_state()
         self._lock = threading.RLock()
         self._wakeups: dict[str, threading.Event] = {}
+        self._paused_until: dict[str, float] = {}  # by channel, on the monotonic clock
 
     def start(self, channels: Iterable[str]) -> None:
         """Start one sender thread per channel, so that a hanging channel does not delay the others."""
@@ -86,14 +87,17 @@ class Outbox:
         """Send the messages queued for ``channel``, oldest first, and return True if none remain."""
         with self._lock:
             message_ids = [queued.message.id for queued in self._queue if channel in queued.to]
-        for message_id in message_ids:
-            if not self._try_deliver_message(channel, message_id):
+        for position, message_id in enumerate(message_ids):
+            if not self._try_deliver_message(channel, message_id, message_ids[:position]):
                 break
         with self._lock:
             return not any(channel in queued.to for queued in self._queue)
 
-    def _try_deliver_message(self, channel: str, message_id: str) -> bool:
-        """Try to deliver one queued message, and return False if the channel is unreachable."""
+    def _try_deliver_message(self, channel: str, message_id: str, older_ids: Iterable[str]) -> bool:
+        """Try to deliver one queued message, and return False if newer ones must wait for it.
+
+        Messages never arrive out of order: once one is delivered, older ones that the server rejected are given up.
+        """
         peer_marks = self.read_peer_marks()
         with self._lock:  # the other channel may have just delivered it
             self.record_sent_marks(peer_marks)
@@ -105,14 +109,20 @@ class Outbox:
                 return True
         try:
             response = self.send(channel, queued.message)
+        except ChannelUnsetError:
+            self._dequeue_message(message_id, channel)
+            return True
         except SendError as error:
             print(f"not sent by {channel}: {error}: {queued.message.summary}", flush=True)
+            self._paused_until[channel] = time.monotonic() + error.retry_after
             if queued.arrived and time.time() - queued.message.at > MAX_DUPLICATE_AGE_SECONDS:
                 self._dequeue_message(message_id, channel)
             return error.answered
         print(f"sent by {channel} ({response}): {queued.message.summary}", flush=True)
         with self._lock:
-            self._dequeue_message(message_id, channel)
+            for older_id in older_ids:
+                self._dequeue_message(older_id, channel)
+            self._dequeue_message(message_id, channel, is_delivered=True)
             self.record_sent_marks(queued.message.marks)
         return True
 
@@ -128,15 +138,15 @@ class Outbox:
             or (message.alone is not None and alerts_about_node > message.alone)
         )
 
-    def _dequeue_message(self, message_id: str, channel: str | None) -> None:
-        """Mark a message as delivered through ``channel``, or drop it entirely if ``channel`` is None."""
+    def _dequeue_message(self, message_id: str, channel: str | None, *, is_delivered: bool = False) -> None:
+        """Remove a message from the queue of ``channel``, or from all queues if ``channel`` is None."""
         with self._lock:
             remaining = []
             for queued in self._queue:
                 if queued.message.id != message_id:
                     remaining.append(queued)
                 elif channel is not None and (open_channels := tuple(other for other in queued.to if other != channel)):
-                    remaining.append(replace(queued, to=open_channels, arrived=True))
+                    remaining.append(replace(queued, to=open_channels, arrived=queued.arrived or is_delivered))
             self._queue = remaining
             self._save_state()
 
@@ -145,6 +155,7 @@ class Outbox:
         while True:
             failures = 0 if self.flush_channel(channel) else failures + 1
             wakeup.wait(RETRY_DELAYS_SECONDS[min(failures, len(RETRY_DELAYS_SECONDS)) - 1] if failures else None)
+            time.sleep(max(0, self._paused_until.get(channel, 0) - time.monotonic()))
             wakeup.clear()
 
     def _save_state(self) -> None:

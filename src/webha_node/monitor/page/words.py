@@ -87,6 +87,7 @@ _TRANSLATIONS = {
     "code address-restless": ("the address keeps moving", "la dirección cambia de nodo una y otra vez"),
     "code address-shared": ("another machine has the address, too", "otra máquina tiene también la dirección"),
     "code maintenance": ("maintenance mode is on", "el modo de mantenimiento está activo"),
+    "code table-lock": ("a table lock stalls writes", "un bloqueo de tabla detiene las escrituras"),
     "code overload": ("overloaded", "sobrecargado"),
     "code planned": ("planned work", "trabajo previsto"),
 }

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from webha_node.galera.table_locks import find_table_lock
 from webha_node.monitor import metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
@@ -27,6 +28,7 @@ from webha_node.upkeep import postponed_upgrades
 
 ROUND_INTERVAL_SECONDS = 5.0  # Time between two writes of the state file.
 SERVING_CHECKS = ("volume", "database", "web server")  # The webha-ready checks that must pass to serve the site.
+STALLED_FRACTION = 0.5  # of the time in which flow control pauses writes
 
 
 @dataclass(frozen=True)
@@ -72,12 +74,11 @@ class NodeMonitor:
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
         self.known_problems = state.read_previous_problems()
         self.departures = DepartureTracker(values.nodes)
-        self.speaker = Notifier(values.name, values.nodes, values.vip)
+        self.notifier = Notifier(values.name, values.nodes, values.vip)
         self.failovers = FailoverHistory(values.name)
         self._silent_members: tuple[str, ...] = ()  # Members that publish no report.
-        self._last_pause_sample: tuple[float, float] | None = (
-            None  # Time and value of the last reading of Galera's flow control pause counter.
-        )
+        # Time and value of the last reading of Galera's flow control pause counter.
+        self._last_pause_sample: tuple[float, float] | None = None
 
     def start_checks(self) -> None:
         """Start the threads for the checks that apply to this node and for sending alerts."""
@@ -87,7 +88,7 @@ class NodeMonitor:
             self.restore_points.start()
         if self.values.https:
             self.certificate_expiry.start()
-        self.speaker.start()
+        self.notifier.start()
 
     def collect_snapshot(self, now: float) -> MonitorSnapshot:
         """Combine the latest results of all checks into a snapshot; ``now`` is the Unix time."""
@@ -138,6 +139,7 @@ class NodeMonitor:
             maintenance=maintenance.is_enabled(),
             upgrades=postponed_upgrades.read_postponement(),
             answering=self.vip_responders.get_latest_result(),
+            table_lock=find_table_lock() if (measurements.galera_flow_control_paused or 0) > STALLED_FRACTION else "",
         )
 
     def _is_site_served(
@@ -147,7 +149,7 @@ class NodeMonitor:
 
         Returns None if a member whose state is unknown might be serving it.
         """
-        peer_reports = self.speaker.collect_reports(members)
+        peer_reports = self.notifier.collect_reports(members)
         self._silent_members = tuple(node for node in members if node != self.values.name and node not in peer_reports)
         active_readiness = [report.ready for report in peer_reports.values() if report.holds] + [
             can_serve_site(readiness_report)
@@ -186,9 +188,9 @@ class NodeMonitor:
     def report_status(self, facts: MonitorSnapshot, problems: Iterable[Problem], now: float) -> None:
         """Publish this node's report, send alerts, and write the status page if it is enabled."""
         values, planned, holds = self.values, maintenance.read_out_of_service_nodes(), bool(facts.seen.holds_vip)
-        failovers = self.failovers.update_history(self.speaker.reports, problems, planned, holds=holds, now=now)
+        failovers = self.failovers.update_history(self.notifier.reports, problems, planned, holds=holds, now=now)
         own_report = NodeReport(holds=holds, ready=can_serve_site(facts.findings), failovers=failovers)
-        view = self.speaker.publish_and_alert(
+        view = self.notifier.publish_and_alert(
             problems, own_report, quorate=bool(facts.seen.quorum), now=now, resting=planned
         )
         if values.page:

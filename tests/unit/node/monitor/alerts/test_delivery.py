@@ -1,5 +1,6 @@
 """Messages on their way to a real mail server and a real webhook: away, slow, refusing. Nothing is lost."""
 
+import itertools
 import json
 import time
 from dataclasses import replace
@@ -161,7 +162,7 @@ def test_what_a_node_alone_could_not_say_is_not_told_once_the_others_spoke_of_it
     assert there.get_expected_marks() == {"nodoha": (1, True)}
 
 
-def test_a_message_that_is_refused_does_not_hold_up_the_next():
+def test_a_rejected_message_neither_holds_up_nor_follows_the_next():
     sent = []
 
     def send(_channel, message):
@@ -173,7 +174,7 @@ def test_a_message_that_is_refused_does_not_hold_up_the_next():
     there = Outbox("nodoha", send, dict)
     for name in ("a", "b"):
         there.enqueue_message(replace(MESSAGE, id=name, marks={name: (1, True)}), ("mail",))
-    assert there.flush_channel("mail") is False
+    assert there.flush_channel("mail") is True
     assert sent == ["a", "b"]
 
 
@@ -249,6 +250,7 @@ def test_the_test_message_says_what_was_answered(people, capsys):
     assert json.loads(capsys.readouterr().out) == {
         "mail": [True, "the mail server answered 250 taken"],
         "url": [False, "answered 403 Forbidden you asked for …"],
+        "alive": [False, "answered 403 Forbidden you asked for …"],
     }
     assert people.got[0]["subject"] == "[hacloud] test message from nodoha"
 
@@ -264,3 +266,48 @@ def test_without_anybody_to_tell_the_test_says_so(text, words):
 def test_only_http_is_spoken():
     with pytest.raises(SendError, match="must begin with http"):
         Channels(url="file:///etc/passwd").send("url", MESSAGE)
+
+
+@pytest.mark.parametrize(("channel", "code"), [("url", 429), ("url", 503), ("mail", 451)])
+def test_a_temporary_failure_keeps_the_order(people, channel, code):
+    def send(channel, message):
+        people.mail, people.web = (code, code) if next(attempts) == 0 else (250, 200)
+        return people.set.send(channel, message)
+
+    attempts, there = itertools.count(), Outbox("nodoha", send, dict)
+    for name in ("down", "served again"):
+        there.enqueue_message(replace(MESSAGE, id=name[:4], summary=name, marks={}), (channel,))
+    assert (there.flush_channel(channel), people.got) == (False, [])
+    assert there.flush_channel(channel)
+    assert ["down" in str(arrival) for arrival in people.got] == [True, False]
+
+
+def test_retry_after_is_obeyed(people, monkeypatch):
+    answer, times = people.answer, []
+
+    def throttle_once(request, body):
+        times.append(time.monotonic())
+        if len(times) > 1:
+            return answer(request, body)
+        request.send_response(429)
+        request.send_header("Retry-After", "1")
+        return request.end_headers()
+
+    monkeypatch.setattr(people, "answer", throttle_once)
+    there = box(people)
+    there.enqueue_message(MESSAGE, ("url",))
+    there.start(("url",))
+    all_sent()
+    assert times[1] - times[0] >= 1
+
+
+@pytest.mark.parametrize("channel", ["url", "mail"])
+def test_a_channel_that_was_unset_gives_up_its_queue(people, channel):
+    there = Outbox("nodoha", replace(people.set, **{channel: ""}).send, dict)
+    there.enqueue_message(MESSAGE, (channel,))
+    assert (there.flush_channel(channel), there.get_expected_marks(), people.got) == (True, {}, [])
+
+
+def test_an_error_after_the_mail_was_accepted_does_not_send_it_again(people):
+    people.goodbye = b"421 closing\r\n"
+    assert "250" in people.set.send("mail", MESSAGE)

@@ -87,7 +87,7 @@ def test_what_the_looks_found_is_put_together(watch):
 def test_the_site_is_served_where_the_addresss_holder_serves(watch, monkeypatch, others, own, served):
     monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: False)
     reports = {name: NodeReport(holds=holds, ready=ready) for name, (holds, ready) in others.items()}
-    monkeypatch.setattr(watch.speaker, "collect_reports", lambda _members: reports)
+    monkeypatch.setattr(watch.notifier, "collect_reports", lambda _members: reports)
     readiness.write_report(own)
     see(watch, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
     assert watch.collect_snapshot(1000.0).served is served
