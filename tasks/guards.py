@@ -5,6 +5,7 @@ This includes the memory shortage that §3 of the how-to describes.
 
 from webha.apache.facts import WebConfiguration
 from webha.cluster.facts import Cluster
+from webha.firewall.state import find_ambiguous_networks
 from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
 from webha.machine import clocks, state
@@ -33,6 +34,10 @@ if context.is_cluster_node():
             SiteInstallation(): {"root": data.drupal_root, "database": data.drupal_db, "user": data.drupal_db_user},
         }
     )
+
+    source_settings = ("ssh_sources", "web_sources", "database_sources", "metrics_sources", "trusted_proxies")
+    for ambiguity in find_ambiguous_networks({name: getattr(data, name) for name in source_settings}):
+        summary.add_final_note(ambiguity)
 
     def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
         for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines)):

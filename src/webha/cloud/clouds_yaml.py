@@ -6,12 +6,18 @@ Each error is reported with its file, its line if known, and the reason.
 import json
 import os
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, ClassVar
 
 import yaml
 
 _PASSWORD_AUTH_TYPES = ("password", "v3password", "v2password")
 ENVIRONMENT_CLOUD = "envvars"  # openstacksdk's name for the cloud defined by the OS_* variables
+
+
+class _LiteralLoader(yaml.SafeLoader):  # type: ignore[misc]  # PyYAML has no type information
+    """A loader that resolves merge keys, but reads every plain value as the text it is."""
+
+    yaml_implicit_resolvers: ClassVar = {"<": yaml.SafeLoader.yaml_implicit_resolvers["<"]}
 
 
 def find_file_problems(cloud: str, paths: Iterable[str]) -> list[str]:
@@ -48,13 +54,15 @@ def find_quoting_problems(cloud: str, paths: Iterable[str]) -> list[str]:
     path = next(filter(os.path.lexists, paths), "")
     if cloud == ENVIRONMENT_CLOUD or not path or path.endswith("json"):
         return []
-    with open(path, encoding="utf-8") as file:  # # noqa: PTH123 (openstacksdk's paths are strings)
-        literal_values = _get_auth_section(yaml.load(file, yaml.BaseLoader)["clouds"], cloud)  # # noqa: S506 (it builds only strings)
+    try:
+        values = _get_auth_section(_load_clouds(path), cloud)
+        literals = _get_auth_section(_load_clouds(path, _LiteralLoader), cloud)
+    except (OSError, ValueError, yaml.YAMLError):
+        return []  # openstacksdk skips such a file
     return [
         f'{path}: {key} below auth is no text to YAML but something else: put it in quotes: {key}: "…"'
-        for key, value in _get_auth_section(_load_clouds(path), cloud).items()
-        if value is not None
-        and (not isinstance(value, (str, int)) or str(value) != literal_values[key] or value is True)
+        for key, value in values.items()
+        if value is not None and (not isinstance(value, (str, int)) or str(value) != literals.get(key) or value is True)
     ]
 
 
@@ -62,6 +70,14 @@ def _get_auth_section(clouds: Mapping[str, Any], cloud: str) -> Mapping[str, Any
     entry = clouds.get(cloud)
     auth = entry.get("auth") if isinstance(entry, Mapping) else None
     return auth if isinstance(auth, Mapping) else {}
+
+
+def describe_unknown_auth_key(cloud: str, error: str) -> str:
+    """Explain keystoneauth's error about a key below ``auth`` that does not fit the entry's ``auth_type``."""
+    key = error.partition("'")[2].partition("'")[0]
+    if key.startswith("application_credential"):
+        return f'cloud {cloud!r} has an application credential: add auth_type: "v3applicationcredential" beside auth'
+    return f"cloud {cloud!r} has {key} below auth, which its auth_type does not take: correct or remove that line"
 
 
 def is_password_missing(auth_type: str, auth: Mapping[str, Any]) -> bool:
@@ -72,10 +88,10 @@ def is_password_missing(auth_type: str, auth: Mapping[str, Any]) -> bool:
     return auth_type in _PASSWORD_AUTH_TYPES and not auth.get("password")
 
 
-def _load_clouds(path: str) -> Mapping[str, Any]:
-    with open(path, encoding="utf-8") as file:  # # noqa: PTH123 (openstacksdk's paths are strings)
-        content = json.load(file) if path.endswith("json") else yaml.safe_load(file)
+def _load_clouds(path: str, loader: type[yaml.SafeLoader] = yaml.SafeLoader) -> Mapping[str, Any]:
+    with open(path, encoding="utf-8") as file:  # noqa: PTH123 (openstacksdk's paths are strings)
+        content = json.load(file) if path.endswith("json") else yaml.load(file, loader)  # noqa: S506  # both loaders are safe
     clouds = content.get("clouds") if isinstance(content, Mapping) else None
     if not isinstance(clouds, Mapping):
-        raise ValueError("it has no 'clouds:' with the clouds' names below it")  # # noqa: TRY004 (bad user input)
+        raise ValueError("it has no 'clouds:' with the clouds' names below it")  # noqa: TRY004 (bad user input)
     return clouds

@@ -24,7 +24,7 @@ try:
     from keystoneauth1 import exceptions as auth
     from openstack import connect
     from openstack import exceptions as sdk
-    from openstack.config.loader import CONFIG_FILES
+    from openstack.config.loader import CONFIG_FILES, SECURE_FILES
     from openstack.connection import Connection
 
     from webha.cloud import clouds_yaml
@@ -42,6 +42,9 @@ PASSWORD_MISSING_MESSAGE = (
     "cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, "
     'as password: "…" '
     "(for envvars: set OS_PASSWORD)"
+)
+OPENRC_MISSING_MESSAGE = (
+    'openstack_cloud is "envvars", but OS_AUTH_URL is not set: first run, in this shell, source ./openrc.sh'
 )
 API_TIMEOUT_SECONDS = 20  # for each API request
 
@@ -178,7 +181,7 @@ def send_requests(connection: Connection, requests: Iterable[dict[str, Any]], cr
             send_requests(connection, request["then"], resource_id)
 
 
-def main() -> int:
+def main() -> int:  # noqa: PLR0911  # one return for each way to fail
     """Run the ``observe`` or ``apply`` command and return the exit code.
 
     If ``apply`` fails, the message goes to standard error and the exit code is 1. If ``observe`` fails, the message is
@@ -202,7 +205,12 @@ def main() -> int:
         return _report_failure(
             args.verb, f"cloud {args.cloud!r} is not known: {'; '.join(file_problems)}. Mend that, then run this again"
         )
-    if quoting_problems := clouds_yaml.find_quoting_problems(args.cloud, paths):
+    if args.cloud == clouds_yaml.ENVIRONMENT_CLOUD and not os.environ.get("OS_AUTH_URL"):
+        return _report_failure(args.verb, OPENRC_MISSING_MESSAGE)
+    secure_paths = [os.environ.get("OS_CLIENT_SECURE_FILE", ""), *SECURE_FILES]
+    quoting_problems = clouds_yaml.find_quoting_problems(args.cloud, paths)
+    quoting_problems += clouds_yaml.find_quoting_problems(args.cloud, secure_paths)
+    if quoting_problems:
         return _report_failure(args.verb, f"cloud {args.cloud!r} cannot be logged in to: {'; '.join(quoting_problems)}")
     try:
         connection = connect(cloud=args.cloud, app_name="pyinfra-webha", api_timeout=API_TIMEOUT_SECONDS)
@@ -214,6 +222,10 @@ def main() -> int:
         else:
             addresses = args.addresses.split(",")
             print(json.dumps(query_project(connection, addresses, args.tag, args.floating_ip, args.groups)))
+    except TypeError as error:  # keystoneauth's reply to a key below auth that the auth_type does not have
+        if "unexpected keyword argument" not in str(error):
+            raise
+        return _report_failure(args.verb, clouds_yaml.describe_unknown_auth_key(args.cloud, str(error)))
     except (sdk.SDKException, auth.ClientException, OSError) as error:
         return _report_failure(args.verb, describe_cloud_error(error, args.cloud))
     return 0

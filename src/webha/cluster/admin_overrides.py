@@ -77,7 +77,7 @@ def _describe_disabled_objects(peer: ClusterNodeState, resource_ids: Collection[
             )
     problems += [
         f"{constraint.resource} needs the ticket {constraint.ticket}, which is not granted ({constraint.id}): "
-        f"crm_ticket --ticket {constraint.ticket} --grant, or crm configure delete {constraint.id}"
+        f"crm_ticket --ticket {constraint.ticket} --grant --force, or crm configure delete {constraint.id}"
         for constraint in peer.tickets
         if constraint.resource in resource_ids and constraint.ticket not in status.granted
     ]

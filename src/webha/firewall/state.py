@@ -1,8 +1,8 @@
 """Data types for a node's firewall: allow rules, listening sockets, connections and current state."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from ipaddress import IPv4Network, IPv6Network, collapse_addresses, ip_address, ip_network
+from ipaddress import IPv4Network, IPv6Network, collapse_addresses, ip_address, ip_interface, ip_network
 
 from webha.ground.conversions import JsonSerializable
 from webha.ground.manifest import get_drop_in_path
@@ -57,6 +57,17 @@ class AllowRule:
     def is_for_port(self, protocol: str, port: int) -> bool:
         """Return True if this rule applies to the given protocol and port, even if it allows no source."""
         return self.protocol == protocol and self.first <= port <= self.last
+
+
+def find_ambiguous_networks(addresses_by_setting: Mapping[str, Iterable[str] | None]) -> list[str]:
+    """Return a warning for each host address with a prefix, such as 203.0.113.7/24. It means the whole network."""
+    return [
+        f"{setting} has {address}, which means all {parsed.network.num_addresses} addresses of {parsed.network}: "
+        f"write {parsed.ip} for that host alone, or {parsed.network} for the network"
+        for setting, addresses in addresses_by_setting.items()
+        for address in addresses or ()
+        if (parsed := ip_interface(address)).ip != parsed.network.network_address
+    ]
 
 
 def parse_networks(addresses: Iterable[str]) -> tuple[Network, ...]:

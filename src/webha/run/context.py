@@ -1,6 +1,5 @@
 """The nodes and settings of the current run, and the checks that every task makes first."""
 
-import socket
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -12,7 +11,7 @@ from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
 from webha.ground.inventory import Node, find_inventory_problems
-from webha.run import command_line, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
+from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
 from webha.settings import failover, schema
 
@@ -227,7 +226,7 @@ def start_run() -> tuple[Node, ...]:
             f"Cannot reach {', '.join(unreachable)}. A run needs every node. "
             "Check the machine, its address and key in inventory.py, and run without --limit"
         )
-    _tune_ssh_socket()
+    connection.detect_dead_node(command_line.get_ssh_transport(host.connector))
     _abort_run_on_node_failure(hosts)
     progress.start_progress_reports(state)
     failure.install_error_recorder(state)
@@ -251,23 +250,6 @@ def _abort_run_on_node_failure(hosts: list[Host]) -> None:
         fail(failed, activated_count)
 
     pyinfra_patches.wrap_host_failure(state, fail_whole_run)
-
-
-def _tune_ssh_socket() -> None:
-    """Make the SSH connection time out 30 s after the node dies, and send small packets immediately.
-
-    pyinfra reads without a timeout, so a node that loses power during a command would block the run forever. paramiko
-    leaves Nagle's algorithm on, which makes each command wait for the node's delayed acknowledgement (tcp(7),
-    TCP_NODELAY).
-    """
-    connection = getattr(command_line.get_ssh_transport(host.connector), "sock", None)
-    if isinstance(connection, socket.socket):
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 10)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 4)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 30_000)
 
 
 def get_current_node(cluster_nodes: Iterable[Node]) -> Node:

@@ -1,10 +1,18 @@
 """Encoding and syntax checks for the user's Python files: inventory.py and group_data."""
 
+import ast
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 GROUP_DATA_DIR = "group_data"
 _UTF8_BOM = b"\xef\xbb\xbf"
+_CONSTANT_SPELLINGS = {
+    **dict.fromkeys(("true", "yes"), "True"),
+    **dict.fromkeys(("false", "no"), "False"),
+    **dict.fromkeys(("null", "none", "nil"), "None"),
+    "on": "True",
+    "off": 'False, or "off" in quotes',
+}
 
 
 def find_data_files(inventory: str, folders: Iterable[str]) -> Iterator[Path]:
@@ -49,4 +57,16 @@ def describe_file_problem(path: Path) -> str:
         compile(text, str(path), "exec")
     except SyntaxError as error:
         return f"{path}, line {error.lineno}: {error.msg}"
+    return _describe_misspelt_constant(path, ast.parse(text))
+
+
+def _describe_misspelt_constant(path: Path, tree: ast.Module) -> str:
+    """Return a hint if the file uses YAML's or JSON's spelling of True, False or None, else an empty string."""
+    nodes = list(ast.walk(tree))
+    defined = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    defined |= {node.asname or node.name for node in nodes if isinstance(node, ast.alias)}
+    defined |= {node.arg for node in nodes if isinstance(node, ast.arg)}
+    for node in nodes:
+        if isinstance(node, ast.Name) and node.id not in defined and (hint := _CONSTANT_SPELLINGS.get(node.id.lower())):
+            return f"{path}, line {node.lineno}: Python does not know {node.id}: write {hint}"
     return ""

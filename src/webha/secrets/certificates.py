@@ -26,7 +26,8 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID, NameOID
 from webha.ground.conversions import JsonSerializable
 
 CA_LIFETIME_YEARS = 10  # lifetime of the CA's own certificate
-CERTIFICATE_LIFETIME_DAYS = 825  # the longest lifetime that Apple's systems accept from a user-trusted CA
+# The longest lifetime that Apple's systems accept from a user-trusted CA. It includes the first and the last second.
+CERTIFICATE_LIFETIME_DAYS = 825
 RENEW_BEFORE_DAYS = 90  # a run renews a certificate that expires within this many days
 _BACKDATE = timedelta(days=1)  # allows for clock skew
 _CURVE = ec.SECP256R1
@@ -153,7 +154,7 @@ def issue_certificate(ca_pair: str, names: Iterable[str], now: datetime, *, clie
             ca_certificate.subject,
             key,
             now,
-            min(ca_time_left, timedelta(days=CERTIFICATE_LIFETIME_DAYS)),
+            min(ca_time_left, timedelta(days=CERTIFICATE_LIFETIME_DAYS) - _BACKDATE - timedelta(seconds=1)),
         )
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_make_key_usage(is_ca=False), critical=True)

@@ -35,7 +35,7 @@ def read_certificate_file(path: str) -> str:
     blocks = _split_pem_blocks(raw)
     labels = {label for label, _ in blocks}
     if certificate_blocks := [text for label, text in blocks if label in _CERTIFICATE_LABELS]:
-        return "".join(certificate_blocks)
+        return "".join(map(_unwrap_pkcs7, certificate_blocks))
     if "PKCS7" in labels:
         return _encode_certificates(
             pkcs7.load_pem_pkcs7_certificates("".join(text for label, text in blocks if label == "PKCS7").encode())
@@ -105,11 +105,22 @@ def sort_certificate_chain(chain: str, key_pem: str) -> str:
     return chain if not ordered or is_issuer_missing else _encode_certificates(ordered)
 
 
+def _unwrap_pkcs7(block: str) -> str:
+    """Return the certificates of a PKCS#7 block that is labelled CERTIFICATE, as by Windows; else the block itself."""
+    chain = _parse_or_none(pkcs7.load_pem_pkcs7_certificates, block.replace("CERTIFICATE-----", "PKCS7-----").encode())
+    return _encode_certificates(chain) if chain else block
+
+
 def _read_file_bytes(path: str) -> bytes:
     try:
-        return Path(path).expanduser().read_bytes()
+        raw = Path(path).expanduser().read_bytes()
     except OSError as error:
         raise ValueError(f"{path}: cannot be read on this machine ({error})") from error
+    if raw.startswith((b"PK\x03\x04", b"\x1f\x8b")):
+        raise ValueError(
+            f"{path} is an archive: unpack it, and name the file in it (cat cert.pem chain.pem > fullchain.pem)"
+        )
+    return raw
 
 
 def _decode_text(raw: bytes) -> str:

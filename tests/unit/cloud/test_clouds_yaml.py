@@ -87,3 +87,30 @@ def test_a_file_as_the_dashboard_gives_it_lacks_a_password_and_nobody_is_asked(t
         with pytest.raises(BlockingIOError):
             cloud.accept()
     assert "'openstack' has no password in clouds.yaml" in json.loads(done.stdout)["problem"]
+
+
+def test_a_merge_key_is_followed(written):
+    text = "clouds:\n  first: &first\n    auth: {{password: {}}}\n  lab:\n    <<: *first\n"
+    assert find_quoting_problems("lab", written(text.format("word"))) == []
+    assert len(find_quoting_problems("lab", written(text.format("0123")))) == 1
+
+
+@pytest.mark.skipif(not neutron.SDK_INSTALLED, reason="no openstacksdk here")
+@pytest.mark.parametrize(
+    ("cloud", "auth", "secure", "words"),
+    [
+        ("lab", "application_credential_id: a, application_credential_secret: b", "", "v3applicationcredential"),
+        ("lab", "username: a, pasword: b", "", "has pasword below auth"),
+        ("lab", "username: a", AUTH.format("0123456"), "secure.yaml: password below auth is no text"),
+        ("envvars", "username: a", "", "source ./openrc.sh"),
+    ],
+)
+def test_an_entry_that_cannot_log_in_is_explained(tmp_path, cloud, auth, secure, words):
+    clean = {key: value for key, value in os.environ.items() if not key.startswith("OS_")} | {"HOME": str(tmp_path)}
+    with socket.create_server(("127.0.0.1", 0)) as keystone:
+        url = f"http://127.0.0.1:{keystone.getsockname()[1]}/v3"
+        (tmp_path / "clouds.yaml").write_text(f"clouds:\n  lab:\n    auth: {{auth_url: {url}, {auth}}}\n")
+        (tmp_path / "secure.yaml").write_text(secure)
+        command = (sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", cloud)
+        result = subprocess.run(command, cwd=tmp_path, env=clean, capture_output=True, text=True, check=True)
+    assert words in json.loads(result.stdout)["problem"]

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from webha.firewall import decisions as firewall
-from webha.firewall.state import Connection, Firewall, Listener, parse_networks
+from webha.firewall.state import Connection, Firewall, Listener, find_ambiguous_networks, parse_networks
 from webha.ground import ports
 from webha.ground.inventory import Node
 
@@ -176,3 +176,9 @@ def test_who_is_in_and_may_not_come_in_any_more_goes(connection, goes):
 def test_a_container_answers_for_itself():
     state = replace(CLOSED, listeners=(Listener("tcp", 8080, "docker-proxy"),))
     assert firewall.describe_blocked_listeners(state, opened()) == []
+
+
+def test_a_host_address_with_a_prefix_gets_a_warning():
+    sources = {"ssh_sources": ["203.0.113.7/24", "203.0.113.0/24", "203.0.113.7", "::/0"], "web_sources": None}
+    (warning,) = find_ambiguous_networks(sources)
+    assert warning.startswith("ssh_sources has 203.0.113.7/24, which means all 256 addresses of 203.0.113.0/24")

@@ -45,3 +45,17 @@ def test_whichever_file_it_is_the_run_ends_without_a_traceback(tmp_path, file):
     assert run.code != 0
     assert f"{file}, line 2: " in run.err
     assert "Traceback" not in run.err
+
+
+@pytest.mark.parametrize(
+    ("text", "hint"),
+    [
+        ("firewall = false", "write False"),
+        ("a = {1: TRUE}", "write True"),
+        ("a = null", "write None"),
+        ("no = 1; a = no", ""),
+    ],
+)
+def test_a_constant_of_another_language_gets_a_hint(tmp_path, text, hint):
+    (tmp_path / "all.py").write_text(text)
+    assert describe_file_problem(tmp_path / "all.py").rpartition(": ")[2] == hint

@@ -55,8 +55,8 @@ def test_a_pair_holds_the_key_of_its_certificate() -> None:
     ("pair", "ca", "names", "now", "why"),
     [
         (PAIR, CA, NAMES, NOW, ""),
-        (PAIR, CA, NAMES, later(825 - 91), ""),
-        (PAIR, CA, NAMES, later(825 - 89), "it ends soon"),
+        (PAIR, CA, NAMES, later(824 - 91), ""),
+        (PAIR, CA, NAMES, later(824 - 89), "it ends soon"),
         (PAIR, CA, ["WWW.example.org", "10.0.0.250"], NOW, ""),
         (PAIR, CA, [*NAMES, "172.22.206.1"], NOW, "it is for other names"),
         (PAIR, generate_ca("hacloud", NOW), NAMES, NOW, "it is not of this authority"),
@@ -90,7 +90,7 @@ CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICAT
     [
         (CHAIN + CA_CERTIFICATE, KEY, "10.0.0.250", AT, None),
         (CHAIN, KEY, "example.org", AT, "it is for 10.0.0.250, www.example.org, and server_name is example.org"),
-        (CHAIN, KEY, "www.example.org", later(826).timestamp(), "'www.example.org' expired on 2029-03-02"),
+        (CHAIN, KEY, "www.example.org", later(826).timestamp(), "'www.example.org' expired on 2029-03-01"),
         (CHAIN, KEY, "www.example.org", later(-2).timestamp(), "'www.example.org' is not valid before 2026-11-27"),
         (CHAIN, CA, "www.example.org", AT, "the key is not that of its first certificate"),
         (CA_CERTIFICATE + CHAIN, KEY, "www.example.org", AT, "but of 'www.example.org': the site's comes first"),
@@ -146,14 +146,14 @@ class TestOnTheNodes:
 
     def test_an_end_within_thirty_days_is_said_once(self) -> None:
         held = dict.fromkeys(("one", "two"), self.MINE)
-        assert find_site_certificate_problems(held, later(825 - 31).timestamp()) == []
-        assert find_site_certificate_problems(held, later(825 - 29.5).timestamp()) == [
+        assert find_site_certificate_problems(held, later(824 - 31).timestamp()) == []
+        assert find_site_certificate_problems(held, later(824 - 29.5).timestamp()) == [
             (
-                "the certificate 'www.example.org' expires in 29 days, on 2029-03-02: run tasks/apache.py, "
+                "the certificate 'www.example.org' expires in 29 days, on 2029-03-01: run tasks/apache.py, "
                 "with a new one where https is 'files'"
             )
         ]
-        assert "expired on 2029-03-02" in describe_expiry(self.MINE, later(825).timestamp())
+        assert "expired on 2029-03-01" in describe_expiry(self.MINE, later(824).timestamp())
 
 
 def test_what_lands_is_the_key_and_each_certificate_once_and_nothing_else() -> None:

@@ -66,6 +66,7 @@ def taken(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Taken:
         ((LEAF + ROOT).replace("\n", "\n    "), "\n    " + KEY.replace("\n", "\n    ")),  # out of a YAML file
         (pkcs7.serialize_certificates(CHAIN, Encoding.DER), KEY),
         (pkcs7.serialize_certificates(CHAIN, Encoding.PEM), KEY),
+        (pkcs7.serialize_certificates(CHAIN, Encoding.PEM).replace(b"PKCS7", b"CERTIFICATE"), KEY),  # from Windows
         (LEAF + ROOT, PRIVATE.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())),
         (LEAF + ROOT, "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n" + KEY),
         (LEAF + ROOT + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)), KEY),
@@ -166,3 +167,13 @@ def test_a_secret_that_powershell_wrote_is_named(tmp_path: Path) -> None:
     (tmp_path / "backup_s3_id").write_bytes("key\r\n".encode("utf-16"))
     with pytest.raises(ValueError, match=r"backup_s3_id is not written in UTF-8, but as PowerShell"):
         credentials.get_or_create_secret("backup_s3_id", tmp_path)
+
+
+def test_an_archive_of_certificates_must_be_unpacked(taken: Taken) -> None:
+    with pytest.raises(ValueError, match="is an archive: unpack it"):
+        taken(b"PK\x03\x04" + LEAF.encode(), KEY)
+
+
+def test_the_sites_certificate_is_valid_for_at_most_825_days() -> None:
+    seconds = (CHAIN[0].not_valid_after_utc - CHAIN[0].not_valid_before_utc).total_seconds() + 1  # both ends count
+    assert seconds == 825 * 86400
