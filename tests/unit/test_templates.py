@@ -31,6 +31,9 @@ def rendered():
     for node, template, _, text in prepare("tasks/metrics.py", metrics=True).rendered:
         if template.startswith("metrics/"):
             found.setdefault(template, {}).setdefault(node, []).append(text)
+    for node, template, _, text in prepare("tasks/apache.py", site_mail_relay="mail.example.org").rendered:
+        if "sendmail" in template:
+            found.setdefault(template, {}).setdefault(node, []).append(text)
     for app in APPS:
         known = set(found)
         for node, template, _, text in prepare("tasks/drupal.py", app=app).rendered:

@@ -144,7 +144,7 @@ def test_a_ticket_that_is_not_granted_is_said():
     granted = ("<resources>", '<tickets><ticket id="site-a" status="{}" standby="false"/></tickets><resources>')
     sentence = (
         "HA_VIP needs the ticket site-a, which is not granted (mine): "
-        "crm_ticket --ticket site-a --grant, or crm configure delete mine"
+        "crm_ticket --ticket site-a --grant --force, or crm configure delete mine"
     )
     assert said(constraints=ticket) == [sentence]
     assert said((granted[0], granted[1].format("revoked")), constraints=ticket) == [sentence]

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from webha.apache.state import build_sendmail_setting
+from webha.apache.manifest import SENDMAIL_PATH
 from webha.cluster.cib import DesiredCib, merge_desired_objects
 from webha.cluster.references import collect_object_ids
 from webha.firewall.decisions import build_allow_rules, build_ssh_rules
@@ -42,10 +42,7 @@ def default():
 
 def php_settings(template, data):
     """What PHP is told in a file: the mail's way out in both, ``php_settings`` in that of the pages alone."""
-    try:
-        found = build_sendmail_setting(data["site_mail_relay"], data["drupal_admin_mail"])
-    except ValueError:  # A sender that a shell would read otherwise; the run stops.
-        found = {}
+    found = {"sendmail_path": SENDMAIL_PATH} if data["site_mail_relay"] else {}
     return found if "commands.ini" in template else found | data["php_settings"]
 
 

@@ -70,7 +70,7 @@ WORDPRESS_FILES = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-inc
 def test_an_archive_of_another_application_is_refused_by_its_name(tmp_path):
     path = made(tmp_path / "w.tar", *WORDPRESS_FILES)
     verify_archive(path, None, WORDPRESS)
-    with pytest.raises(ReleaseError, match=r"is WordPress, but the setting app is 'php'"):
+    with pytest.raises(ReleaseError, match=r"is WordPress in site, but the setting app is 'php'"):
         verify_archive(path, None, PHP)
     with pytest.raises(ReleaseError, match=r"has no site/core, site/vendor: not a complete Drupal"):
         verify_archive(path, None)

@@ -58,7 +58,7 @@ def test_a_certificate_that_is_unknown_lost_another_or_ends_is_said():
     assert found(with_(A, certificate=None)) == {"apache": [f"{A}: unknown, cannot read the site's certificate"]}
     said = found(with_(B, certificate=OLD, served=OLD))["apache"]
     assert said[0] == f"{B}: the site's certificates are not the other nodes': run tasks/apache.py"
-    assert said[1].startswith("the certificate 'www.example.org' expires in 24 days")
+    assert said[1].startswith("the certificate 'www.example.org' expires in 23 days")
     assert "are not there" in found(with_(certificate=()))["apache"][0]
 
 

@@ -208,7 +208,7 @@ def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
     for statement in (
         "DELETE FROM others.t",
         "CREATE DATABASE/**/mine",
-        "DO SLEEP(0); GRANT ALL ON *.* TO web@localhost",
+        "EXECUTE IMMEDIATE 'GRANT ALL ON *.* TO web@localhost'",
     ):
         with pytest.raises(ChangeError, match=r"ERROR 1(044|142|045)"):
             take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
