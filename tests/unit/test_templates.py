@@ -25,15 +25,14 @@ def rendered():
     found = {}
     for node, template, _, text in planned("deploy.py").rendered:
         found.setdefault(template, {}).setdefault(node, []).append(text)
-    for node, template, _, text in prepare("tasks/backups.py", backup_target="/srv/backup").rendered:
-        if template.startswith("backup/"):
-            found.setdefault(template, {}).setdefault(node, []).append(text)
-    for node, template, _, text in prepare("tasks/metrics.py", metrics=True).rendered:
-        if template.startswith("metrics/"):
-            found.setdefault(template, {}).setdefault(node, []).append(text)
-    for node, template, _, text in prepare("tasks/apache.py", site_mail_relay="mail.example.org").rendered:
-        if "sendmail" in template:
-            found.setdefault(template, {}).setdefault(node, []).append(text)
+    for task, prefix, settings in (
+        ("backups", "backup/", {"backup_target": "/srv/backup"}),
+        ("metrics", "metrics/", {"metrics": True}),
+        ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
+    ):
+        for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:
+            if template.startswith(prefix):
+                found.setdefault(template, {}).setdefault(node, []).append(text)
     for app in APPS:
         known = set(found)
         for node, template, _, text in prepare("tasks/drupal.py", app=app).rendered:

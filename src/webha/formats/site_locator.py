@@ -1,7 +1,7 @@
 """Find a site's code, uploads and dump among the file names of an archive or directory, whatever surrounds them."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from posixpath import basename, dirname, join
 
@@ -65,6 +65,7 @@ def locate_site_parts(names: Iterable[str]) -> SiteParts:
 
     sites = _find_sites(markers)
     drush_archive = next((dirname(dirname(name)) for name in dumps if _is_drush_dump(name, markers)), None)
+    uploads = {folder for folder in uploads if not _is_part_of_code(folder, sites, drush_archive)}
     # Drush's archives and plain PHP sites keep their uploads in "files".
     owners = {drush_archive, *(site.docroot for site in sites if site.app is PHP)}
     uploads |= {join(owner, "files") for owner in owners & files_dirs if owner is not None}
@@ -106,6 +107,14 @@ def describe_selection(source: object, names: Iterable[str], selected: str, dest
     return f"{source}: {selected or 'everything'} {destination}" + (f"; not sent: {listed}" if others else "")
 
 
+def _is_part_of_code(folder: str, sites: Sequence[Site], drush_archive: str | None = None) -> bool:
+    """Return True for a path inside an application's own directories, where test fixtures imitate whole sites."""
+    code = [join(site.docroot, name) for site in sites for name in (*site.app.needs, *site.app.added)]
+    code += [join(site.root, "vendor") for site in sites]
+    code += [] if drush_archive is None else [join(drush_archive, "code")]
+    return any(is_inside(folder, directory) for directory in code)
+
+
 def _is_drush_dump(name: str, markers: set[str]) -> bool:
     return f"/{name}".endswith("/database/database.sql") and join(dirname(dirname(name)), "MANIFEST.yml") in markers
 
@@ -117,7 +126,8 @@ def _find_sites(markers: set[str]) -> tuple[Site, ...]:
     if not found:
         unique = set(docroots)
         found = [(PHP, folder) for folder in docroots if not _has_parent_in(folder, unique)]
-    return tuple(Site(app, _find_project_root(app, docroot, markers), docroot) for app, docroot in found)
+    sites = tuple(Site(app, _find_project_root(app, docroot, markers), docroot) for app, docroot in found)
+    return tuple(site for site in sites if not _is_part_of_code(site.docroot, sites))
 
 
 def _has_parent_in(folder: str, folders: set[str]) -> bool:

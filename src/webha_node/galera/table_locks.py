@@ -6,11 +6,12 @@ A dump without --single-transaction does that. Flow control then stalls the writ
 from webha_node.system import sql
 
 # If an applier thread has waited a second for a table lock, return the likely owner: the longest statement of a client.
+# MariaDB 11.8 calls an applier's wait for a metadata lock "Waiting to execute in isolation".
 LOCK_WAIT_QUERY = (
     "SELECT 'webha_locked', COALESCE((SELECT CONCAT(id, ' ', user, ': ', SUBSTRING_INDEX(info, ' ', 3)) FROM "
-    "information_schema.processlist WHERE command='Query' AND user<>'system user' AND id<>CONNECTION_ID() AND "
-    "state NOT LIKE 'Waiting for table%' ORDER BY time_ms DESC LIMIT 1), '') FROM information_schema.processlist "
-    "WHERE user='system user' AND state LIKE 'Waiting for table%lock' AND time_ms>1000 LIMIT 1"
+    "information_schema.processlist WHERE command='Query' AND user<>'system user' AND id<>CONNECTION_ID() AND state "
+    "NOT LIKE 'Waiting for table%' ORDER BY time_ms DESC LIMIT 1), '') FROM information_schema.processlist WHERE "
+    "user='system user' AND state RLIKE 'Waiting (for table.* lock|to execute in isolation)' AND time_ms>1000 LIMIT 1"
 )
 
 

@@ -18,7 +18,8 @@ from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
 TABLE = b"CREATE TABLE t (a text);\nINSERT INTO t VALUES ('%s');\n"
 DUMP = TABLE % b"a row"
 WP = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-includes/version.php", "wp-content/uploads/2026/a.jpg")
-CORE = ("index.php", "core/lib/Drupal.php", "core/tests/a.sql", "sites/default/settings.php")
+FIXTURE = ("core/tests/a/index.php", "core/tests/a/core/lib/Drupal.php", "core/tests/a/sites/default/files/b.txt")
+CORE = ("index.php", "core/lib/Drupal.php", "core/tests/a.sql", "sites/default/settings.php", *FIXTURE)
 
 
 def nest(folder, names):
