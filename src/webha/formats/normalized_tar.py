@@ -22,6 +22,7 @@ from webha.formats.archive_listing import Listing, iter_with_progress
 from webha.formats.archive_reader import (
     CHUNK_BYTES,
     MAGIC_UNSUPPORTED_ON_NODES,
+    ZIP_MAGIC,
     ArchiveMember,
     iter_members,
     read_magic_bytes,
@@ -130,9 +131,15 @@ def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> It
     """Yield the archive's members, and record in ``versions`` the application versions they declare."""
     version_files = [(f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version]
     total_bytes = 0
+    with translate_archive_errors(path):
+        is_zip = read_magic_bytes(path) == ZIP_MAGIC
     for index, (member, content) in enumerate(iter_members(path)):
         total_bytes += member.size
         _check_limits(path, member, index + 1, total_bytes)
+        if is_zip and member.kind == "file":  # a zip member's checksum is verified only when it is read to its end
+            with translate_archive_errors(path), content() as file:
+                while file.read(CHUNK_BYTES):
+                    pass
         for suffix, pattern in version_files:
             if member.kind == "file" and f"/{member.name}".endswith(suffix):
                 with translate_archive_errors(path):

@@ -122,7 +122,8 @@ def test_an_unpacked_backup_gives_its_site_with_the_scripts_that_pages_load(tmp_
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("a")
     with tarfile.open(pack_project(tmp_path / "home", tmp_path / "cache")) as archive:
-        assert {member.name for member in archive if member.isfile()} == set(nest("project", (*PROJECT, served)))
+        packed = {member.name for member in archive if member.isfile()}
+    assert packed == {name for name in nest("project", (*PROJECT, served)) if "/files/" not in name}
 
 
 @pytest.mark.parametrize(
@@ -186,3 +187,11 @@ def test_a_dump_given_as_uploads_is_named(tmp_path, encoding):
     (tmp_path / "dump").write_bytes("-- Pe├▒a\n".encode(encoding))
     with pytest.raises(ReleaseError, match="is a database dump: give it as --data database="):
         read_uploads_archive(tmp_path / "dump")
+
+
+def test_a_damaged_member_of_a_zip_is_found_before_anything_is_sent(tmp_path):
+    with zipfile.ZipFile(tmp_path / "files.zip", "w") as archive:
+        archive.writestr("files/a.txt", "intact")
+    (tmp_path / "files.zip").write_bytes((tmp_path / "files.zip").read_bytes().replace(b"intact", b"broken"))
+    with pytest.raises(ReleaseError, match="is a broken archive"):
+        read_uploads_archive(tmp_path / "files.zip")

@@ -29,6 +29,7 @@ from webha_node.site.dump import CREATE_TABLE_PATTERN, DATA_PATTERN, DELIMITER_P
 
 MAX_LINE_BYTES = 1 << 30  # the largest statement that MariaDB accepts (max_allowed_packet)
 _INLINE_DATA = re.compile(rb"(;|\*/)\s*(INSERT|REPLACE)\s", re.IGNORECASE)  # after another statement or a comment
+_PIECE_BYTES = 16 << 20
 _TAIL_BYTES = 8192
 _READ_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, UnicodeError)
 _conversion_lock = threading.Lock()
@@ -139,12 +140,18 @@ def _iter_validated_lines(path: Path, source: io.BufferedReader) -> Iterator[byt
 
 
 def _read_limited_lines(source: io.BufferedReader) -> Iterator[bytes]:
-    while line := source.readline(MAX_LINE_BYTES + 1):
-        if len(line) > MAX_LINE_BYTES:
+    pieces: list[bytes] = []  # of one line; they are joined only when it is known to fit
+    while piece := source.readline(_PIECE_BYTES):
+        pieces.append(piece)
+        if (len(pieces) - 1) * _PIECE_BYTES + len(piece) > MAX_LINE_BYTES:
             raise DumpError(
                 f"a statement has more than {MAX_LINE_BYTES >> 20} MB: dump again with --net-buffer-length=1M"
             )
-        yield line
+        if piece.endswith(b"\n"):
+            line, pieces = b"".join(pieces), []
+            yield line
+    if pieces:
+        yield b"".join(pieces)
 
 
 def _describe_missing_content(has_tables: bool, has_rows: bool) -> str:

@@ -13,7 +13,7 @@ from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.site.source.archive import ReleaseError, compute_file_checksum, compute_text_checksum
 from webha.site.transfer.inputs import ImportFile
-from webha_node.site.apps import DRUPAL, WORDPRESS
+from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
 
 UPLOAD_DIR_NAMES = ("files", "uploads")  # Drupal's and WordPress's
 _PACK_HINT = "pack it with: tar -C sites/default -czf files.tar.gz files"
@@ -79,8 +79,13 @@ def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
         contents = _find_uploads_directory(archive)
         _reject_site_files(contents)
     except ReleaseError:
-        folders = locate_site_parts(archive.iter_names()).uploads
-        if not folders:
+        parts = locate_site_parts(archive.iter_names())
+        if not (folders := parts.uploads):
+            if parts.sites and parts.sites[0].app is not PHP:
+                raise ReleaseError(
+                    f"{archive.path} contains a site, not only uploads (it has {parts.sites[0]}), and that site has no "
+                    f"uploads: leave out --data files, or {_PACK_HINT}"
+                ) from None
             raise
         require_single_candidate(archive.path, folders, "folders of uploads", f"unpack it, and {_PACK_HINT}")
         contents = archive.descend_into(folders[0])
@@ -107,7 +112,10 @@ def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
         nested = next(filter(_UPLOADS_PATH.fullmatch, contents.iter_enclosing_dirs()), None)
         return contents.descend_into(nested or "")
     if len(top_level_names) != 1:
-        raise ReleaseError(f"{contents.path} does not have exactly one folder of uploads: {_PACK_HINT}")
+        raise ReleaseError(
+            f"{contents.path} does not have exactly one folder of uploads (its top has "
+            f"{', '.join(sorted(top_level_names)[:5]) or 'nothing'}): {_PACK_HINT}"
+        )
     folder = next(
         (
             path

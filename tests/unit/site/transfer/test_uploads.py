@@ -65,9 +65,9 @@ def test_a_macs_notes_hard_links_and_a_zip_are_no_trouble(tmp_path):
     [
         ({}, {"files": "../../../shared/files"}, "the folder of uploads is a link.*tar -C sites/default -hczf"),
         (below("files/", FILES), {"files/old": "/srv/old"}, "old is a link: pack it with -h"),
-        ({"a": "", "b": ""}, {}, "does not have exactly one folder of uploads: pack it with: tar -C sites/default"),
+        ({"a": "", "b": ""}, {}, "does not have exactly one folder of uploads .*: pack it with: tar -C sites/default"),
         ({"files/../x": ""}, {}, r"files/\.\./x reaches out of it"),
-        (below("mysite/", DRUPAL), {}, "has the uploads below mysite"),
+        (below("mysite/", DRUPAL), {}, "it has Drupal in mysite"),
         ({}, {}, "is empty"),
     ],
 )
