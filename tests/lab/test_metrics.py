@@ -44,3 +44,18 @@ def test_metrics_are_for_their_sources_alone_and_have_all_that_alerts_ask_for() 
     assert converge("tasks/metrics.py").converged
     assert set(everywhere(f"systemctl is-active {UNITS} | sort -u").values()) == {"inactive"}
     assert "prometheus" not in on("nodoha", "mariadb -N -e 'SELECT user FROM mysql.user'")
+
+
+def test_the_owner_can_turn_the_systemd_collector_on() -> None:
+    converge("tasks/metrics.py", *ON)
+    restart = (
+        "sed -i 's/^ARGS=.*/ARGS=\"{}\"/' /etc/default/prometheus-node-exporter; "
+        "systemctl restart prometheus-node-exporter"
+    )
+    scrape = f"curl -s --retry 10 --retry-connrefused --retry-delay 1 http://{ADDRESSES['nodoha']}:9100/metrics"
+    try:
+        assert 'collector="systemd"' not in on("nodoha", scrape)
+        assert 'collector="systemd"' in on("nodoha", f"{restart.format('--collector.systemd')}; {scrape}")
+    finally:
+        on("nodoha", restart.format(""))
+        converge("tasks/metrics.py")

@@ -23,7 +23,8 @@ _FPM_WAIT_SECONDS, _MOD_PHP_WAIT_SECONDS = 5, 3
 def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) -> tuple[File, File]:
     """Return the php.ini additions for web requests and for the command line."""
     values = {
-        **({"sendmail_path": manifest.SENDMAIL_PATH} if data.site_mail_relay else {}),
+        # Symfony Mailer refuses a command without -t.
+        **({"sendmail_path": f"{manifest.SENDMAIL_PATH} -t"} if data.site_mail_relay else {}),
         "session.save_path": f"{data.drupal_root}/{state_folders.SESSIONS_DIR}",
         "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,

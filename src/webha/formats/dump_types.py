@@ -87,6 +87,8 @@ _SET_NAMES = re.compile(rb"\bSET NAMES\s+'?(\w+)", re.IGNORECASE)
 # An accented letter of a Western language inside a word, encoded in a legacy Windows code page.
 _CODE_PAGE_LETTER = re.compile(rb"[A-Za-z][\xc0-\xff][a-z]")
 _UTF8_MULTIBYTE = re.compile(rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}")
+# Some real text, such as "Íñigo", also decodes that way. Only box-drawing characters and broken punctuation are proof.
+_GARBLING_SIGN = re.compile("[\u2500-\u259f]|^[ÔΓ]Ç")
 _BINARY_DATA = re.compile(rb"_binary '|[\x01-\x08\x0e-\x1f]")
 
 
@@ -169,7 +171,8 @@ class CodePageDetector:
         if self._is_accepted or line.isascii():
             return
         if garbled := _find_console_garbling(line):
-            self._garbled_text = self._garbled_text or garbled
+            if self._garbled_text is None and _GARBLING_SIGN.search(garbled[0]):
+                self._garbled_text = garbled
         elif _UTF8_MULTIBYTE.search(line) or _BINARY_DATA.search(line):
             self._is_accepted = True
         elif _CODE_PAGE_LETTER.search(line):

@@ -19,8 +19,7 @@ _MARKER_FILES = (
 _UPLOADS_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/files|wp-content/uploads)(?=/)")
 _PRIVATE_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/)?private(?=/)")
 _DUMP_FILE = re.compile(r"\.(my)?sql(\.(gz|bz2|xz|zst|zip))?$", re.IGNORECASE)
-# cPanel also saves the accounts' grants and the databases of its webmail.
-_HOSTER_DUMP = re.compile(r"(^|/)(mysql\.sql|mysql/(horde|roundcube)\.sql)$")
+_WEBMAIL_DUMP = re.compile(r"(^|/)mysql/(horde|roundcube)\.sql$")  # in cPanel's backups
 _MAX_LISTED = 8
 
 
@@ -60,7 +59,7 @@ def locate_site_parts(names: Iterable[str]) -> SiteParts:
             markers.add(name)
         if "private/" in name and (match := _PRIVATE_DIR.match(name)):
             private.add(match[0])
-        if _DUMP_FILE.search(name) and not _HOSTER_DUMP.search(name):
+        if _DUMP_FILE.search(name) and not _WEBMAIL_DUMP.search(name):
             dumps.append(name)
 
     sites = _find_sites(markers)
@@ -70,9 +69,14 @@ def locate_site_parts(names: Iterable[str]) -> SiteParts:
     owners = {drush_archive, *(site.docroot for site in sites if site.app is PHP)}
     uploads |= {join(owner, "files") for owner in owners & files_dirs if owner is not None}
     tops = {folder for site in sites for folder in (site.root, site.docroot)}
-    # SQL files deeper in the code are fixtures and schemas.
-    outside = [name for name in dumps if not any(is_inside(name, folder) for folder in (*tops, *uploads))]
-    dumps = outside or [name for name in dumps if dirname(name) in tops]
+    dumps = [
+        name
+        for name in dumps
+        if not _is_part_of_code(name, sites, drush_archive)
+        and not any(is_inside(name, folder) for folder in uploads)
+        # cPanel saves the accounts' grants as mysql.sql, beside the directory with the databases.
+        and not (basename(name) == "mysql.sql" and name.removesuffix(".sql") in map(dirname, dumps))
+    ]
     homes = {"", *tops, *map(dirname, tops), *map(dirname, uploads)}
     private = {folder for folder in private if dirname(folder) in homes}
     return SiteParts(sites, tuple(sorted(uploads)), tuple(sorted(private)), tuple(sorted(dumps)), drush_archive)

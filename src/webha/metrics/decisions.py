@@ -24,9 +24,6 @@ def build_exporter_options(exporter: Exporter, debian: int, address: str, health
         "telemetry.address" if exporter is WEB_EXPORTER and debian == _DEBIAN_BOOKWORM else "web.listen-address"
     )
     arguments = [f"--{listen_option}={address}:{exporter.port}"]
-    # On by default in Debian; its D-Bus query per unit and scrape is half the cost of all exporters
-    if exporter is NODE_EXPORTER:
-        arguments.append("--no-collector.systemd")
     if exporter is WEB_EXPORTER:
         arguments.append(f"--scrape_uri=http://127.0.0.1:{health_port}/server-status?auto")
     if exporter is DATABASE_EXPORTER:

@@ -10,6 +10,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -118,7 +119,8 @@ def import_uploads(
     if private:
         uploads_dir = uploads_dir.with_name(PRIVATE_DIR)
         uploads_dir.mkdir(mode=0o750, exist_ok=True)
-        shutil.chown(uploads_dir, WEB_SERVER_USER, WEB_SERVER_USER)
+        # The first release may have brought some of them, owned by root.
+        subprocess.run(["chown", "-RP", f"{WEB_SERVER_USER}:", uploads_dir], check=True)
     shutil.rmtree(staging_dir, ignore_errors=True)
     staging_dir.mkdir()
     try:

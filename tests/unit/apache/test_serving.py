@@ -119,3 +119,9 @@ def test_a_release_switch_reaches_fpm_and_lets_requests_finish():
         server.publish("go", "")
         assert running.result()[:2] == (200, "done")
         assert {server.ask("/")[1] for _ in range(20)} == {"new"}
+
+
+@pytest.mark.parametrize("name", ["db.sql", "db.sql.gz", "db.sql.zip"])
+def test_a_dump_in_the_docroot_is_denied(server, name):
+    server.publish(name, "rows")
+    assert server.ask(f"/{name}")[0] == 403

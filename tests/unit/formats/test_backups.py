@@ -64,6 +64,7 @@ def list_sent(contents, tmp_path):
         ((*nest("public_html", (*CORE, "vendor/a")), "site.sql"), DRUPAL, (*CORE, "vendor/a")),
         ((*nest("code", PROJECT), *DRUSH), DRUPAL, PROJECT),
         (("www/index.php", "www/admin/index.php", "mail/1"), PHP, ("index.php", "admin/index.php")),
+        ((*nest("web", WP), "ssl/a.key", "backup/db.sql"), WORDPRESS, WP),
     ],
 )
 def test_only_the_site_is_sent_as_code(pack, tmp_path, capsys, *, names, app, code):
@@ -72,7 +73,14 @@ def test_only_the_site_is_sent_as_code(pack, tmp_path, capsys, *, names, app, co
 
 
 @pytest.mark.parametrize(
-    "names", [CPANEL, DRUSH, (*PROJECT, "web/sites/default/files/2026/a.jpg"), (WP[-1], "wp-content/plugins/a/a.php")]
+    "names",
+    [
+        CPANEL,
+        DRUSH,
+        (*PROJECT, "web/sites/default/files/2026/a.jpg"),
+        (WP[-1], "wp-content/plugins/a/a.php"),
+        (*nest("public_html", ("index.php", "files/2026/a.jpg")), "mail/1"),
+    ],
 )
 def test_only_the_uploads_become_public(pack, tmp_path, names):
     assert list_sent(read_uploads_archive(pack(names)).held, tmp_path) == {"2026/a.jpg"}
@@ -91,7 +99,7 @@ def test_a_hosters_keys_are_not_taken_for_private_files(pack):
         read_uploads_archive(pack(CPANEL), private=True)
 
 
-@pytest.mark.parametrize("names", [CPANEL, DRUSH, (*PROJECT, "backup.sql")])
+@pytest.mark.parametrize("names", [CPANEL, DRUSH, (*PROJECT, "backup.sql"), (*WP, "wp-content/mysql.sql")])
 def test_the_sites_dump_is_found(pack, tmp_path, names):
     assert gzip.decompress(dumps.prepare_dump(pack(names), tmp_path / "cache").path.read_bytes()) == DUMP
     assert len(list((tmp_path / "cache").iterdir())) == 1
@@ -195,3 +203,14 @@ def test_a_damaged_member_of_a_zip_is_found_before_anything_is_sent(tmp_path):
     (tmp_path / "files.zip").write_bytes((tmp_path / "files.zip").read_bytes().replace(b"intact", b"broken"))
     with pytest.raises(ReleaseError, match="is a broken archive"):
         read_uploads_archive(tmp_path / "files.zip")
+
+
+def test_an_old_dump_beside_the_current_one_is_not_guessed(pack, tmp_path):
+    with pytest.raises(ReleaseError, match="2 dumps"):
+        dumps.prepare_dump(pack((*nest("public_html", (*WP, "db.sql")), "old/2019.sql")), tmp_path)
+
+
+@pytest.mark.parametrize("text", ["Íñigo", "cafÃ© MÃ¼ller"])
+def test_text_that_only_resembles_garbling_is_accepted(tmp_path, text):
+    (tmp_path / "dump").write_bytes(TABLE % text.encode())
+    assert text.encode() in gzip.decompress(dumps.prepare_dump(tmp_path / "dump", tmp_path).path.read_bytes())

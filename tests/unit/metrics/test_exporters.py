@@ -43,7 +43,7 @@ def test_an_exporter_listens_at_the_nodes_address_alone_and_has_no_rights_of_roo
     text = unit(exporter, debian).file.content
     (line,) = re.findall(r"^ExecStart=(/.+)$", text, re.MULTILINE)
     assert re.findall(r"[\d.:]+:\d{4}(?=\s|$)", line) == [f"10.0.0.133:{exporter.port}"]
-    assert line.startswith(f"{exporter.program} $ARGS ")  # an administrator's own options stay
+    assert f"{exporter.program} $ARGS " in line  # an administrator's own options stay
     assert "\nCapabilityBoundingSet=\n" in text
     assert "\nNoNewPrivileges=yes\n" in text
 

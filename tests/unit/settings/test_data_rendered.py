@@ -42,7 +42,7 @@ def default():
 
 def php_settings(template, data):
     """What PHP is told in a file: the mail's way out in both, ``php_settings`` in that of the pages alone."""
-    found = {"sendmail_path": SENDMAIL_PATH} if data["site_mail_relay"] else {}
+    found = {"sendmail_path": f"{SENDMAIL_PATH} -t"} if data["site_mail_relay"] else {}
     return found if "commands.ini" in template else found | data["php_settings"]
 
 

@@ -72,7 +72,7 @@ def test_an_archive_of_another_application_is_refused_by_its_name(tmp_path):
     verify_archive(path, None, WORDPRESS)
     with pytest.raises(ReleaseError, match=r"is WordPress in site, but the setting app is 'php'"):
         verify_archive(path, None, PHP)
-    with pytest.raises(ReleaseError, match=r"has no site/core, site/vendor: not a complete Drupal"):
+    with pytest.raises(ReleaseError, match=r"is WordPress in site, but the setting app is 'drupal'"):
         verify_archive(path, None)
     verify_archive(made(tmp_path / "p.tar", "public/index.php", "src/Kernel.php"), None, PHP)
 

@@ -149,7 +149,8 @@ def find_application_root(path: Path, app: App = apps.DRUPAL) -> ArchiveContents
 def _locate_application(contents: ArchiveContents, app: App) -> ArchiveContents:
     """Return the archive's only site. An archive that is one project is taken whole, with anything nested in it."""
     roots = _list_candidate_roots(contents)
-    if project := next((root for root in roots if _is_complete_application(root, app)), None):
+    project = next((root for root in roots if _is_complete_application(root, app)), None)
+    if project is not None and not _is_hosting_account(project.names):
         return project
     parts = locate_site_parts(contents.iter_names())
     require_single_candidate(
@@ -173,6 +174,14 @@ def _locate_application(contents: ArchiveContents, app: App) -> ArchiveContents:
             )
             return root
     raise ReleaseError(_describe_invalid_release(contents, roots, app))
+
+
+def _is_hosting_account(names: frozenset[str]) -> bool:
+    """Return True for an account's home directory that looks like a project because its site is in web/."""
+    top_level = {name.partition("/")[0] for name in names}
+    return not top_level & {"index.php", "composer.json", "vendor"} and bool(
+        top_level & {"ssl", ".ssh", "Maildir", "cgi-bin"}
+    )
 
 
 def _is_complete_application(root: ArchiveContents, app: App) -> bool:

@@ -61,11 +61,13 @@ def convert_dump(path: Path, folder: Path) -> ImportFile:
 
 
 def _is_site_archive(path: Path) -> bool:
-    """Return True for a tar archive, and for a zip archive with more than dumps in it."""
+    """Return True for a tar archive, and for a zip archive of a site in which the dump must be searched for."""
     with suppress(zipfile.BadZipFile, *_READ_ERRORS, DumpError):
         if read_magic_bytes(path) == ZIP_MAGIC:
             with zipfile.ZipFile(path) as archive:
-                return any(name.endswith((".php", "MANIFEST.yml")) for name in archive.namelist())
+                names = archive.namelist()
+            has_one_dump = sum(name.lower().endswith(".sql") for name in names) == 1
+            return not has_one_dump and any(name.endswith((".php", "MANIFEST.yml")) for name in names)
         with open_decompressed(path) as file:
             return file.read(tarfile.BLOCKSIZE)[257:].startswith(b"ustar")
     return False  # reading it as a dump reports what is wrong

@@ -25,6 +25,7 @@ _UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/
 _SITE_FILE = re.compile(
     rf"(?:^|/)(?:{re.escape(DRUPAL.sign)}|{re.escape(WORDPRESS.sign)}|wp-config\.php|(?:sites/[^/]+|default)/settings\.php)$"
     r"|^(?:settings\.php|composer\.json|vendor/autoload\.php)$"
+    r"|(?:^|/)(?:public_html|htdocs|httpdocs)/index\.php$|^(?:www|web|html|docroot)/index\.php$|(?:^|/)\.ssh/"
     r"|^(?:(?:web|docroot|public|public_html)/)?(?:sites/[^/]+/files|wp-content/(?:uploads|plugins|themes))/"
 )
 

@@ -39,13 +39,14 @@ class SendError(Exception):
     """A failed delivery.
 
     ``answered`` is True if the server rejected this very message, and False if it accepts none at present.
-    ``retry_after`` is the number of seconds that the server asked to wait.
+    ``retry_after`` is the number of seconds that the server asked to wait. ``may_pass`` marks a server error, whose
+    cause may be the message or the server.
     """
 
-    def __init__(self, reason: str, *, answered: bool, retry_after: float = 0) -> None:
+    def __init__(self, reason: str, *, answered: bool, retry_after: float = 0, may_pass: bool = False) -> None:
         """Store the reason as a single line."""
         super().__init__(sanitize_line(reason))
-        self.answered, self.retry_after = answered, retry_after
+        self.answered, self.retry_after, self.may_pass = answered, retry_after, may_pass
 
 
 class ChannelUnsetError(SendError):
@@ -193,6 +194,7 @@ def _send_http_request(url: str, body: bytes | None = None) -> str:
             _redact_url(reason, url),
             answered=error.code not in TEMPORARY_HTTP_STATUSES,
             retry_after=_parse_retry_after(error.headers.get("Retry-After", "")),
+            may_pass=error.code >= http.HTTPStatus.INTERNAL_SERVER_ERROR,
         ) from None  # the original error may contain the URL
     except (OSError, http.client.HTTPException, ValueError) as error:
         raise SendError(_redact_url(f"cannot be reached: {_describe_error(error)}", url), answered=False) from None

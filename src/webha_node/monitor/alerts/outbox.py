@@ -6,7 +6,7 @@ A message that cannot be delivered is kept, also on disk, and is sent later with
 import json
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
@@ -18,6 +18,7 @@ from webha_node.system import files
 OUTBOX_FILE = Path("/var/lib/webha/alerts")
 MAX_QUEUED_MESSAGES = 100  # beyond this, the oldest message is dropped
 RETRY_DELAYS_SECONDS = (15.0, 30.0, 60.0, 120.0, 300.0)
+MAX_BLOCKING_SECONDS = 900.0  # for which a message that causes a server error holds up newer ones
 MAX_DUPLICATE_AGE_SECONDS = 86400.0  # a channel stops retrying after this time if another one has delivered the message
 
 
@@ -93,7 +94,7 @@ class Outbox:
         with self._lock:
             return not any(channel in queued.to for queued in self._queue)
 
-    def _try_deliver_message(self, channel: str, message_id: str, older_ids: Iterable[str]) -> bool:
+    def _try_deliver_message(self, channel: str, message_id: str, older_ids: Collection[str]) -> bool:
         """Try to deliver one queued message, and return False if newer ones must wait for it.
 
         Messages never arrive out of order: once one is delivered, older ones that the server rejected are given up.
@@ -117,11 +118,12 @@ class Outbox:
             self._paused_until[channel] = time.monotonic() + error.retry_after
             if queued.arrived and time.time() - queued.message.at > MAX_DUPLICATE_AGE_SECONDS:
                 self._dequeue_message(message_id, channel)
-            return error.answered
+            return error.answered and not (error.may_pass and time.time() - queued.message.at < MAX_BLOCKING_SECONDS)
         print(f"sent by {channel} ({response}): {queued.message.summary}", flush=True)
         with self._lock:
-            for older_id in older_ids:
-                self._dequeue_message(older_id, channel)
+            for older in [entry for entry in self._queue if entry.message.id in older_ids and channel in entry.to]:
+                print(f"given up by {channel}, as a newer one has arrived: {older.message.summary}", flush=True)
+                self._dequeue_message(older.message.id, channel)
             self._dequeue_message(message_id, channel, is_delivered=True)
             self.record_sent_marks(queued.message.marks)
         return True

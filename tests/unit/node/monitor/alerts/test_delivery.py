@@ -268,7 +268,7 @@ def test_only_http_is_spoken():
         Channels(url="file:///etc/passwd").send("url", MESSAGE)
 
 
-@pytest.mark.parametrize(("channel", "code"), [("url", 429), ("url", 503), ("mail", 451)])
+@pytest.mark.parametrize(("channel", "code"), [("url", 429), ("url", 500), ("url", 503), ("mail", 451)])
 def test_a_temporary_failure_keeps_the_order(people, channel, code):
     def send(channel, message):
         people.mail, people.web = (code, code) if next(attempts) == 0 else (250, 200)
@@ -276,7 +276,7 @@ def test_a_temporary_failure_keeps_the_order(people, channel, code):
 
     attempts, there = itertools.count(), Outbox("nodoha", send, dict)
     for name in ("down", "served again"):
-        there.enqueue_message(replace(MESSAGE, id=name[:4], summary=name, marks={}), (channel,))
+        there.enqueue_message(replace(MESSAGE, id=name[:4], at=time.time(), summary=name, marks={}), (channel,))
     assert (there.flush_channel(channel), people.got) == (False, [])
     assert there.flush_channel(channel)
     assert ["down" in str(arrival) for arrival in people.got] == [True, False]
