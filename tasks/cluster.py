@@ -110,12 +110,6 @@ if context.is_cluster_node():
 
     machine.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
-    cluster.disable_fencing_before_election(
-        name="Cluster: no fencing errors in a new cluster",
-        is_needed=not data.stonith_enabled and election.is_new_cluster(cluster_states.values()),
-        _if=context.is_first_node,
-    )
-
     election.record_cluster_step()
 
     def must_wait_for_election() -> bool:

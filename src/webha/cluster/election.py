@@ -36,9 +36,6 @@ def can_skip_election_wait(peers: Iterable[ClusterNodeState | None]) -> bool:
 
     That requires that no node has ever been in a managed cluster, so that none is serving the site.
     """
-    return is_wait_deferred() and is_new_cluster(peers)
-
-
-def is_new_cluster(peers: Iterable[ClusterNodeState | None]) -> bool:
-    """Return True if no node has ever been in a managed cluster."""
-    return all(peer and not (peer.has_managed_config or peer.is_running_managed_config or peer.agent) for peer in peers)
+    return is_wait_deferred() and all(
+        peer and not (peer.has_managed_config or peer.is_running_managed_config or peer.agent) for peer in peers
+    )

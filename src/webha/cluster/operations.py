@@ -232,26 +232,6 @@ def remove_departed_nodes(nodes: Iterable[str]) -> Commands:
 
 
 @operation()
-def disable_fencing_before_election(is_needed: bool) -> Commands:
-    """Set stonith-enabled=false in a new cluster before it has a coordinator (DC). Run it on one node only.
-
-    Otherwise the first transition reports the missing fencing device, and Pacemaker 3.0 then logs "Configuration errors
-    found" for every later transition until it is restarted. A failure is ignored: a later step sets the property, too.
-
-    + is_needed: whether the cluster is new and runs without fencing
-
-    Example::
-
-        disable_fencing_before_election(is_needed=True)
-    """
-    if not is_needed:
-        host.noop("the cluster is not new, or uses fencing")
-        return
-    update = "timeout 5 crm_attribute --type crm_config --name stonith-enabled --update false 2>/dev/null"
-    yield shell.build_script(f"for try in 1 2 3 4 5; do if {update}; then break; fi; sleep 1; done")
-
-
-@operation()
 def wait_for_nodes_online(nodes: Iterable[str], seconds: int = 120, wait: bool = True) -> Commands:
     """Wait until all nodes, and no others, are online in one quorate cluster with a coordinator (DC).
 
