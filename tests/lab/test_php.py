@@ -41,22 +41,24 @@ def test_a_node_without_php_is_left_named_and_mended(without: str, tmp_path: Pat
     assert converge("tasks/apache.py").converged
 
 
-# Takes one mail, and leaves it in a file.
+# Takes one mail, and leaves it in a file. The connection before it only probes for STARTTLS.
 RELAY = """
 import socket
-peer, _ = socket.create_server(('127.0.0.1', 2525)).accept()
-file = peer.makefile('rwb', buffering=0)
-file.write(b'220 here\\r\\n')
-kept, text = b'', False
-for line in file:
-    kept += line
-    word = line.strip().upper()
-    if text and word != b'.':
-        continue
-    text = word == b'DATA'
-    file.write(b'354 go\\r\\n' if text else b'221 bye\\r\\n' if word == b'QUIT' else b'250 well\\r\\n')
-    if word == b'QUIT':
-        break
+server, kept = socket.create_server(('127.0.0.1', 2525)), b''
+while b'MAIL FROM' not in kept:
+    peer, _ = server.accept()
+    file = peer.makefile('rwb', buffering=0)
+    file.write(b'220 here\\r\\n')
+    kept, text = b'', False
+    for line in file:
+        kept += line
+        word = line.strip().upper()
+        if text and word != b'.':
+            continue
+        text = word == b'DATA'
+        file.write(b'354 go\\r\\n' if text else b'221 bye\\r\\n' if word == b'QUIT' else b'250 well\\r\\n')
+        if word == b'QUIT':
+            break
 open('/run/mail.seen', 'wb').write(kept)
 """
 
