@@ -16,7 +16,7 @@ from io import BufferedReader
 from pathlib import Path
 from typing import IO, Any, Literal
 
-from webha.formats.compression import open_decompressed
+from webha.formats.compression import ZIP_MAGIC, ZSTD_MAGIC, open_decompressed
 from webha.formats.errors import ReleaseError
 from webha_node.site.dump import DumpError
 
@@ -32,9 +32,8 @@ ARCHIVE_READ_ERRORS = (
     UnicodeError,
 )
 _HEAD_BYTES = 1024  # enough to identify the file type
-ZIP_MAGIC = b"PK\x03\x04"
 # Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
-MAGIC_UNSUPPORTED_ON_NODES = (ZIP_MAGIC, b"\x28\xb5\x2f\xfd")
+MAGIC_UNSUPPORTED_ON_NODES = (ZIP_MAGIC, ZSTD_MAGIC)
 _ZIP_UTF8_FLAG = 0x800  # marks a file name as UTF-8: APPNOTE.TXT, 4.4.4, bit 11
 # Files that users supply instead of a supported archive: signature, description and remedy.
 _OTHER_FILE_TYPES = {

@@ -19,7 +19,7 @@ from webha_node.site.dump import DumpError
 
 READ_CHUNK_BYTES = 1 << 16
 _MAX_COMPRESSION_LAYERS = 4  # a dump may be compressed by hand and again by the browser that downloaded it
-_ZSTD_MAGIC, _ZIP_MAGIC = b"\x28\xb5\x2f\xfd", b"PK\x03\x04"
+ZSTD_MAGIC, ZIP_MAGIC = b"\x28\xb5\x2f\xfd", b"PK\x03\x04"
 # Decoders by file signature. Each returns a stream that io.BufferedReader can read.
 _DECODERS: dict[bytes, Callable[[IO[bytes]], Any]] = {
     b"\x1f\x8b": lambda file: gzip.GzipFile(fileobj=file, mode="rb"),
@@ -47,9 +47,9 @@ def open_decompressed(path: Path) -> Generator[io.BufferedReader]:
         file: Any = stack.enter_context(path.open("rb"))
         signature = file.read(4)
         file.seek(0)
-        if signature == _ZSTD_MAGIC:
+        if signature == ZSTD_MAGIC:
             file = stack.enter_context(_open_zstd(path))
-        elif signature == _ZIP_MAGIC:
+        elif signature == ZIP_MAGIC:
             file = stack.enter_context(_open_dump_in_zip(path))
         reader = io.BufferedReader(file, READ_CHUNK_BYTES)
         for layer in range(_MAX_COMPRESSION_LAYERS + 1):

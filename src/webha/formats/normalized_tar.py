@@ -22,12 +22,12 @@ from webha.formats.archive_listing import Listing, iter_with_progress
 from webha.formats.archive_reader import (
     CHUNK_BYTES,
     MAGIC_UNSUPPORTED_ON_NODES,
-    ZIP_MAGIC,
     ArchiveMember,
     iter_members,
     read_magic_bytes,
     translate_archive_errors,
 )
+from webha.formats.compression import ZIP_MAGIC
 from webha.formats.errors import ReleaseError
 from webha.ground.atomic_file import write_atomically
 from webha_node.site.apps import APPS

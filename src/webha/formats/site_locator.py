@@ -50,11 +50,12 @@ def locate_site_parts(names: Iterable[str]) -> SiteParts:
     """Return the parts of a site that these file paths contain. Only a few of the paths are kept in memory."""
     markers, uploads, private, dumps, files_dirs = set(), set(), set(), [], set()
     for name in names:
-        if "/files/" in name or "/uploads/" in name or name.startswith("files/"):
-            files_dirs.add(f"/{name}".partition("/files/")[0][1:] if "/files/" in f"/{name}" else None)
-            if match := _UPLOADS_DIR.match(name):
-                uploads.add(match[0])
-                continue
+        parent, has_files_dir, _ = f"/{name}".partition("/files/")
+        if has_files_dir:
+            files_dirs.add(parent[1:])
+        if (has_files_dir or "/uploads/" in name) and (match := _UPLOADS_DIR.match(name)):
+            uploads.add(match[0])
+            continue
         if f"/{name}".endswith(_MARKER_FILES):
             markers.add(name)
         if "private/" in name and (match := _PRIVATE_DIR.match(name)):
@@ -67,7 +68,7 @@ def locate_site_parts(names: Iterable[str]) -> SiteParts:
     uploads = {folder for folder in uploads if not _is_part_of_code(folder, sites, drush_archive)}
     # Drush's archives and plain PHP sites keep their uploads in "files".
     owners = {drush_archive, *(site.docroot for site in sites if site.app is PHP)}
-    uploads |= {join(owner, "files") for owner in owners & files_dirs if owner is not None}
+    uploads |= {join(owner, "files") for owner in files_dirs if owner in owners}
     tops = {folder for site in sites for folder in (site.root, site.docroot)}
     dumps = [
         name
@@ -96,7 +97,7 @@ def require_single_candidate(source: object, candidates: Iterable[object], plura
 
 
 def describe_selection(source: object, names: Iterable[str], selected: str, destination: str) -> str:
-    """Say which path of ``source`` is used for what, and which paths beside it are left out."""
+    """Describe the selected path of ``source``, its destination, and the paths beside it that are left out."""
     others = set()
     for name in names:
         if not is_inside(name, selected) and not is_inside(selected, name):

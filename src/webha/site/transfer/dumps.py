@@ -19,15 +19,16 @@ from typing import IO
 
 from webha.formats import dump_types, normalized_tar
 from webha.formats.archive_listing import iter_with_progress, print_selection
-from webha.formats.archive_reader import ZIP_MAGIC, iter_members, read_magic_bytes, translate_archive_errors
-from webha.formats.compression import READ_CHUNK_BYTES, open_decompressed
+from webha.formats.archive_reader import iter_members, read_magic_bytes, translate_archive_errors
+from webha.formats.compression import READ_CHUNK_BYTES, ZIP_MAGIC, open_decompressed
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer.inputs import ImportFile
+from webha_node.site.database import MAX_PACKET_BYTES
 from webha_node.site.dump import CREATE_TABLE_PATTERN, DATA_PATTERN, DELIMITER_PATTERN, DumpError, rewrite_dump
 
-MAX_LINE_BYTES = 1 << 30  # the largest statement that MariaDB accepts (max_allowed_packet)
+MAX_LINE_BYTES = MAX_PACKET_BYTES  # a longer line could not be loaded
 _INLINE_DATA = re.compile(rb"(;|\*/)\s*(INSERT|REPLACE)\s", re.IGNORECASE)  # after another statement or a comment
 _PIECE_BYTES = 16 << 20
 _TAIL_BYTES = 8192
