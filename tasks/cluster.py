@@ -106,6 +106,9 @@ if context.is_cluster_node():
     if context.can_change_membership():
         cluster.remove_departed_nodes(name="Cluster: nodes that left are forgotten", nodes=names)
 
+    if not data.stonith_enabled:
+        cluster.initial_cib(name="Cluster: initial Pacemaker configuration")
+
     machine.unit(name="Cluster: Corosync is running", unit="corosync.service")
 
     machine.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")

@@ -8,13 +8,14 @@ from pathlib import Path
 import pytest
 
 from lab.patience import is_cpu_starved
-from tests.lab.nodes import DOCROOT, STEPS, agree, converge, on, refused, whole
+from tests.lab.nodes import DOCROOT, STEPS, agree, converge, everywhere, on, refused, whole
 from tests.lab.standin import write
 from tests.lab.states import DEPLOYED, Machines
 from webha.machine.facts import POLICY_RC_FILE
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
+PACEMAKER_LOG_COMMAND = "journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID pacemaker)"
 
 
 def test_three_bare_machines_become_the_cluster(
@@ -34,6 +35,10 @@ def test_three_bare_machines_become_the_cluster(
         said = agree("deploy.py")
         assert "Galera: packages" in said.partition("Detected changes")[2].partition("Beginning operation run")[0]
     whole()
+    log = "".join(everywhere(PACEMAKER_LOG_COMMAND).values())
+    assert "Calculated transition" in log
+    assert "Configuration errors" not in log
+    assert "(with errors)" not in log
     assert on("nodoha2", f"ls -d {POLICY_RC_FILE} 2>/dev/null || :") == "", "apt's run left something"
     for kind in ("cli", "fpm"):  # PHP came after its extensions
         assert on("nodoha2", f"cd /etc/php/*/{kind}/conf.d; ls *-gd.ini *-pdo_mysql.ini *-dom.ini | wc -l") == "3"

@@ -8,6 +8,7 @@ from pyinfra.context import host
 from webha.cluster import admin_overrides, cib, conflicts, decisions
 from webha.cluster.facts import (
     AUTHKEY_PATH,
+    CIB_PATH,
     COROSYNC_CONF_PATH,
     PAGE_CHECK_COMMAND,
     RUNNING_CONF_PATH,
@@ -210,6 +211,38 @@ def activate_configuration(seconds: int = 120) -> Commands:
             "systemctl start corosync pacemaker"
         )
         yield _build_online_wait_command([host.name], seconds)
+
+
+# Every node gets the same text and version, so it does not matter whose copy wins the first election. The CIB of a
+# running cluster has a higher epoch, and replaces this one on a node that joins it.
+_INITIAL_CIB_SCRIPT = """
+[ ! -e "$1" ] && ! systemctl -q is-active pacemaker.service || exit 0
+umask 077; cibadmin --empty | sed -e 's/ epoch="[0-9]*"/ epoch="1"/' -e "s|<crm_config/>|$2|" > "$1.new"
+chown hacluster:haclient "$1.new"; sync "$1.new"; mv "$1.new" "$1"
+"""
+_FENCING_DISABLED_XML = (
+    '<crm_config><cluster_property_set id="cib-bootstrap-options">'
+    '<nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/>'
+    "</cluster_property_set></crm_config>"
+)
+
+
+@operation()
+def initial_cib() -> Commands:
+    """Write a CIB with fencing disabled before Pacemaker starts for the first time.
+
+    With an empty CIB, the first transition fails because there is no fencing device. Pacemaker 3.0's scheduler then
+    logs "Configuration errors found" at every transition until it is restarted. Does nothing if the node has a CIB.
+
+    Example::
+
+        initial_cib()
+    """
+    peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node")
+    if peer.has_cib or peer.pacemaker == "active":
+        host.noop("this node has a CIB")
+    else:
+        yield shell.build_script(_INITIAL_CIB_SCRIPT, CIB_PATH, _FENCING_DISABLED_XML)
 
 
 @operation()
