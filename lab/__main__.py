@@ -3,14 +3,15 @@
 import argparse
 import contextlib
 import os
+import shlex
 import signal
 import sys
 import time
 from collections.abc import Iterator
 from types import FrameType
 
-from lab import access, cloud, gateway, lifecycle, network, node, packet_loss, saves, vm
-from lab.layout import CLOUD, FLOATING_IP, NODES, SPARES, SUITES, LabError, Node, has_kvm
+from lab import access, cloud, gateway, lifecycle, network, node, packet_loss, saves, topology, vm
+from lab.layout import CLOUD, NODES, SPARES, SUITES, LabError, Node, has_kvm
 from lab.variant import PLAIN, VARIANTS, get_current_variant
 
 _NODES_BY_NAME = {lab_node.name: lab_node for lab_node in (*NODES, *SPARES, CLOUD)}
@@ -86,9 +87,22 @@ def print_status() -> int:
     for lab_node in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.is_enabled()):
         print(f"  {lab_node.name:8} {lab_node.address}  {_describe_node_state(lab_node)}")
     print(f"page: {gateway.get_page_url()}")
-    if cloud.is_enabled():
-        print(f"from outside: ip netns exec {network.CLIENT_NAMESPACE} curl http://{FLOATING_IP}/")
+    if arguments := topology.list_data_arguments():
+        print(f"topology {topology.get_topology()}; give pyinfra: {shlex.join(arguments)}")
     return 0
+
+
+def change_topology(name: str) -> None:
+    with _lock_running_lab():
+        for lab_node in NODES:
+            access.close_shared_connection(lab_node)
+        lifecycle.change_topology(name)
+    print_status()
+
+
+def forward_floating_ip() -> None:
+    with _lock_running_lab(CLOUD):
+        print(f"from outside: ip netns exec {network.CLIENT_NAMESPACE} curl http://{cloud.forward_floating_ip()}/")
 
 
 def _describe_node_state(lab_node: Node) -> str:
@@ -215,6 +229,9 @@ def _parse_arguments() -> argparse.Namespace:
     subparsers.add_parser("down", help="leave nothing running; images, packages and keys are kept for the next time")
     subparsers.add_parser("status", help="what is up; exit code 1 if the lab is down")
     subparsers.add_parser("reset", help="three bare nodes again, of the same suite and variant")
+    subparser = subparsers.add_parser("topology", help="rewire the network; all nodes lose power and boot again")
+    subparser.add_argument("name", choices=topology.TOPOLOGIES)
+    subparsers.add_parser("forward", help="forward the floating IP that the lab's OpenStack has associated")
     subparser = subparsers.add_parser(
         "run", help="run a command in the lab's network with the project's virtual environment"
     )
@@ -266,14 +283,12 @@ def _dispatch_subcommand(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "up":
             start_lab(arguments.suite, arguments.variant, arguments.cloud, arguments.vm)
-        case "down" | "reset":
-            {"down": stop_lab, "reset": reset_lab}[arguments.verb]()
+        case "down" | "reset" | "forward":
+            {"down": stop_lab, "reset": reset_lab, "forward": forward_floating_ip}[arguments.verb]()
         case "status":
             return print_status()
-        case "save":
-            save_cluster(arguments.name)
-        case "load":
-            load_cluster(arguments.name)
+        case "save" | "load" | "topology":
+            {"save": save_cluster, "load": load_cluster, "topology": change_topology}[arguments.verb](arguments.name)
         case "run":
             exec_command(network.build_hub_command(*arguments.command), access.build_environment())
         case "ssh":

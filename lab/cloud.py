@@ -2,7 +2,7 @@
 
 The node is built once and cached as an image. Only the API is real; the lab forwards the packets itself. It provides an
 external network namespace, ``client``, and NAT rules in the hub that do what a Neutron router does for an associated
-floating IP. These rules apply regardless of Neutron's configuration.
+floating IP. ``script/lab forward`` installs those rules for the address that Neutron has associated.
 """
 
 import hashlib
@@ -13,7 +13,7 @@ from pathlib import Path
 
 from lab import access, image, network, node
 from lab.access import CLOUDS_YAML
-from lab.layout import CLOUD, RUN_DIR, STATE_DIR, LabError, run_command
+from lab.layout import CLOUD, RUN_DIR, STATE_DIR, VIP, LabError, run_command
 from lab.network import build_hub_command
 from lab.patience import wait_for_condition
 
@@ -43,6 +43,17 @@ def ensure_running() -> None:
         node.switch_on(CLOUD)
         node.wait_until_reachable(CLOUD, bare=False)
         _wait_for_api()
+
+
+def forward_floating_ip() -> str:
+    """Forward the floating IP that the project has associated with the virtual IP, and return it."""
+    listing = ("--os-cloud", "lab", "floating", "ip", "list", "--fixed-ip-address", VIP, "-f", "value")
+    client = ("env", f"OS_CLIENT_CONFIG_FILE={CLOUDS_YAML}", str(Path(sys.executable).with_name("openstack")))
+    address = run_command(*build_hub_command(*client, *listing, "-c", "Floating IP Address")).strip()
+    if not address:
+        raise LabError(f"no floating IP is associated with {VIP}: deploy with --data openstack_cloud=lab")
+    network.forward_floating_ip(address)
+    return address
 
 
 def remove_cloud() -> None:

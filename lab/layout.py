@@ -16,7 +16,6 @@ VARIANT_FILE = RUN_DIR / "variant"  # names the nodes' variant (lab/variant.py)
 HUB_NAMESPACE = "webha-lab"  # network namespace of the bridge; each node's namespace is named after the node
 GATEWAY = "10.0.0.1"
 VIP = "10.0.0.250"
-FLOATING_IP = "172.22.206.1"
 DOMAIN = "gonzalonazareno.com"
 SUITES = ("trixie", "bookworm")
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lab import access, cloud, disk, gateway, layers, limits, network, node, packet_loss, saves, visitor, vm
+from lab import access, cloud, disk, gateway, layers, limits, network, node, packet_loss, saves, topology, visitor, vm
 from lab.cgroup import Cgroup
 from lab.layout import (
     CLOUD,
@@ -192,6 +192,15 @@ def load_cluster(save_name: str) -> None:
         reset_nodes(suite, save_name)
 
 
+def change_topology(name: str) -> None:
+    """Cut the power of all nodes, rewire the network, and boot them again."""
+    run_for_each_node(node.switch_off)
+    try:
+        topology.set_topology(name)
+    finally:
+        _boot_all_nodes(bare=False)
+
+
 def add_cloud() -> None:
     """Add a cloud to the running lab, and remove it again if the setup fails."""
     try:
@@ -271,6 +280,7 @@ def _tear_down_lab() -> None:
         network.remove_node_network(lab_node)
         node.discard_disk(lab_node)
     network.remove_external_client()
+    topology.remove_namespaces()
     for guest in visitor.GUESTS:
         visitor.remove_guest(guest)
     network.remove_hub()

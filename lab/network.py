@@ -5,10 +5,10 @@ No part of it is in the host's namespace. The hub has no default route, so no pa
 
 from pathlib import Path
 
+from lab import topology
 from lab.layout import (
     CLOUD,
     DOMAIN,
-    FLOATING_IP,
     GATEWAY,
     HUB_NAMESPACE,
     NODES,
@@ -89,6 +89,8 @@ def create_node_network(node: Node) -> None:
     else:
         _create_namespace(node)
     run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "master", BRIDGE)
+    if not node.vm_kind:
+        topology.configure_node(node)
     if not node.isolation_marker.exists():
         run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "up")
 
@@ -107,7 +109,8 @@ def _create_namespace(node: Node) -> None:
 
 
 def remove_node_network(node: Node) -> None:
-    """Remove a node's network link and namespace."""
+    """Remove a node's network links and namespace."""
+    remove_link_and_namespace(topology.get_public_cable(node))
     remove_link_and_namespace(node.name)
 
 
@@ -122,26 +125,28 @@ def remove_link_and_namespace(name: str) -> None:
         run_command("ip", "netns", "delete", name)
 
 
-_FLOATING_IP_RULES = f"""
+_FLOATING_IP_RULES = """
+table ip webha-lab
+flush table ip webha-lab
 table ip webha-lab {{
     chain arriving {{
         type nat hook prerouting priority dstnat;
-        ip daddr {FLOATING_IP} dnat to {VIP}
+        ip daddr {address} dnat to {vip}
     }}
     chain starting_here {{
         type nat hook output priority -100;
-        ip daddr {FLOATING_IP} dnat to {VIP}
+        ip daddr {address} dnat to {vip}
     }}
     chain leaving {{
         type nat hook postrouting priority srcnat;
-        ip saddr {VIP} oifname "{CLIENT_NAMESPACE}" snat to {FLOATING_IP}
+        ip saddr {vip} oifname "{client}" snat to {address}
     }}
 }}
 """
 
 
 def create_external_client() -> None:
-    """Create the external client, and NAT rules that imitate a Neutron router with a floating IP."""
+    """Create the external client. It reaches the site only after :func:`forward_floating_ip`."""
     remove_external_client()
     run_command("ip", "netns", "add", CLIENT_NAMESPACE)
     run_command("ip", "-n", CLIENT_NAMESPACE, "link", "set", "lo", "up")
@@ -166,9 +171,16 @@ def create_external_client() -> None:
     ):
         run_command("ip", "-n", namespace, "address", "add", f"{address}/16", "dev", link)
         run_command("ip", "-n", namespace, "link", "set", link, "up")
-    run_command("ip", "-n", HUB_NAMESPACE, "address", "add", f"{FLOATING_IP}/32", "dev", CLIENT_NAMESPACE)
+
+
+def forward_floating_ip(address: str) -> None:
+    """Install NAT rules that imitate a Neutron router with the floating IP ``address``."""
+    run_command("ip", "-n", HUB_NAMESPACE, "address", "replace", f"{address}/32", "dev", CLIENT_NAMESPACE)
     run_command(*build_hub_command("sysctl", "-q", "-w", "net.ipv4.ip_forward=1"))
-    run_command(*build_hub_command("nft", "-f", "-"), stdin=_FLOATING_IP_RULES)
+    run_command(
+        *build_hub_command("nft", "-f", "-"),
+        stdin=_FLOATING_IP_RULES.format(address=address, vip=VIP, client=CLIENT_NAMESPACE),
+    )
 
 
 def remove_external_client() -> None:
@@ -177,9 +189,7 @@ def remove_external_client() -> None:
         and "table ip webha-lab" in run_command(*build_hub_command("nft", "list", "tables")).splitlines()
     ):
         run_command(*build_hub_command("nft", "delete", "table", "ip", "webha-lab"))
-        run_command("ip", "-n", HUB_NAMESPACE, "link", "delete", CLIENT_NAMESPACE)
-    if has_namespace(CLIENT_NAMESPACE):
-        run_command("ip", "netns", "delete", CLIENT_NAMESPACE)
+    remove_link_and_namespace(CLIENT_NAMESPACE)
 
 
 def set_link_down(node: Node) -> None:

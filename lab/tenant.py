@@ -14,7 +14,7 @@ from openstack.connection import Connection
 from openstack.exceptions import HttpException, SDKException
 from openstack.identity.v3._proxy import Proxy as IdentityV3
 
-from lab.layout import CLOUD, FLOATING_IP, GATEWAY, NODES
+from lab.layout import CLOUD, GATEWAY, NODES
 
 PASSWORD = "lab-secret-4711"  # only the lab can reach this cloud; tests search all output for it
 _AUTH_URL = f"http://{CLOUD.address}:5000/v3"
@@ -107,10 +107,6 @@ def main() -> int:
         external_network_id = _create_external_network(admin)
         for project_id in projects.values():
             _create_project_network(admin, project_id, external_network_id)
-        # The how-to's "La ip flotante elegida": a floating IP that is allocated to the project but not associated.
-        admin.network.create_ip(
-            floating_network_id=external_network_id, floating_ip_address=FLOATING_IP, project_id=projects["webha"]
-        )
     except (HttpException, SDKException) as error:
         print(f"the lab's cloud does not take its tenants: {error}", file=sys.stderr)
         return 1

@@ -3,6 +3,7 @@
 Sets up the site's virtual host, and a second one on the loopback interface for health checks. Pacemaker starts Apache.
 """
 
+from functools import partial
 from typing import Any
 
 from pyinfra.context import host
@@ -16,14 +17,15 @@ from webha.apache.tier import read_web_tier
 from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
 from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
-from webha.ground.inventory import list_certificate_names
 from webha.ground.render import render
 from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
+from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
+from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.secrets import certificates, keys, status_page
 from webha.secrets.decisions import describe_missing_issuer
@@ -52,10 +54,10 @@ if context.is_cluster_node():
     log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
 
     certificate = context.call_or_abort(
-        keys.build_site_pem,
+        partial(keys.build_site_pem, aliases=data.dns_names),
         data.https,
         data.cluster_name,
-        list_certificate_names(data.server_name, data.vip, data.floating_ip),
+        data.certificate_names,
         data.https_certificate,
         data.https_key,
     )
@@ -83,6 +85,12 @@ if context.is_cluster_node():
         name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.is_first_node
     )
 
+    active_page = (
+        [machine.File(manifest.ACTIVE_PAGE_PATH, render("apache/active.php.j2", address=data.active_address))]
+        if data.active_url_port
+        else []
+    )
+
     machine.managed_files(
         name="Apache: PHP settings, health page, resource agent",
         files=[
@@ -94,6 +102,7 @@ if context.is_cluster_node():
             machine.File(
                 f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)
             ),
+            *active_page,
             machine.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
         ],
     )
@@ -192,6 +201,25 @@ if context.is_cluster_node():
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
+    if data.https == "acme":
+        machine.managed_files(
+            name="Apache: ACME service files",
+            files=[
+                *build_program_files(nodes),
+                build_daemon_unit(
+                    manifest.ACME_UNIT,
+                    "acme",
+                    task="apache",
+                    description="Order, renew and distribute the site's certificate",
+                    docroot=data.drupal_root,
+                ),
+            ],
+        )
+
+        machine.daemon(name="Apache: ACME service", unit=manifest.ACME_UNIT, program="acme")
+    else:
+        remove_part(name="Apache: unused ACME service removed", part=manifest.ACME_PART)
+
     if not tier.is_fpm:
         fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
 
@@ -201,5 +229,6 @@ if context.is_cluster_node():
             *((manifest.get_php_ini_path(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),
             *(() if certificate else (manifest.SITE_CERTIFICATE_PATH,)),
             *(() if status_htpasswd else (manifest.STATUS_HTPASSWD_PATH,)),
+            *(() if active_page else (manifest.ACTIVE_PAGE_PATH,)),
         ),
     )

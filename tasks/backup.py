@@ -18,6 +18,6 @@ if context.is_cluster_node():
         name="Backup: new restore point",
         target=data.backup_target,
         nodes=[node.name for node in context.start_run()],
-        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
         _if=context.is_first_node,
     )

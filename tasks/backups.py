@@ -109,7 +109,7 @@ if context.is_cluster_node():
             name="Backup: repository exists",
             target=data.backup_target,
             nodes=[member.name for member in nodes],
-            where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+            where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
             password=describe_password_location("backup_password").removeprefix("with "),
             second=context.call_or_abort(get_or_create_secret, "backup_second_password")
             if data.backup_second_password

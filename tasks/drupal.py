@@ -11,7 +11,6 @@ from pyinfra.context import host
 from webha.apache.fpm import create_state_folders
 from webha.firewall.state import parse_networks
 from webha.galera import operations as galera
-from webha.ground.inventory import list_site_hostnames
 from webha.machine import operations as machine
 from webha.run import context, summary, survey
 from webha.secrets.credentials import get_or_create_secret
@@ -26,6 +25,7 @@ from webha.site.source.requested import resolve_release
 from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.state_folders import TEMPORARY_DIR
+from webha_node.system.vip import FLOATING_IP_PATH
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -33,21 +33,20 @@ if context.is_cluster_node():
     data = context.get_settings()
     root, app = data.drupal_root, APPS[data.app]
     account: dict[str, Any] = {"root": root, "database": data.drupal_db, "user": data.drupal_db_user}
-    location = SiteLocation(root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = SiteLocation(root, data.active_address, data.drupal_db, data.drupal_db_user)
     password = context.call_or_abort(get_or_create_secret, "drupal_db_password")
     settings = {
         "database": data.drupal_db,
         "user": data.drupal_db_user,
         "password": password,
         "hash_salt": context.call_or_abort(get_or_create_secret, "drupal_hash_salt"),
-        "trusted_hosts": build_trusted_host_patterns(
-            list_site_hostnames(nodes, data.vip, data.floating_ip, data.server_name), data.drupal_trusted_hosts
-        ),
+        "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), data.drupal_trusted_hosts),
         "trusted_proxies": list(map(str, parse_networks(data.trusted_proxies))),
         "twig_cache": TWIG_CACHE,
         "temporary": f"{root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,
-        "certified": data.https == "files",
+        "certified": data.has_trusted_certificate,
+        "floating_ip_file": str(FLOATING_IP_PATH) if data.trusts_allocated_ip else None,
     }
 
     # If the database was lost but the uploads remain, a new site is installed next to them only after confirmation.
@@ -114,7 +113,11 @@ if context.is_cluster_node():
     machine.managed_files(
         name="Drupal: scripts and cron",
         files=settings_files.render_app_scripts(
-            app, root, data.vip, data.drupal_cron_minutes, settings_files.build_site_url(data.server_name, data.https)
+            app,
+            root,
+            data.active_address,
+            data.drupal_cron_minutes,
+            settings_files.build_site_url(data.server_name, data.https),
         ),
     )
 
@@ -132,7 +135,7 @@ if context.is_cluster_node():
         configuration=json.dumps(
             {
                 "root": root,
-                "host": data.vip,
+                "host": data.vip or data.server_name,
                 "profile": data.drupal_profile,
                 "site_name": data.drupal_site_name,
                 "mail": data.drupal_admin_mail,

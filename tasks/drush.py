@@ -23,6 +23,6 @@ if context.is_cluster_node():
         name="Site: run drush",
         line=data.run and f"--uri={build_site_url(data.server_name, data.https)} {data.run}",
         nodes=[member.name for member in nodes],
-        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
         _if=context.is_first_node,
     )

@@ -26,16 +26,21 @@ if context.is_cluster_node():
         operations.firewall_rules(
             name="Firewall: rules, closed by default",
             openings=build_allow_rules(
-                ports.list_stack_ports(data.corosync_port, data.https, metrics=data.metrics),
+                ports.list_stack_ports(
+                    data.corosync_port, data.https, metrics=data.metrics, active_port=data.active_url_port
+                ),
                 nodes,
-                data.vip,
+                data.active_address,
                 web_sources=data.web_sources,
                 database_sources=data.database_sources,
                 metrics_sources=data.metrics_sources,
                 extra_rules=data.firewall_open,
+                vip6=data.vip6,
+                is_vip_private=data.active_interface is None,
             ),
-            vip=data.vip,
+            vip=data.active_address,
             ssh_sources=data.ssh_sources,
+            private_sources=[node.address for node in nodes] if data.vip_interface else (),
         )
 
         machine.managed_files(

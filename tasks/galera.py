@@ -156,7 +156,7 @@ if context.is_cluster_node():
             name="Galera: nodes join one by one",
             node=node_name,
             nodes=names,
-            vip=data.vip,
+            vip=data.active_address,
             _if=is_here,
         )
 

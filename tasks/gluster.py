@@ -73,7 +73,7 @@ if context.is_cluster_node():
         "brick": brick,
         "unit": mount,
         "root": root,
-        "vip": data.vip,
+        "vip": data.active_address,
     }
 
     survey.run_preflight_check(

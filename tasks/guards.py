@@ -13,6 +13,7 @@ from webha.machine.decisions import find_machine_problems, find_memory_shortage,
 from webha.machine.facts import Machine
 from webha.machine.releases import find_release_mismatch
 from webha.machine.resources import NodeResources
+from webha.machine.vip_network import check_vip_network
 from webha.replace import preflight
 from webha.replace.facts import ClusterMembership
 from webha.run import context, prefetch, summary, survey
@@ -40,20 +41,28 @@ if context.is_cluster_node():
         summary.add_final_note(ambiguity)
 
     def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
-        for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines)):
+        network_problems, network_warnings = check_vip_network(machines, data)
+        for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines), *network_warnings):
             summary.add_final_note(warning)
-        return find_machine_problems(
-            clocks.refine_clock_offsets(machines, data.maximum_clock_skew),
-            addresses,
-            data,
-            context.SUPPORTED_DEBIAN_RELEASES,
-        ) + find_release_mismatch({name: machine.release for name, machine in machines.items() if machine is not None})
+        return (
+            network_problems
+            + find_machine_problems(
+                clocks.refine_clock_offsets(machines, data.maximum_clock_skew),
+                addresses,
+                data,
+                context.SUPPORTED_DEBIAN_RELEASES,
+            )
+            + find_release_mismatch(
+                {name: machine.release for name, machine in machines.items() if machine is not None}
+            )
+        )
 
     survey.run_preflight_check(
         check_machines,
         Machine(),
         heading="these machines cannot become the cluster, nothing was changed:",
-        vip=data.vip,
+        vip=data.active_address,
+        interface=data.active_interface,
     )
 
     if context.can_change_membership():
@@ -64,6 +73,6 @@ if context.is_cluster_node():
             volume=data.gluster_volume,
             brick=data.gluster_brick,
             root=data.drupal_root,
-            vip=data.vip,
+            vip=data.active_address,
             addresses=[addresses[name] for name in new_nodes],
         )

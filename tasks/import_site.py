@@ -30,7 +30,7 @@ from webha_node.site.apps import APPS
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
-    location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
     dump_path, uploads_path, private_path = context.call_or_abort(
         inputs.parse_import_paths, data.database, data.files, data.private
     )

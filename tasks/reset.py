@@ -79,7 +79,7 @@ if context.is_cluster_node():
         )
 
         # This must precede stopping the handover service, which waits until the address has left the node.
-        remove_address(name="Reset vip: address removed from all devices", vip=data.vip)
+        remove_address(name="Reset vip: address removed from all devices", vip=data.active_address)
 
         operations.remove_part(name=f"Reset vip: {vip.FAILOVER_SERVICES.name}", part=vip.FAILOVER_SERVICES)
 
@@ -133,6 +133,8 @@ if context.is_cluster_node():
         operations.remove_part(name=f"Reset cluster: {cluster.DAEMONS.name}", part=cluster.DAEMONS)
 
     if "apache" in plan.layers:
+        operations.remove_part(name=f"Reset apache: {apache.ACME_PART.name}", part=apache.ACME_PART)
+
         operations.remove_part(name=f"Reset apache: {apache_part.name}", part=apache_part)
 
     if "galera" in plan.layers:

@@ -34,7 +34,7 @@ if context.is_cluster_node():
     nodes = context.start_run()
     names = [member.name for member in nodes]
     context.get_run_plan().restores_site = True
-    location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
 
     machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 

@@ -29,7 +29,7 @@ if context.is_cluster_node():
         name="Site: previous release active on all nodes",
         release=data.release,
         nodes=[member.name for member in nodes],
-        where=SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user),
+        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
         confirmed=data.confirm == data.cluster_name,
         _if=context.is_first_node,
     )

@@ -19,7 +19,7 @@ from webha_node.site.apps import APPS
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
-    location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+    location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
     debian = context.get_debian_release()
     app = APPS[data.app]
 
@@ -44,7 +44,7 @@ if context.is_cluster_node():
                 package_candidate,
             ),
             requested.is_stored_locally(
-                data.site_code, host.get_fact(SiteReleases, root=data.drupal_root, vip=data.vip)
+                data.site_code, host.get_fact(SiteReleases, root=data.drupal_root, vip=data.active_address)
             ),
         )
 

@@ -27,7 +27,7 @@ node_index = [node.name for node in nodes].index(host.name) if context.is_cluste
 node_states = survey.collect_from_nodes(
     Status(),
     STATUS_TIMEOUT_SECONDS + 3,
-    vip=data.vip,
+    vip=data.active_address,
     brick=data.gluster_brick,
     root=data.drupal_root,
     volume=data.gluster_volume,
@@ -38,6 +38,9 @@ node_states = survey.collect_from_nodes(
     https=None if data.https == "off" else data.server_name,
     neighbour=nodes[(node_index + 1) % len(nodes)].address,
     turn=node_index,
+    interface=data.active_interface,
+    active_port=data.active_url_port,
+    acme=data.https == "acme",
 )
 
 if node_states is not None:

@@ -39,7 +39,7 @@ if context.is_cluster_node():
     else:
         target_codename = context.call_or_abort(release_checks.parse_target_release, data.release, data.reboot)
         target_version = release_checks.VERSION_BY_CODENAME[target_codename]
-        location = SiteLocation(data.drupal_root, data.vip, data.drupal_db, data.drupal_db_user)
+        location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
 
         sizes = read_sizes(data, GALERA_CONF_PATH)
 
@@ -80,7 +80,7 @@ if context.is_cluster_node():
                 volume=data.gluster_volume,
                 brick=data.gluster_brick,
                 root=data.drupal_root,
-                vip=data.vip,
+                vip=data.active_address,
                 quorum=data.gluster_options.get(SERVER_QUORUM_OPTION, "none"),
                 _if=context.is_first_node,
             )

@@ -1,12 +1,15 @@
 """Add Apache and the virtual IP to Pacemaker (§2.3.3-2.3.4 of the how-to), then set up OpenStack.
 
 Apache runs on every node, and the virtual IP on one node that is ready to serve. The address starts after Apache and
-stops before it.
+stops before it. Behind a load balancer, Pacemaker moves a loopback address instead, which only marks the active node.
 """
 
 from pyinfra import local
+from pyinfra.context import host
 
 from webha.apache import operations as apache
+from webha.cloud.decisions import build_desired_cloud
+from webha.cloud.operations import trusted_floating_ip
 from webha.cluster import election, safety
 from webha.cluster import manifest as cluster_manifest
 from webha.cluster import operations as cluster
@@ -23,10 +26,9 @@ from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.reset.manifest import list_managed_paths
 from webha.run import context, summary
-from webha.secrets import credentials, keys, status_page
-from webha.vip import manifest
-from webha.vip.operations import support_files
-from webha_node.site.apps import APPS
+from webha.vip import manifest, resources
+from webha.vip.operations import assert_public_link, support_files
+from webha.vip.summary_rows import build_site_rows
 from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
 
 if context.is_cluster_node():
@@ -36,16 +38,8 @@ if context.is_cluster_node():
     data = context.get_settings()
     timers = context.get_failover_timers()
 
-    vip = Primitive(
-        manifest.VIP_RESOURCE,
-        "ocf:heartbeat:IPaddr2",
-        {"ip": data.vip, "cidr_netmask": manifest.PREFIX_LENGTH, "arp_count_refresh": "2"},
-        (
-            Operation("start", data.vip_timeouts["start"]),
-            Operation("stop", data.vip_timeouts["stop"]),
-            Operation("monitor", data.vip_timeouts["monitor"], timers.vip_monitor_interval),
-        ),
-    )
+    vip = resources.build_vip_resource(data, timers.vip_monitor_interval)
+    followers = resources.build_follower_resources(data, timers.vip_monitor_interval)
     web = Primitive(
         manifest.WEB_RESOURCE,
         "ocf:webha:apache",
@@ -65,20 +59,30 @@ if context.is_cluster_node():
     apache.assert_ready_for_pacemaker(name="VIP: Apache is ready for Pacemaker", health_port=data.health_port)
 
     firewall.assert_web_ports_open(
-        name="VIP: firewall admits visitors", vip=data.vip, ports=ports.list_stack_ports(data.corosync_port, data.https)
+        name="VIP: firewall admits visitors",
+        vip=data.active_address,
+        ports=ports.list_stack_ports(data.corosync_port, data.https),
+    )
+
+    gateway_agent = (
+        [machine.File(manifest.GATEWAY_AGENT_PATH, render("vip/gateway-agent.sh.j2"), mode="755")]
+        if data.vip_gateway or data.vip6_gateway
+        else []
     )
 
     support_files(
         name="VIP: readiness, guard and handover files",
-        vip=data.vip,
+        vip=data.active_address,
         files=[
             *build_program_files(nodes),
+            *gateway_agent,
             build_daemon_unit(
                 manifest.READY_UNIT,
                 "ready",
                 task="vip",
                 description="Whether this node can serve the site",
                 docroot=data.drupal_root,
+                unit_rights=rights.PUBLIC_LINK_RIGHTS if data.vip_interface else None,
             ),
             build_daemon_unit(
                 manifest.GUARD_UNIT,
@@ -116,7 +120,11 @@ if context.is_cluster_node():
             ),
         ],
         networkd=render("vip/networkd.conf.j2"),
+        interface=data.active_interface,
     )
+
+    if data.vip_interface:
+        assert_public_link(name="VIP: public link works")
 
     machine.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
 
@@ -134,14 +142,19 @@ if context.is_cluster_node():
         wanted=DesiredCib(
             first_properties=safety.build_cluster_properties(data.stonith_enabled, data.cluster_properties),
             resource_defaults=data.resource_defaults,
-            primitives=(vip, web),
+            primitives=(vip, web, *followers),
             clones=(web_clone,),
             constraints=(
                 Colocation("HA_VIP-with-WebServer", vip.id, web_clone.id),
                 Order("WebServer-before-HA_VIP", web_clone.id, vip.id),
                 Preference("HA_VIP-where-ready", vip.id, "webha-ready"),
+                *(Colocation(f"{follower.id}-with-HA_VIP", follower.id, vip.id) for follower in followers),
             ),
-            gone=(*manifest.OBSOLETE_CONSTRAINTS, *cluster_manifest.OBSOLETE_CIB_IDS),
+            gone=(
+                *manifest.OBSOLETE_CONSTRAINTS,
+                *cluster_manifest.OBSOLETE_CIB_IDS,
+                *sorted(set(manifest.FOLLOWER_RESOURCES) - {follower.id for follower in followers}),
+            ),
         ),
         _if=context.is_first_node,
     )
@@ -154,49 +167,30 @@ if context.is_cluster_node():
         _if=context.is_first_node,
     )
 
+    for follower in host.loop(followers):  # type: ignore[no-untyped-call]
+        cluster.wait_for_resources(
+            name=f"VIP: {follower.id} on one node",
+            everywhere=web.id,
+            once=follower.id,
+            nodes=names,
+            _if=context.is_first_node,
+        )
+
+    is_vip_shared = data.active_interface is None
+
     cluster.site_reachable(
         name="VIP: site is reachable",
-        address=data.vip,
+        address=data.active_address,
         resource=vip.id,
         site=data.cluster_name,
         schemes=("http",) if data.https == "off" else ("http", "https"),
         empty=not data.drupal_install,
-        _if=context.is_first_node,
+        active_only=not is_vip_shared,
+        _if=lambda: context.is_first_node() or not is_vip_shared,
     )
 
-    floating_ip_hint = f", from outside http://{data.floating_ip}/" if data.openstack_cloud and data.floating_ip else ""
-    login_base_url, https_hint = {
-        "off": (f"http://{data.vip}", ""),
-        "self-signed": (
-            f"https://{data.vip}",
-            f" and https://{data.vip}/ (by {keys.SECRETS_DIR / keys.CA_CERTIFICATE_FILE}, which no browser knows)",
-        ),
-        "files": (f"https://{data.server_name}", f", https://{data.server_name}/"),
-    }[data.https]
-    login_summary = (
-        {
-            "log_in": (
-                f"as {data.drupal_admin} at {login_base_url}/{path}, "
-                f"{credentials.describe_password_location('drupal_admin_password')}"
-            )
-        }
-        if (path := APPS[data.app].login)
-        else {}
-    )
-    status_page_summary = (
-        {
-            "status": (
-                f"as {status_page.USER} at {login_base_url}/webha-status/, "
-                f"{credentials.describe_password_location(status_page.PASSWORD_NAME)}"
-            )
-        }
-        if data.status_page
-        else {}
-    )
     summary.set_summary_rows(
-        page=f"http://{data.vip}/{https_hint}{floating_ip_hint}",
-        **login_summary,
-        **status_page_summary,
+        **build_site_rows(data),
         next=(
             "pyinfra inventory.py tasks/status.py; daily work: docs/operations.md; the site is down: "
             "docs/troubleshooting.md"
@@ -204,3 +198,10 @@ if context.is_cluster_node():
     )
 
 local.include("tasks/cloud.py")
+
+if context.is_cluster_node() and data.trusts_allocated_ip:
+    trusted_floating_ip(
+        name="VIP: floating IP is a trusted host",
+        cloud_name=str(data.openstack_cloud),
+        wanted=build_desired_cloud(data, nodes),
+    )

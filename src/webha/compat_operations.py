@@ -32,7 +32,7 @@ def deploy_first_release(
     if by_links:
         host.noop("the release runs by links")
         return
-    where = SiteLocation(root, context.get_settings().vip, database, user)
+    where = SiteLocation(root, context.get_settings().active_address, database, user)
     first = None if release is None else context.call_or_abort(resolve_release, release, False)
     if release is not None and decide_unpack(releases.read_site_state(where), None).action == Action.UNPACK:
         yield from managed_files._inner(files=build_program_files(context.start_run()))

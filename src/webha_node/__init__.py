@@ -7,6 +7,7 @@ it needs at startup and nothing later, because a deploy may replace the archive 
 
 # Maps each program's name, as used on the command line and for its section in node.json, to its module.
 PROGRAMS = {
+    "acme": "webha_node.acme.program",
     "alert": "webha_node.monitor.alerts.delivery_check",
     "aside": "webha_node.failover.self_isolation",
     "departure": "webha_node.failover.departure",
@@ -14,6 +15,7 @@ PROGRAMS = {
     "galera-keeper": "webha_node.galera.keeper",
     "guard": "webha_node.failover.guard",
     "handover": "webha_node.failover.handover",
+    "public-link": "webha_node.failover.public_link",
     "ready": "webha_node.failover.ready",
     "release": "webha_node.site.fetch",
     "site": "webha_node.site.program",

@@ -10,6 +10,7 @@ NODE_CONFIG_PATH = Path("/etc/webha/node.json")
 # The supported value types, with their descriptions for error messages.
 _TYPE_DESCRIPTIONS: dict[Any, str] = {
     str: "a text",
+    str | None: "a text or null",
     int: "a whole number",
     float: "a number",
     dict[str, str]: "names with their addresses",

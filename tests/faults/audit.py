@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from tests.faults import reach
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, resources_problem
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, get_active_address, resources_problem
 from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 
 FOLDER = f"{DOCROOT}/.webha-faults"  # whatever application the site is
@@ -14,7 +14,6 @@ NUMBERS_PER_FOLDER = 1000
 FULL = 90
 
 _QUESTIONS = {
-    "vip": f"ip -4 -o address show | grep -c ' {VIP}/'",
     "cib": "timeout 15 cibadmin --query --local --scope configuration | md5sum",
     "membership": "corosync-quorumtool -s | grep -E '^(Total votes|Quorate):'",
     "wsrep": (
@@ -46,7 +45,8 @@ def look(numbers: Iterable[int]) -> tuple[dict[str, dict[str, str]], dict[str, s
     """Return the nodes' answers, with the files of those numbers' folders, and what one node says of all."""
     folders = " ".join(f"{FOLDER}/{part}" for part in sorted({number // NUMBERS_PER_FOLDER for number in numbers}))
     files = {"files": f"for d in {folders}; do ls -f $d; done" if folders else "true"}
-    seen = reach.each(ADDRESSES, lambda name: _ask(name, {**_QUESTIONS, **files}))
+    holds = {"vip": f"ip -4 -o address show | grep -c ' {get_active_address()}/'"}
+    seen = reach.each(ADDRESSES, lambda name: _ask(name, {**holds, **_QUESTIONS, **files}))
     return seen, _ask("nodoha", _OF_ONE)
 
 

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
-from lab import access
+from lab import access, topology
 from lab.layout import NODES
 from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT
@@ -66,7 +66,14 @@ def each(names: Iterable[str], question: Callable[[str], Answer]) -> dict[str, A
 
 def status(seconds: float = 90) -> tuple[int, str]:
     """Return exit code and words of tasks/status.py."""
-    command = [str(ROOT / "script" / "lab"), "run", "pyinfra", "inventory.py", "tasks/status.py"]
+    command = [
+        str(ROOT / "script" / "lab"),
+        "run",
+        "pyinfra",
+        "inventory.py",
+        "tasks/status.py",
+        *topology.list_data_arguments(),
+    ]
     try:
         done = subprocess.run(
             command,

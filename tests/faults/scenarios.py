@@ -8,13 +8,12 @@ from lab.layout import VIP, LabError, run_command
 from tests.faults import reach
 from tests.faults.acts import NotDoneError, Scene, boot, do, shut_down, turn_on, wait
 from tests.faults.reach import BY_NAME, ask
-from tests.lab.nodes import ADDRESSES, pyinfra, start, unhealthy
+from tests.lab.nodes import ADDRESSES, get_active_address, pyinfra, start, unhealthy
 
 _STOP = (
     "systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb; "
     "systemctl kill -s KILL mariadb 2>/dev/null || :"
 )
-_HOLDS = "ip -4 -o address show | grep -c ' 10.0.0.250/'"
 _HEALING = (
     "timeout 15 gluster volume heal fs_ha statistics heal-count | awk '/^Number of entries:/ {n += $NF} END {print "
     "n+0}'"
@@ -23,7 +22,8 @@ _HEALING = (
 
 def holder() -> str | None:
     """Return the node that holds the virtual IP; None where none or more than one does."""
-    found = [name for name, count in reach.each(ADDRESSES, lambda name: ask(name, _HOLDS)).items() if count == "1"]
+    holds = f"ip -4 -o address show | grep -c ' {get_active_address()}/'"
+    found = [name for name, count in reach.each(ADDRESSES, lambda name: ask(name, holds)).items() if count == "1"]
     return found[0] if len(found) == 1 else None
 
 

@@ -15,14 +15,13 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lab import node as power
-from lab.layout import VIP
 from lab.patience import is_cpu_starved, scale_timeout
 from tests.faults.measure import Span
 from tests.faults.reach import BY_NAME
+from tests.lab.nodes import get_active_address
 
 EVERY = 0.02
 _CLONE_NEWNET = 0x40000000
-_LOCAL = re.compile(rf"-- {re.escape(VIP)}\n\s+/32 host LOCAL")
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -36,6 +35,7 @@ class Recorder(threading.Thread):
         self.held: list[Span] = []
         self.still: list[Span] = []
         self._namespace = Path("/run/netns") / name
+        self._local = re.compile(rf"-- {re.escape(get_active_address())}\n\s+/32 host LOCAL")
         self._inside: int | None = None
         self._every = scale_timeout(EVERY) if is_cpu_starved() else EVERY
         self._home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
@@ -64,7 +64,7 @@ class Recorder(threading.Thread):
             if there != self._inside:
                 self._enter(self._namespace)
                 self._inside = there
-            return bool(_LOCAL.search(Path("/proc/thread-self/net/fib_trie").read_text()))
+            return bool(self._local.search(Path("/proc/thread-self/net/fib_trie").read_text()))
         except OSError:  # off, or on its way there or back: a namespace that is still occupied would not go away
             if self._inside is not None:
                 _libc.setns(self._home, _CLONE_NEWNET)

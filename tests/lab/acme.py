@@ -15,6 +15,7 @@ from pathlib import Path
 from urllib.error import URLError
 from urllib.request import urlopen
 
+from lab.layout import GATEWAY
 from webha.secrets import certificates
 
 DIRECTORY, MANAGEMENT, NAMES = 14000, 15000, 8055  # the server's ports; of the one that answers for names
@@ -67,12 +68,11 @@ class Acme:
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-@contextmanager
-def running(folder: Path) -> Iterator[Acme]:
-    """The server and its DNS, until the end of the block."""
+def write_pebble_config(folder: Path, **options: object) -> None:
+    """Write pebble.json, with a certificate for the server's own HTTPS that ca.pem has signed."""
     authority = certificates.generate_ca("lab", datetime.now(UTC))
     key, certificate = certificates.split_key_and_certificate(
-        certificates.issue_certificate(authority, ["localhost", "127.0.0.1"], datetime.now(UTC))
+        certificates.issue_certificate(authority, ["localhost", "127.0.0.1", GATEWAY], datetime.now(UTC))
     )
     for name, text in {
         "ca.pem": certificates.extract_ca_certificate(authority),
@@ -80,12 +80,21 @@ def running(folder: Path) -> Iterator[Acme]:
         "cert.pem": certificate,
     }.items():
         (folder / name).write_text(text)
-    (folder / "pebble.json").write_text(json.dumps({"pebble": {
-        "listenAddress": f"127.0.0.1:{DIRECTORY}", "managementListenAddress": f"127.0.0.1:{MANAGEMENT}",
-        (
-"certificate"
-): str(folder / "cert.pem"), "privateKey": str(folder / "key.pem"), "httpPort": 5002, "tlsPort": 5001,
-    }}))  # fmt: skip
+    config = {
+        "listenAddress": f"127.0.0.1:{DIRECTORY}",
+        "managementListenAddress": f"127.0.0.1:{MANAGEMENT}",
+        "certificate": str(folder / "cert.pem"),
+        "privateKey": str(folder / "key.pem"),
+        "httpPort": 5002,
+        "tlsPort": 5001,
+    }
+    (folder / "pebble.json").write_text(json.dumps({"pebble": config | options}))
+
+
+@contextmanager
+def running(folder: Path) -> Iterator[Acme]:
+    """The server and its DNS, until the end of the block."""
+    write_pebble_config(folder)
     names = [
         "pebble-challtestsrv",
         f"-dns01={DNS}",

@@ -18,7 +18,7 @@ from lab.variant import PLAIN, VARIANTS
 from tests.lab import nodes, patching, priority
 from tests.lab.standin import write
 from tests.lab.states import Machines
-from tests.lab.tenant import FLOATING_IP, ON, allowed, ask, floating
+from tests.lab.tenant import FLOATING_IP, ON, allocate_as_administrator, allowed, ask, floating
 
 patching.prevent()
 
@@ -147,6 +147,7 @@ def cloud(suite: str) -> None:
     """A lab with a cloud in which nothing is ours; nodes may be bare or deployed, the step does not ask."""
     nodes.lab("up", "--suite", suite, "--cloud", timeout=900)
     ask("[n.delete_port(port.id) for port in n.ports(name='theirs')]", "lab-admin")  # an earlier session's
+    allocate_as_administrator()
     nodes.converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
 
 
@@ -154,3 +155,4 @@ def cloud(suite: str) -> None:
 def associated(cloud: None) -> None:  # noqa: ARG001 (needed before)
     if floating().get(FLOATING_IP) != nodes.VIP or allowed() != set(nodes.ADDRESSES):
         nodes.converge("tasks/cloud.py", *ON)
+    nodes.lab("forward")

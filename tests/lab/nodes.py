@@ -14,10 +14,11 @@ from xml.etree import ElementTree
 import testinfra
 from testinfra.host import Host
 
-from lab import access, network
+from lab import access, network, topology
 from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import scale_timeout
 from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.system.vip import MARKER_ADDRESS
 
 ROOT = Path(__file__).parents[2]
 ADDRESSES = {one.name: one.address for one in NODES}
@@ -74,7 +75,7 @@ def lab(*words: str, timeout: float = 300, check: bool = True) -> str:
 def start(*arguments: str, inventory: str = "inventory.py", **environment: str) -> subprocess.Popen[str]:
     """Start pyinfra against the lab and do not wait for it."""
     return subprocess.Popen(
-        network.build_hub_command("pyinfra", inventory, *arguments),
+        network.build_hub_command("pyinfra", inventory, *topology.list_data_arguments(), *arguments),
         cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
         env={**access.build_environment(), **environment}, start_new_session=True,
     )  # fmt: skip
@@ -130,10 +131,17 @@ def everywhere(command: str) -> dict[str, str]:
         return dict(zip(ADDRESSES, pool.map(lambda name: on(name, command), ADDRESSES), strict=True))
 
 
+def get_active_address() -> str:
+    """Return the address that marks the active node in the lab's current topology."""
+    return {topology.PUBLIC: topology.PUBLIC_VIP, topology.ROUTED: MARKER_ADDRESS}.get(topology.get_topology(), VIP)
+
+
 def holder() -> str:
     """Return the node that has the virtual IP. Raises StopIteration where none has it."""
     return next(
-        name for name, said in everywhere(f"ip -4 -o address show | grep -cF ' {VIP}/' || :").items() if said == "1"
+        name
+        for name, said in everywhere(f"ip -4 -o address show | grep -cF ' {get_active_address()}/' || :").items()
+        if said == "1"
     )
 
 
@@ -174,6 +182,9 @@ def eventually(condition: Callable[[], bool], seconds: float, what: str, pause: 
 
 
 def page() -> str:
+    if topology.get_topology() == topology.PUBLIC:
+        outside = ("ip", "netns", "exec", topology.OUTSIDE_NAMESPACE)
+        return lab("run", *outside, "curl", "-s", "-m", "30", f"http://{topology.PUBLIC_VIP}/", check=False)
     return lab("run", "curl", "-s", "-b", CACHE_BYPASS_COOKIE, "-m", "30", f"http://{VIP}/", check=False)
 
 

@@ -31,6 +31,9 @@ MODULES = (
     ),
     *(
         "web_tier",
+        "load_balancer",
+        "acme_on_nodes",
+        "public_network",
         "replace",
         "admin_actions",
         "keys",
@@ -58,6 +61,7 @@ MODULES = (
         "backups_remote",
         "settings_in_daemons",
         "cloud_errors",
+        "cloud_new_folder",
         "foreign_database",
         "bare_node_refusals",
         "backup_failures",

@@ -63,6 +63,14 @@ def floating(cloud: str = "lab") -> dict[str, Any]:
     return dict(ask("{f.floating_ip_address: f.fixed_ip_address for f in n.ips()}", cloud))
 
 
+def allocate_as_administrator() -> None:
+    """Give the project the how-to's floating IP, which Neutron's default policy does not let a member ask for."""
+    if FLOATING_IP not in floating():
+        project = ask("next(iter(n.ports(name='nodoha'))).project_id")
+        request = f"floating_ip_address={FLOATING_IP!r}, project_id={project!r}"
+        ask(f"n.create_ip(floating_network_id=n.find_network('externa').id, {request}).id", "lab-admin")
+
+
 def everything(cloud: str) -> Any:
     """The whole project as Neutron lists it, but for what changes with every touch."""
     kinds = "n.ports(), n.ips(), n.networks(), n.subnets(), n.routers(), n.security_groups()"

@@ -3,9 +3,17 @@
 from webha.apache.facts import RELOAD_MARKER, SERVER_CONF, SWITCH_MARKER
 from webha.apache.state import APACHE_UNIT, PHP_VERSIONS, RESOURCE_AGENT_PATH
 from webha.ground.manifest import PROGRAM_DIR, Component, get_drop_in_path
+from webha_node.acme.dns_check import CHALLENGE_DIR
+from webha_node.acme.program import LOCAL_BUNDLE_PATH
+from webha_node.acme.report import REPORT_PATH
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 
+ACME_UNIT = "webha-acme.service"
+ACME_PART = Component(
+    "ACME service", files=(str(LOCAL_BUNDLE_PATH.parent), str(CHALLENGE_DIR), str(REPORT_PATH)), units=(ACME_UNIT,)
+)
 HEALTH_DIR = f"{PROGRAM_DIR}/health"
+ACTIVE_PAGE_PATH = f"{HEALTH_DIR}/active.php"  # the health URL
 SITE_NAMES = ("webha", "webha-health")
 PROTECTION_CONF = "webha-protection"
 SITE_CERTIFICATE_PATH = "/etc/apache2/webha-site.pem"  # also contains the private key

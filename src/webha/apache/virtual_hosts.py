@@ -1,5 +1,6 @@
 """Render Apache's configuration files."""
 
+import re
 from collections.abc import Sequence
 
 from webha.apache import limits, manifest
@@ -8,9 +9,11 @@ from webha.apache.handler import WebTier
 from webha.apache.owner_rules import add_auth_merging
 from webha.firewall.state import parse_networks
 from webha.ground import render
-from webha.ground.inventory import Node, get_cluster_subnet, list_site_hostnames
+from webha.ground.inventory import Node, get_cluster_subnet
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
 from webha.settings.schema import Settings
+from webha_node.acme.dns_check import CHALLENGE_DIR
+from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.monitor.page import live
 from webha_node.site import fpm
 from webha_node.site.apps import APPS
@@ -23,23 +26,26 @@ def render_sites(
     """Return the site's and the health check's virtual hosts by name.
 
     + rules: the text of apache_rules
-    + redirected: patterns of the host names that are redirected from port 80 to 443
+    + redirected: patterns of the host names that are redirected from port 80 to 443, for your own certificate
     + hsts: the max-age of Strict-Transport-Security, or None
     """
     app = APPS[data.app]
     site = render.render(
         "apache/webha.conf.j2",
         server_name=data.server_name,
-        aliases=list_site_hostnames(nodes, data.vip, data.floating_ip, data.server_name),
+        aliases=data.list_site_hosts(nodes),
         webroot=get_document_root(),
         volume=data.drupal_root,
         shared=app.shared,
         app=data.app,
         title=app.title,
         site=data.cluster_name,
-        network=get_cluster_subnet(nodes, data.vip_netmask),
+        node_networks=_list_node_networks(data, nodes),
+        acme_certificate=LOCAL_BUNDLE_PATH if data.https == "acme" else None,
+        challenges=CHALLENGE_DIR,
+        redirected_aliases=_list_redirected_aliases(data),
         certificate=manifest.SITE_CERTIFICATE_PATH if data.https != "off" else None,
-        redirected=redirected,
+        redirected=list(map(re.escape, data.dns_names)) if data.https == "acme" else redirected,
         trusted_proxies=list(map(str, parse_networks(data.trusted_proxies))),
         rules=add_auth_merging(rules, str(get_document_root()), app.uploads_url),
         has_own_index="directoryindex" in rules.lower(),
@@ -60,8 +66,23 @@ def render_sites(
         health_port=data.health_port,
         health_root=manifest.HEALTH_DIR,
         socket=fpm.HEALTH_SOCKET if tier.is_fpm else None,
+        active_port=data.active_url_port,
+        active_page=manifest.ACTIVE_PAGE_PATH,
+        active_sources=[*(node.address for node in nodes), *map(str, parse_networks(data.web_sources))],
     )
     return {"webha": site, "webha-health": health}
+
+
+def _list_node_networks(data: Settings, nodes: Sequence[Node]) -> list[str]:
+    """Return the networks and addresses from which the nodes request the site."""
+    if data.active_interface is None:
+        return [str(get_cluster_subnet(nodes, data.vip_netmask))]
+    return [*(node.address for node in nodes), data.active_address, "127.0.0.1"]
+
+
+def _list_redirected_aliases(data: Settings) -> list[str]:
+    """Return patterns of the host names that are redirected to ``server_name``."""
+    return [re.escape(name) for name in data.dns_names if data.redirect_aliases and name != data.server_name.lower()]
 
 
 def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> dict[str, str]:

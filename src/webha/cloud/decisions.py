@@ -62,7 +62,7 @@ def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredClo
     """Return the desired OpenStack configuration for the given settings and nodes."""
     return DesiredCloud(
         cluster=settings.cluster_name,
-        vip=settings.vip,
+        vip=settings.active_address,
         nodes=tuple((node.name, node.address) for node in nodes),
         floating_ip=settings.floating_ip or None,
         takeover=settings.floating_ip_takeover,

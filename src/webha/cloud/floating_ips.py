@@ -25,6 +25,12 @@ def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest
     return [*disassociations, _build_associate_request(floating, port, desired)]
 
 
+def find_associated_address(cloud: Cloud, desired: DesiredCloud) -> str | None:
+    """Return the floating IP of the virtual IP's port, or None if it has none yet. Raises ValueError."""
+    port = find_vip_port(cloud, desired)
+    return next((floating.address for floating in cloud.floating if port and floating.port == port.id), None)
+
+
 def _choose_floating_ip(cloud: Cloud, desired: DesiredCloud, associated: list[FloatingIp]) -> FloatingIp | None:
     """Return the project's floating IP to use, or None if one must be allocated.
 

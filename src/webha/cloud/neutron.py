@@ -107,6 +107,8 @@ def _describe_http_error(error: sdk.HttpException, message: str) -> str:
         pass
     if (error.status_code or 0) >= 500:  # noqa: PLR2004 (HTTP's server errors)
         return f"is in trouble itself ({message}): run this again when it is well"
+    if error_type == "PolicyNotAuthorized" and "floating_ip_address" in message:
+        return "does not let a project's member ask for a specific address: set floating_ip = None to allocate any"
     return f"said: {message} What to do: {_REMEDIES.get(error_type, 'mend that, then run this again')}"
 
 

@@ -19,10 +19,12 @@ from webha.cloud.decisions import DesiredCloud, NeutronRequest
 from webha.cloud.facts import OpenStackProject
 from webha.cloud.state import Cloud
 from webha.ground import shell
-from webha.machine.operations import Commands
-from webha.run.context import is_control_host
+from webha.ground.manifest import MANAGED_HEADER
+from webha.machine.operations import Commands, File, managed_files
+from webha.run.context import get_control_hosts, is_control_host
 from webha.run.fact_cache import operation
 from webha.run.summary import add_final_note
+from webha_node.system.vip import FLOATING_IP_PATH
 
 Planner = Callable[[Cloud, DesiredCloud], list[NeutronRequest]]
 
@@ -34,7 +36,7 @@ _project_cache: dict[tuple[StateStage, str, DesiredCloud, bool], Cloud | None] =
 def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool) -> Cloud | None:
     key = (state.current_stage, cloud_name, desired, groups)
     if key not in _project_cache:
-        _project_cache[key] = host.get_fact(
+        _project_cache[key] = get_control_hosts()[0].get_fact(
             OpenStackProject,
             cloud=cloud_name,
             addresses=desired.addresses,
@@ -161,6 +163,31 @@ def floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """
     noop_message = f"{wanted.floating_ip or 'a floating IP'} is associated with {wanted.vip}"
     yield from _apply_plan(cloud_floating.plan_floating_ip, cloud_name, wanted, noop_message)
+
+
+@operation()
+def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
+    """Tell this node which floating IP OpenStack has chosen, so that the site accepts it as a host name.
+
+    Run it on the nodes, after :func:`floating_ip`. The summary at the end of the run names the address.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration
+
+    Example::
+
+        trusted_floating_ip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
+    """
+    project = _query_project_cached(cloud_name, wanted, wanted.security_group is not None)
+    try:
+        address = project and cloud_floating.find_associated_address(project, wanted)
+    except ValueError as error:
+        raise shell.RefusedError(str(error)) from error
+    if not address:
+        raise shell.RefusedError(f"no floating IP is associated with {wanted.vip} yet: run tasks/cloud.py")
+    add_final_note(f"The floating IP is {address}: http://{address}/. Point the site's DNS names at it.")
+    text = f"# {MANAGED_HEADER} (tasks/vip.py).\n{address}\n"
+    yield from managed_files._inner(files=[File(str(FLOATING_IP_PATH), text)])
 
 
 @operation()

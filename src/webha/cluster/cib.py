@@ -26,12 +26,18 @@ class Operation:
 
 @dataclass(frozen=True)
 class Primitive:
-    """A primitive Pacemaker resource; ``agent`` has the form ``class:provider:type``."""
+    """A primitive Pacemaker resource; ``agent`` has the form ``class:provider:type``.
+
+    ``overrides`` are parameters in a fully managed set that outranks the others. Unlike ``parameters``, they are
+    removed when they are no longer named. ``meta`` holds meta attributes.
+    """
 
     id: str
     agent: str
     parameters: Mapping[str, str]
     operations: tuple[Operation, ...]
+    overrides: Mapping[str, str] = field(default_factory=dict)
+    meta: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -213,9 +219,24 @@ def _merge_primitive(root: ET.Element, desired: Primitive, changes: list[str], u
         primitive, "instance_attributes", f"{desired.id}-instance_attributes", used_ids
     )
     _update_nvpairs(attributes, desired.parameters, [], used_ids)
+    _merge_overrides(primitive, desired)
+    if desired.meta:
+        meta = _get_or_create_nvpair_set(primitive, "meta_attributes", f"{desired.id}-meta_attributes", used_ids)
+        _update_nvpairs(meta, desired.meta, [], used_ids)
     _merge_operations(primitive, desired, used_ids)
     if existed and not _is_same_xml(before, primitive):
         changes.append(f"{desired.id} differs")
+
+
+def _merge_overrides(primitive: ET.Element, desired: Primitive) -> None:
+    set_id = f"{desired.id}-webha-overrides"
+    overrides = ET.Element("instance_attributes", id=set_id, score="1")
+    for name, value in desired.overrides.items():
+        ET.SubElement(overrides, "nvpair", id=f"{set_id}-{name}", name=name, value=value)
+    if desired.overrides:
+        _add_or_replace_element(primitive, overrides, [])
+    elif (existing := primitive.find(f"instance_attributes[@id='{set_id}']")) is not None:
+        primitive.remove(existing)
 
 
 def _merge_operations(primitive: ET.Element, desired: Primitive, used_ids: set[str]) -> None:

@@ -386,6 +386,7 @@ def site_reachable(
     *,
     empty: bool = False,
     seconds: int = 60,
+    active_only: bool = False,
 ) -> Commands:
     """Wait until this node gets a page of the site from an address, with any status below 500.
 
@@ -397,11 +398,16 @@ def site_reachable(
     + schemes: URL schemes to check, "http" and/or "https"
     + empty: whether the site may still lack its database, in which case any status is accepted
     + seconds: how long to wait for each scheme
+    + active_only: whether to do nothing unless this node runs ``resource``, for an address that others cannot reach
 
     Example::
 
         site_reachable(address="192.0.2.10", resource="HA_VIP", site="hacloud", schemes=["http", "https"])
     """
+    peer = host.get_fact(Cluster)
+    if active_only and peer and peer.status and host.name not in peer.status.get_active_nodes(resource):
+        host.noop("the active node checks the page")
+        return
     failing_urls = []
     for url in (f"{scheme}://{address}/" for scheme in to_tuple(schemes)):
         page = host.get_fact(SitePage, url=url)

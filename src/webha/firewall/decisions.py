@@ -22,16 +22,18 @@ def build_allow_rules(
     database_sources: Iterable[str] = (),
     metrics_sources: Iterable[str] = (),
     extra_rules: Iterable[str] = (),
+    vip6: str | None = None,
+    is_vip_private: bool = True,
 ) -> tuple[AllowRule, ...]:
     """Return the allow rules for everything except SSH.
 
     They cover the stack's ``ports`` and the ``firewall_open`` entries in ``extra_rules`` (see
-    :func:`webha.ground.ports.parse_allow_rule`).
+    :func:`webha.ground.ports.parse_allow_rule`). ``is_vip_private`` means that the virtual IP is in the nodes' subnet.
     """
-    # The virtual IP is included because a node may use it as its source address if its route is more specific.
-    node_networks = parse_networks([*(node.address for node in nodes), vip])
-    web_networks = parse_networks(web_sources)
+    # A node may use a private virtual IP as its source address if its route is more specific.
+    node_networks = parse_networks([*(node.address for node in nodes), *([vip] if is_vip_private else [])])
     networks_by_setting = {
+        "web_sources": parse_networks([*map(str, node_networks), *web_sources]),
         "database_sources": parse_networks(database_sources),
         "metrics_sources": parse_networks(metrics_sources),
     }
@@ -39,13 +41,12 @@ def build_allow_rules(
     for port in ports:
         port_range = port.protocol, port.first, port.last
         if port.source == "anywhere":
-            rules.append(AllowRule(f"{port.service}, at the virtual IP", *port_range, at=vip))
+            rules += [
+                AllowRule(f"{port.service}, at the virtual IP", *port_range, at=address)
+                for address in filter(None, (vip, vip6))
+            ]
             rules.append(
-                AllowRule(
-                    f"{port.service}, at a node's own address",
-                    *port_range,
-                    parse_networks(map(str, (*node_networks, *web_networks))),
-                )
+                AllowRule(f"{port.service}, at a node's own address", *port_range, networks_by_setting["web_sources"])
             )
         elif port.source == "nodes":
             rules.append(AllowRule(port.service, *port_range, node_networks))

@@ -90,7 +90,7 @@ def _test_new_connection(state: State, host: Host, errors: list[str]) -> bool:
 
 @operation()
 def firewall_rules(
-    openings: Iterable[AllowRule], vip: str, ssh_sources: Iterable[str]
+    openings: Iterable[AllowRule], vip: str, ssh_sources: Iterable[str], private_sources: Iterable[str] = ()
 ) -> Generator[PyinfraCommand, None, None]:
     """Install nftables rules that block all incoming traffic except ``openings`` and SSH.
 
@@ -105,6 +105,8 @@ def firewall_rules(
     + openings: the allow rules for everything except SSH
     + vip: the virtual IP address
     + ssh_sources: addresses and networks that may connect to sshd
+    + private_sources: addresses that are accepted only on the interface that leads to them, so that a sender on another
+      network cannot pose as one
 
     Example::
 
@@ -121,7 +123,13 @@ def firewall_rules(
     rules_file = File(
         RULES_FILE,
         render.render(
-            "firewall/firewall.nft.j2", openings=allow_rules, vip=vip, web=web_ports, ephemeral=FIRST_EPHEMERAL_PORT
+            "firewall/firewall.nft.j2",
+            openings=allow_rules,
+            vip=vip,
+            web=web_ports,
+            ephemeral=FIRST_EPHEMERAL_PORT,
+            vip6=next((rule.at for rule in allow_rules if ":" in (rule.at or "")), None),
+            private_sources=list(private_sources),
         ),
     )
     if state.others:

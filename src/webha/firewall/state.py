@@ -41,7 +41,7 @@ class AllowRule:
         """The nft statements for this rule, one for each address family among its sources."""
         port_match = f"{self.protocol} dport {self.ports}"
         accept_clause = f"{port_match if self.ports else f'meta l4proto {PORTLESS_PROTOCOLS[self.protocol]}'} accept"
-        destination_match = f"ip daddr {self.at} " if self.at else ""
+        destination_match = f"{'ip6' if ':' in self.at else 'ip'} daddr {self.at} " if self.at else ""
         if self.sources is None:
             return [f"{destination_match}{accept_clause}"]
         statements = []

@@ -10,6 +10,7 @@ MIN_CLUSTER_NODES = 3
 CHANGE_NODES_COMMAND = "pyinfra inventory.py tasks/nodes.py"  # applies a changed inventory to a running cluster
 # Pacemaker, Galera and Gluster identify a node by this name. It appears in shell commands and configuration files.
 _NODE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
+LOAD_BALANCER_HINT = "set vip = None and use a load balancer (docs/going-live.md)"
 MAX_PREFIX_LENGTH = 30  # leaves room for one node and the virtual IP
 
 
@@ -30,17 +31,17 @@ def list_site_hostnames(nodes: Iterable[Node], vip: str, floating_ip: str | None
     ]
 
 
-def list_certificate_names(server_name: str, vip: str, floating_ip: str | None) -> list[str]:
-    """Return the names and addresses that the site's certificate covers, with the common name first."""
-    return [name for name in dict.fromkeys((server_name, vip, floating_ip)) if name]
-
-
 def get_cluster_subnet(nodes: Sequence[Node], netmask: int | str) -> IPv4Network:
     return IPv4Network(f"{nodes[0].address}/{netmask}", strict=False)
 
 
-def find_inventory_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[str]:
-    """Return a message for each problem that prevents these nodes from forming a cluster."""
+def find_inventory_problems(
+    nodes: tuple[Node, ...], vip: str | None, netmask: int, interface: str | None = None
+) -> list[str]:
+    """Return a message for each problem that prevents these nodes from forming a cluster.
+
+    The nodes must share a subnet with the virtual IP, unless there is none or it has an ``interface`` of its own.
+    """
     errors = []
     if len(nodes) < MIN_CLUSTER_NODES:
         errors.append(
@@ -58,9 +59,16 @@ def find_inventory_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> 
     if not 1 <= netmask <= MAX_PREFIX_LENGTH:
         errors.append(f"vip_netmask {netmask} is not a prefix length: for 255.255.255.0 it is 24")
     errors += [f"{node.name}: {node.address!r} is not an IPv4 address" for node in nodes if not _is_ipv4(node.address)]
+    if vip is None:
+        return errors
     if not _is_ipv4(vip):
         errors.append(f"vip {vip!r} is not an IPv4 address")
-    if not errors:
+    errors += [
+        f"{node.name}: its address {node.address} is the vip: choose a free one"
+        for node in nodes
+        if node.address == vip
+    ]
+    if not errors and interface is None:
         errors += _find_vip_problems(nodes, vip, netmask)
     return errors
 
@@ -76,17 +84,16 @@ def _find_vip_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[
     subnet = get_cluster_subnet(nodes, netmask)
     errors = [
         f"{node.name}: address {node.address} is outside {subnet}, the subnet of {nodes[0].name}: "
-        "the nodes must share one network for the virtual IP to move between them"
+        "the nodes must share one network for the virtual IP to move between them; "
+        f"otherwise {LOAD_BALANCER_HINT}"
         for node in nodes
         if IPv4Address(node.address) not in subnet
     ]
-    errors += [
-        f"{node.name}: its address {node.address} is the vip: choose a free one"
-        for node in nodes
-        if node.address == vip
-    ]
     if IPv4Address(vip) not in subnet:
-        errors.append(f"vip {vip} is outside the nodes' subnet {subnet}: choose a free address inside it")
+        errors.append(
+            f"vip {vip} is outside the nodes' subnet {subnet}: choose a free address inside it, "
+            "or set vip_interface if it is on another network (docs/going-live.md)"
+        )
     elif vip in (str(subnet.network_address), str(subnet.broadcast_address)):
         errors.append(f"vip {vip} is the network or broadcast address of {subnet}: choose a host address")
     return errors

@@ -38,6 +38,7 @@ class Port:
     ``source`` says who must be able to reach it over the network:
 
     - ``anywhere``: everyone at the virtual IP; at a node's own address, the nodes and ``web_sources``
+    - ``web_sources``: the nodes and the addresses in that setting
     - ``nodes``: the other nodes
     - ``database_sources``: only the addresses in that setting (Drupal uses the MariaDB on its own node)
     - ``metrics_sources``: only the addresses in that setting
@@ -48,17 +49,27 @@ class Port:
     first: int
     last: int
     protocol: Literal["tcp", "udp"]
-    source: Literal["anywhere", "nodes", "database_sources", "metrics_sources", "nobody"]
+    source: Literal["anywhere", "web_sources", "nodes", "database_sources", "metrics_sources", "nobody"]
     holders: tuple[str, ...] = ()  # names of the processes that may already listen on it in a later run
     otherwise: str = ""  # advice for a user who needs the port for something else
 
 
 def list_stack_ports(
-    corosync_port: int = 5405, https: str = "off", health_port: int = 8081, *, metrics: bool = False
+    corosync_port: int = 5405,
+    https: str = "off",
+    health_port: int = 8081,
+    *,
+    metrics: bool = False,
+    active_port: int | None = None,
 ) -> tuple[Port, ...]:
     """Return all ports that the stack listens on; the arguments are the settings of the same names."""
     https_port = Port("Apache over TLS", 443, 443, "tcp", "anywhere", ("apache2",), 'set https to "off"')
     tls_ports = () if https == "off" else (https_port,)
+    active_ports = (
+        (Port("the health URL", active_port, active_port, "tcp", "web_sources", ("apache2",), "set active_port"),)
+        if active_port
+        else ()
+    )
     exporters = tuple(
         Port(
             "metrics",
@@ -75,6 +86,7 @@ def list_stack_ports(
     return (
         Port("Apache", 80, 80, "tcp", "anywhere", ("apache2",)),
         *tls_ports,
+        *active_ports,
         Port("MariaDB", 3306, 3306, "tcp", "database_sources", ("mariadbd", "systemd")),
         Port("Galera's state transfer", 4444, 4444, "tcp", "nodes", ("socat", "rsync")),
         Port("Galera", 4567, 4567, "tcp", "nodes", ("mariadbd",)),

@@ -41,7 +41,7 @@ def find_machine_problems(
                 f"{first_name} and {second_name}: their clocks are {skew:.1f} s apart, "
                 f"at most {data.maximum_clock_skew:g} s are allowed: install chrony or systemd-timesyncd on both"
             )
-    problems += _find_vip_conflicts(known, data.vip)
+    problems += _find_vip_conflicts(known, data.active_address)
     return problems
 
 
@@ -179,7 +179,9 @@ def _find_node_problems(
             f"does not have its address {address} (it has {', '.join(machine.addresses)}): "
             "set 'address' in inventory.py to the address that the other nodes reach"
         )
-    stack_ports = ports.list_stack_ports(data.corosync_port, data.https, data.health_port, metrics=data.metrics)
+    stack_ports = ports.list_stack_ports(
+        data.corosync_port, data.https, data.health_port, metrics=data.metrics, active_port=data.active_url_port
+    )
     required_ports = {(str(port.protocol), port.first): port for port in stack_ports if port.holders}
     for listener in machine.listeners:
         port = required_ports.get((listener.protocol, listener.port))

@@ -35,11 +35,15 @@ def get_network_drop_in_path(file: str) -> str:
     return f"{NETWORKD_DIR}/{file.rpartition('/')[2]}.d/webha.conf"
 
 
-def build_link_queries(address: str) -> Mapping[str, str]:
-    """Return the probe queries that find the :class:`Link` for ``address``, held by the node or not."""
+def build_link_queries(address: str, interface: str | None = None) -> Mapping[str, str]:
+    """Return the probe queries that find the :class:`Link` for ``address``, held by the node or not.
+
+    With ``interface``, the link is not searched for.
+    """
     quoted = quote(address)
+    device = quote(interface) if interface else f"$(ip -4 -o address show to {quoted}/32 | awk '{{ print $2; exit }}')"
     return {
-        "device": f"d=$(ip -4 -o address show to {quoted}/32 | awk '{{ print $2; exit }}'); "
+        "device": f"d={device}; "
         f"[ \"$d\" ] || d=$(ip -4 route get {quoted} 2>/dev/null | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); echo $d; "
         # networkctl reports the .network file since systemd 250 (networkctl(1), --json=).
         '! systemctl -q is-active systemd-networkd.service || timeout 10 networkctl --json=short status "$d" '

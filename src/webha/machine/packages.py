@@ -16,10 +16,11 @@ def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dic
     handlers = [package for name, package in _PHP_HANDLERS.items() if php_handler in (name, None)]
     # rsync has no TLS of its own, so MariaDB's wsrep_sst_rsync script starts stunnel for a state transfer.
     sst_packages = ("stunnel4",) if data.galera_tls and data.wsrep_sst_method == "rsync" else ()
+    acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
     return {
         "firewall": (*data.firewall_packages, "python3"),  # python3 runs the program that follows sshd's port
         "galera": (*data.galera_packages, *sst_packages),
-        "apache": tuple(dict.fromkeys((*data.apache_packages, *handlers))),
+        "apache": tuple(dict.fromkeys((*data.apache_packages, *handlers, *acme_packages))),
         "cluster": tuple(data.cluster_packages),
         "gluster": tuple(data.gluster_packages),
         "backup": tuple(data.backup_packages),

@@ -47,6 +47,16 @@ class Listener:
 
 
 @dataclass(frozen=True)
+class VipNetwork(JsonSerializable):
+    """The properties of a machine's network that decide whether ARP can move the virtual IP."""
+
+    router: str | None = None  # the router through which the virtual IP is reached; None if it is on the link
+    flags: tuple[str, ...] | None = ()  # of the virtual IP's interface, as ip(8) prints them; None if it is missing
+    addresses: tuple[str, ...] = ()  # the IPv4 addresses of that interface
+    vendor: str = ""  # the machine's vendor, which names the cloud on a cloud's VM
+
+
+@dataclass(frozen=True)
 class Machine(JsonSerializable):
     """The state of one machine before the deploy.
 
@@ -65,6 +75,7 @@ class Machine(JsonSerializable):
     vip_holder: str | None  # MAC address of another machine that answers for the virtual IP, if any
     vip_link: Link | None = None  # the device that has or would get the virtual IP; None if unknown
     reboot_time: str | None = None  # when unattended-upgrades reboots it ("now", "02:00"); None if never
+    vip_network: VipNetwork | None = None  # None if unknown
 
 
 @dataclass(frozen=True)

@@ -16,12 +16,14 @@ def build_daemon_unit(
     urgent: bool = False,
     docroot: str = "",
     watchdog: int = 0,
+    unit_rights: rights.UnitRights | None = None,
 ) -> File:
     """Return the unit file for ``unit``, which runs the node program ``name``.
 
     + urgent: whether the daemon must run even on an overloaded node (high CPU priority, spared by the OOM killer)
     + docroot: the docroot, which the sandbox must not hide, wherever it is
     + watchdog: seconds without a keep-alive after which systemd restarts the daemon; 0 if it sends none
+    + unit_rights: the unit's privileges, if they differ from the program's usual ones
     """
     return File(
         f"{UNIT_DIR}/{unit}",
@@ -32,7 +34,7 @@ def build_daemon_unit(
             description=description,
             after=after,
             urgent=urgent,
-            rights=rights.get_program_rights(name),
+            rights=unit_rights or rights.get_program_rights(name),
             docroot=docroot,
             watchdog=watchdog,
         ),

@@ -58,6 +58,8 @@ class UnitRights:
 # and SETGID are for runuser, which is used to query a MariaDB that locks root out and to read a data directory's
 # position. Starting and stopping units needs root but no capability.
 _PROGRAM_RIGHTS = {
+    # Tests Apache's configuration, which may name the owner's keys, before it reloads Apache.
+    "acme": UnitRights(("CAP_DAC_OVERRIDE",), reads=("/etc/apache2", "/etc/ssl/private")),
     "aside": UnitRights(("CAP_DAC_READ_SEARCH",)),
     # Copies other users' files with their ownership, and lowers its own priority (nice, ionice).
     "backup": UnitRights(
@@ -87,6 +89,10 @@ _PROGRAM_RIGHTS = {
     # Uses ARP to find out who answers for the virtual IP.
     "watch": UnitRights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")),
 }
+# For webha-ready if it checks the public link, which it does with ip and arping
+PUBLIC_LINK_RIGHTS = UnitRights(
+    (*_PROGRAM_RIGHTS["ready"].capabilities, "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")
+)
 # Debian's Prometheus exporters, which do not run as root. The node exporter measures the host's mounts and queries the
 # clock's synchronisation.
 EXPORTER_RIGHTS = {

@@ -26,8 +26,10 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     """
     content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
     all_values = _collect_program_values({node.name: node.address for node in nodes})
+    settings = context.get_settings()
+    is_enabled = {"backup": settings.backup_target is not None, "acme": settings.https == "acme"}
     for program, module in PROGRAMS.items():
-        if program != "backup" or context.get_settings().backup_target is not None:
+        if is_enabled.get(program, True):
             values_class = import_module(module).Values
             program_values = {
                 field.name: all_values.get(f"{program} {field.name}", all_values.get(field.name))
@@ -52,7 +54,16 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "nodes": addresses,
         "ready nodes": len(addresses),
         "cluster": settings.cluster_name,
-        "vip": str(settings.vip),
+        "vip": settings.active_address,
+        "site vip": settings.vip or settings.server_name,  # the site program uses it only as a host name
+        "vip6": settings.vip6,
+        "interface": settings.vip_interface,
+        "gateway": settings.vip_gateway,
+        "active_port": settings.active_url_port or 0,
+        "acme": int(settings.https == "acme"),
+        "names": " ".join(settings.dns_names),
+        "addresses": " ".join(filter(None, (settings.active_address, settings.vip6, settings.floating_ip))),
+        "directory": settings.acme_directory,
         "volume": settings.gluster_volume,
         "brick": settings.gluster_brick,
         "root": root,

@@ -24,7 +24,7 @@ def get_parts_by_layer(debian: int) -> dict[str, tuple[Component, ...]]:
         "drupal": site.PARTS,
         "gluster": gluster.PARTS,
         "cluster": cluster.PARTS,
-        "apache": (apache.build_apache_manifest(debian),),
+        "apache": (apache.ACME_PART, apache.build_apache_manifest(debian)),
         "galera": galera.PARTS,
         "firewall": firewall.PARTS,
     }

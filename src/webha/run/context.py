@@ -13,7 +13,7 @@ from pyinfra.context import host, inventory, state
 from webha.ground.inventory import Node, find_inventory_problems
 from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
-from webha.settings import failover, schema
+from webha.settings import conflicts, failover, schema
 
 T = TypeVar("T")
 SUPPORTED_DEBIAN_RELEASES = (12, 13)
@@ -166,7 +166,7 @@ def load_inventory_nodes() -> tuple[Node, ...]:
         )
         for node in get_cluster_hosts()
     )
-    errors = find_inventory_problems(cluster_nodes, str(data.vip), int(data.vip_netmask))
+    errors = find_inventory_problems(cluster_nodes, data.active_address, int(data.vip_netmask), data.vip_interface)
     if errors:
         raise PyinfraError("; ".join(errors))
     return cluster_nodes
@@ -196,6 +196,7 @@ def validate_settings() -> None:
     errors = schema.find_unknown_key_problems(override_data, inventory_data) + schema.find_invalid_value_problems(
         host_data, command_line.get_raw_cli_data()
     )
+    errors = errors or conflicts.find_setting_conflicts(get_settings())
     errors += [
         f"{option} is not supported: run without it, {reason}"
         for option, reason in _UNSUPPORTED_OPTIONS.items()

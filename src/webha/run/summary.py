@@ -7,8 +7,10 @@ from pyinfra.api.state import StateStage
 from pyinfra.context import state
 
 from webha.run import fact_cache
+from webha_node.system.vip import MARKER_ADDRESS
 
-_ROW_ORDER = ("virtual IP", "page", "log in", "status", "sizes", "at risk", "next")
+_ACTIVE_NODE_ROWS = ("virtual IP", "active node")
+_ROW_ORDER = (*_ACTIVE_NODE_ROWS, "page", "log in", "status", "sizes", "at risk", "next")
 _notes: list[str] = []
 _rows: dict[str, str] = {}
 _sizes_by_node: dict[str, str] = {}
@@ -54,7 +56,10 @@ def report_page_served(address: str, active_node: str) -> None:
     ):
         return
     _register_exit_handler()
-    _rows["virtual IP"] = f"{address}, at {active_node} now"
+    if address == MARKER_ADDRESS:
+        _rows["active node"] = active_node
+    else:
+        _rows["virtual IP"] = f"{address}, at {active_node} now"
 
 
 def end_failed_run() -> None:
@@ -66,7 +71,8 @@ def end_failed_run() -> None:
 
 
 def format_summary() -> str:
-    shown = [name for name in _ROW_ORDER if name in _rows and (name in _always_shown_rows or "virtual IP" in _rows)]
+    is_served = any(name in _rows for name in _ACTIVE_NODE_ROWS)
+    shown = [name for name in _ROW_ORDER if name in _rows and (name in _always_shown_rows or is_served)]
     return "\n".join(["", *(f"{name:12}{_rows[name]}" for name in shown), *_notes])
 
 

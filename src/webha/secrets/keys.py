@@ -69,17 +69,20 @@ def read_trusted_cas(directory: Path) -> str:
     return "".join(ca_certificates)
 
 
-def build_site_pem(https: str, cluster: str, names: Sequence[str], chain: str | None, key: str | None) -> str | None:
+def build_site_pem(
+    https: str, cluster: str, names: Sequence[str], chain: str | None, key: str | None, *, aliases: Sequence[str] = ()
+) -> str | None:
     """Return the PEM file with the site's key and certificates for Apache, or None if HTTPS is off.
 
-    With ``https="self-signed"``, the cluster's CA issues a certificate for ``names``, and reissues it if the names
-    change or it is about to expire. With ``https="files"``, ``chain`` and ``key`` are the paths of the user's own files
-    on the control machine. Raise ValueError if the certificate or key cannot be used for the site.
+    With ``https="files"``, ``chain`` and ``key`` are the paths of the user's own files on the control machine, and the
+    certificate must cover the first name and the ``aliases``. Otherwise the cluster's CA issues a certificate for
+    ``names``, and reissues it if the names change or it is about to expire. Raise ValueError if the certificate or key
+    cannot be used for the site.
     """
     if https == "off":
         return None
     text = (
-        _load_user_certificate(chain, key, names[0])
+        _load_user_certificate(chain, key, names[0], aliases)
         if https == "files"
         else _get_or_issue_certificate(cluster, names, _get_secrets_directory(), SITE_FILE)
     )
@@ -90,14 +93,14 @@ def build_site_pem(https: str, cluster: str, names: Sequence[str], chain: str | 
 
 
 def validate_hsts(https: str, hsts: int | None) -> int | None:
-    """Return ``hsts`` unchanged, or raise ValueError if it is set while ``https`` is not ``files``.
+    """Return ``hsts`` unchanged, or raise ValueError if it is set while ``https`` is neither ``acme`` nor ``files``.
 
     With HSTS, a certificate that browsers do not trust would lock visitors out.
     """
-    if hsts is not None and https != "files":
+    if hsts is not None and https not in ("acme", "files"):
         raise ValueError(
             f"https_hsts is {hsts}, but https is {https!r}: with HSTS browsers refuse a certificate that they do not "
-            "know. Use https_hsts only with https = 'files'"
+            "know. Use https_hsts only with https = 'acme' or 'files'"
         )
     return hsts
 
@@ -147,7 +150,7 @@ def _reject_foreign_certificate(path: Path, pair: str, ca_certificate: str) -> N
         )
 
 
-def _load_user_certificate(chain_path: str | None, key_path: str | None, name: str) -> str:
+def _load_user_certificate(chain_path: str | None, key_path: str | None, name: str, aliases: Sequence[str]) -> str:
     if not chain_path or not key_path:
         raise ValueError(
             "https is 'files': https_certificate and https_key name the files of the site's certificate, "
@@ -157,4 +160,10 @@ def _load_user_certificate(chain_path: str | None, key_path: str | None, name: s
     chain_pem = pem.sort_certificate_chain(pem.read_certificate_file(chain_path), key_pem)
     if problems := find_certificate_problems(chain_pem, key_pem, name, datetime.now(UTC).timestamp()):
         raise ValueError(f"{chain_path} with {key_path} cannot be used for the site: {'; '.join(problems)}")
+    certificate = certificates.parse_pem_certificates(chain_pem)[0]
+    if missing := [alias for alias in aliases if not certificate.is_valid_for_host(alias)]:
+        raise ValueError(
+            f"{chain_path} does not cover {', '.join(missing)}: get a certificate for all of server_aliases, "
+            "or remove that name"
+        )
     return build_pem_bundle(chain_pem, key_pem)

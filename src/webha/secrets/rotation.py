@@ -16,7 +16,7 @@ from pathlib import Path
 
 from pyinfra.api.command import PyinfraCommand
 
-from webha.ground.inventory import Node, list_certificate_names
+from webha.ground.inventory import Node
 from webha.run.fact_cache import operation
 from webha.run.remote import run_or_refuse
 from webha.secrets import certificates, credentials, keys
@@ -25,6 +25,7 @@ from webha.settings.schema import Settings
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database")
 _STAGES_SUBDIRECTORY = "rotation"
 _stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
+_SELF_SIGNED_MODES = ("self-signed", "acme")  # "acme" serves the self-signed certificate until it has its own
 
 
 @dataclass(frozen=True)
@@ -55,11 +56,11 @@ def generate_missing_secrets(nodes: Iterable[Node], settings: Settings) -> None:
     if settings.galera_tls or settings.gluster_tls:
         for node in nodes:
             keys.get_or_issue_node_certificate(node, settings.cluster_name)
-    if settings.https == "self-signed":
+    if settings.https in _SELF_SIGNED_MODES:
         keys.build_site_pem(
             settings.https,
             settings.cluster_name,
-            list_certificate_names(settings.server_name, settings.vip, settings.floating_ip),
+            settings.certificate_names,
             None,
             None,
         )
@@ -73,7 +74,11 @@ def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: 
     """
     if part == "database":
         return ("drupal",)
-    used = {"galera": settings.galera_tls, "apache": settings.https == "self-signed", "gluster": settings.gluster_tls}
+    used = {
+        "galera": settings.galera_tls,
+        "apache": settings.https in _SELF_SIGNED_MODES,
+        "gluster": settings.gluster_tls,
+    }
     if not any(used.values()):
         raise ValueError("galera_tls and gluster_tls are False and https is not self-signed: no certificate is in use")
     return tuple(name for name, is_used in used.items() if is_used and (certificates_change or name != "apache"))

@@ -25,10 +25,13 @@ INITIAL_SETTINGS = (
     "openstack_cloud",
     "floating_ip",
 )
+# The package's defaults for these are the how-to's, which belong to a real school.
+_PLACEHOLDERS = {"domain": "cluster.internal", "server_name": "www.example.org", "floating_ip": None}
 _COPIED_FILES = ("inventory.py", "config.py", "deploy.py")
 # The manual pages for cluster operators.
 MANUAL_PAGES = (
     "install.md",
+    "going-live.md",
     "sites.md",
     "web-server.md",
     "api.md",
@@ -57,7 +60,8 @@ def build_project_files() -> dict[str, str]:
     for path in sorted(TASKS_DIR.glob("*.py")):
         usage = ast.get_docstring(ast.parse(path.read_text())) or path.stem
         files[f"tasks/{path.name}"] = f'"""{usage}"""\n\nfrom webha.run.folder import task\n\ntask("{path.stem}")\n'
-    assignments = "".join(f"{key} = {_format_python_literal(getattr(Settings, key))}\n" for key in INITIAL_SETTINGS)
+    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS
+    assignments = "".join(f"{key} = {_format_python_literal(value)}\n" for key, value in values.items())
     files["group_data/all.py"] = (
         '"""What only you can decide. Every other key has the package\'s default (docs/data.md); '
         'one that is set here wins."""\n\n'

@@ -94,11 +94,29 @@ class MachineSettings:
     # The DNS domain. A node's fully qualified name is NODE.domain (§2.1.2).
     domain: types.HostName = "gonzalonazareno.com"
 
-    # The virtual IP, which must be in the nodes' subnet (§2.3.3).
-    vip: types.Address = "10.0.0.250"
+    # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
+    # IP, and a load balancer in web_sources sends visitors to the active node. See docs/going-live.md.
+    vip: types.Address | None = "10.0.0.250"
 
     # The prefix length of the nodes' subnet (§2.3.3: cidr_netmask).
     vip_netmask: types.PrefixLength = 24
+
+    # The network interface for the virtual IP, such as "eth1" on a public network. It must have this name on every
+    # node. None: the interface with the node's own address.
+    vip_interface: types.InterfaceName | None = None
+
+    # With vip_interface: the router for replies from the virtual IP. None: use the node's own routes.
+    vip_gateway: types.Address | None = None
+
+    # With vip_interface: an IPv6 address for visitors, which moves with the virtual IP.
+    vip6: types.Ipv6Address | None = None
+
+    # With vip6: the router for replies from that address, such as "fe80::1". None: use the node's own routes.
+    vip6_gateway: types.Ipv6Address | None = None
+
+    # The port of the health URL, which answers 200 only on the active node. It is open to the nodes and web_sources,
+    # and exists only if vip is None or vip_interface is set.
+    active_port: types.Port = 8082
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
     # tasks/guards.py refuses machines that do not meet these limits. The how-to ran out of memory (§3: "no había RAM

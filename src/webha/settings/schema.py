@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
 from typing import Annotated, Any, Literal, NoReturn
 
+from webha.ground.inventory import Node, list_site_hostnames
 from webha.settings.machines import MachineSettings
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings
@@ -14,6 +15,7 @@ from webha.settings.validators import (
     collect_field_validators,
     describe_oversized_value,
 )
+from webha_node.system.vip import MARKER_ADDRESS
 
 
 class TaskOptions:
@@ -71,6 +73,48 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         if isinstance(user_php_settings := data.get("php_settings"), Mapping):
             merged = {**ServiceSettings.php_settings, **user_php_settings}
             vars(self)["php_settings"] = {key: value for key, value in merged.items() if value is not None}
+
+    @property
+    def active_address(self) -> str:
+        """The address that Pacemaker puts on the active node: the virtual IP, or a loopback marker without one."""
+        return self.vip or MARKER_ADDRESS
+
+    @property
+    def active_interface(self) -> str | None:
+        """The interface for ``active_address``, or None if it is the one with the node's own address."""
+        return self.vip_interface if self.vip else "lo"
+
+    @property
+    def active_url_port(self) -> int | None:
+        """The port of the health URL, or None if the nodes reach the active node at the virtual IP instead."""
+        return self.active_port if self.active_interface else None
+
+    @property
+    def has_trusted_certificate(self) -> bool:
+        """True if the site's certificate comes from a CA that browsers know."""
+        return self.https in ("acme", "files")
+
+    @property
+    def trusts_allocated_ip(self) -> bool:
+        """True if OpenStack chooses the floating IP, so that it is unknown until the end of a deploy."""
+        return self.openstack_cloud is not None and not self.floating_ip
+
+    @property
+    def dns_names(self) -> list[str]:
+        """``server_name`` and ``server_aliases`` in lower case, without duplicates and IP addresses."""
+        names = dict.fromkeys(name.lower() for name in (self.server_name, *self.server_aliases))
+        return [name for name in names if not name.replace(".", "").isdigit()]
+
+    @property
+    def certificate_names(self) -> list[str]:
+        """The names and addresses that the self-signed certificate covers, with the common name first."""
+        names = (self.server_name, self.vip, self.floating_ip, *self.server_aliases, self.vip6)
+        return [name for name in dict.fromkeys(names) if name]
+
+    def list_site_hosts(self, nodes: Iterable[Node]) -> list[str]:
+        """Return all host names and addresses under which the site can be requested."""
+        hosts = list_site_hostnames(nodes, self.active_address, self.floating_ip, self.server_name)
+        return [*hosts, *self.server_aliases, *([f"[{self.vip6}]"] if self.vip6 else [])]
 
     def __setattr__(self, name: str, value: object) -> NoReturn:
         """Raise AttributeError, because settings are read-only."""

@@ -94,10 +94,20 @@ class ServiceSettings:
     # The site's host name.
     server_name: types.HostName = "www.gonzalonazareno.com"
 
+    # The site's other host names, such as ["example.org"]. They are in the certificate and among the trusted hosts.
+    server_aliases: Sequence[types.HostName] = []
+
+    # True: redirect visitors from server_aliases to server_name.
+    redirect_aliases: bool = False
+
     # HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
-    # (secrets/ca.crt). "files": use your own certificate, and redirect visitors from port 80. "off": serve port 80
-    # only.
-    https: Literal["off", "self-signed", "files"] = "self-signed"
+    # (secrets/ca.crt). "acme": the nodes order and renew a certificate at acme_directory, whose terms of service you
+    # accept. "files": use your own certificate. With "acme" and "files", visitors are redirected from port 80. "off":
+    # serve port 80 only.
+    https: Literal["off", "self-signed", "acme", "files"] = "self-signed"
+
+    # With "acme": the CA's directory URL. The default is Let's Encrypt's.
+    acme_directory: types.HttpsUrl = "https://acme-v02.api.letsencrypt.org/directory"
 
     # With "files": the certificate and its chain, as a PEM file on the control machine.
     https_certificate: str | None = None
@@ -105,8 +115,8 @@ class ServiceSettings:
     # With "files": the certificate's private key, as a PEM file without a passphrase on the control machine.
     https_key: str | None = None
 
-    # With "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). None: the
-    # header is not sent.
+    # With "acme" or "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security).
+    # None: the header is not sent.
     https_hsts: Annotated[int, accept_number(0, 10**9)] | None = None
 
     # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the

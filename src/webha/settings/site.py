@@ -78,8 +78,8 @@ class SiteSettings:
     # The site's database user, at localhost.
     drupal_db_user: types.SqlName = "drupal"
 
-    # Additional host names that Drupal accepts, as regular expressions. It always accepts vip, server_name,
-    # floating_ip, and the nodes' names and addresses.
+    # Additional host names that Drupal accepts, as regular expressions. It always accepts server_name,
+    # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
     drupal_trusted_hosts: Sequence[types.HostPattern] = []
 
     # The minutes between two cron runs. Cron runs on the active node.
@@ -125,7 +125,7 @@ class SiteSettings:
     # OpenStack step and says so.
     openstack_cloud: str | None = None
 
-    # A floating IP of the OpenStack project. The default is the how-to's. None: allocate a new one.
+    # A floating IP of the OpenStack project. None, as in a new folder: allocate one. The default is the how-to's.
     floating_ip: types.FloatingAddress = "172.22.206.1"
 
     # True: take over the floating IP even if it is attached elsewhere.

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
-from ipaddress import ip_network
+from ipaddress import IPv6Address, ip_network
 from itertools import accumulate
 from math import isfinite
 from pathlib import PurePath
@@ -82,6 +82,14 @@ def _validate_network(address: str) -> None:
     if "%" in address:  # an interface suffix, which Python accepts but nft does not
         raise ValueError(address)
     ip_network(address, strict=False)
+
+
+def _normalize_ipv6_address(address: str) -> str:
+    """Return an IPv6 address in the short form that ip(8) prints, or any other text unchanged."""
+    try:
+        return str(IPv6Address(address))
+    except ValueError:
+        return address
 
 
 def _is_valid_host_pattern(value: Any) -> bool:
@@ -175,6 +183,17 @@ HostName = Annotated[
     ),
 ]
 HostPattern = Annotated[str, Validator("a regular expression for a host's name", _is_valid_host_pattern)]
+InterfaceName = Annotated[str, accept_text(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,14}", "an interface name such as eth1")]
+Ipv6Address = Annotated[
+    str,
+    add_normalizer(
+        _normalize_ipv6_address,
+        Validator(
+            "an IPv6 address without a prefix length",
+            lambda value: _make_parse_predicate(IPv6Address)(value) and "%" not in value,
+        ),
+    ),
+]
 Retention = Annotated[Mapping[str, int], accept_mapping(accept_number(0, 10000), ("daily", "weekly", "monthly"))]
 MailAddress = Annotated[
     str, accept_text(f"[^@\\s{FORBIDDEN_CHARACTERS}]+@[^@\\s{FORBIDDEN_CHARACTERS}]+", "a mail address")

@@ -77,6 +77,7 @@ def accept_list(item_validator: Validator, min_length: int = 0) -> Validator:
         lambda value: (
             isinstance(value, (list, tuple)) and len(value) >= min_length and all(map(item_validator.fits, value))
         ),
+        lambda value: type(value)(map(item_validator.read, value)) if type(value) in (list, tuple) else value,
     )
 
 

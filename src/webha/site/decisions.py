@@ -112,7 +112,7 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
 def build_trusted_host_patterns(literals: Sequence[str], patterns: Sequence[str]) -> list[str]:
     """Return Drupal's ``trusted_host_patterns``: the escaped ``literals``, then the ``patterns``."""
     escaped = [
-        "^" + "".join(f"\\{char}" if char in ".-+" else char for char in literal) + "$"
+        "^" + "".join(f"\\{char}" if char in ".-+[]" else char for char in literal) + "$"
         for literal in dict.fromkeys(literals)
         if literal
     ]

@@ -31,7 +31,7 @@ def render_update_script(app: App) -> list[File]:
 
 def build_site_url(server_name: str, https: str) -> str:
     """Return the site's public URL, which uses https only if visitors can trust the certificate."""
-    return f"{'https' if https == 'files' else 'http'}://{server_name}/"
+    return f"{'https' if https in ('acme', 'files') else 'http'}://{server_name}/"
 
 
 def render_app_scripts(app: App, root: str, vip: str, minutes: int, url: str) -> list[File]:

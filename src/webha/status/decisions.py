@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from webha.apache.state import APACHE_UNIT
 from webha.cluster.admin_overrides import describe_overrides
-from webha.cluster.decisions import decide_config_activation, find_membership_problems, find_placement_problems
+from webha.cluster.decisions import decide_config_activation, find_membership_problems
 from webha.cluster.safety import build_cluster_properties, find_unsafe_properties
 from webha.firewall.decisions import find_firewall_problems
 from webha.galera.decisions import decide_bootstrap, describe_root_lockout, find_cluster_problems
@@ -16,8 +16,8 @@ from webha.galera.flow_control import describe_slow_nodes
 from webha.gluster import decisions as gluster
 from webha.ground.verdict import Action
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
-from webha.machine.decisions import describe_boot_problem, find_networkd_vip_problems, is_masked
-from webha.status import front_page, hosts, keys, restore_points, site
+from webha.machine.decisions import describe_boot_problem, is_masked
+from webha.status import active_node, hosts, keys, restore_points, site
 from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha.vip import manifest as vip
 
@@ -40,7 +40,7 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
         "cluster": _check_cluster,
         "gluster": _check_gluster,
         "drupal": site.check_site,
-        "vip": _check_vip,
+        "vip": active_node.check_active_node,
         "backup": restore_points.check_restore_points,
     }
     layers = {}
@@ -140,7 +140,7 @@ def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
         if status.apache.is_overloaded
     ]
     problems += keys.find_site_tls_problems(statuses, expected)
-    note = keys.describe_private_ca_chains(statuses, expected)
+    note = keys.describe_private_ca_chains(statuses, expected) or keys.describe_acme_state(statuses)
     return LayerStatus(f"ready on {', '.join(ready)}{note and '; '}{note}" if ready else "", tuple(problems))
 
 
@@ -283,37 +283,3 @@ def _find_lost_brick_problems(statuses: Mapping[str, NodeStatus], expected: Expe
                 "others fill it"
             )
     return problems
-
-
-def _check_vip(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
-    problems, address = [], expected.data.vip
-    active_nodes = [name for name, status in statuses.items() if status.vip.held]
-    problems += [
-        f"{name}: unknown, whether it has {address}" for name, status in statuses.items() if status.vip.held is None
-    ]
-    all_answered = len(statuses) == len(expected.names) and not problems
-    if len(active_nodes) > 1:
-        problems.append(
-            f"{' and '.join(active_nodes)} both have {address}: remove it from one of them (ip address del), "
-            "and look at crm_mon there"
-        )
-    elif not active_nodes and all_answered:
-        problems.append(f"no node has {address}: crm_mon -1rf")
-    elif not active_nodes:
-        problems.append(f"unknown, none of the nodes that answered has {address}")
-    machines = [status.machine for status in statuses.values() if status.machine is not None]
-    if len(machines) == len(expected.names):
-        node_macs = {mac for machine in machines for mac in machine.hardware}
-        responding_macs = {machine.vip_holder for machine in machines if machine.vip_holder}
-        responding_macs |= {mac for status in statuses.values() for mac in status.vip.claimants or ()}
-        problems += [
-            f"{mac}, not in the inventory, answers for {address}" for mac in sorted(responding_macs - node_macs)
-        ]
-    problems += find_networkd_vip_problems({name: status.machine for name, status in statuses.items()}, address)
-    problems += front_page.find_page_problems(statuses, expected)
-    cluster_status = next(
-        (status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status), None
-    )
-    if cluster_status is not None:
-        problems += find_placement_problems(cluster_status, vip.WEB_RESOURCE, vip.VIP_RESOURCE, expected.names)
-    return LayerStatus(f"{address} on {', '.join(active_nodes) or 'no node'}", tuple(problems))

@@ -21,6 +21,7 @@ from webha.gluster.facts import Gluster
 from webha.gluster.state import get_mount_unit_name
 from webha.ground import probe
 from webha.ground.fact import ParallelProbe, parse_nested_fact
+from webha.ground.manifest import build_program_command
 from webha.lock.facts import LockAndJournal
 from webha.machine.facts import UPGRADE_RECORD_FILE, Machine
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
@@ -49,6 +50,8 @@ from webha.status.state import (
     VipStatus,
 )
 from webha.vip import manifest as vip
+from webha_node.acme import report as acme_report
+from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.checks import MONITORED_DIRS, OVERLOAD_MARKER, OVERLOAD_SECONDS, parse_failed_units
 
@@ -112,10 +115,13 @@ class Status(ParallelProbe[NodeStatus]):
     + health_port: port of the health page on the loopback interface
     + database: name of the site's database
     + user: the site's database user
-    + https: the site's host name if HTTPS is enabled, otherwise a false value
+    + https: the site's host name if HTTPS is enabled, otherwise None
     + backup: the ``backup_target`` setting; None skips the query for restore points
     + neighbour: IP address of the next node in the inventory, which is checked for address conflicts
     + turn: the node's index in the inventory, which staggers the queries that take glusterd's pool-wide lock
+    + interface: the interface for ``vip``, if the passive nodes cannot reach that address; otherwise None
+    + active_port: port of the health URL, or None if there is none
+    + acme: whether the site's certificate comes from webha-acme
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
 
@@ -146,10 +152,13 @@ class Status(ParallelProbe[NodeStatus]):
         health_port: int,
         database: str,
         user: str,
-        https: bool = False,
+        https: str | None = None,
         backup: str | None = None,
         neighbour: str = "",
         turn: int = 0,
+        interface: str | None = None,
+        active_port: int | None = None,
+        acme: bool = False,
         only: tuple[str, ...] = (),
         seconds: int = STATUS_TIMEOUT_SECONDS,
     ) -> str:
@@ -162,6 +171,8 @@ class Status(ParallelProbe[NodeStatus]):
         # The clock is read after all other queries: the more recent the reading, the more accurate the comparison.
         clock = probe.build_script({"clock": "date +%s.%N"})
         query_timeout = seconds // 2 if only else seconds
+        holds_query = f"ip -4 -o address show | grep -cF ' {vip}/'"
+        page_check = (f"{holds_query} >/dev/null || exit 0; " if interface else "") + PAGE_CHECK_COMMAND
         queries = {
             "firewall": FirewallState().command(),
             "galera": Galera().command(),
@@ -172,14 +183,14 @@ class Status(ParallelProbe[NodeStatus]):
             "unfit": f'echo {database}; {SQL_COMMAND} "{tables.build_table_check_query(database)}"',
             "astray": local_files.build_local_paths_script(root),
             **({"points": RestorePoints().command(root, backup)} if backup else {}),
-            "machine": Machine().command(vip),
+            "machine": Machine().command(vip, interface),
             "bricks": _build_gluster_retry_script(
                 f"{volume_command.format('status')} --xml", turn + (BRICK_RECONNECT_SECONDS if only else 0)
             ),
             "heal": _build_gluster_retry_script(f"{volume_command.format('heal')} statistics heal-count", turn + 0.5),
             "health": f"{probe.CURL_WITHOUT_PROXY} -s -m {query_timeout - 2} http://127.0.0.1:{health_port}/",
-            "page": f"{PAGE_CHECK_COMMAND.format(seconds=query_timeout - 2, url=f'http://{vip}/')} || true",
-            "secure": f"{PAGE_CHECK_COMMAND.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
+            "page": f"{page_check.format(seconds=query_timeout - 2, url=f'http://{vip}/')} || true",
+            "secure": f"{page_check.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
             if https
             else "true",
             "served": (
@@ -196,7 +207,7 @@ class Status(ParallelProbe[NodeStatus]):
             )
             if neighbour
             else ARPING_SCRIPT.format(address=vip),
-            "holds": f"ip -4 -o address show | grep -cF ' {vip}/' || true",
+            "holds": f"{holds_query} || true",
             "disks": DISK_USAGE_SCRIPT.format(brick=quote(brick)),
             "read-only": READ_ONLY_CHECK_SCRIPT.format(brick=quote(brick), scratch=SCRATCH_DIRECTORY),
             "daemons": (
@@ -209,6 +220,18 @@ class Status(ParallelProbe[NodeStatus]):
             "failovers": f"[ ! -e {failovers.HISTORY_PATH} ] || cat {failovers.HISTORY_PATH}",
             "upgrade": f"[ ! -e {UPGRADE_RECORD_FILE} ] || echo under way",
         }
+        if active_port:
+            queries["health url"] = (
+                f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
+                f"http://127.0.0.1:{active_port}/ || true"
+            )
+            queries["public link"] = build_program_command("public-link")
+        if acme:
+            queries["acme"] = f"cat {acme_report.REPORT_PATH} 2>/dev/null || true"
+            queries["certificate"] = (
+                f"if [ -e {LOCAL_BUNDLE_PATH} ]; then {build_read_certificates_command(str(LOCAL_BUNDLE_PATH))}; "
+                f"else {queries['certificate']}; fi"
+            )
         if only:
             return (
                 f"{probe.build_parallel_script({name: queries[name] for name in only}, seconds, PARALLEL_RETRIES)}\n"
@@ -288,6 +311,9 @@ class Status(ParallelProbe[NodeStatus]):
                 certificate=parse_certificates(answers["certificate"]),
                 served=parse_certificates(answers["served"]),
                 is_overloaded="overloaded" in answers["handed"].lines,
+                acme=acme_report.parse_report(answers["acme"].text, time.time() + offset)
+                if "acme" in answers
+                else None,
             ),
             site=SiteStatus(
                 drupal=parse_nested_fact(SiteInstallation(), answers["drupal"]),
@@ -302,6 +328,8 @@ class Status(ParallelProbe[NodeStatus]):
                 claimants=parse_or_none(lambda text: parse_mac_addresses(text, ""), answers["claimants"]),
                 neighbour=parse_or_none(lambda text: parse_mac_addresses(text, _NEIGHBOUR_PREFIX), answers["claimants"])
                 or (),
+                health_url=parse_or_none(int, answers["health url"]) if "health url" in answers else None,
+                link_problem=_describe_link_problem(answers),
             ),
             points=parse_nested_fact(RestorePoints(), answers["points"]) if "points" in answers else None,
             recorded=NodeRecords(
@@ -310,6 +338,13 @@ class Status(ParallelProbe[NodeStatus]):
                 upgrade=bool(answers["upgrade"].lines) if answers["upgrade"].ok else None,
             ),
         )
+
+
+def _describe_link_problem(answers: probe.Answers) -> str:
+    if "public link" not in answers:
+        return ""
+    answer = answers["public link"]
+    return answer.text.strip() if answer.ok else "unknown, cannot check the public link"
 
 
 def _has_query_failed(query: str, answers: probe.Answers) -> bool:

@@ -13,7 +13,9 @@ def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
 
     Maintenance mode is reported only once.
     """
-    site, address = expected.data.cluster_name, expected.data.vip
+    site, address = expected.data.cluster_name, expected.data.active_address
+    if expected.data.active_interface:  # only the active node reaches the address
+        statuses = {name: status for name, status in statuses.items() if status.vip.held}
     pages = [(name, "http", status.vip.page) for name, status in statuses.items()]
     if expected.data.https != "off":
         pages += [(name, "https", status.vip.secure) for name, status in statuses.items()]

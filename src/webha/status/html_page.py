@@ -26,7 +26,7 @@ def build_status_page(
     """
     statuses = {name: status for name, status in nodes.items() if status is not None}
     active_nodes = [name for name, status in statuses.items() if status.vip.held]
-    pages = [status.vip.page for status in statuses.values()]
+    pages = [status.vip.page for status in statuses.values() if status.vip.held or not expected.data.active_interface]
     points = next((status.points for status in statuses.values() if status.points is not None), None)
     expiry_times = [certificate.ends for status in statuses.values() for certificate in status.apache.certificate or ()]
     notes = {

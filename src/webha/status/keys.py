@@ -7,6 +7,7 @@ from webha.galera.encryption import find_tls_mismatches
 from webha.gluster.encryption import describe_tls_mismatches
 from webha.secrets import certificates
 from webha.secrets.decisions import (
+    describe_expiry,
     describe_missing_issuer,
     find_node_certificate_problems,
     find_site_certificate_problems,
@@ -41,6 +42,8 @@ def find_site_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expecte
     """
     if expected.data.https == "off":
         return []
+    if expected.data.https == "acme":
+        return _find_acme_problems(statuses)
     problems = find_site_certificate_problems(
         {name: status.apache.certificate for name, status in statuses.items()}, time.time()
     )
@@ -53,6 +56,31 @@ def find_site_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expecte
     ]
     incomplete_chains = _find_incomplete_chains(statuses, expected)
     return problems + [describe_missing_issuer(chain) for chain in incomplete_chains if chain[0].public]
+
+
+def _find_acme_problems(statuses: Mapping[str, NodeStatus]) -> list[str]:
+    """Return the problems that webha-acme reports, and name the nodes that are late in serving a new certificate."""
+    reports = {name: status.apache.acme for name, status in statuses.items()}
+    problems = []
+    for problem in dict.fromkeys(report.problem for report in reports.values() if report and report.problem):
+        names = [name for name, report in reports.items() if report and report.problem == problem]
+        problems.append(f"{', '.join(names)}: {problem}: journalctl -u webha-acme")
+    stored = [status.apache.certificate[0] for status in statuses.values() if status.apache.certificate]
+    newest = max(stored, key=lambda certificate: certificate.begins, default=None)
+    if newest is None:
+        return [*problems, "no node has a certificate for the site: run tasks/apache.py"]
+    problems += [
+        f"{name}: Apache does not serve the newest certificate; if that lasts for a minute: journalctl -u webha-acme"
+        for name, status in statuses.items()
+        if status.apache.served and status.apache.served[0] != newest
+    ]
+    return [*problems, *filter(None, [describe_expiry([newest], time.time())])]
+
+
+def describe_acme_state(statuses: Mapping[str, NodeStatus]) -> str:
+    """Return webha-acme's summary, preferably the active node's, or an empty string without ACME."""
+    by_role = sorted(statuses.values(), key=lambda status: not status.vip.held)
+    return next((status.apache.acme.summary for status in by_role if status.apache.acme), "")
 
 
 def describe_private_ca_chains(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> str:

@@ -18,6 +18,7 @@ from webha.settings.schema import Settings
 from webha.site.local_files import NodeLocalPath
 from webha.site.state import ReleaseState, SiteState
 from webha.site.tables import TableProblem
+from webha_node.acme.report import AcmeReport
 from webha_node.monitor.state import Failover
 
 JOURNAL_LINES = 3  # journal entries shown in the report
@@ -68,6 +69,7 @@ class ApacheStatus:
     certificate: tuple[Certificate, ...] | None = None  # the site's certificate chain on disk
     served: tuple[Certificate, ...] | None = None  # the certificate chain that the local Apache serves
     is_overloaded: bool = False  # whether requests were rejected within the last minute
+    acme: AcmeReport | None = None  # the report of webha-acme, if the site uses it
 
 
 @dataclass(frozen=True)
@@ -89,6 +91,8 @@ class VipStatus:
     secure: PageResponse | None = None  # the HTTPS response from the virtual IP
     claimants: tuple[str, ...] | None = None  # MAC addresses that answer for the virtual IP, if it is elsewhere
     neighbour: tuple[str, ...] = ()  # MAC addresses that answer for the next node's IP address
+    health_url: int | None = None  # HTTP status of this node's health URL, if it has one; 0 if nothing answers
+    link_problem: str = ""  # why visitors cannot reach this node through the virtual IP's own interface
 
 
 @dataclass(frozen=True)

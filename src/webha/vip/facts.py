@@ -1,9 +1,11 @@
 """Facts about the network interface that has the virtual IP on a node, or would have it."""
 
 from shlex import quote
+from typing import ClassVar
 
 from webha.ground import probe
 from webha.ground.fact import Probe
+from webha.ground.manifest import build_program_command
 from webha.machine import networkd
 
 
@@ -39,6 +41,7 @@ class VipLink(Probe[networkd.Link | None]):
     installed. It is None if no link leads to the address.
 
     + vip: the virtual IP address
+    + interface: the interface for that address; None: the one that leads to it
 
     Example::
 
@@ -46,8 +49,28 @@ class VipLink(Probe[networkd.Link | None]):
         # Link(device="eth0", file="/run/systemd/network/10-netplan-eth0.network", kept=True)
     """
 
-    def command(self, vip: str) -> str:
-        return probe.build_script(networkd.build_link_queries(vip))
+    def command(self, vip: str, interface: str | None = None) -> str:
+        return probe.build_script(networkd.build_link_queries(vip, interface))
 
     def answer(self, answers: probe.Answers) -> networkd.Link | None:
         return networkd.parse_link(answers)
+
+
+class PublicLinkProblem(Probe[str]):
+    """The reason why visitors cannot reach this node through ``vip_interface``, or an empty string.
+
+    The node programs must be installed.
+
+    Example::
+
+        host.get_fact(PublicLinkProblem)
+        # "eth1 has no carrier"
+    """
+
+    lasting: ClassVar = False
+
+    def command(self) -> str:
+        return probe.build_script({"public link": build_program_command("public-link")})
+
+    def answer(self, answers: probe.Answers) -> str:
+        return answers["public link"].text.strip()

@@ -18,11 +18,21 @@ OBSOLETE_CONSTRAINTS = (
 APT_UPGRADE_DROP_IN = get_drop_in_path("apt-daily-upgrade.service")
 APT_CONFIG = "/etc/apt/apt.conf.d/90webha"
 MARIADB_DROP_IN = f"{UNIT_DIR}/mariadb.service.d/webha-vip.conf"
-CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *OBSOLETE_CONSTRAINTS)
+VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE = "webha-vip6", "webha-gateway", "webha-gateway6"
+FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE)  # optional; they move with the virtual IP
+CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES, *OBSOLETE_CONSTRAINTS)
+GATEWAY_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway"
 
 FAILOVER_SERVICES = Component(
     "readiness, guard and handover",
-    files=(MARIADB_DROP_IN, APT_UPGRADE_DROP_IN, APT_CONFIG, str(vip.HANDOVER_MARKER_PATH)),
+    files=(
+        MARIADB_DROP_IN,
+        APT_UPGRADE_DROP_IN,
+        APT_CONFIG,
+        GATEWAY_AGENT_PATH,
+        str(vip.HANDOVER_MARKER_PATH),
+        str(vip.FLOATING_IP_PATH),
+    ),
     units=(READY_UNIT, GUARD_UNIT, HANDOVER_UNIT),
     stop="! systemctl -q is-active pacemaker || timeout 10 attrd_updater -n webha-ready -D || :; "
     # The drop-in belongs to whichever .network file the link used. networkd forgets it when it is restarted.

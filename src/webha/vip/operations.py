@@ -8,11 +8,11 @@ from webha.ground import shell
 from webha.machine.networkd import get_network_drop_in_path
 from webha.machine.operations import Commands, File, managed_files
 from webha.run.fact_cache import operation, read_or_refuse
-from webha.vip.facts import VipDevices, VipLink
+from webha.vip.facts import PublicLinkProblem, VipDevices, VipLink
 
 
 @operation()
-def support_files(vip: str, files: Iterable[File], networkd: str) -> Commands:
+def support_files(vip: str, files: Iterable[File], networkd: str, interface: str | None = None) -> Commands:
     """Install the virtual IP's support files, and a drop-in that makes networkd keep the address.
 
     The drop-in is installed only if systemd-networkd manages the link. The operation fails if that cannot be
@@ -21,16 +21,31 @@ def support_files(vip: str, files: Iterable[File], networkd: str) -> Commands:
     + vip: the virtual IP address
     + files: the units and configuration files of the readiness, guard and handover services
     + networkd: content of the drop-in for the link's .network file
+    + interface: the interface for the virtual IP; None: the one that leads to it
 
     Example::
 
         support_files(vip="10.0.0.250", files=unit_files, networkd=render("vip/networkd.conf.j2"))
     """
-    link = host.get_fact(VipLink, vip=vip)
+    link = host.get_fact(VipLink, vip=vip, interface=interface)
     if link is None:
         raise shell.RefusedError(f"cannot tell whether systemd-networkd manages the link of {vip}: networkctl status")
     drop_ins = [File(get_network_drop_in_path(link.file), networkd)] if link.file else []
     yield from managed_files._inner(files=[*files, *drop_ins])
+
+
+@operation()
+def assert_public_link() -> Commands:
+    """Fail if ``vip_interface`` has no carrier, or if ``vip_gateway`` does not answer on it.
+
+    Example::
+
+        assert_public_link()
+    """
+    if problem := read_or_refuse(PublicLinkProblem, "cannot check the public link"):
+        yield shell.build_refusal(f"{problem}: check the cable, vip_interface and vip_gateway")
+    else:
+        host.noop("the public link works")
 
 
 @operation()

@@ -11,7 +11,7 @@ The virtual IP may therefore stay on this node without a quorate Corosync, as lo
 - This node reaches a majority of the nodes over the network, so it can hear any nodes that might end maintenance mode
   in the meantime.
 - No other machine answers for the virtual IP. If someone ends maintenance mode while this node is detached, another
-  node starts the virtual IP and answers for it on the network.
+  node starts the virtual IP and answers for it on the network, or at its health URL.
 
 The last two conditions are checked again every time. A node that was frozen never keeps the virtual IP.
 """
@@ -22,7 +22,7 @@ from pathlib import Path
 
 from webha_node.system import maintenance
 from webha_node.system.commands import run
-from webha_node.system.reachability import find_unreachable_nodes
+from webha_node.system.reachability import find_active_peer, find_unreachable_nodes
 
 DETACH_GRACE_SECONDS = 1.0
 # systemd's result for the last Corosync process, written by the managed drop-in of its unit. "success" means a clean
@@ -65,8 +65,8 @@ def is_sole_vip_holder(vip: str) -> bool:
 class DetachTracker:
     """A tracker of the detach in progress, if any; ``nodes`` maps node names to addresses."""
 
-    def __init__(self, name: str, nodes: Mapping[str, str], vip: str) -> None:
-        self.name, self.nodes, self.vip = name, nodes, vip
+    def __init__(self, name: str, nodes: Mapping[str, str], vip: str, active_port: int = 0) -> None:
+        self.name, self.nodes, self.vip, self.active_port = name, nodes, vip, active_port
         self.detached = False
         self.invalid_since: float | None = None  # Since when the conditions for a detach have not been met.
 
@@ -105,6 +105,8 @@ class DetachTracker:
         unreachable = find_unreachable_nodes(
             {name: node_address for name, node_address in self.nodes.items() if name != self.name}
         )
+        if self.active_port and find_active_peer(self.name, self.nodes, self.active_port):
+            return False
         return 2 * len(unreachable) < len(self.nodes) and is_sole_vip_holder(self.vip)
 
     def end_detach(self) -> None:

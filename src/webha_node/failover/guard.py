@@ -42,6 +42,8 @@ class Values:
     patience: float  # Seconds to tolerate without an answer from a quorate Corosync.
     detection: float  # Seconds after which the other nodes have formed a membership without this one.
     confirm: float  # Seconds for which a node must stay lost before connections to it are destroyed.
+    vip6: str | None = None
+    active_port: int = 0  # Port of the health URL; 0 if the nodes reach the virtual IP.
 
     @property
     def idle_poll_seconds(self) -> float:
@@ -122,9 +124,9 @@ class QuorumMonitor:
 
 
 def release_vip(vip: str, reason: str) -> None:
-    """Remove the virtual IP from every interface that has it, whatever its prefix length."""
+    """Remove a virtual IP from every interface that has it, whatever its prefix length."""
     removed = False
-    listing = run("ip", "-4", "-o", "address", "show", seconds=IP_COMMAND_TIMEOUT_SECONDS)
+    listing = run("ip", "-6" if ":" in vip else "-4", "-o", "address", "show", seconds=IP_COMMAND_TIMEOUT_SECONDS)
     if listing.returncode != 0:
         print(f"cannot release {vip} yet: ip says {listing.stderr.strip() or listing.returncode}", flush=True)
     for line in listing.stdout.splitlines():
@@ -165,7 +167,7 @@ def main(values: Values) -> None:
     quorum = QuorumMonitor(values)
     threading.Thread(target=quorum.poll_or_exit, daemon=True).start()
     previous_check_at, pending_reason, was_frozen = time.monotonic(), None, False
-    detach = DetachTracker(values.name, values.nodes, values.vip)
+    detach = DetachTracker(values.name, values.nodes, values.vip, values.active_port)
     while True:
         seconds_until_timeout = quorum.last_quorate_at + values.patience - time.monotonic()
         quorum.loss_event.wait(
@@ -191,6 +193,7 @@ def main(values: Values) -> None:
                 if may_keep_vip and not was_frozen:
                     pending_reason = None
             if pending_reason is not None:
-                release_vip(values.vip, pending_reason)
+                for address in filter(None, (values.vip, values.vip6)):
+                    release_vip(address, pending_reason)
         if pending_reason is not None and not is_vip_local(values.vip):
             pending_reason = None

@@ -1,9 +1,9 @@
 """Daemon that publishes this node's readiness to serve the site as a Pacemaker node attribute.
 
-It repeatedly checks the volume (a stat, a read and a write), MariaDB, MariaDB's disk and Apache. Each check has its own
-thread, because a process that waits for a dead file system cannot be killed. The virtual IP prefers the node with the
-highest score. It therefore moves away from a node that is not ready, and if no node is ready, the least broken one
-keeps serving.
+It repeatedly checks the volume (a stat, a read and a write), MariaDB, MariaDB's disk, Apache and the public link. Each
+check has its own thread, because a process that waits for a dead file system cannot be killed. The virtual IP prefers
+the node with the highest score. It therefore moves away from a node that is not ready, and if no node is ready, the
+least broken one keeps serving.
 """
 
 import http.client
@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
+from webha_node.failover.public_link import describe_link_problem
 from webha_node.site import layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
@@ -25,6 +26,8 @@ MYSQL_DATA_DIR = "/var/lib/mysql"
 MIN_FREE_MB = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.
 READY_SCORE = attributes.MAX_READY_SCORE
 SCORE_PER_SERVICE = 250  # On a node that is not ready, each working service adds this much to the score.
+# Without its public link, a node ranks below every node that has one. If all lose it, the order among them stays.
+NO_LINK_DIVISOR = 10
 CONFIRMATION_COUNT = 2  # Consecutive failed or successful checks needed to change a status.
 WRITE_TEST_INTERVAL_SECONDS = 5.0
 REPUBLISH_SECONDS = 10.0
@@ -45,6 +48,8 @@ class Values:
     health_port: int
     interval: float  # Seconds between two runs of the same check.
     patience: float  # Timeout of a check in seconds; longer than the cluster stalls when it loses a node.
+    interface: str | None = None  # The virtual IP's own interface, if it has one.
+    gateway: str | None = None
 
 
 class CheckFailedError(Exception):
@@ -88,18 +93,21 @@ class CheckStatus:
         return self._healthy
 
 
-def compute_score(service_results: list[bool | None], can_accept_writes: bool | None) -> int | None:
+def compute_score(
+    service_results: list[bool | None], can_accept_writes: bool | None, has_link: bool | None = True
+) -> int | None:
     """Return the readiness score, or None while any result is still unknown.
 
     ``can_accept_writes`` is True if the database has enough disk space and is not in a minority component.
     """
-    if None in (*service_results, can_accept_writes):
+    if None in (*service_results, can_accept_writes, has_link):
         return None
-    return (
+    score = (
         READY_SCORE
         if can_accept_writes and all(service_results)
         else SCORE_PER_SERVICE * sum(map(bool, service_results))
     )
+    return score if has_link else score // NO_LINK_DIVISOR
 
 
 class ReadinessChecks:
@@ -172,6 +180,11 @@ class ReadinessChecks:
         free_mb = disk.f_bavail * disk.f_frsize // 1_000_000
         if free_mb < MIN_FREE_MB:
             raise CheckFailedError(f"{free_mb} MB free in {MYSQL_DATA_DIR}, but {MIN_FREE_MB} are needed")
+
+    def check_public_link(self) -> None:
+        """Check the virtual IP's own interface and its gateway, if it has them."""
+        if self.values.interface and (problem := describe_link_problem(self.values.interface, self.values.gateway)):
+            raise CheckFailedError(problem)
 
     def check_web_server(self) -> None:
         """Check that Apache answers and that it executes PHP.
@@ -249,6 +262,7 @@ def main(values: Values) -> None:
         "database": checks.check_database,
         "web server": checks.check_web_server,
         "disk": checks.check_free_space,
+        "public link": checks.check_public_link,
     }
     statuses = {name: CheckStatus(values.patience) for name in checks_by_name}
     for name, check in checks_by_name.items():
@@ -256,13 +270,13 @@ def main(values: Values) -> None:
     published_score, published_at, last_summary, report_written_at = None, 0.0, "", 0.0
     while True:
         now = time.monotonic()
-        *service_results, has_free_space = [status.is_healthy(now) for status in statuses.values()]
+        *service_results, has_free_space, has_link = [status.is_healthy(now) for status in statuses.values()]
         minority_problem = checks.describe_galera_minority(now)
         current_score = (
             0
             if is_handover_requested()
             else compute_score(
-                service_results, None if has_free_space is None else has_free_space and not minority_problem
+                service_results, None if has_free_space is None else has_free_space and not minority_problem, has_link
             )
         )
         if current_score is not None:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from webha_node.acme.report import AcmeReport
 from webha_node.monitor.state import Failover, Measurements, Problem
 from webha_node.system.readiness import ReadinessReport
 
@@ -23,6 +24,7 @@ _READINESS_PROBLEMS = {
     "database": ("galera", "database", "journalctl -u mariadb -u webha-galera-keeper"),
     "web server": ("apache", "web-server", "crm_mon -1rf; journalctl -u webha-ready"),
     "disk": ("galera", "database-disk", "df -h /var/lib/mysql"),
+    "public link": ("vip", "public-link", "ip address; journalctl -u webha-ready"),
 }
 _BACKUP_PROBLEM_CODES = ("backup-failed", "backup-none", "backup-old", "drill-failed", "drill-old")
 
@@ -43,6 +45,7 @@ class MonitorSnapshot:
     - ``points``: the cluster's record of its restore points.
     - ``point_age``: the maximum age of the last restore point in seconds, or 0 if restore points are off.
     - ``https``: True if the site has a certificate.
+    - ``acme``: the report of webha-acme.
     - ``silent``: the members that publish no report.
     - ``failovers``: the most recent failovers.
     - ``maintenance``: True in maintenance mode, when Pacemaker moves nothing.
@@ -67,6 +70,7 @@ class MonitorSnapshot:
     upgrades: tuple[float, str] | None = None
     answering: tuple[str, ...] | None = ()
     table_lock: str = ""
+    acme: AcmeReport | None = None
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -97,19 +101,25 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     yield from _find_cluster_problems(facts, now)
     yield from _find_node_problems(facts, now)
     yield from _find_volume_problems(facts)
-    if (
-        facts.seen.certificate_expires is not None
-        and facts.seen.certificate_expires - now < CERTIFICATE_WARNING_SECONDS
-    ):
+    yield from _find_certificate_problems(facts, now)
+    if facts.point_age:
+        yield from _find_backup_problems(facts)
+
+
+def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
+    threshold, help_command = CERTIFICATE_WARNING_SECONDS, "pyinfra inventory.py tasks/apache.py"
+    if facts.acme is not None:
+        threshold, help_command = min(threshold, facts.acme.lifetime / 4 or threshold), "journalctl -u webha-acme"
+        if facts.acme.problem:
+            yield Problem("acme", "apache", facts.acme.problem, help_command)
+    if facts.seen.certificate_expires is not None and facts.seen.certificate_expires - now < threshold:
         days_left = (facts.seen.certificate_expires - now) / DAY_SECONDS
         message = (
             f"the site's certificate ends in {days_left:.0f} days"
             if days_left > 0
             else "the site's certificate has ended"
         )
-        yield Problem("certificate", "apache", message, "pyinfra inventory.py tasks/apache.py")
-    if facts.point_age:
-        yield from _find_backup_problems(facts)
+        yield Problem("certificate", "apache", message, help_command)
 
 
 def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:

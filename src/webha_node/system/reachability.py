@@ -1,5 +1,6 @@
 """Network reachability checks between nodes, independent of what the cluster daemons report."""
 
+import http.client
 import socket
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -30,3 +31,22 @@ def find_unreachable_nodes(nodes: Mapping[str, str]) -> list[str]:
         return [
             name for name, reachable in zip(nodes, pool.map(is_reachable, nodes.values()), strict=True) if not reachable
         ]
+
+
+def _is_active(address: str, port: int) -> bool:
+    connection = http.client.HTTPConnection(address, port, timeout=2)
+    try:
+        connection.request("GET", "/")
+        return connection.getresponse().status == http.client.OK
+    except (OSError, http.client.HTTPException):
+        return False
+    finally:
+        connection.close()
+
+
+def find_active_peer(name: str, nodes: Mapping[str, str], active_port: int) -> str | None:
+    """Return the address of a node other than ``name`` whose health URL says that it is active, or None."""
+    peers = [address for node, address in nodes.items() if node != name]
+    with ThreadPoolExecutor(len(peers)) as pool:
+        answers = pool.map(lambda address: _is_active(address, active_port), peers)
+        return next((address for address, is_active in zip(peers, answers, strict=True) if is_active), None)

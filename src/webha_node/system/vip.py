@@ -1,4 +1,8 @@
-"""Helpers to check whether this node holds the virtual IP and to move it to another node."""
+"""Helpers to check whether this node holds the virtual IP and to move it to another node.
+
+The node with that address is the active node. Behind a load balancer, Pacemaker moves ``MARKER_ADDRESS`` instead, and
+the programs treat it like a virtual IP.
+"""
 
 import contextlib
 import re
@@ -8,6 +12,10 @@ from pathlib import Path
 from webha_node.system import attributes
 from webha_node.system.commands import run, wait_until
 
+MARKER_ADDRESS = "127.0.0.250"
+BALANCER_GRACE_SECONDS = 10.0  # Time for a load balancer's health checks to notice that the active node has changed.
+# Holds a comment line, then the floating IP that OpenStack has chosen.
+FLOATING_IP_PATH = Path("/etc/webha/floating-ip")
 ZERO_SCORE_COMMAND = attributes.build_ready_score_command(0)
 # Holds the monotonic time until which webha-ready also publishes a score of 0.
 HANDOVER_MARKER_PATH = Path("/run/webha/leaving")
@@ -51,7 +59,14 @@ def is_handover_requested() -> bool:
 
 
 def hand_over_vip(vip: str, seconds: float) -> bool:
-    """Move the virtual IP away if this node holds it, and return True if it is gone within ``seconds``."""
-    if is_vip_local(vip):
-        run(*prepare_handover_command(), seconds=5)
-    return wait_until(lambda: not is_vip_local(vip), seconds, 0.1)
+    """Move the virtual IP away if this node holds it, and return True if it is gone within ``seconds``.
+
+    Behind a load balancer, also wait until that has stopped sending visitors here.
+    """
+    if not is_vip_local(vip):
+        return True
+    run(*prepare_handover_command(), seconds=5)
+    has_moved = wait_until(lambda: not is_vip_local(vip), seconds, 0.1)
+    if has_moved and vip == MARKER_ADDRESS:
+        time.sleep(BALANCER_GRACE_SECONDS)
+    return has_moved

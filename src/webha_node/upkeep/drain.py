@@ -21,14 +21,14 @@ VIP_MOVE_TIMEOUT_SECONDS = 20.0  # for the address to leave this node
 NFT_TABLE = "webha_drain"
 # The set element expires by itself, so visitors are let in again even if this program dies.
 _NFT_RULES = """
-table ip {table} {{
-    set leaving {{ type ipv4_addr; flags timeout; }}
+table {family} {table} {{
+    set leaving {{ type {address_type}; flags timeout; }}
     chain input {{
         type filter hook input priority -10; policy accept;
-        ip daddr @leaving tcp dport {{ 80, 443 }} tcp flags & (syn | ack) == syn drop
+        {family} daddr @leaving tcp dport {{ 80, 443 }} tcp flags & (syn | ack) == syn drop
     }}
 }}
-add element ip {table} leaving {{ {vip} timeout 5s }}
+add element {family} {table} leaving {{ {vip} timeout 5s }}
 """
 # mod_status scoreboard states: sending a reply (W), finishing (G), logging (L) and closing (C). Reading (R) counts only
 # while new connections are dropped, because a browser's spare connection stays in that state for a long time.
@@ -60,16 +60,19 @@ def wait_until_idle(port: int, seconds: float, states: str = _RESPONDING_STATES)
 
 
 @contextmanager
-def block_new_connections(vip: str) -> Generator[None]:
-    """Drop new HTTP and HTTPS connections to the virtual IP while the context is active.
+def block_new_connections(vip: str, vip6: str | None = None) -> Generator[None]:
+    """Drop new HTTP and HTTPS connections to the virtual IPs while the context is active.
 
     Nothing is blocked if nft is not installed.
     """
-    run("nft", _NFT_RULES.format(table=NFT_TABLE, vip=vip))
+    blocked = [("ip", "ipv4_addr", vip), *([("ip6", "ipv6_addr", vip6)] if vip6 else [])]
+    for family, address_type, address in blocked:
+        run("nft", _NFT_RULES.format(family=family, address_type=address_type, table=NFT_TABLE, vip=address))
     try:
         yield
     finally:
-        run("nft", "delete", "table", "ip", NFT_TABLE)
+        for family, _, _ in blocked:
+            run("nft", "delete", "table", family, NFT_TABLE)
 
 
 def drain_virtual_ip(values: Values) -> None:
@@ -79,7 +82,7 @@ def drain_virtual_ip(values: Values) -> None:
     can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
     if not wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS):
         print(f"requests are still under way after {IDLE_TIMEOUT_SECONDS:.0f} s; they end", flush=True)
-    with block_new_connections(values.vip):
+    with block_new_connections(values.vip, values.vip6):
         if can_reload:
             reload_apache()  # closes keep-alive connections, which would keep sending requests
         wait_until_idle(values.health_port, FINAL_DRAIN_SECONDS, _ALL_BUSY_STATES)

@@ -6,6 +6,7 @@ The health page does not reveal a module that fails under a newer PHP.
 from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 from webha_node.system import vip
 from webha_node.system.commands import capture_stdout, wait_until
+from webha_node.system.reachability import find_active_peer
 from webha_node.upkeep.values import Values
 
 FIRST_SERVER_ERROR_STATUS = 500
@@ -13,7 +14,7 @@ PAGE_TIMEOUT_SECONDS, REQUEST_TIMEOUT_SECONDS = 30.0, 20  # for a good response,
 
 
 def describe_local_page_failure(values: Values) -> str:
-    """Return a message if the front page fails on this node but works on the virtual IP.
+    """Return a message if the front page fails on this node but works on the active one.
 
     Otherwise, or if this is the active node, return an empty string.
     """
@@ -21,7 +22,10 @@ def describe_local_page_failure(values: Values) -> str:
         lambda: 0 < fetch_front_page_status(values, "127.0.0.1") < FIRST_SERVER_ERROR_STATUS, PAGE_TIMEOUT_SECONDS, 1
     ):
         return ""
-    local_status, vip_status = fetch_front_page_status(values, "127.0.0.1"), fetch_front_page_status(values, values.vip)
+    active = find_active_peer(values.name, values.nodes, values.active_port) if values.active_port else values.vip
+    if active is None:
+        return ""
+    local_status, vip_status = fetch_front_page_status(values, "127.0.0.1"), fetch_front_page_status(values, active)
     if not 0 < vip_status < FIRST_SERVER_ERROR_STATUS or 0 < local_status < FIRST_SERVER_ERROR_STATUS:
         return ""
     return (

@@ -17,6 +17,8 @@ class Values:
     health_port: int  # port of Apache's server-status page
     site: str  # the site's public host name
     https: int  # 1 if the site is served over TLS
+    vip6: str | None = None
+    active_port: int = 0  # port of the health URL; 0 if the nodes reach the virtual IP
 
 
 class UpkeepError(Exception):

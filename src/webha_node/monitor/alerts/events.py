@@ -37,6 +37,7 @@ NODE_DELAY_SECONDS = {
     "database": (30.0, 120.0),
     "volume": (30.0, 120.0),
     "web-server": (30.0, 120.0),
+    "public-link": (30.0, 120.0),
     "readiness": (120.0, 300.0),
 }
 NODE_DOWN_CODES = ("node-away", "node-left")  # problems of a node other than the one that reports them
@@ -53,6 +54,7 @@ OTHER_DELAY_SECONDS = {
     "address-restless": (25.0, 25.0),
     "address-shared": (45.0, 120.0),  # two checks, because one may see the address while it moves
     "maintenance": (25.0, 25.0),  # starts after the limit for maintenance mode in the silence module
+    "acme": (25.0, 25.0),  # webha-acme has already retried
     "backup-none": (86400.0, 86400.0),
 }
 DEFAULT_DELAY_SECONDS = (600.0, 600.0)
@@ -60,7 +62,7 @@ ALERT_DELAY_SECONDS = {**SITE_DELAY_SECONDS, **NODE_DELAY_SECONDS, **OTHER_DELAY
 # Problems of the whole cluster: each is one topic, whichever node reports it.
 CLUSTER_WIDE_CODES = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
-    *("node-silent", "address-restless", "address-shared", "maintenance"),
+    *("node-silent", "address-restless", "address-shared", "maintenance", "acme"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 

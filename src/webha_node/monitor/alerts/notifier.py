@@ -20,7 +20,7 @@ from webha_node.monitor.alerts.outbox import Outbox
 from webha_node.monitor.alerts.peers import ReportExchange
 from webha_node.monitor.state import Problem
 from webha_node.system import readiness, vip
-from webha_node.system.reachability import probe_tcp_port
+from webha_node.system.reachability import find_active_peer, probe_tcp_port
 
 HEARTBEAT_INTERVAL_SECONDS = 60.0
 
@@ -28,12 +28,13 @@ HEARTBEAT_INTERVAL_SECONDS = 60.0
 class Notifier:
     """The alert sender of the node ``name``.
 
-    ``nodes`` maps all node names to their addresses, and ``vip`` is the site's virtual IP.
+    ``nodes`` maps all node names to their addresses, and ``vip`` is the site's virtual IP. ``active_port`` is the
+    port of the health URL, or 0 if the nodes reach the virtual IP.
     """
 
-    def __init__(self, name: str, nodes: Mapping[str, str], vip: str) -> None:
+    def __init__(self, name: str, nodes: Mapping[str, str], vip: str, active_port: int = 0) -> None:
         """Start with no reports received and no channels configured."""
-        self.name, self.nodes, self.vip = name, nodes, vip
+        self.name, self.nodes, self.vip, self.active_port = name, nodes, vip, active_port
         self.peers, self.selector, self.channels = ReportExchange(), AlertSelector(), Channels()
         self.reports: dict[str, NodeReport] = {}  # reports of the other members
         self._problem_texts: dict[str, str] = {}  # topic to the text of its last problem
@@ -137,7 +138,8 @@ class Notifier:
         That is so if the site answers, or if only the link to the active node is broken. Galera relays messages through
         a third node, so a node that is unreachable from here but still in the Galera component is alive.
         """
-        if probe_tcp_port(self.vip, 80, 2):
+        active = find_active_peer(self.name, self.nodes, self.active_port) if self.active_port else self.vip
+        if active is not None and probe_tcp_port(active, 80, 2):
             return True
         findings = readiness.read_report()
         if findings is None or findings.galera.get("wsrep_cluster_size") != str(len(self.nodes)):

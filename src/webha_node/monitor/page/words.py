@@ -68,6 +68,8 @@ _TRANSLATIONS = {
     "code brick-away": ("does not reach all copies of the files", "no llega a todas las copias de los ficheros"),
     "code gluster-heal": ("files wait to be copied to another node", "hay ficheros por copiar a otro nodo"),
     "code certificate": ("the certificate ends soon", "el certificado caduca pronto"),
+    "code acme": ("no new certificate could be ordered", "no se pudo obtener un certificado nuevo"),
+    "code public-link": ("the public network is not reached", "no llega a la red pública"),
     "code backup-failed": ("the last backup failed", "la última copia de seguridad falló"),
     "code backup-old": ("the last restore point is old", "el último punto de restauración es antiguo"),
     "code drill-failed": (

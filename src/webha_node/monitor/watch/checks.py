@@ -5,7 +5,6 @@ Any check may hang, in which case only its own result becomes unknown.
 
 import os
 import re
-import socket
 import ssl
 import subprocess
 import threading
@@ -15,6 +14,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
+from webha_node.site.web_server import fetch_served_certificate
 from webha_node.system.commands import capture_stdout, run
 
 T = TypeVar("T")
@@ -163,20 +163,9 @@ def find_vip_mac_addresses(vip: str) -> tuple[str, ...] | None:
 
 def fetch_certificate_expiry(name: str, port: int = 443) -> float | None:
     """Return the Unix time at which the certificate that the local Apache serves for ``name`` expires."""
-    context = ssl.create_default_context()
-    # The certificate is only inspected, not trusted.
-    context.check_hostname, context.verify_mode = (
-        False,
-        ssl.CERT_NONE,
-    )
-    with (
-        socket.create_connection(("127.0.0.1", port), timeout=10) as plain,
-        context.wrap_socket(plain, server_hostname=name) as encrypted,
-    ):
-        certificate = encrypted.getpeercert(binary_form=True)
     result = subprocess.run(
         ("openssl", "x509", "-inform", "DER", "-noout", "-enddate"),
-        input=certificate,
+        input=fetch_served_certificate(name, port),
         capture_output=True,
         timeout=10,
         check=False,

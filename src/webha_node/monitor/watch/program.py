@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from webha_node.acme import report as acme_report
 from webha_node.galera.table_locks import find_table_lock
 from webha_node.monitor import metrics, state
 from webha_node.monitor.alerts.events import NodeReport
@@ -27,7 +28,8 @@ from webha_node.system.votequorum import Votequorum
 from webha_node.upkeep import postponed_upgrades
 
 ROUND_INTERVAL_SECONDS = 5.0  # Time between two writes of the state file.
-SERVING_CHECKS = ("volume", "database", "web server")  # The webha-ready checks that must pass to serve the site.
+# The webha-ready checks that must pass to serve the site.
+SERVING_CHECKS = ("volume", "database", "web server", "public link")
 STALLED_FRACTION = 0.5  # of the time in which flow control pauses writes
 
 
@@ -41,6 +43,8 @@ class Values:
     - ``point_age``: the maximum age of the last restore point in hours, or 0 if restore points are off.
     - ``cluster``: the cluster's name.
     - ``page``: 1 if the status page is written.
+    - ``active_port``: the port of the health URL, or 0 if the nodes reach the virtual IP.
+    - ``acme``: 1 if webha-acme provides the certificate.
     """
 
     name: str
@@ -54,6 +58,8 @@ class Values:
     point_age: int
     cluster: str
     page: int
+    active_port: int = 0
+    acme: int = 0
 
 
 class NodeMonitor:
@@ -70,11 +76,13 @@ class NodeMonitor:
         self.heal = PeriodicCheck(lambda: checks.count_pending_heals(values.brick), 60)
         self.units = PeriodicCheck(checks.list_failed_units, 60)
         self.restore_points = PeriodicCheck(lambda: checks.read_backup_record(values.root), 60)
-        self.certificate_expiry = PeriodicCheck(lambda: checks.fetch_certificate_expiry(values.site), 3600)
+        self.certificate_expiry = PeriodicCheck(
+            lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
+        )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
         self.known_problems = state.read_previous_problems()
         self.departures = DepartureTracker(values.nodes)
-        self.notifier = Notifier(values.name, values.nodes, values.vip)
+        self.notifier = Notifier(values.name, values.nodes, values.vip, values.active_port)
         self.failovers = FailoverHistory(values.name)
         self._silent_members: tuple[str, ...] = ()  # Members that publish no report.
         # Time and value of the last reading of Galera's flow control pause counter.
@@ -134,6 +142,7 @@ class NodeMonitor:
             points=backup_record,
             point_age=values.point_age * 3600.0,
             https=bool(values.https),
+            acme=acme_report.read_report() if values.acme else None,
             silent=self._silent_members,
             failovers=self.failovers.entries,
             maintenance=maintenance.is_enabled(),

@@ -1,0 +1,53 @@
+"""Checks for settings that are valid on their own but do not fit together."""
+
+from ipaddress import IPv6Address
+
+from webha.settings.schema import Settings
+
+# Maps a setting to the one without which it has no effect.
+_PREREQUISITES = {
+    "vip_interface": "vip",
+    "vip_gateway": "vip_interface",
+    "vip6": "vip_interface",
+    "vip6_gateway": "vip6",
+    "openstack_cloud": "vip",
+}
+
+
+def find_setting_conflicts(settings: Settings) -> list[str]:
+    """Return a message for each combination of settings that cannot work."""
+    problems = [
+        f"{key} is set, but {required} is None: set {required}, or remove {key} (docs/going-live.md)"
+        for key, required in _PREREQUISITES.items()
+        if getattr(settings, key) and not getattr(settings, required)
+    ]
+    return [*problems, *_find_address_conflicts(settings), *_find_acme_conflicts(settings)]
+
+
+def _find_address_conflicts(settings: Settings) -> list[str]:
+    problems = []
+    if settings.vip is None and not settings.web_sources:
+        problems.append(
+            "vip is None and web_sources is empty, so nobody could reach the site: "
+            "put the load balancer's address into web_sources"
+        )
+    if settings.active_url_port in (80, 443, settings.health_port):
+        problems.append(f"active_port is {settings.active_port}, which Apache already uses: choose a free port")
+    problems += [
+        f"{key}_gateway is the same address as {key}: set it to the router's address"
+        for key in ("vip", "vip6")
+        if getattr(settings, key) and getattr(settings, key) == getattr(settings, f"{key}_gateway")
+    ]
+    if settings.vip6:
+        address = IPv6Address(settings.vip6)
+        if address.is_link_local or address.is_multicast or address.is_reserved:
+            problems.append(f"vip6 is {address}, which visitors cannot reach: choose a global unicast address")
+    return problems
+
+
+def _find_acme_conflicts(settings: Settings) -> list[str]:
+    if settings.https != "acme":
+        return []
+    if settings.server_name == Settings.server_name or settings.server_name.lower() not in settings.dns_names:
+        return [f'https is "acme", but server_name is {settings.server_name}: set it to a DNS name that you own']
+    return []

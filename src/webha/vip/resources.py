@@ -1,0 +1,48 @@
+"""The Pacemaker resources for the addresses of the active node."""
+
+from webha.cluster.cib import Operation, Primitive
+from webha.settings.schema import Settings
+from webha.vip import manifest
+
+_ADDRESS_AGENT, _GATEWAY_AGENT = "ocf:heartbeat:IPaddr2", "ocf:webha:gateway"
+# A follower's stickiness is added to the virtual IP's. The sum must stay below any difference in readiness.
+_FOLLOWER_META = {"resource-stickiness": "0"}
+
+
+def build_vip_resource(settings: Settings, monitor_interval: str) -> Primitive:
+    """Return the resource that makes a node the active one: the virtual IP, or the marker address without one."""
+    return Primitive(
+        manifest.VIP_RESOURCE,
+        _ADDRESS_AGENT,
+        {"ip": settings.active_address, "cidr_netmask": manifest.PREFIX_LENGTH, "arp_count_refresh": "2"},
+        _build_operations(settings, monitor_interval),
+        overrides={"nic": settings.active_interface} if settings.active_interface else {},
+    )
+
+
+def build_follower_resources(settings: Settings, monitor_interval: str) -> list[Primitive]:
+    """Return the configured resources that move with the virtual IP: an IPv6 address, and routes to the gateways."""
+    interface, operations = settings.vip_interface or "", _build_operations(settings, monitor_interval)
+    followers = []
+    if settings.vip6:
+        # Without a preferred lifetime, the node does not use the address for connections of its own (RFC 6724).
+        parameters = {"ip": settings.vip6, "cidr_netmask": "128", "nodad": "true", "preferred_lft": "0"}
+        followers.append((manifest.VIP6_RESOURCE, _ADDRESS_AGENT, parameters))
+    for resource_id, address, gateway in (
+        (manifest.GATEWAY_RESOURCE, settings.vip, settings.vip_gateway),
+        (manifest.GATEWAY6_RESOURCE, settings.vip6, settings.vip6_gateway),
+    ):
+        if address and gateway:
+            followers.append((resource_id, _GATEWAY_AGENT, {"ip": address, "gateway": gateway}))
+    return [
+        Primitive(resource_id, agent, {**parameters, "nic": interface}, operations, meta=_FOLLOWER_META)
+        for resource_id, agent, parameters in followers
+    ]
+
+
+def _build_operations(settings: Settings, monitor_interval: str) -> tuple[Operation, ...]:
+    return (
+        Operation("start", settings.vip_timeouts["start"]),
+        Operation("stop", settings.vip_timeouts["stop"]),
+        Operation("monitor", settings.vip_timeouts["monitor"], monitor_interval),
+    )

@@ -1,0 +1,38 @@
+"""The rows of a deploy's final summary that say where the site is."""
+
+from webha.secrets import credentials, keys, status_page
+from webha.settings.schema import Settings
+from webha_node.site.apps import APPS
+
+_ROW_BREAK = f"\n{'':12}"
+
+
+def build_site_rows(settings: Settings) -> dict[str, str]:
+    """Return the rows for the page, the login and the status page, as far as they exist."""
+    host = settings.vip or settings.server_name
+    secure_url = f"https://{settings.server_name if settings.has_trusted_certificate else host}"
+    base_url = f"http://{host}" if settings.https == "off" else secure_url
+    rows = {"page": f"http://{host}/{_describe_other_urls(settings, secure_url)}"}
+    if path := APPS[settings.app].login:
+        password = credentials.describe_password_location("drupal_admin_password")
+        rows["log_in"] = f"as {settings.drupal_admin} at {base_url}/{path}, {password}"
+    if settings.status_page:
+        password = credentials.describe_password_location(status_page.PASSWORD_NAME)
+        rows["status"] = f"as {status_page.USER} at {base_url}/webha-status/, {password}"
+    return rows
+
+
+def _describe_other_urls(settings: Settings, secure_url: str) -> str:
+    text = {
+        "off": "",
+        "self-signed": f" and {secure_url}/ (by {keys.SECRETS_DIR / keys.CA_CERTIFICATE_FILE}, which no browser knows)",
+        "acme": f", {secure_url}/ (self-signed until DNS points here; tasks/status.py shows the certificate)",
+        "files": f", {secure_url}/",
+    }[settings.https]
+    if settings.vip6:
+        text += f", http://[{settings.vip6}]/"
+    if settings.openstack_cloud and settings.floating_ip:
+        text += f", from outside http://{settings.floating_ip}/"
+    if settings.vip is None:
+        text += f"{_ROW_BREAK}through your load balancer, whose health check is http://NODE:{settings.active_port}/"
+    return text

@@ -1,0 +1,1 @@
+"""Ordering, renewing and distributing the site's certificate with ``https = "acme"``."""

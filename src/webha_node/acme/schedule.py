@@ -1,0 +1,46 @@
+"""Decide when to order a certificate, and for which names, without using up the CA's rate limits."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from webha_node.acme.bundle import Bundle
+
+# Seconds from one order to the next, by the number of failures in a row. Let's Encrypt allows five failed validations
+# per name and hour.
+RETRY_DELAYS = (60, 60, 300, 900, 3600, 6 * 3600)
+
+
+@dataclass(frozen=True)
+class OrderState:
+    """The progress of the orders, which the nodes share on the volume."""
+
+    request: str = ""  # The directory and the names of the last order.
+    attempted_at: float = 0.0
+    failures: int = 0  # Orders in a row that failed or were interrupted.
+    error: str = ""  # Why the last order failed.
+    waiting: str = ""  # Why no order, or none for all names, can be placed now.
+
+    def can_order(self, request: str, now: float) -> bool:
+        """Return True if enough time has passed since the last order. Changed settings get the shortest delay."""
+        failures = self.failures if request == self.request else 0
+        return abs(now - self.attempted_at) >= RETRY_DELAYS[min(failures, len(RETRY_DELAYS) - 1)]
+
+
+def is_renewal_due(current: Bundle | None, directory: str, now: float) -> bool:
+    return current is None or current.directory != directory or now >= current.renew_at
+
+
+def choose_names(
+    current: Bundle | None, names: Sequence[str], reachable: Collection[str], directory: str, now: float
+) -> list[str]:
+    """Return the names to order now, or an empty list.
+
+    A name whose DNS does not point here is left out. If the current certificate covers it, the order waits until a
+    sixth of the lifetime is left, so that a passing DNS failure does not cost a name.
+    """
+    chosen = [name for name in names if name in reachable]
+    if current is None:
+        return chosen
+    if current.names.intersection(names).difference(chosen) and now < current.expires_at - current.lifetime / 6:
+        return []
+    return chosen if is_renewal_due(current, directory, now) or not current.names.issuperset(chosen) else []

@@ -1,0 +1,51 @@
+"""A new ``webha init`` folder on OpenStack, with the rights of a project's member."""
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from lab import access, network
+from lab.layout import run_command
+from lab.patience import scale_timeout
+from tests.lab import nodes, tenant
+from tests.lab.states import Machines
+from webha.settings.folder import create_project_folder
+
+pytestmark = [pytest.mark.needs("bare"), pytest.mark.spoils, pytest.mark.long]
+
+
+def run_pyinfra(folder: Path, *arguments: str) -> str:
+    command = network.build_hub_command("pyinfra", "inventory.py", *arguments, "-y", *tenant.ON)
+    result = subprocess.run(
+        command,
+        cwd=folder,
+        env=access.build_environment(),
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=scale_timeout(1200),
+        check=False,
+    )
+    return f"{result.stdout}{result.stderr}exit code {result.returncode}"
+
+
+def test_the_page_answers_at_an_allocated_floating_ip(machines: Machines, tmp_path: Path) -> None:
+    nodes.lab("up", "--cloud", timeout=900)
+    tenant.ask("[n.delete_ip(ip.id) for ip in n.ips()]")
+    create_project_folder(tmp_path)
+    try:
+        output = run_pyinfra(tmp_path, "deploy.py")
+        assert output.endswith("exit code 0"), output[-3000:]
+        (address,) = tenant.floating()
+        assert f"The floating IP is {address}" in output
+        nodes.lab("forward")
+        curl = ("ip", "netns", "exec", network.CLIENT_NAMESPACE, "curl", "-s", "-m", "60", f"http://{address}/")
+        assert "<title>" in run_command(*curl)
+        assert run_command(*curl, "-H", "Host: 172.22.0.99", "-o", "/dev/null", "-w", "%{http_code}") == "400"
+        assert '"success": 0' in run_pyinfra(tmp_path, "deploy.py", "--json").partition('"totals"')[2]
+        refusal = run_pyinfra(tmp_path, "tasks/cloud.py", "--data", f"floating_ip={tenant.FLOATING_IP}")
+        assert "set floating_ip = None" in refusal, refusal[-2000:]
+        assert tenant.floating() == {address: nodes.VIP}
+    finally:
+        machines.spoil(failed=True)

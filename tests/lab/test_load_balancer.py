@@ -1,0 +1,65 @@
+"""No virtual IP: Debian's HAProxy in front of nodes with /32 addresses on a routed network."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from lab import topology, visitor
+from lab.layout import run_command
+from tests.lab import nodes
+from tests.lab.client import Client
+from tests.lab.states import Machines
+from tests.lab.topologies import deploy_in_topology
+
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def routed_network(machines: Machines) -> Iterator[None]:
+    with deploy_in_topology(topology.ROUTED, machines):
+        yield
+
+
+def read_health_urls(namespace: str = "webha-lab") -> dict[str, str]:
+    request = "curl -s -o /dev/null -m 3 -w '%{http_code}' http://$0:8082/ || :"
+    return {
+        name: run_command("ip", "netns", "exec", namespace, "sh", "-c", request, address)
+        for name, address in nodes.ADDRESSES.items()
+    }
+
+
+def test_a_second_run_changes_nothing_and_the_status_is_healthy() -> None:
+    assert "Received 0 response" in nodes.on("nodoha", "arping -c 1 -w 1 -I eth0 10.0.0.134 || :")
+    run = nodes.converge("deploy.py")
+    assert run.converged
+    assert f"active node {nodes.holder()}" in run.text
+    assert nodes.pyinfra("tasks/status.py").code == 0
+
+
+def test_the_health_url_answers_200_on_the_active_node_and_only_to_the_balancer() -> None:
+    active = nodes.holder()
+    assert read_health_urls() == {name: "200" if name == active else "503" for name in nodes.ADDRESSES}
+    visitor.connect_guest(visitor.STRANGER)
+    try:
+        assert set(read_health_urls(visitor.STRANGER.namespace).values()) == {"000"}
+    finally:
+        visitor.remove_guest(visitor.STRANGER)
+
+
+def test_cron_runs_only_on_the_active_node() -> None:
+    condition = "systemctl cat webha-cron.service | sed -n 's/^ExecCondition=//p' | sh && echo runs || :"
+    assert [name for name, answer in nodes.everywhere(condition).items() if answer] == [nodes.holder()]
+
+
+def test_the_guards_name_this_mode_if_a_virtual_ip_is_set() -> None:
+    message = nodes.refused("tasks/guards.py", "--data", "vip=10.0.0.240")
+    assert "so ARP cannot move 10.0.0.240: set vip = None and use a load balancer" in message
+
+
+def test_maintenance_of_the_active_node_fails_no_request() -> None:
+    active = nodes.holder()
+    with Client() as client:
+        nodes.converge("tasks/maintenance.py", "--data", f"node={active}")
+        assert nodes.holder() != active
+        nodes.converge("tasks/back.py", "--data", f"node={active}")
+    assert client.failed == 0
