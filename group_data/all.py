@@ -91,11 +91,29 @@ cluster_name = "hacloud"
 # The DNS domain. A node's fully qualified name is NODE.domain (§2.1.2).
 domain = "gonzalonazareno.com"
 
-# The virtual IP, which must be in the nodes' subnet (§2.3.3).
+# The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
+# IP, and a load balancer in web_sources sends visitors to the active node. See docs/going-live.md.
 vip = "10.0.0.250"
 
 # The prefix length of the nodes' subnet (§2.3.3: cidr_netmask).
 vip_netmask = 24
+
+# The network interface for the virtual IP, such as "eth1" on a public network. It must have this name on every
+# node. None: the interface with the node's own address.
+vip_interface = None
+
+# With vip_interface: the router for replies from the virtual IP. None: use the node's own routes.
+vip_gateway = None
+
+# With vip_interface: an IPv6 address for visitors, which moves with the virtual IP.
+vip6 = None
+
+# With vip6: the router for replies from that address, such as "fe80::1". None: use the node's own routes.
+vip6_gateway = None
+
+# The port of the health URL, which answers 200 only on the active node. It is open to the nodes and web_sources,
+# and exists only if vip is None or vip_interface is set.
+active_port = 8082
 
 # --- Machine requirements -----------------------------------------------------------------------------------------
 # tasks/guards.py refuses machines that do not meet these limits. The how-to ran out of memory (§3: "no había RAM
@@ -240,10 +258,20 @@ page_cache_seconds = None
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
 
+# The site's other host names, such as ["example.org"]. They are in the certificate and among the trusted hosts.
+server_aliases = []
+
+# True: redirect visitors from server_aliases to server_name.
+redirect_aliases = False
+
 # HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
-# (secrets/ca.crt). "files": use your own certificate, and redirect visitors from port 80. "off": serve port 80
-# only.
+# (secrets/ca.crt). "acme": the nodes order and renew a certificate at acme_directory, whose terms of service you
+# accept. "files": use your own certificate. With "acme" and "files", visitors are redirected from port 80. "off":
+# serve port 80 only.
 https = "self-signed"
+
+# With "acme": the CA's directory URL. The default is Let's Encrypt's.
+acme_directory = "https://acme-v02.api.letsencrypt.org/directory"
 
 # With "files": the certificate and its chain, as a PEM file on the control machine.
 https_certificate = None
@@ -251,8 +279,8 @@ https_certificate = None
 # With "files": the certificate's private key, as a PEM file without a passphrase on the control machine.
 https_key = None
 
-# With "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). None: the
-# header is not sent.
+# With "acme" or "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security).
+# None: the header is not sent.
 https_hsts = None
 
 # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
@@ -461,8 +489,8 @@ drupal_db = "drupal"
 # The site's database user, at localhost.
 drupal_db_user = "drupal"
 
-# Additional host names that Drupal accepts, as regular expressions. It always accepts vip, server_name,
-# floating_ip, and the nodes' names and addresses.
+# Additional host names that Drupal accepts, as regular expressions. It always accepts server_name,
+# server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
 drupal_trusted_hosts = []
 
 # The minutes between two cron runs. Cron runs on the active node.
@@ -508,7 +536,7 @@ backup_packages = ["restic", "rsync"]
 # OpenStack step and says so.
 openstack_cloud = None
 
-# A floating IP of the OpenStack project. The default is the how-to's. None: allocate a new one.
+# A floating IP of the OpenStack project. None, as in a new folder: allocate one. The default is the how-to's.
 floating_ip = "172.22.206.1"
 
 # True: take over the floating IP even if it is attached elsewhere.
