@@ -29,6 +29,8 @@ def rendered():
         ("backups", "backup/", {"backup_target": "/srv/backup"}),
         ("metrics", "metrics/", {"metrics": True}),
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
+        ("apache", "apache/active", {"vip": None}),
+        ("vip", "vip/gateway", {"vip_interface": "eth1", "vip_gateway": "10.0.0.1"}),
     ):
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:
             if template.startswith(prefix):

@@ -26,6 +26,8 @@ from webha.apache.manifest import (
 )
 from webha.apache.state import list_required_modules
 from webha.secrets import keys, status_page
+from webha_node.acme.dns_check import CHALLENGE_DIR
+from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.monitor.page import live
 from webha_node.site.fpm import HEALTH_SOCKET, SOCKET
 from webha_node.site.webroot import get_document_root
@@ -53,6 +55,8 @@ _PATHS = (
     PHP_RUNTIME_DIR,
     SOCKET,
     HEALTH_SOCKET,
+    CHALLENGE_DIR,
+    LOCAL_BUNDLE_PATH,
 )
 _MAIN = """ServerRoot {folder}
 PidFile {folder}/pid
@@ -88,10 +92,11 @@ class Server:
         with ExitStack() as stack:
             self.ports = {
                 name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-                for name in ("http", "https", "health")
+                for name in ("http", "https", "health", "active")
             }
         self.semaphores = 0x50000000 + (self.ports["http"] << 8)  # servers that run side by side must not share them
-        plan = prepare("tasks/apache.py", status_page=True, health_port=self.ports["health"], **settings)
+        ports = {"health_port": self.ports["health"], "active_port": self.ports["active"]}
+        plan = prepare("tasks/apache.py", status_page=True, **ports, **settings)
         rendered = {template: self._relocate(text) for _, template, _, text in plan.rendered}
         names = list_required_modules(_MODULES, 13, encrypted=True, fpm=self.is_fpm, cached=self.is_fpm, proxied=True)
         loaded = "\n".join(
@@ -106,9 +111,11 @@ class Server:
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
         self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
+        self.write(f"{HEALTH_DIR}/active.php", rendered.get("apache/active.php.j2", ""))
 
     def _relocate(self, text: str) -> str:
         text = text.replace("*:80>", f"*:{self.ports['http']}>").replace("*:443>", f"*:{self.ports['https']}>")
+        text = text.replace(f"Listen {self.ports['active']}", f"Listen 127.0.0.1:{self.ports['active']}")
         for path in map(str, _PATHS):
             text = text.replace(path, f"{self.folder}{path}")
         return text.replace("0x57480000", hex(self.semaphores))
@@ -129,7 +136,7 @@ class Server:
     ) -> tuple[int, str, http.client.HTTPMessage]:
         """Return status, body and headers.
 
-        ``scheme`` may also be "health"; ``source`` is the client's loopback address.
+        ``scheme`` may also be "health" or "active"; ``source`` is the client's loopback address.
         """
         if password:
             headers["Authorization"] = f"Basic {b64encode(f'webha:{password}'.encode()).decode()}"
@@ -164,10 +171,12 @@ def run_apache(**settings: object) -> Iterator[Server]:
         apache = _start_daemon(stack, folder, "apache2", "-D", "FOREGROUND", "-f", f"{folder}/apache2.conf")
         for _ in range(300):
             try:
-                if server.ask("/?alive", "health")[1] == "alive":
+                # Until Apache listens, a request could get one of its ports as the source port.
+                if (folder / "pid").exists() and server.ask("/?alive", "health")[1] == "alive":
                     break
             except OSError:
-                assert apache.poll() is None, (folder / "output").read_text()
+                pass
+            assert apache.poll() is None, (folder / "output").read_text()
             time.sleep(0.1)
         else:
             raise AssertionError("".join(log.read_text() for log in folder.glob("*.log")))

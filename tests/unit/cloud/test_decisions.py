@@ -1,5 +1,4 @@
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +13,7 @@ from webha.cloud.decisions import (
 )
 from webha.cloud.state import Cloud, Network, Port, Subnet, parse_project
 from webha.ground.inventory import Node
+from webha.settings.schema import Settings
 
 VIP = "10.0.0.250"
 NODES = (("nodoha", "10.0.0.133"), ("nodoha2", "10.0.0.134"), ("nodoha3", "10.0.0.135"))
@@ -65,14 +65,13 @@ def test_a_problem_is_read_without_anything_else():
 
 def test_group_data_is_what_is_asked_for():
     names = ("network", "external_network", "security_group")
-    data = SimpleNamespace(cluster_name="c", vip="10.1.0.9", floating_ip="192.0.2.1", floating_ip_takeover=True)
-    vars(data).update({f"openstack_{name}": name for name in names}, corosync_port=5410, https="files")
-    asks = build_desired_cloud(data, [Node("a", "10.1.0.1", "a.example.org")])
+    data = {"cluster_name": "c", "vip": "10.1.0.9", "floating_ip": "192.0.2.1", "floating_ip_takeover": True}
+    data.update({f"openstack_{name}": name for name in names}, corosync_port=5410, https="files")
+    asks = build_desired_cloud(Settings(data), [Node("a", "10.1.0.1", "a.example.org")])
     assert asks == DesiredCloud("c", "10.1.0.9", (("a", "10.1.0.1"),), "192.0.2.1", True, *names, 5410, "files")
     assert asks.addresses == ("10.1.0.9", "10.1.0.1")
     assert len({asks.tag, asks.pair_tag, asks.associated_tag}) == 3
-    data.floating_ip = ""
-    assert build_desired_cloud(data, []).floating_ip is None
+    assert build_desired_cloud(Settings(data | {"floating_ip": ""}), []).floating_ip is None
 
 
 def test_the_network_is_the_one_that_holds_the_nodes_addresses():

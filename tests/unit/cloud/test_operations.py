@@ -39,6 +39,7 @@ ALL = [pytest.param(one, id=one._inner.__name__) for one in (*OPERATIONS, cloud.
 def nothing_seen_yet(monkeypatch):
     cloud._project_cache.clear()
     monkeypatch.setattr(cloud, "is_control_host", lambda: True)
+    monkeypatch.setattr(cloud, "get_control_hosts", lambda: [cloud.host])
 
 
 @pytest.fixture

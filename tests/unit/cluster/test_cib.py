@@ -1,3 +1,4 @@
+from dataclasses import replace
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -271,3 +272,11 @@ def test_what_is_not_there_is_not_removed(ids):
     text, removed = remove_objects(full(), ids)
     assert removed == []
     assert tree(text) == tree(full().configuration)
+
+
+def test_an_override_is_removed_when_it_is_no_longer_desired():
+    pinned = replace(WANTED, primitives=(replace(VIP, overrides={"nic": "eth1"}), WEB))
+    configuration, changes = merge_desired_objects(full(), pinned)
+    assert (changes, 'value="eth1"' in configuration) == (["HA_VIP differs"], True)
+    assert merge_desired_objects(Cib("0.8", configuration), pinned)[1] == []
+    assert tree(merge_desired_objects(Cib("0.8", configuration), WANTED)[0]) == tree(full().configuration)

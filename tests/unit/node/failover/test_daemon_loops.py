@@ -60,7 +60,7 @@ def guarded(monkeypatch):
 
         class DetachTracker:
             def __init__(self, *words):
-                assert words == ("nodoha", NODES, VIP)
+                assert words == ("nodoha", NODES, VIP, 0)
 
             def can_keep_vip(self, *words):
                 assert words == AWAY

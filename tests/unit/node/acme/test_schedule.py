@@ -1,0 +1,70 @@
+"""When a certificate is ordered, for which names, and when a delay becomes an alert."""
+
+import json
+
+import pytest
+
+from webha_node.acme import report
+from webha_node.acme.bundle import Bundle
+from webha_node.acme.dehydrated import summarize_failure
+from webha_node.acme.schedule import OrderState, choose_names
+
+DAY, CA = 86400, "https://ca.example.org/dir"
+
+
+def build_bundle(*names, days=90):
+    return Bundle("", CA, 0.0, frozenset(names), days * DAY, days * DAY)
+
+
+@pytest.mark.parametrize(
+    ("current", "reachable", "day", "expected"),
+    [
+        (None, [], 0, []),
+        (None, ["a"], 0, ["a"]),
+        (build_bundle("a"), ["a"], 1, []),
+        (build_bundle("a"), ["a", "b"], 1, ["a", "b"]),
+        (build_bundle("a", "b"), ["a", "b"], 59, []),
+        (build_bundle("a", "b"), ["a", "b"], 60, ["a", "b"]),
+        (build_bundle("a", "b", days=45), ["a", "b"], 30, ["a", "b"]),
+        (build_bundle("a", "b"), ["a"], 74, []),
+        (build_bundle("a", "b"), ["a"], 75, ["a"]),
+    ],
+)
+def test_names_to_order(current, reachable, day, expected):
+    assert choose_names(current, ["a", "b"], reachable, CA, day * DAY) == expected
+
+
+def test_a_certificate_of_another_ca_is_replaced_at_once():
+    assert choose_names(build_bundle("a"), ["a"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
+
+
+def test_failing_orders_stay_below_five_per_hour():
+    state, attempts = OrderState(), []
+    for now in range(DAY, 3 * DAY, 10):
+        if state.can_order("request", now):
+            attempts.append(now)
+            state = OrderState("request", now, state.failures + 1)
+    assert max(sum(start <= other < start + 3600 for other in attempts) for start in attempts) == 4
+    assert state.can_order("changed settings", attempts[-1] + 60)
+
+
+@pytest.mark.parametrize(("days", "quiet_day", "alert_day"), [(90, 62, 64), (45, 31, 32)])
+def test_a_late_renewal_is_a_problem_long_before_the_certificate_ends(days, quiet_day, alert_day):
+    current, state = build_bundle("a", days=days), OrderState(waiting="the CA is not reachable")
+    assert report.build_report(current, state, quiet_day * DAY).problem == ""
+    assert "was not renewed: the CA is not reachable" in report.build_report(current, state, alert_day * DAY).problem
+
+
+def test_waiting_for_dns_is_no_problem_but_repeated_failures_are():
+    assert report.build_report(None, OrderState(waiting="waiting for DNS"), DAY).problem == ""
+    assert report.build_report(None, OrderState(failures=3, error="refused"), DAY).problem == "3 orders failed: refused"
+
+
+@pytest.mark.parametrize("text", ["", "[]", "{}", json.dumps({"at": 0, "summary": "", "problem": "", "lifetime": 0})])
+def test_a_missing_damaged_or_old_report_is_a_problem(text):
+    assert "webha-acme is not running" in report.parse_report(text, DAY).problem
+
+
+def test_the_cas_explanation_is_preferred_to_the_clients():
+    assert summarize_failure('ERROR: Challenge is invalid!\n["error","detail"]\t"404 at a"\n') == "404 at a"
+    assert summarize_failure("ERROR: Problem connecting to server\n") == "Problem connecting to server"
