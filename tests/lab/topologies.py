@@ -8,12 +8,18 @@ from tests.lab import nodes
 from tests.lab.states import Machines
 
 
+def _are_nodes_back() -> bool:
+    """Return True if everything runs, apart from a virtual IP that does not fit the new network."""
+    problem = nodes.unhealthy()
+    return problem in ("", "no page at the VIP") or problem.startswith("active: {'HA_VIP': []")
+
+
 @contextmanager
 def deploy_in_topology(name: str, machines: Machines) -> Iterator[None]:
     """Rewire the lab and deploy with the settings that fit. Later modules get a saved cluster again."""
     try:
         nodes.lab("topology", name)
-        nodes.eventually(lambda: nodes.unhealthy() in ("", "no page at the VIP"), 180, "the nodes are back")
+        nodes.eventually(_are_nodes_back, 180, "the nodes are back")
         nodes.converge("deploy.py")
         nodes.whole()
         yield

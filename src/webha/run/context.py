@@ -166,7 +166,7 @@ def load_inventory_nodes() -> tuple[Node, ...]:
         )
         for node in get_cluster_hosts()
     )
-    errors = find_inventory_problems(cluster_nodes, data.active_address, int(data.vip_netmask), data.vip_interface)
+    errors = find_inventory_problems(cluster_nodes, data.vip, int(data.vip_netmask), data.vip_interface)
     if errors:
         raise PyinfraError("; ".join(errors))
     return cluster_nodes
