@@ -13,7 +13,7 @@ from webha.machine.decisions import find_machine_problems, find_memory_shortage,
 from webha.machine.facts import Machine
 from webha.machine.releases import find_release_mismatch
 from webha.machine.resources import NodeResources
-from webha.machine.vip_network import check_vip_network
+from webha.machine.vip_network import VipRoute, check_vip_network
 from webha.replace import preflight
 from webha.replace.facts import ClusterMembership
 from webha.run import context, prefetch, summary, survey
@@ -27,6 +27,7 @@ if context.is_cluster_node():
     prefetch.prefetch_facts(
         {
             Distribution(): {},
+            VipRoute(): {"vip": data.active_address, "interface": data.active_interface},
             Cluster(): {},
             Galera(): {},
             WebConfiguration(): {},
@@ -41,7 +42,8 @@ if context.is_cluster_node():
         summary.add_final_note(ambiguity)
 
     def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
-        network_problems, network_warnings = check_vip_network(machines, data)
+        routes = survey.query_all_nodes(VipRoute(), vip=data.active_address, interface=data.active_interface)
+        network_problems, network_warnings = check_vip_network(routes, data)
         for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines), *network_warnings):
             summary.add_final_note(warning)
         return (

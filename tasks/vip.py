@@ -10,7 +10,7 @@ from pyinfra.context import host
 from webha.apache import operations as apache
 from webha.cloud.decisions import build_desired_cloud
 from webha.cloud.operations import trusted_floating_ip
-from webha.cluster import election, safety
+from webha.cluster import address_resources, election, safety
 from webha.cluster import manifest as cluster_manifest
 from webha.cluster import operations as cluster
 from webha.cluster.cib import Clone, Colocation, DesiredCib, Operation, Order, Preference, Primitive
@@ -26,7 +26,7 @@ from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.reset.manifest import list_managed_paths
 from webha.run import context, summary
-from webha.vip import manifest, resources
+from webha.vip import manifest
 from webha.vip.operations import assert_public_link, support_files
 from webha.vip.summary_rows import build_site_rows
 from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
@@ -38,8 +38,8 @@ if context.is_cluster_node():
     data = context.get_settings()
     timers = context.get_failover_timers()
 
-    vip = resources.build_vip_resource(data, timers.vip_monitor_interval)
-    followers = resources.build_follower_resources(data, timers.vip_monitor_interval)
+    vip = address_resources.build_vip_resource(data, timers.vip_monitor_interval)
+    followers = address_resources.build_follower_resources(data, timers.vip_monitor_interval)
     web = Primitive(
         manifest.WEB_RESOURCE,
         "ocf:webha:apache",

@@ -61,6 +61,8 @@ _FIXED = {
     tuple(RESOURCES): frame_answers(RESOURCES),
     tuple(NO_WEB_TIER): frame_answers(NO_WEB_TIER | {"deployed": ""}),  # the captured nodes run mod_php
     ("grants",): _framed(grants="GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost`"),
+    ("paths",): _framed(paths=""),
+    ("vip network",): _framed(**{"vip network": "route 10.0.0.250 dev eth0\n2: eth0: <BROADCAST,UP>"}),
     ("page",): _framed(page="200 hacloud"),
 }
 

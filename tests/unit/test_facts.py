@@ -14,6 +14,7 @@ from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
 from webha.replace.facts import ClusterMembership, HealthPage, Readiness
 from webha.upkeep.facts import PendingUpdates, PythonWorks, ReleaseUpgradeReadiness
+from webha.vip.facts import PublicLinkProblem
 
 from .captured_facts import BARE, CAPTURED, CONVERGED, FACTS, SUITES, fact, text
 
@@ -37,6 +38,7 @@ ELSEWHERE = {WebConfiguration, NodeResources} | {
     Readiness,
     ReleaseUpgradeReadiness,
     PendingUpdates,
+    PublicLinkProblem,
 }
 
 

@@ -29,7 +29,7 @@ def rendered():
         ("backups", "backup/", {"backup_target": "/srv/backup"}),
         ("metrics", "metrics/", {"metrics": True}),
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
-        ("apache", "apache/active", {"vip": None}),
+        ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
         ("vip", "vip/gateway", {"vip_interface": "eth1", "vip_gateway": "10.0.0.1"}),
     ):
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:

@@ -269,7 +269,6 @@ class Machine(Probe[state.Machine]):
                 "listeners": "ss -H -l -n -t -u -p",
                 "vip": vip_holder_query,
                 **networkd.build_link_queries(vip, interface),
-                "vip network": _build_vip_network_query(vip, interface),
                 "reboot time": _REBOOT_TIME_QUERY,
                 "clock": "date +%s.%N",
             }
@@ -297,27 +296,4 @@ class Machine(Probe[state.Machine]):
             vip_holder=probe.get_first_word(answers["vip"]),
             vip_link=networkd.parse_link(answers) if "device" in answers else None,
             reboot_time=probe.get_first_word(answers["reboot time"]) if "reboot time" in answers else None,
-            vip_network=_parse_vip_network(answers["vip network"].text) if "vip network" in answers else None,
         )
-
-
-def _build_vip_network_query(vip: str, interface: str | None) -> str:
-    device = quote(interface) if interface else "$(echo \"$route\" | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p')"
-    return (
-        f'route=$(ip -4 -o route get {quote(vip)} 2>/dev/null); echo "route $route"; device={device}; '
-        'echo "vendor $(cat /sys/class/dmi/id/sys_vendor 2>/dev/null)"; '
-        '[ -z "$device" ] || { ip -o link show dev "$device" && ip -4 -o address show dev "$device"; } '
-        "2>/dev/null; true"
-    )
-
-
-def _parse_vip_network(text: str) -> state.VipNetwork:
-    router = re.search(r"^route .* via (?:inet6 )?(\S+)", text, re.MULTILINE)
-    flags = re.search(r"^\d+: \S+ <([^>]*)>", text, re.MULTILINE)
-    vendor = re.search(r"^vendor (.*)$", text, re.MULTILINE)
-    return state.VipNetwork(
-        router=router[1] if router else None,
-        flags=tuple(flags[1].split(",")) if flags else None,
-        addresses=tuple(re.findall(r" inet ([\d.]+)", text)),
-        vendor=vendor[1].strip() if vendor else "",
-    )

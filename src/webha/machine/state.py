@@ -75,7 +75,6 @@ class Machine(JsonSerializable):
     vip_holder: str | None  # MAC address of another machine that answers for the virtual IP, if any
     vip_link: Link | None = None  # the device that has or would get the virtual IP; None if unknown
     reboot_time: str | None = None  # when unattended-upgrades reboots it ("now", "02:00"); None if never
-    vip_network: VipNetwork | None = None  # None if unknown
 
 
 @dataclass(frozen=True)

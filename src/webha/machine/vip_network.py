@@ -1,16 +1,55 @@
 """Checks of whether the nodes' network can carry the virtual IP, which moves by ARP."""
 
+import re
 from collections.abc import Mapping
+from shlex import quote
 
+from webha.ground import probe
+from webha.ground.fact import Probe
 from webha.ground.inventory import LOAD_BALANCER_HINT
-from webha.machine.state import Machine, VipNetwork
+from webha.machine.state import VipNetwork
 from webha.settings.schema import Settings
 
 # Their networks deliver a packet only to the machine to which the provider has assigned the address.
 _ROUTED_CLOUDS = ("Amazon EC2", "DigitalOcean", "Google", "Hetzner")
 
 
-def check_vip_network(machines: Mapping[str, Machine | None], settings: Settings) -> tuple[list[str], list[str]]:
+class VipRoute(Probe[VipNetwork]):
+    """The route to the virtual IP, the state of its interface, and the machine's vendor.
+
+    + vip: the virtual IP address
+    + interface: the interface for that address; None: the one that leads to it
+
+    Example::
+
+        host.get_fact(VipRoute, vip="10.0.0.250")
+        # VipNetwork(router=None, flags=("BROADCAST", "UP"), addresses=("10.0.0.133",), vendor="QEMU")
+    """
+
+    def command(self, vip: str, interface: str | None = None) -> str:
+        device = quote(interface) if interface else "$(echo \"$route\" | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p')"
+        query = (
+            f'route=$(ip -4 -o route get {quote(vip)} 2>/dev/null); echo "route $route"; device={device}; '
+            'echo "vendor $(cat /sys/class/dmi/id/sys_vendor 2>/dev/null)"; '
+            '[ -z "$device" ] || { ip -o link show dev "$device" && ip -4 -o address show dev "$device"; } '
+            "2>/dev/null; true"
+        )
+        return probe.build_script({"vip network": query})
+
+    def answer(self, answers: probe.Answers) -> VipNetwork:
+        text = answers["vip network"].text
+        router = re.search(r"^route .* via (?:inet6 )?(\S+)", text, re.MULTILINE)
+        flags = re.search(r"^\d+: \S+ <([^>]*)>", text, re.MULTILINE)
+        vendor = re.search(r"^vendor (.*)$", text, re.MULTILINE)
+        return VipNetwork(
+            router=router[1] if router else None,
+            flags=tuple(flags[1].split(",")) if flags else None,
+            addresses=tuple(re.findall(r" inet ([\d.]+)", text)),
+            vendor=vendor[1].strip() if vendor else "",
+        )
+
+
+def check_vip_network(routes: Mapping[str, VipNetwork | None], settings: Settings) -> tuple[list[str], list[str]]:
     """Return the problems that stop a deploy, and the warnings.
 
     If a node already has the virtual IP, someone may have made it work by other means, so nothing is refused for a
@@ -18,7 +57,7 @@ def check_vip_network(machines: Mapping[str, Machine | None], settings: Settings
     """
     if settings.vip is None:
         return [], []
-    networks = {name: machine.vip_network for name, machine in machines.items() if machine and machine.vip_network}
+    networks = {name: network for name, network in routes.items() if network is not None}
     problems = [
         f"{name}: {problem}"
         for name, network in sorted(networks.items())
@@ -34,7 +73,7 @@ def check_vip_network(machines: Mapping[str, Machine | None], settings: Settings
         f"{settings.vip} after a failover, {LOAD_BALANCER_HINT}"
         for vendor in sorted({network.vendor for network in networks.values()}.intersection(_ROUTED_CLOUDS))
     ]
-    if any(machine is not None and settings.vip in machine.addresses for machine in machines.values()):
+    if any(settings.vip in network.addresses for network in networks.values()):
         return problems, [*without_arp, *warnings]
     return [*problems, *without_arp], warnings
 

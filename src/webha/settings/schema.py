@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
 from typing import Annotated, Any, Literal, NoReturn
 
-from webha.ground.inventory import Node, list_site_hostnames
+from webha.ground.inventory import Node, list_certificate_names, list_site_hostnames
 from webha.settings.machines import MachineSettings
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings
@@ -108,7 +108,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
     @property
     def certificate_names(self) -> list[str]:
         """The names and addresses that the self-signed certificate covers, with the common name first."""
-        names = (self.server_name, self.vip, self.floating_ip, *self.server_aliases, self.vip6)
+        names = (*list_certificate_names(self.server_name, self.vip, self.floating_ip), *self.server_aliases, self.vip6)
         return [name for name in dict.fromkeys(names) if name]
 
     def list_site_hosts(self, nodes: Iterable[Node]) -> list[str]:

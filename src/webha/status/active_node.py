@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 from http import HTTPStatus
 
+from webha.cluster.address_resources import build_follower_resources
 from webha.cluster.decisions import find_placement_problems
 from webha.machine.decisions import find_networkd_vip_problems
 from webha.status import front_page
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 from webha.vip import manifest as vip
-from webha.vip.resources import build_follower_resources
 
 
 def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:

@@ -12,6 +12,7 @@ from webha_node.system.vip import MARKER_ADDRESS
 from .real_server import needs_apache, run_apache
 
 pytestmark = needs_apache
+BALANCED = {"vip": None, "web_sources": ["192.0.2.2"]}
 CHALLENGE = "/.well-known/acme-challenge/to-ken_1"
 
 
@@ -20,7 +21,7 @@ def server(tmp_path_factory):
     rules = tmp_path_factory.mktemp("going-live") / "rules.conf"
     rules.write_text("<Location />\nRequire ip 127.0.0.1\n</Location>\n")
     names = {"server_name": "www.example.org", "server_aliases": ["example.org"], "redirect_aliases": True}
-    with run_apache(app="php", https="acme", https_hsts=60, vip=None, apache_rules=str(rules), **names) as server:
+    with run_apache(app="php", https="acme", https_hsts=60, apache_rules=str(rules), **names, **BALANCED) as server:
         server.write(f"{CHALLENGE_DIR}/to-ken_1", "proof")
         yield server
 

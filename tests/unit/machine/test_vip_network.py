@@ -1,17 +1,30 @@
 """The guards' decision on whether the nodes' network can carry the virtual IP."""
 
+import shutil
+import subprocess
+
 import pytest
 
-from webha.machine.state import Machine, VipNetwork
-from webha.machine.vip_network import check_vip_network
+from webha.machine.state import VipNetwork
+from webha.machine.vip_network import VipRoute, check_vip_network
 from webha.settings.schema import Settings
 
 PUBLIC = {"vip": "192.0.2.10", "vip_interface": "eth1"}
 
 
-def check(network, data, addresses=("10.0.0.133",)):
-    machine = Machine("debian", 13, True, 4096, 20000, 0.0, addresses, (), (), None, vip_network=network)
-    return check_vip_network({"a": machine, "b": None}, Settings(data))
+def check(network, data):
+    return check_vip_network({"a": network, "b": None}, Settings(data))
+
+
+@pytest.mark.skipif(not shutil.which("ip"), reason="needs iproute2")
+def test_the_fact_reads_an_interface_or_its_absence():
+    def read(interface):
+        output = subprocess.check_output(["sh", "-c", VipRoute().command("127.0.0.250", interface)], text=True)
+        return VipRoute().process(output.splitlines())
+
+    loopback = read(None)
+    assert (loopback.router, "UP" in loopback.flags, "127.0.0.1" in loopback.addresses) == (None, True, True)
+    assert read("missing0").flags is None
 
 
 @pytest.mark.parametrize(
@@ -36,7 +49,7 @@ def test_a_public_interface_needs_a_gateway_or_an_address_of_its_own():
 
 
 def test_a_running_cluster_on_a_routed_network_is_only_warned():
-    problems, (warning,) = check(VipNetwork(router="10.0.0.1"), {}, addresses=("10.0.0.133", "10.0.0.250"))
+    problems, (warning,) = check(VipNetwork(router="10.0.0.1", addresses=("10.0.0.133", "10.0.0.250")), {})
     assert (problems, "use a load balancer" in warning) == ([], True)
 
 

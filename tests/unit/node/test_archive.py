@@ -28,6 +28,7 @@ from ..prepared import prepare
 from ..stubs import NAMES
 
 SOURCES = Path(webha_node.__file__).parent
+OPTIONAL_PROGRAMS = {"backup_target": "/srv/backup", "https": "acme", "server_name": "www.example.org"}
 UNIT = "webha-some.service"
 # ``digest`` for each program, each in a process that has no other's modules; what is compiled once is compiled for all.
 DIGESTS = """
@@ -50,7 +51,7 @@ for name in sys.argv[3:]:
 
 @pytest.fixture(scope="module")
 def planned():
-    return prepare("tasks/vip.py", backup_target="/srv/backup").values
+    return prepare("tasks/vip.py", **OPTIONAL_PROGRAMS).values
 
 
 @pytest.fixture
@@ -162,7 +163,7 @@ def test_nodes_differ_in_their_own_name_alone_and_every_step_places_the_same(pla
             f'"name": "{NAMES[0]}"', ""
         )
     for task in ("cluster", "gluster"):
-        assert prepare(f"tasks/{task}.py", backup_target="/srv/backup").values == planned
+        assert prepare(f"tasks/{task}.py", **OPTIONAL_PROGRAMS).values == planned
 
 
 def test_no_value_is_a_secret(values):

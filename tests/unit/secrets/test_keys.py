@@ -116,5 +116,5 @@ def test_what_cannot_be_the_sites_is_refused(folder: Path, chain: str | None, ke
 def test_browsers_are_bound_to_https_by_a_certificate_that_they_know_alone() -> None:
     assert keys.validate_hsts("files", 300) == 300
     assert keys.validate_hsts("self-signed", None) is None
-    with pytest.raises(ValueError, match="Use https_hsts only with https = 'files'"):
+    with pytest.raises(ValueError, match="Use https_hsts only with https = 'acme' or 'files'"):
         keys.validate_hsts("self-signed", 300)

@@ -16,9 +16,7 @@ DATA = SimpleNamespace(
     galera_tls=True,
     gluster_tls=True,
     https="self-signed",
-    server_name="www.example.org",
-    vip="10.0.0.250",
-    floating_ip=None,
+    certificate_names=["www.example.org", "10.0.0.250"],
 )
 
 

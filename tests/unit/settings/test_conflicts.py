@@ -5,6 +5,7 @@ import pytest
 from webha.settings.conflicts import find_setting_conflicts
 from webha.settings.schema import Settings
 
+BALANCED = {"vip": None, "web_sources": ["10.0.0.2"]}
 PUBLIC = {"vip": "192.0.2.10", "vip_interface": "eth1"}
 
 
@@ -12,7 +13,7 @@ PUBLIC = {"vip": "192.0.2.10", "vip_interface": "eth1"}
     "data",
     [
         {},
-        {"vip": None},
+        BALANCED,
         {**PUBLIC, "vip_gateway": "192.0.2.1", "vip6": "2001:db8::10", "vip6_gateway": "fe80::1"},
         {"https": "acme", "server_name": "www.example.org"},
         {"active_port": 80},
@@ -25,11 +26,11 @@ def test_consistent_settings_are_accepted(data):
 @pytest.mark.parametrize(
     ("data", "message"),
     [
-        ({"vip": None, "vip_interface": "eth1"}, "vip_interface is set, but vip is None"),
-        ({"vip": None, "openstack_cloud": "lab"}, "openstack_cloud is set, but vip is None"),
+        ({**BALANCED, "vip_interface": "eth1"}, "vip_interface is set, but vip is None"),
+        ({**BALANCED, "openstack_cloud": "lab"}, "openstack_cloud is set, but vip is None"),
         ({"vip6": "2001:db8::10"}, "vip6 is set, but vip_interface is None"),
-        ({"vip": None, "web_sources": []}, "nobody could reach the site"),
-        ({"vip": None, "active_port": 443}, "which Apache already uses"),
+        ({**BALANCED, "web_sources": []}, "nobody could reach the site"),
+        ({**BALANCED, "active_port": 443}, "which Apache already uses"),
         ({**PUBLIC, "vip_gateway": "192.0.2.10"}, "vip_gateway is the same address as vip"),
         ({**PUBLIC, "vip6": "fe80::10"}, "visitors cannot reach"),
         ({"https": "acme"}, "set it to a DNS name that you own"),

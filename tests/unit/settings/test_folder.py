@@ -14,6 +14,8 @@ from webha.settings.schema import Settings
 from ..prepared import planned, prepare
 from ..stubs import ROOT
 
+PLACEHOLDERS = {"domain": "cluster.internal", "server_name": "www.example.org", "floating_ip": None}
+
 
 @pytest.fixture
 def own(tmp_path):
@@ -24,7 +26,8 @@ def own(tmp_path):
 def test_a_folder_has_the_data_that_only_its_owner_can_decide(own):
     data = runpy.run_path(str(own / "group_data/all.py"))
     assert {key for key in data if not key.startswith("_")} == set(folder.INITIAL_SETTINGS)
-    assert all(data[key] == getattr(Settings, key) for key in folder.INITIAL_SETTINGS)
+    assert {key: data[key] for key in folder.INITIAL_SETTINGS if data[key] != getattr(Settings, key)} == PLACEHOLDERS
+    assert "gonzalonazareno" not in (own / "group_data/all.py").read_text()
     assert "/secrets/" in (own / ".gitignore").read_text()
 
 
@@ -37,7 +40,7 @@ def test_a_folder_has_every_task_as_a_thin_file(own):
 
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/galera.py", "tasks/vip.py"])
 def test_a_folder_runs_what_the_repository_runs(own, file):
-    here, there = planned(file), prepare(file, root=own)
+    here, there = planned(file, **PLACEHOLDERS), prepare(file, root=own)
     assert here.operations
     assert (there.operations, there.hosts) == (here.operations, here.hosts)
     texts = [sorted((host, name, text) for host, name, _, text in plan.rendered) for plan in (here, there)]

@@ -43,6 +43,7 @@ def test_closed_settings_are_known_from_open_ones(app, tmp_path):
         "temporary": "/t",
         "server_name": "www.example.org",
         "certified": True,
+        "floating_ip_file": None,
     }
     path = tmp_path / app.settings
     path.parent.mkdir(parents=True)
@@ -206,6 +207,7 @@ def test_nothing_of_a_secret_ends_the_string_that_it_stands_in(app, password, sa
         "temporary": "/t",
         "server_name": "www.example.org",
         "certified": False,
+        "floating_ip_file": None,
     }
     text = written.render_site_settings(APPS[app], "/srv/www", known).raw.decode()
     escaped = password.replace("\\", "\\\\").replace("'", "\\'")

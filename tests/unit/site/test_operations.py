@@ -240,7 +240,7 @@ def test_by_its_former_name_a_first_release_runs_on_the_volume(monkeypatch: pyte
             start_run=list,
             get_cluster_hosts=lambda: hosts,
             call_or_abort=lambda f, *a: f(*a),
-            get_settings=lambda: SimpleNamespace(vip="10.0.0.250"),
+            get_settings=lambda: SimpleNamespace(active_address="10.0.0.250"),
         ),
     )
     monkeypatch.setattr(compat_operations, "build_program_files", lambda _: [])

@@ -151,11 +151,11 @@ def published(monkeypatch):
             def is_healthy(self, _now):
                 if self.which == 0:
                     state["now"] = next(rounds)
-                return state["now"][self.which] in (None, "") if state["now"] else None
+                return self.problem in (None, "") if state["now"] else None
 
             @property
             def problem(self):
-                return state["now"][self.which]
+                return (*state["now"], None)[self.which]  # the last check, of the public link, always passes
 
         def publish(value):
             told.append(value)

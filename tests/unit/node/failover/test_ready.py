@@ -237,6 +237,6 @@ def test_what_a_look_raises_is_its_problem(monkeypatch, error, problem):
 
 
 def test_a_node_without_its_public_link_ranks_below_every_node_that_serves_at_all():
-    without_link = ready.compute_score([True] * 3, True, has_link=False)
-    assert 0 < without_link < ready.compute_score([True, False, False], False)
-    assert ready.compute_score([True] * 3, True, has_link=None) is None
+    without_link = module.compute_score([True] * 3, True, has_link=False)
+    assert 0 < without_link < module.compute_score([True, False, False], False)
+    assert module.compute_score([True] * 3, True, has_link=None) is None
