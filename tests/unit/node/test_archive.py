@@ -179,6 +179,7 @@ def test_a_change_of_one_programs_code_is_a_change_of_that_program_alone(node, b
 def test_a_change_of_shared_code_is_one_of_all_that_use_it(node, before):
     node.changes["webha_node/system/vip.py"] = "# more\n"
     assert changed(node, before) == {
+        "acme",
         "backup",
         "departure",
         "docroot-keeper",
