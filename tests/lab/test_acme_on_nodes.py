@@ -29,6 +29,7 @@ SETTINGS = {
     "server_aliases": json.dumps(NAMES[1:]),
     "redirect_aliases": "true",
     "https_hsts": "60",
+    "web_sources": json.dumps([GATEWAY]),  # the tests ask each node for its certificate
 }
 DATA = [word for key, value in SETTINGS.items() for word in ("--data", f"{key}={value}")]
 
