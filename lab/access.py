@@ -8,6 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from lab import bmc
 from lab.cgroup import Cgroup
 from lab.layout import CLOUD, NODES, RUN_DIR, SPARES, STATE_DIR, Node, run_command
 from lab.network import build_hub_command
@@ -126,8 +127,10 @@ def build_environment() -> dict[str, str]:
     user = "debian" if any(node.vm_kind == "cloud" for node in _MACHINES) else get_current_variant().login
     login_variables = {} if user == "root" else {"WEBHA_SSH_USER": user}
     cloud_variables = {"OS_CLIENT_CONFIG_FILE": str(CLOUDS_YAML)} if CLOUDS_YAML.exists() else {}
+    fence_variables = {"WEBHA_FENCE_PASSWORD": bmc.PASSWORD} if bmc.DIRECTORY.exists() else {}
     return {
         **login_variables,
+        **fence_variables,
         **os.environ,
         **cloud_variables,
         "PATH": f"{Path(sys.prefix) / 'bin'}:{os.environ.get('PATH', os.defpath)}",

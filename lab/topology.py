@@ -5,6 +5,7 @@
   first node has an address of its own there.
 - ``routed``: the nodes have /32 addresses and reach each other only through the gateway. HAProxy has the site's
   address.
+- ``fenced``: ``flat``, with an IPMI controller for each node.
 
 Only container nodes are supported. A node takes on the topology when it boots.
 """
@@ -12,10 +13,11 @@ Only container nodes are supported. A node takes on the topology when it boots.
 import json
 import shutil
 
+from lab import bmc
 from lab.cgroup import Cgroup
 from lab.layout import GATEWAY, HUB_NAMESPACE, NODES, RUN_DIR, VIP, LabError, Node, run_command
 
-FLAT, PUBLIC, ROUTED = TOPOLOGIES = ("flat", "public", "routed")
+FLAT, PUBLIC, ROUTED, FENCED = TOPOLOGIES = ("flat", "public", "routed", "fenced")
 ROUTER_NAMESPACE, OUTSIDE_NAMESPACE = "router", "outside"
 PUBLIC_VIP, PUBLIC_VIP6, FIRST_NODE_PUBLIC_ADDRESS = "203.0.113.10", "2001:db8:1::10", "203.0.113.11"
 _PUBLIC_BRIDGE = "public"
@@ -31,6 +33,7 @@ _SETTINGS: dict[str, dict[str, object]] = {
         "vip6_gateway": "fe80::1",
     },
     ROUTED: {"vip": None, "web_sources": [GATEWAY], "server_aliases": [VIP]},
+    FENCED: {"fencing": bmc.build_fencing_setting()},
 }
 # The configuration in docs/going-live.md, with the lab's addresses.
 _HAPROXY_CONFIG = f"""\
@@ -76,12 +79,16 @@ def set_topology(name: str) -> None:
     elif get_topology() == ROUTED:
         _BALANCER.kill()
         _configure(HUB_NAMESPACE, f"address delete {VIP}/32 dev hub")
+    elif get_topology() == FENCED:
+        bmc.stop_controllers()
     remove_namespaces()
     _TOPOLOGY_FILE.write_text(name)
     if name == PUBLIC:
         _create_public_network()
     elif name == ROUTED:
         _start_router_and_balancer()
+    elif name == FENCED:
+        bmc.start_controllers()
 
 
 def remove_namespaces() -> None:
