@@ -1,13 +1,16 @@
 """Create a restore point of the database and the files now.
 
-See docs/backup.md.
+It also works while one node is down. See docs/backup.md.
 """
 
 from pyinfra import local
 
 from webha.backup import operations
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site.state import SiteLocation
+
+tolerate_absent_nodes()
 
 local.include("tasks/backups.py")
 
@@ -17,7 +20,7 @@ if context.is_cluster_node():
     operations.create_backup(
         name="Backup: new restore point",
         target=data.backup_target,
-        nodes=[node.name for node in context.start_run()],
+        nodes=[node.name for node in context.get_run_hosts()],
         where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
         _if=context.is_first_node,
     )

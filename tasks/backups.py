@@ -108,7 +108,7 @@ if context.is_cluster_node():
         operations.restic_repository(
             name="Backup: repository exists",
             target=data.backup_target,
-            nodes=[member.name for member in nodes],
+            nodes=[node.name for node in context.get_run_hosts()],
             where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
             password=describe_password_location("backup_password").removeprefix("with "),
             second=context.call_or_abort(get_or_create_secret, "backup_second_password")

@@ -6,7 +6,14 @@ All nodes get the same key and the same configuration, and come online.
 from webha.cluster import decisions, election, safety
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
-from webha.cluster.facts import AUTHKEY_PATH, COROSYNC_CONF_PATH, RUNNING_CONF_PATH, RUNNING_KEY_DIGEST_PATH, Cluster
+from webha.cluster.facts import (
+    AUTHKEY_PATH,
+    COROSYNC_CONF_PATH,
+    RECOVERY_MARKER_PATH,
+    RUNNING_CONF_PATH,
+    RUNNING_KEY_DIGEST_PATH,
+    Cluster,
+)
 from webha.cluster.manifest import (
     COROSYNC_DROP_IN,
     LOG_DIRECTORIES,
@@ -106,12 +113,15 @@ if context.is_cluster_node():
     if context.can_change_membership():
         cluster.remove_departed_nodes(name="Cluster: nodes that left are forgotten", nodes=names)
 
-    if not data.stonith_enabled:
+    if data.fencing or not data.stonith_enabled:
         cluster.initial_cib(name="Cluster: initial Pacemaker configuration")
 
     machine.unit(name="Cluster: Corosync is running", unit="corosync.service")
 
     machine.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
+
+    if context.can_change_membership():
+        machine.remove_managed_files(name="Cluster: recovery is over", paths=(RECOVERY_MARKER_PATH,))
 
     election.record_cluster_step()
 
@@ -149,13 +159,15 @@ if context.is_cluster_node():
 
     machine.daemon(name="Cluster: automatic recovery service", unit=KEEPER_UNIT, program="galera-keeper")
 
+    stonith_enabled = None if data.fencing else data.stonith_enabled  # tasks/fencing.py first checks the devices
+
     cluster.cib_objects(
         name="Cluster: Pacemaker properties",
-        wanted=DesiredCib(properties=safety.build_cluster_properties(data.stonith_enabled, data.cluster_properties)),
+        wanted=DesiredCib(properties=safety.build_cluster_properties(stonith_enabled, data.cluster_properties)),
         _if=lambda: must_wait_for_election() and context.is_first_node(),
     )
 
-    if not data.stonith_enabled:
+    if not data.is_fencing_enabled:
         summary.set_summary_rows(
             at_risk=(
                 "stonith-enabled=false, as in the document: a node that does not answer is not switched off before "

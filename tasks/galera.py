@@ -16,9 +16,9 @@ from webha.galera.facts import (
     TLS_KEY_PAIR_PATH,
     Galera,
 )
+from webha.galera.key_files import build_galera_key_files
 from webha.galera.manifest import MARIADB_DROP_IN, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
-from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
 from webha.machine import operations as machine
 from webha.machine import packages, validation
@@ -69,18 +69,7 @@ if context.is_cluster_node():
     machine.packages(name="Galera: packages", names=packages.get_packages_by_layer(data)["galera"])
 
     if node_keys:
-        machine.managed_files(
-            name="Galera: TLS key and trusted authorities",
-            files=[
-                machine.File(
-                    TLS_KEY_PAIR_PATH,
-                    f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.pair}",
-                    mode="640",
-                    owner="root:mysql",
-                ),
-                machine.File(TLS_CA_PATH, f"# {MANAGED_HEADER} (tasks/galera.py)\n{node_keys.trusted}"),
-            ],
-        )
+        machine.managed_files(name="Galera: TLS key and trusted authorities", files=build_galera_key_files(node_keys))
 
         galera.reload_tls_keys(name="Galera: current TLS keys are active")
 

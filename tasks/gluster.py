@@ -3,20 +3,16 @@
 The nodes form one trusted pool. Each mounts the volume at its document root through the Gluster client.
 """
 
-from pathlib import PurePosixPath
 from typing import Any
 
 from webha.gluster import decisions, encryption, identity, replacement
 from webha.gluster import operations as gluster
 from webha.gluster.facts import (
-    GLUSTER_10_TLS_DIRECTORY,
     RUNNING_MANAGEMENT_TLS_PATH,
     SECURE_ACCESS_PATH,
-    TLS_CA_PATH,
-    TLS_CERTIFICATE_PATH,
-    TLS_KEY_PATH,
     Gluster,
 )
+from webha.gluster.key_files import build_gluster_key_files, list_key_paths
 from webha.gluster.manifest import (
     GLUSTERD_DROP_IN,
     GSYNCD_PYTHON,
@@ -26,7 +22,7 @@ from webha.gluster.manifest import (
     TMPFILES_PATH,
 )
 from webha.gluster.state import get_mount_unit_name
-from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
+from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.hosts import operations as hosts
 from webha.machine import operations as machine
@@ -38,8 +34,6 @@ from webha.programs.values import build_program_files
 from webha.run import context, survey
 from webha.secrets import keys
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
-
-DEBIAN_WITH_GLUSTER_10 = 12
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -57,12 +51,10 @@ if context.is_cluster_node():
         if tls
         else None
     )
-    tls_directories = (
-        ("/etc/ssl", GLUSTER_10_TLS_DIRECTORY)
-        if context.get_debian_release() == DEBIAN_WITH_GLUSTER_10
-        else ("/etc/ssl",)
-    )
+    debian = context.get_debian_release()
     options = {
+        # This is Gluster's default, which tasks/recover.py turns off until new machines join.
+        **({"cluster.quorum-type": "auto"} if context.can_change_membership() else {}),
         **context.call_or_abort(encryption.reject_tls_options, context.get_failover_timers().gluster_options),
         **encryption.build_tls_options(keys.list_node_common_names(nodes), tls=tls),
     }
@@ -114,18 +106,7 @@ if context.is_cluster_node():
 
     if node_keys:
         machine.managed_files(
-            name="Gluster: TLS key and trusted authorities",
-            files=[
-                machine.File(
-                    f"{folder}/{PurePosixPath(path).name}", f"# {MANAGED_HEADER} (tasks/gluster.py)\n{text}", mode=mode
-                )
-                for folder in tls_directories
-                for path, text, mode in (
-                    (TLS_CERTIFICATE_PATH, node_keys.certificate, "644"),
-                    (TLS_KEY_PATH, node_keys.key, "600"),
-                    (TLS_CA_PATH, node_keys.trusted, "644"),
-                )
-            ],
+            name="Gluster: TLS key and trusted authorities", files=build_gluster_key_files(node_keys, debian)
         )
 
     gluster.management_tls(name="Gluster: TLS between the daemons", nodes=names, brick=brick, root=root, tls=tls)
@@ -171,13 +152,15 @@ if context.is_cluster_node():
     )
 
     if context.can_change_membership():
-        replacement.reset_empty_brick(
-            name="Gluster: new machine's brick belongs to the volume",
-            volume=data.gluster_volume,
-            nodes=names,
-            brick=brick,
-            root=root,
-        )
+        for _, is_here in context.iterate_node_turns(names):
+            replacement.reset_empty_brick(
+                name="Gluster: new machine's brick belongs to the volume",
+                volume=data.gluster_volume,
+                nodes=names,
+                brick=brick,
+                root=root,
+                _if=is_here,
+            )
 
     gluster.brick_directory(name="Gluster: brick directory", brick=brick, root=root)
 
@@ -236,13 +219,6 @@ if context.is_cluster_node():
             name="Gluster: current TLS keys are active", **volume_arguments, _if=context.is_first_node
         )
     else:
-        machine.remove_managed_files(
-            name="Gluster: unused TLS keys removed",
-            paths=tuple(
-                f"{folder}/{PurePosixPath(path).name}"
-                for folder in tls_directories
-                for path in (TLS_CERTIFICATE_PATH, TLS_KEY_PATH, TLS_CA_PATH)
-            ),
-        )
+        machine.remove_managed_files(name="Gluster: unused TLS keys removed", paths=list_key_paths(debian))
 
     machine.unit(name="Gluster: timer that restores lost mounts", unit=KEEPER_TIMER, starts=(KEEPER_SERVICE,))

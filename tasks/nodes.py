@@ -6,8 +6,13 @@ See docs/operations.md.
 
 from pyinfra import local
 
+from webha.cluster import operations as cluster
+from webha.cluster.cib import DesiredCib
+from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH
+from webha.galera.manifest import GALERA_OVERRIDE_PATH
 from webha.gluster import identity, replacement
 from webha.gluster.facts import Gluster
+from webha.machine import operations as machine
 from webha.replace import operations
 from webha.run import context, survey
 
@@ -17,6 +22,18 @@ if context.is_cluster_node():
     gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))
+
+    machine.remove_managed_files(
+        name="Nodes: a recovered node no longer starts alone", paths=(GALERA_OVERRIDE_PATH, COROSYNC_OVERRIDE_PATH)
+    )
+
+    if data.fencing and context.get_new_node_names():
+        # Pacemaker would fence a node that it knows but has not seen yet. tasks/fencing.py enables fencing again.
+        cluster.cib_objects(
+            name="Nodes: fencing suspended",
+            wanted=DesiredCib(properties={"stonith-enabled": "false"}),
+            _if=context.is_first_node,
+        )
 
 local.include("deploy.py")
 

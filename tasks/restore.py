@@ -9,7 +9,7 @@ Options:
     --data until="YYYY-MM-DD HH:MM:SS"      restore to this second; needs galera_binlog
     --data before=False                     do not back up the current site first
 
-See docs/backup.md.
+A part, a table or a path can also be restored while one node is down. See docs/backup.md.
 """
 
 from pyinfra import local
@@ -17,6 +17,7 @@ from pyinfra import local
 from webha.backup import operations
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation
@@ -29,10 +30,12 @@ is_full_restore = selection.keys() <= {"point", "until"}
 if is_full_restore:
     for step in ("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "backups"):
         local.include(f"tasks/{step}.py")
+else:
+    tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = context.start_run()
-    names = [member.name for member in nodes]
+    names = [node.name for node in context.get_run_hosts()]
     context.get_run_plan().restores_site = True
     location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
 

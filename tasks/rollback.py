@@ -1,6 +1,6 @@
 """Roll the site's code back to an earlier release.
 
-If the update changed the database, the database is rolled back too.
+If the update changed the database, the database is rolled back too. It also works while one node is down.
 
 Options:
     --data release=NAME              the release to activate; by default the previous one
@@ -9,11 +9,14 @@ Options:
 
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import operations, preflight
 from webha.site.settings_files import render_update_script
 from webha.site.state import SiteLocation
 from webha_node.site.apps import APPS
+
+tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -28,7 +31,7 @@ if context.is_cluster_node():
     operations.rollback(
         name="Site: previous release active on all nodes",
         release=data.release,
-        nodes=[member.name for member in nodes],
+        nodes=[node.name for node in context.get_run_hosts()],
         where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
         confirmed=data.confirm == data.cluster_name,
         _if=context.is_first_node,

@@ -2,6 +2,7 @@
 
 Apache runs on every node, and the virtual IP on one node that is ready to serve. The address starts after Apache and
 stops before it. Behind a load balancer, Pacemaker moves a loopback address instead, which only marks the active node.
+If fencing is configured, it is set up first (tasks/fencing.py).
 """
 
 from pyinfra import local
@@ -26,10 +27,13 @@ from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.reset.manifest import list_managed_paths
 from webha.run import context, summary
+from webha.run.folder import task
 from webha.vip import manifest
 from webha.vip.operations import assert_public_link, support_files
 from webha.vip.summary_rows import build_site_rows
 from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
+
+task("fencing")  # not local.include: a folder from an earlier `webha init` has no file for this step
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -46,7 +50,8 @@ if context.is_cluster_node():
         {"configfile": "/etc/apache2/apache2.conf", "statusurl": f"http://127.0.0.1:{data.health_port}/server-status"},
         (
             Operation("start", data.apache_timeouts["start"]),
-            Operation("stop", data.apache_timeouts["stop"]),
+            # Apache may run on all nodes at once. Fencing for a broken configuration would reboot them in a loop.
+            Operation("stop", data.apache_timeouts["stop"], on_fail="block" if data.fencing else None),
             Operation("monitor", data.apache_timeouts["monitor"], timers.apache_monitor_interval),
         ),
     )

@@ -40,6 +40,7 @@ SECRETS = {
     "WEBHA_DRUPAL_ADMIN_PASSWORD": "admin secret",
     "WEBHA_BACKUP_PASSWORD": "points' secret",
     "WEBHA_STATUS_PAGE_PASSWORD": "page's secret",
+    "WEBHA_FENCE_PASSWORD": "device's secret",
 }
 SYSTEM = "@@webha-begin distribution\ndebian {release} trixie\n\n@@webha-end distribution 0\n"
 

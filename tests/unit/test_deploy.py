@@ -26,6 +26,7 @@ LAYERS = [
     "Backup",
     "Watch",
     "Metrics",
+    "Fencing",
     "VIP",
 ]
 # reset needs a confirmation; guards and status only judge.

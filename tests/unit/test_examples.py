@@ -43,7 +43,7 @@ def test_galera_alone_does_what_the_package_does_for_galera() -> None:
 def test_the_whole_stack_is_the_packages_deploy_with_an_operation_of_ones_own() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack")
     own = plan.operations.index("Somewhere for our own reports")
-    assert plan.operations[own + 1].startswith("VIP: ")
+    assert plan.operations[own + 1].startswith("Fencing: ")
     assert plan.operations[:own] + plan.operations[own + 1 :] == planned("deploy.py").operations
 
 

@@ -30,11 +30,14 @@ def rendered():
         ("metrics", "metrics/", {"metrics": True}),
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
+        ("fencing", "fencing/", {"fencing": {name: {"agent": "fence_pve", "plug": name} for name in NAMES}}),
         ("vip", "vip/gateway", {"vip_interface": "eth1", "vip_gateway": "10.0.0.1"}),
     ):
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:
             if template.startswith(prefix):
                 found.setdefault(template, {}).setdefault(node, []).append(text)
+    for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2"):  # only a surviving node has these
+        found[template] = {name: [render(template)] for name in NAMES}
     for app in APPS:
         known = set(found)
         for node, template, _, text in prepare("tasks/drupal.py", app=app).rendered:

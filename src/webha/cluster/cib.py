@@ -17,16 +17,20 @@ from webha.ground.conversions import JsonSerializable
 
 @dataclass(frozen=True)
 class Operation:
-    """An operation of a Pacemaker resource; ``interval`` is "0s" for start and stop."""
+    """An operation of a Pacemaker resource; ``interval`` is "0s" for start and stop.
+
+    ``on_fail`` replaces Pacemaker's default reaction to a failure.
+    """
 
     name: str
     timeout: str
     interval: str = "0s"
+    on_fail: str | None = None
 
 
 @dataclass(frozen=True)
 class Primitive:
-    """A primitive Pacemaker resource; ``agent`` has the form ``class:provider:type``.
+    """A primitive Pacemaker resource; ``agent`` has the form ``class:provider:type`` or ``class:type``.
 
     ``overrides`` are parameters in a fully managed set that outranks the others. Unlike ``parameters``, they are
     removed when they are no longer named. ``meta`` holds meta attributes.
@@ -81,7 +85,16 @@ class Preference:
     attribute: str
 
 
-Constraint = Colocation | Order | Preference
+@dataclass(frozen=True)
+class Ban:
+    """A constraint that keeps ``resource`` off ``node``."""
+
+    id: str
+    resource: str
+    node: str
+
+
+Constraint = Colocation | Order | Preference | Ban
 
 
 @dataclass(frozen=True)
@@ -206,14 +219,17 @@ def _update_nvpairs(pairs: ET.Element, values: Mapping[str, str], changes: list[
 
 def _merge_primitive(root: ET.Element, desired: Primitive, changes: list[str], used_ids: set[str]) -> None:
     resources = _get_or_create_section(root, "resources")
-    standard, provider, agent_type = desired.agent.split(":")
+    standard, *provider, agent_type = desired.agent.split(":")
     primitive = next((element for element in resources.iter("primitive") if element.get("id") == desired.id), None)
     existed = primitive is not None
     if primitive is None:
         primitive = ET.SubElement(resources, "primitive", id=desired.id)
         changes.append(f"{desired.id} is not there")
     before = deepcopy(primitive)
-    primitive.attrib.update({"class": standard, "provider": provider, "type": agent_type})
+    primitive.set("class", standard)
+    if provider:
+        primitive.set("provider", provider[0])
+    primitive.set("type", agent_type)
     primitive.attrib.pop("template", None)
     attributes = _get_or_create_nvpair_set(
         primitive, "instance_attributes", f"{desired.id}-instance_attributes", used_ids
@@ -243,10 +259,11 @@ def _merge_operations(primitive: ET.Element, desired: Primitive, used_ids: set[s
     operations = primitive.find("operations")
     if operations is None:
         operations = ET.SubElement(primitive, "operations")
+    on_fail = {op.name: op.on_fail for op in desired.operations if op.on_fail}
     enabled_operations = {
         (op_element.get("name"), op_element.get("interval"), op_element.get("timeout"))
         for op_element in operations
-        if not _is_operation_disabled(op_element)
+        if _is_operation_effective(op_element, on_fail.get(op_element.get("name", "")))
     }
     if enabled_operations == {(op.name, op.interval, op.timeout) for op in desired.operations}:
         return
@@ -256,22 +273,25 @@ def _merge_operations(primitive: ET.Element, desired: Primitive, used_ids: set[s
         used_ids -= references.collect_object_ids(op_element)
     for op in desired.operations:
         element_id = _reserve_unique_id(f"{desired.id}-{op.name}-{op.interval}", used_ids)
-        ET.SubElement(operations, "op", id=element_id, name=op.name, interval=op.interval, timeout=op.timeout)
+        added = ET.SubElement(operations, "op", id=element_id, name=op.name, interval=op.interval, timeout=op.timeout)
+        if op.on_fail:
+            added.set("on-fail", op.on_fail)
 
 
-def _is_operation_disabled(operation: ET.Element) -> bool:
-    """Return True if a resource operation has been made ineffective.
+def _is_operation_effective(operation: ET.Element, on_fail: str | None) -> bool:
+    """Return True if a resource operation is enabled for the role Started, and its failure has the desired effect.
 
-    That is the case if it is disabled, its failure has no consequence, or it applies to a role other than Started.
+    Without ``on_fail``, any reaction that recovers the resource is accepted.
     """
     attributes = {
         **operation.attrib,
         **{nvpair.get("name", ""): nvpair.get("value", "") for nvpair in operation.iter("nvpair")},
     }
+    reaction = attributes.get("on-fail")
     return (
-        attributes.get("enabled", "true").lower() in ("false", "no", "off", "n", "0")
-        or attributes.get("on-fail") in ("ignore", "block")
-        or attributes.get("role", "Started") != "Started"
+        attributes.get("enabled", "true").lower() not in ("false", "no", "off", "n", "0")
+        and (reaction == on_fail if on_fail else reaction not in ("ignore", "block"))
+        and attributes.get("role", "Started") == "Started"
     )
 
 
@@ -312,6 +332,8 @@ def build_constraint_element(desired: Constraint) -> ET.Element:
         return ET.Element(
             "rsc_order", {"id": desired.id, "kind": "Mandatory", "first": desired.first, "then": desired.then}
         )
+    if isinstance(desired, Ban):
+        return ET.Element("rsc_location", id=desired.id, rsc=desired.resource, node=desired.node, score="-INFINITY")
     location = ET.Element("rsc_location", {"id": desired.id, "rsc": desired.resource})
     rule = ET.SubElement(location, "rule", {"id": f"{desired.id}-rule", "score-attribute": desired.attribute})
     defined = {"id": f"{desired.id}-defined", "attribute": desired.attribute, "operation": "defined"}

@@ -307,6 +307,8 @@ def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -
     problems += describe_unknown_nodes(status, names)
     if not status.quorate:
         problems.append("no quorum")
+    if status.is_running_alone:
+        problems.append("runs alone after a recovery, so there is no redundancy: run tasks/nodes.py with new machines")
     if status.dc is None:
         problems.append("no coordinator (DC) yet")
     return problems

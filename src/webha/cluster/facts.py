@@ -13,6 +13,7 @@ from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 AUTHKEY_PATH = "/etc/corosync/authkey"
 COROSYNC_CONF_PATH = "/etc/corosync/corosync.conf"
 RUNNING_KEY_DIGEST_PATH = "/run/webha/corosync.authkey.sha256"
+RECOVERY_MARKER_PATH = "/var/lib/webha/recovered"  # exists from tasks/recover.py until new machines have joined
 RUNNING_CONF_PATH = "/run/webha/corosync.conf"
 CIB_PATH = "/var/lib/pacemaker/cib/cib.xml"  # the CIB as Pacemaker last wrote it to disk
 

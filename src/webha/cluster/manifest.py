@@ -1,13 +1,20 @@
 """The files, units and directories that the Corosync and Pacemaker layer installs on every node."""
 
-from webha.cluster.facts import AUTHKEY_PATH, COROSYNC_CONF_PATH, RUNNING_CONF_PATH, RUNNING_KEY_DIGEST_PATH
-from webha.ground.manifest import Component, get_drop_in_path
+from webha.cluster.facts import (
+    AUTHKEY_PATH,
+    COROSYNC_CONF_PATH,
+    RECOVERY_MARKER_PATH,
+    RUNNING_CONF_PATH,
+    RUNNING_KEY_DIGEST_PATH,
+)
+from webha.ground.manifest import UNIT_DIR, Component, get_drop_in_path
 from webha.machine.facts import UPGRADE_RECORD_FILE
 from webha.vip import manifest as vip
 from webha_node.failover import detach, self_isolation
 
 SELF_ISOLATION_UNIT = "webha-aside.service"
 COROSYNC_DROP_IN, PACEMAKER_DROP_IN = get_drop_in_path("corosync.service"), get_drop_in_path("pacemaker.service")
+COROSYNC_OVERRIDE_PATH = f"{UNIT_DIR}/corosync.service.d/webha-recovered.conf"  # from tasks/recover.py
 TMPFILES_PATH = "/etc/tmpfiles.d/webha-cluster.conf"
 LOG_DIRECTORIES = {  # mode, owner and group as Debian's packages create them
     "/var/log/corosync": "0755 root root",
@@ -40,6 +47,8 @@ DAEMONS = Component(
         str(detach.COROSYNC_RESULT_PATH),
         UPGRADE_RECORD_FILE,
         COROSYNC_DROP_IN,
+        COROSYNC_OVERRIDE_PATH,
+        RECOVERY_MARKER_PATH,
         PACEMAKER_DROP_IN,
         TMPFILES_PATH,
     ),

@@ -11,6 +11,7 @@ from webha.cluster.facts import (
     CIB_PATH,
     COROSYNC_CONF_PATH,
     PAGE_CHECK_COMMAND,
+    RECOVERY_MARKER_PATH,
     RUNNING_CONF_PATH,
     RUNNING_KEY_DIGEST_PATH,
     Cluster,
@@ -203,7 +204,9 @@ def activate_configuration(seconds: int = 120) -> Commands:
         )
     elif verdict.action == Action.RELOAD:
         yield shell.build_script(
-            f"corosync -t -c {COROSYNC_CONF_PATH}; corosync-cfgtool -R; {_build_record_running_config_script()}"
+            f"corosync -t -c {COROSYNC_CONF_PATH}; corosync-cfgtool -R; {_build_record_running_config_script()}; "
+            # A reload resets the expected votes, which would stop a recovered node before the new ones have joined.
+            f"[ ! -e {RECOVERY_MARKER_PATH} ] || corosync-quorumtool -s >/dev/null || corosync-quorumtool -e 1"
         )
     else:
         yield shell.build_script(

@@ -12,31 +12,33 @@ _SPLIT_BRAIN_PROPERTIES = {
 _LEGACY_VALUES = {"suicide": "fence"}  # "suicide" is Pacemaker's older name for "fence"
 
 
-def build_cluster_properties(stonith_enabled: bool, other_properties: Mapping[str, str]) -> dict[str, str]:
-    """Return the Pacemaker properties for the settings ``stonith_enabled`` and ``cluster_properties``."""
-    return {"stonith-enabled": str(stonith_enabled).lower(), **other_properties}
+def build_cluster_properties(stonith_enabled: bool | None, other_properties: Mapping[str, str]) -> dict[str, str]:
+    """Return the Pacemaker properties for the settings; with ``stonith_enabled`` None, fencing is left as it is."""
+    fencing = {} if stonith_enabled is None else {"stonith-enabled": str(stonith_enabled).lower()}
+    return {**fencing, **other_properties}
 
 
-def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str]) -> list[str]:
+def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str], has_sbd: bool = False) -> list[str]:
     """Describe the split-brain properties that differ from ``desired``, and fencing without a device.
 
-    With fencing enabled but no fencing device, Pacemaker starts no resources.
+    With fencing enabled but no fencing device, Pacemaker starts no resources. Diskless SBD needs no device.
     """
     if status is None:
         return []
     problems = []
     for name, meaning in _SPLIT_BRAIN_PROPERTIES.items():
         current = status.properties.get(name)
+        task = "deploy.py" if desired.get(name) == "true" else "tasks/cluster.py"  # devices are checked first
         if (
             name in desired
             and current is not None
             and _LEGACY_VALUES.get(current, current) != _LEGACY_VALUES.get(desired[name], desired[name])
         ):
             problems.append(
-                f"{name} is {current}, but the settings say {desired[name]} ({meaning}): run tasks/cluster.py, "
+                f"{name} is {current}, but the settings say {desired[name]} ({meaning}): run {task}, "
                 "or correct the setting"
             )
-    if status.properties.get("stonith-enabled") == "true" and not status.fencing:
+    if status.properties.get("stonith-enabled") == "true" and not (status.fencing or has_sbd):
         problems.append(
             "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing: configure one, or "
             "crm configure property stonith-enabled=false"

@@ -8,6 +8,7 @@ from xml.etree import ElementTree as ET
 from webha.cluster.corosync_conf import parse_cluster_name
 from webha.ground.conversions import JsonSerializable
 from webha.ground.manifest import MANAGED_HEADER
+from webha_node.monitor.fencing import FencingState, parse_fencing_state
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 
 
@@ -79,6 +80,12 @@ class CrmStatus:
     granted: tuple[str, ...] = ()  # ids of the granted tickets
     properties: Mapping[str, str] = field(default_factory=dict)  # the cluster options that crm_mon reports
     fencing: bool = False  # a fencing device is configured
+    fencing_state: FencingState = field(default_factory=FencingState)
+
+    @property
+    def is_running_alone(self) -> bool:
+        """True if one of several nodes has quorum by itself, as tasks/recover.py arranges."""
+        return self.quorate and len(self.nodes) > 1 and sum(node.online for node in self.nodes) == 1
 
     def get_instances(self, resource_id: str) -> tuple[CrmResource, ...]:
         """Return the resource with the given id, or all its instances if it is cloned."""
@@ -113,6 +120,7 @@ class ClusterNodeState(JsonSerializable):
     agent: bool = False  # at least one resource uses this project's resource agent
     # Nodes that are out of service for planned work, each with a note that says since when and why.
     notes: Mapping[str, str] = field(default_factory=dict)
+    has_sbd: bool = False  # diskless SBD is configured
 
     @property
     def has_managed_config(self) -> bool:
@@ -216,6 +224,7 @@ def parse_crm_mon(text: str) -> CrmStatus:
         tuple(ticket.get("id", "") for ticket in root.findall("tickets/ticket") if ticket.get("status") == "granted"),
         properties=dict(properties),
         fencing=any(resource.get("resource_agent", "").startswith("stonith:") for resource in root.iter("resource")),
+        fencing_state=parse_fencing_state(root),
     )
 
 
@@ -239,6 +248,7 @@ class CibSummary:
     preferences: tuple[Placement, ...] = ()
     tickets: tuple[Ticket, ...] = ()
     notes: Mapping[str, str] = field(default_factory=dict)
+    has_sbd: bool = False
 
 
 _RESOURCE_TAGS = ("primitive", "template", "group", "clone", "master", "bundle")  # from Pacemaker's resources-*.rng
@@ -253,6 +263,7 @@ def parse_cib_summary(text: str) -> CibSummary:
         return CibSummary()
     root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only file)
     resources = [element for element in root.iterfind("configuration/resources//*") if element.tag in _RESOURCE_TAGS]
+    properties = {pair.get("name"): pair.get("value", "") for pair in root.iterfind("configuration/crm_config//nvpair")}
     return CibSummary(
         tuple(element.get("id", "") for element in resources),
         any(element.get("provider") == "webha" for element in resources),
@@ -263,6 +274,8 @@ def parse_cib_summary(text: str) -> CibSummary:
             for nvpair in node.iterfind("instance_attributes/nvpair")
             if nvpair.get("name") == MAINTENANCE_ATTRIBUTE
         },
+        has_sbd=properties.get("have-watchdog") == "true"
+        and bool(re.search("[1-9]", properties.get("stonith-watchdog-timeout", ""))),
     )
 
 

@@ -19,6 +19,7 @@ from webha_node.upkeep.debian import MARIADB_DROP_IN as UPGRADE_DROP_IN
 
 KEEPER_UNIT = "webha-galera-keeper.service"
 MARIADB_DROP_IN = get_drop_in_path("mariadb.service")
+GALERA_OVERRIDE_PATH = "/etc/mysql/mariadb.conf.d/99-webha-recovered.cnf"  # from tasks/recover.py
 TRANSFER_ACCOUNT: dict[str, Any] = {"account_name": "mysql", "grants": "RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR"}
 
 # Shell code for a reset, where $packages lists the packages to purge. It records that MariaDB was managed, so that its
@@ -34,6 +35,7 @@ MARIADB = Component(
     "MariaDB",
     files=(
         GALERA_CONF_PATH,
+        GALERA_OVERRIDE_PATH,
         TLS_KEY_PAIR_PATH,
         TLS_CA_PATH,
         MARIADB_DROP_IN,

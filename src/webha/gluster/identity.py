@@ -119,12 +119,18 @@ def decide_uuid_adoption(name: str, states: GlusterNodeStates) -> IdentityVerdic
             Action.REFUSE, f"{name} belongs to another Gluster pool: take it out of that first (gluster peer detach)"
         )
     known_states = {other: state for other, state in others.items() if state is not None}
+    uuid_by_peer = {other: str(state.uuid) for other, state in known_states.items()} | {
+        other: uuid  # another new machine will adopt this UUID
+        for other in states
+        if other != name and other not in others
+        for uuid in find_peer_uuids(other, known_states)
+    }
     return IdentityVerdict(
         Action.ADOPT,
         f"{name} is a new machine",
         uuid=next(iter(known_uuids)),
         operating=next(iter(state.operating for state in known_states.values() if state.operating), ""),
-        peers=tuple((other, str(state.uuid)) for other, state in known_states.items()),
+        peers=tuple(uuid_by_peer.items()),
     )
 
 

@@ -183,6 +183,8 @@ def remove_managed_files(paths: Iterable[str]) -> Commands:
     states = read_or_refuse(Files, "cannot read the state of " + ", ".join(all_paths), paths=all_paths)
     if present := [path for path, file_state in states.items() if file_state.exists and file_state.ours]:
         yield shell.build_command("rm", "-f", "--", *present)
+        if any(path.startswith(f"{UNIT_DIR}/") for path in present):
+            yield shell.build_command("systemctl", "daemon-reload")
     else:
         host.noop("none of these is here: " + ", ".join(all_paths))
 

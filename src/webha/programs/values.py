@@ -61,6 +61,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "gateway": settings.vip_gateway,
         "active_port": settings.active_url_port or 0,
         "acme": int(settings.https == "acme"),
+        "fencing": int(settings.is_fencing_enabled),
         "names": " ".join(settings.dns_names),
         "addresses": " ".join(filter(None, (settings.active_address, settings.vip6, settings.floating_ip))),
         "directory": settings.acme_directory,

@@ -28,6 +28,10 @@ class Membership(JsonSerializable):
     answering: tuple[str, ...] = ()  # "IP MAC" for each machine that answers for a new node's address
     holds_vip: bool = False  # whether the node has the virtual IP
 
+    @property
+    def is_running_alone(self) -> bool:
+        return bool(self.cluster and self.cluster.status and self.cluster.status.is_running_alone)
+
 
 MembershipByNode = Mapping[str, Membership | None]
 AddressByNode = Mapping[str, str]  # IP address by node name
@@ -82,6 +86,43 @@ def _find_old_machine_problems(
 
     Two machines with the same name would keep displacing each other in the cluster.
     """
+    evidence = _collect_signs_of_life(name, address, replacement, others)
+    if not evidence:
+        return []
+    return [f"the old machine {name} is still on ({'; '.join(evidence)}): switch it off for good, then run this again"]
+
+
+def find_absence_problems(absent: AddressByNode, memberships: MembershipByNode) -> list[str]:
+    """Return the reasons why the nodes in ``memberships`` may not act without the ``absent`` ones.
+
+    Each needs quorum in Corosync, Galera and Gluster, and none may still see an absent node, which would then serve
+    visitors or take a lock without this run knowing.
+    """
+    present = {node: membership or Membership() for node, membership in memberships.items()}
+    if len(present) <= len(absent) and not any(view.is_running_alone for view in present.values()):
+        return [f"only {', '.join(present)} answered, which is no majority: see docs/recovery.md"]
+    problems = [
+        f"{node}: {layer} has no quorum, or does not answer: run tasks/status.py"
+        for node, view in present.items()
+        for layer, has_quorum in (
+            ("Corosync", view.cluster and view.cluster.status and view.cluster.status.quorate),
+            ("Galera", view.galera and view.galera.is_primary),
+            ("Gluster", view.gluster and view.gluster.mounted and view.gluster.reachable),
+        )
+        if not has_quorum
+    ]
+    return problems + [
+        f"this run does not reach {name}, but it is running ({'; '.join(evidence)}): check its address and key in "
+        "inventory.py and run without --limit, or wait a minute if it has only just failed"
+        for name, address in absent.items()
+        if (evidence := _collect_signs_of_life(name, address, None, present))
+    ]
+
+
+def _collect_signs_of_life(
+    name: str, address: str, replacement: Membership | None, others: Mapping[str, Membership]
+) -> list[str]:
+    """Describe how the other nodes still see the machine ``name``, unless what they see is its ``replacement``."""
     galera, cluster, gluster = (
         (replacement.galera, replacement.cluster, replacement.gluster)
         if replacement is not None
@@ -104,9 +145,7 @@ def _find_old_machine_problems(
     macs = sorted({mac for queried_address, _, mac in arp_replies if queried_address == address})
     if len(macs) > 1:
         evidence.append(f"{' and '.join(macs)} both answer for {address}")
-    if not evidence:
-        return []
-    return [f"the old machine {name} is still on ({'; '.join(evidence)}): switch it off for good, then run this again"]
+    return evidence
 
 
 def _is_renamed_member(member_name: str, member_address: str, name: str, address: str, membership: Membership) -> bool:
@@ -176,11 +215,11 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
 def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membership]) -> list[str]:
     """Return a message if the online members are not a majority of the inventory's nodes.
 
-    Corosync counts new nodes towards quorum before they are online.
+    Corosync counts new nodes towards quorum before they are online. A recovered node keeps its quorum alone.
     """
     states = [membership.cluster.status for membership in others.values() if membership.cluster is not None]
     online = {node.name for status in states if status is not None for node in status.nodes if node.online} & set(nodes)
-    if 2 * len(online) > len(nodes):
+    if 2 * len(online) > len(nodes) or any(status and status.is_running_alone for status in states):
         return []
     return [
         (

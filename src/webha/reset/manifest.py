@@ -6,6 +6,7 @@ from webha.alerts import manifest as alerts
 from webha.apache import manifest as apache
 from webha.backup import manifest as backup
 from webha.cluster import manifest as cluster
+from webha.fencing.manifest import FENCING_PART
 from webha.firewall import manifest as firewall
 from webha.galera import manifest as galera
 from webha.gluster import manifest as gluster
@@ -23,7 +24,7 @@ def get_parts_by_layer(debian: int) -> dict[str, tuple[Component, ...]]:
         "backup": backup.PARTS,
         "drupal": site.PARTS,
         "gluster": gluster.PARTS,
-        "cluster": cluster.PARTS,
+        "cluster": (FENCING_PART, *cluster.PARTS),
         "apache": (apache.ACME_PART, apache.build_apache_manifest(debian)),
         "galera": galera.PARTS,
         "firewall": firewall.PARTS,

@@ -16,6 +16,8 @@ from webha.run import pyinfra_patches, user_files
 from webha.run.pyinfra_patches import get_cli_parameter
 
 STATUS_TASK_FILE = "status.py"
+# These tasks decide themselves which nodes they need.
+EMERGENCY_TASK_FILES = ("backup.py", "recover.py", "restore.py", "rollback.py")
 SSH_BANNER_TIMEOUT_SECONDS = 4  # status task only: its queries take 10 s of the 15 s it has in total
 LOGIN_TIMEOUT_SECONDS = 10  # for the whole login once sshd has responded, so the node is merely slow
 DISABLED_LOGGER_NAME = "webha.unheard"
@@ -39,8 +41,9 @@ def configure() -> None:
     """Configure pyinfra to stop the whole run as soon as one node fails.
 
     No decision may be based on a partial view of the cluster. The status task is the exception: it changes nothing, and
-    must answer quickly precisely when a node is down. Inventory and group data files that Python cannot read are
-    rejected here, before pyinfra loads them.
+    must answer quickly precisely when a node is down. The emergency tasks get past a failed login, and then check the
+    cluster's quorum. Inventory and group data files that Python cannot read are rejected here, before pyinfra loads
+    them.
     """
     files = user_files.find_data_files(get_cli_parameter("inventory") or "", get_cli_parameter("group_data"))
     problems = [user_files.describe_file_problem(path) for path in files]
@@ -48,7 +51,8 @@ def configure() -> None:
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
     pyinfra_patches.install_fast_introspection()
     is_status_run = get_deploy_files() == [STATUS_TASK_FILE]
-    config.FAIL_PERCENT = 100 if is_status_run else 0
+    is_emergency_run = any(get_deploy_files() == [name] for name in EMERGENCY_TASK_FILES)
+    config.FAIL_PERCENT = 100 if is_status_run or is_emergency_run else 0
     config.CONNECT_TIMEOUT = LOGIN_TIMEOUT_SECONDS
     if is_status_run:
         # Without -y, pyinfra asks whether to continue without the unreachable nodes. Nothing is executed anyway.

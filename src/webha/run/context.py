@@ -54,6 +54,27 @@ def get_cluster_hosts() -> list[Host]:
     return hosts
 
 
+def get_run_hosts() -> list[Host]:
+    """Return the cluster's hosts without those that :func:`exclude_unreachable_nodes` has left out."""
+    return [node for node in get_cluster_hosts() if node.name not in get_run_plan().absent_nodes]
+
+
+def list_unreachable_nodes() -> list[str]:
+    """Return the nodes to which pyinfra has no connection, or which ``--limit`` leaves out."""
+    active = set(inventory.get_active_hosts())
+    return [node.name for node in get_cluster_hosts() if node not in active or not state.is_host_in_limit(node)]
+
+
+def exclude_unreachable_nodes() -> tuple[str, ...]:
+    """Let this run go on without the unreachable nodes, and return their names.
+
+    Call it before :func:`start_run`, and check that the remaining nodes may act alone.
+    """
+    get_run_plan().absent_nodes = absent = tuple(list_unreachable_nodes())
+    state.failed_hosts -= {inventory.get_host(name) for name in absent}  # or pyinfra would exit with an error
+    return absent
+
+
 def get_control_hosts() -> list[Host]:
     """Return the hosts of the group named by ``control_group``: the control machine, @local."""
     return list(inventory.get_group(get_settings().control_group, []))
@@ -86,7 +107,7 @@ def _list_nodes_new_last() -> list[str]:
 
     New machines know nothing about the cluster yet.
     """
-    return sorted((node.name for node in get_cluster_hosts()), key=lambda name: name in get_new_node_names())
+    return sorted((node.name for node in get_run_hosts()), key=lambda name: name in get_new_node_names())
 
 
 def allow_membership_change(new: Iterable[str]) -> None:
@@ -130,6 +151,7 @@ class RunPlan:
     restores_site: bool = False  # tasks/restore.py brings the site and its code
     includes_cluster_step: bool = False
     includes_vip_step: bool = False
+    absent_nodes: tuple[str, ...] = ()  # the nodes that are down, in a task that works without them
 
 
 def get_run_plan() -> RunPlan:
@@ -219,9 +241,8 @@ def start_run() -> tuple[Node, ...]:
     """
     validate_settings()
     cluster_nodes = load_inventory_nodes()
-    active = set(inventory.get_active_hosts())
-    hosts = get_cluster_hosts()
-    unreachable = [node.name for node in hosts if node not in active or not state.is_host_in_limit(node)]
+    hosts = get_run_hosts()
+    unreachable = [name for name in list_unreachable_nodes() if name not in get_run_plan().absent_nodes]
     if unreachable:
         raise PyinfraError(
             f"Cannot reach {', '.join(unreachable)}. A run needs every node. "

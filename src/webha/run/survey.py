@@ -17,7 +17,7 @@ from pyinfra.context import host, inventory, state
 from webha.ground.fact import Probe
 from webha.run import fact_cache
 from webha.run.command_line import get_ssh_transport
-from webha.run.context import get_cluster_hosts
+from webha.run.context import get_cluster_hosts, get_run_hosts
 from webha.run.remote import parse_or_warn, query_fact, run_or_none
 
 T = TypeVar("T")
@@ -80,14 +80,14 @@ def run_preflight_check(
 
 def query_all_nodes(fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
     """Return each node's value of ``fact``, or None where it is unknown, for use in a deploy file."""
-    return {node.name: query_fact(node, fact, FACT_TIMEOUT_SECONDS, **arguments) for node in get_cluster_hosts()}
+    return {node.name: query_fact(node, fact, FACT_TIMEOUT_SECONDS, **arguments) for node in get_run_hosts()}
 
 
 def _collect_answer(
     fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any], excluded: set[str]
 ) -> dict[str, T | None] | None:
     """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
-    names = [node.name for node in get_cluster_hosts()]
+    names = [node.name for node in get_run_hosts()]
     answers = _collected_answers.setdefault((type(fact), purpose), {})
     query = _query_with_retries if purpose == "look" else query_fact
     # Use the real Host object: pyinfra's "host" is a proxy that refers to a different host in each greenlet.

@@ -23,6 +23,7 @@ from webha.secrets import certificates, credentials, keys
 from webha.settings.schema import Settings
 
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database")
+REVOKE_CA = "revoke-ca"  # only for tasks/recover.py
 _STAGES_SUBDIRECTORY = "rotation"
 _stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
 _SELF_SIGNED_MODES = ("self-signed", "acme")  # "acme" serves the self-signed certificate until it has its own
@@ -99,7 +100,8 @@ def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list
 
     With ``part="certificates"``, the current CA issues new certificates. With ``"ca"``, the next CA is first trusted,
     then signs, and finally the former CA is no longer trusted; an unfinished CA rotation is resumed. With
-    ``"database"``, the site's database password is replaced.
+    ``"database"``, the site's database password is replaced. With :data:`REVOKE_CA`, a new CA replaces the old one in a
+    single stage, which locks out every node that does not get it.
     """
     if part in _stages_by_part:
         return _stages_by_part[part]
@@ -133,6 +135,8 @@ def _plan_stage_changes(part: str, base: Path, cluster: str) -> tuple[Callable[[
         return (_delete_issued_certificates,)
     if part == "database":
         return (_delete_database_password,)
+    if part == REVOKE_CA:
+        return (_delete_all_certificates,)
     if (base / keys.FORMER_CA_FILE).exists() and not _is_ca_switch_incomplete(base):
         return (_delete_former_ca,)
     if (base / keys.FORMER_CA_FILE).exists():
@@ -184,6 +188,12 @@ def _is_ca_switch_incomplete(base: Path) -> bool:
 def _delete_issued_certificates(stage: Path) -> None:
     for path in [*stage.glob("node-*.pem"), stage / keys.SITE_FILE]:
         path.unlink(missing_ok=True)
+
+
+def _delete_all_certificates(stage: Path) -> None:
+    _delete_issued_certificates(stage)
+    for name in (keys.CA_FILE, keys.NEXT_CA_FILE, keys.FORMER_CA_FILE):
+        (stage / name).unlink(missing_ok=True)
 
 
 def _delete_database_password(stage: Path) -> None:

@@ -32,6 +32,8 @@ _COPIED_FILES = ("inventory.py", "config.py", "deploy.py")
 MANUAL_PAGES = (
     "install.md",
     "going-live.md",
+    "fencing.md",
+    "recovery.md",
     "sites.md",
     "web-server.md",
     "api.md",

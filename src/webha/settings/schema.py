@@ -52,6 +52,7 @@ class TaskOptions:
     reason: Annotated[str, accept_text(r"[^\x00-\x1f\x7f]{0,200}", "a text of one line, 200 characters at most")] = ""
     reboot: bool | Literal["needed"] = "needed"
     dry: bool = False
+    off: Annotated[str | None, accept_text()] = None  # tasks/recover.py: the lost nodes that are known to be off
 
 
 class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
@@ -90,6 +91,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         return self.active_port if self.active_interface else None
 
     @property
+    def is_fencing_enabled(self) -> bool:
+        """True if Pacemaker is to fence, with managed devices or the owner's."""
+        return self.stonith_enabled or bool(self.fencing)
+
+    @property
     def has_trusted_certificate(self) -> bool:
         """True if the site's certificate comes from a CA that browsers know."""
         return self.https in ("acme", "files")
@@ -121,7 +127,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         raise AttributeError(f"{name} is set in group_data or with --data")
 
 
-SECRET_SETTINGS = ("alert_url", "alert_alive_url")  # may contain a secret, so messages do not show their values
+SECRET_SETTINGS = (
+    "alert_url",
+    "alert_alive_url",
+    "fencing",
+)  # may contain a secret, so messages do not show their values
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
 TASK_OPTION_NAMES = tuple(_TASK_OPTION_VALIDATORS)

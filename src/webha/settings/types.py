@@ -118,6 +118,15 @@ def _is_valid_release_table(value: Any) -> bool:
     )
 
 
+def _is_valid_fence_device(entry: tuple[Any, Any]) -> bool:
+    node, device = entry
+    return (
+        accept_text().fits(node)
+        and accept_mapping(accept_text()).fits(device)
+        and accept_text(r"fence_[a-z0-9_]+").fits(device.get("agent"))
+    )
+
+
 _IPV4_VALIDATOR = accept_text(rf"{_OCTET_PATTERN}(\.{_OCTET_PATTERN}){{3}}", "an IPv4 address")
 _DURATION_VALIDATOR = accept_text(r"\d+(ms|s|m|min|h)?", "a time such as 20s")
 _NUMBER_OR_BOOL_VALIDATOR = Validator(
@@ -154,6 +163,13 @@ BackupTarget = Annotated[
 ]
 BindAddress = Annotated[str, accept_text(r"[0-9A-Fa-f.:,*]+", "an address, several with commas, or *")]
 Checksum = Annotated[str, accept_text(r"sha(256:[0-9A-Fa-f]{64}|512:[0-9A-Fa-f]{128})", "sha256:… or sha512:…")]
+FenceDevices = Annotated[
+    Mapping[str, Mapping[str, str]],
+    Validator(
+        'a dictionary for each node, with "agent" such as "fence_ipmilan" and its parameters as texts',
+        lambda value: isinstance(value, Mapping) and all(map(_is_valid_fence_device, value.items())),
+    ),
+]
 FilePath = Annotated[PurePath, Validator("a path", lambda value: isinstance(value, PurePath))]
 Fingerprint = Annotated[
     str, accept_text(r"([0-9A-Fa-f] *){40}|([0-9A-Fa-f] *){64}", "a fingerprint of 40 or 64 hexadecimal digits")

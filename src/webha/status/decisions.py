@@ -3,6 +3,7 @@
 An unknown state is reported as a problem: a layer is healthy only if every node answered for it.
 """
 
+import time
 from collections.abc import Mapping
 
 from webha.apache.state import APACHE_UNIT
@@ -20,6 +21,7 @@ from webha.machine.decisions import describe_boot_problem, is_masked
 from webha.status import active_node, hosts, keys, restore_points, site
 from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha.vip import manifest as vip
+from webha_node.monitor.fencing import find_fencing_faults
 
 LAYERS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "vip", "backup")
 
@@ -182,18 +184,27 @@ def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
             ]
     peers = [status.cluster for status in statuses.values() if status.cluster is not None]
     problems += list(dict.fromkeys(line for peer in peers for line in describe_overrides(peer, vip.CIB_OBJECT_IDS)))
-    desired_properties = build_cluster_properties(expected.data.stonith_enabled, expected.data.cluster_properties)
+    desired_properties = build_cluster_properties(expected.data.is_fencing_enabled, expected.data.cluster_properties)
     problems += list(
-        dict.fromkeys(line for peer in peers for line in find_unsafe_properties(peer.status, desired_properties))
+        dict.fromkeys(
+            line for peer in peers for line in find_unsafe_properties(peer.status, desired_properties, peer.has_sbd)
+        )
     )
     problems += _find_corosync_key_problems(statuses)
+    fencing = [peer.status.fencing_state for peer in peers if peer.status is not None]
+    problems += dict.fromkeys(f"{fault.text}: {fault.help}" for view in fencing for fault in find_fencing_faults(view))
     if len(views) > 1:
         descriptions = sorted(
             f"coordinator {dc or 'none'}, {'quorum' if quorate else 'no quorum'}" for dc, quorate in views
         )
         problems.append(f"the nodes see different clusters: {'; '.join(descriptions)}")
     coordinators = sorted({dc for dc, _ in views if dc})
-    return LayerStatus(f"coordinator {', '.join(coordinators)}" if coordinators else "", tuple(problems))
+    notes = [f"coordinator {', '.join(coordinators)}"] if coordinators else []
+    notes += [
+        f"{node} was fenced on {time.strftime('%Y-%m-%d at %H:%M:%S', time.localtime(at))}"
+        for at, node in max((view.events for view in fencing), key=len, default=())[-JOURNAL_LINES:]
+    ]
+    return LayerStatus("; ".join(notes), tuple(problems))
 
 
 def _find_corosync_key_problems(statuses: Mapping[str, NodeStatus]) -> list[str]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from webha_node.acme.report import AcmeReport
+from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem
 from webha_node.system.readiness import ReadinessReport
 
@@ -52,6 +53,7 @@ class MonitorSnapshot:
     - ``upgrades``: since when Debian's upgrades have been waiting for this node's turn, and why.
     - ``answering``: the MAC addresses that answer for the virtual IP.
     - ``table_lock``: a description of the lock on this node that stalls the cluster's writes.
+    - ``fencing``: the state of the fence devices, and the fencing events.
     """
 
     seen: Measurements
@@ -71,6 +73,7 @@ class MonitorSnapshot:
     answering: tuple[str, ...] | None = ()
     table_lock: str = ""
     acme: AcmeReport | None = None
+    fencing: FencingState | None = field(default_factory=FencingState)
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -81,6 +84,7 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("site-down",): facts.served is None,
         (*(code for _, code, _ in _READINESS_PROBLEMS.values()), "galera-donor"): facts.findings is None,
         ("address-shared",): facts.answering is None,
+        ("fence-failed", "fence-device", "node-fenced"): facts.fencing is None,
         ("disk-full",): not measurements.disk_free,
         ("unit-failed",): facts.failed is None,
         ("brick-away",): measurements.bricks_up is None,
@@ -102,6 +106,9 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     yield from _find_node_problems(facts, now)
     yield from _find_volume_problems(facts)
     yield from _find_certificate_problems(facts, now)
+    if facts.fencing is not None:
+        yield from find_fencing_faults(facts.fencing)
+        yield from find_recent_fencing(facts.fencing, now)
     if facts.point_age:
         yield from _find_backup_problems(facts)
 

@@ -60,7 +60,8 @@ def look(monkeypatch):
             get_active_hosts=lambda: [hosts[name] for name in active],
         )
         monkeypatch.setattr(survey, "inventory", inventory)
-        monkeypatch.setattr(survey, "get_cluster_hosts", lambda: [hosts[name] for name in NAMES])
+        for function in ("get_cluster_hosts", "get_run_hosts"):
+            monkeypatch.setattr(survey, function, lambda: [hosts[name] for name in NAMES])
         monkeypatch.setattr(survey, "state", SimpleNamespace(is_host_in_limit=lambda one: one.name in limit))
         monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({"_sudo": True, "name": "x"}, []))
         monkeypatch.setattr(survey, "_collected_answers", {})

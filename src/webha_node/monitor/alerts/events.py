@@ -55,6 +55,9 @@ OTHER_DELAY_SECONDS = {
     "address-shared": (45.0, 120.0),  # two checks, because one may see the address while it moves
     "maintenance": (25.0, 25.0),  # starts after the limit for maintenance mode in the silence module
     "acme": (25.0, 25.0),  # webha-acme has already retried
+    "fence-failed": (8.0, 8.0),
+    "node-fenced": (8.0, 8.0),
+    "fence-device": (120.0, 300.0),  # a device is briefly stopped while it moves to another node
     "backup-none": (86400.0, 86400.0),
 }
 DEFAULT_DELAY_SECONDS = (600.0, 600.0)
@@ -63,6 +66,7 @@ ALERT_DELAY_SECONDS = {**SITE_DELAY_SECONDS, **NODE_DELAY_SECONDS, **OTHER_DELAY
 CLUSTER_WIDE_CODES = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
     *("node-silent", "address-restless", "address-shared", "maintenance", "acme"),
+    *("fence-failed", "fence-device", "node-fenced"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 

@@ -91,6 +91,9 @@ _TRANSLATIONS = {
     "code maintenance": ("maintenance mode is on", "el modo de mantenimiento está activo"),
     "code table-lock": ("a table lock stalls writes", "un bloqueo de tabla detiene las escrituras"),
     "code overload": ("overloaded", "sobrecargado"),
+    "code fence-failed": ("a lost node could not be fenced", "no se pudo aislar un nodo perdido"),
+    "code fence-device": ("a fence device does not work", "un dispositivo de aislamiento no funciona"),
+    "code node-fenced": ("a node was fenced", "un nodo fue aislado"),
     "code planned": ("planned work", "trabajo previsto"),
 }
 STRINGS_BY_LANGUAGE: Mapping[str, Mapping[str, str]] = {

@@ -14,6 +14,7 @@ from webha_node.galera.table_locks import find_table_lock
 from webha_node.monitor import metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
+from webha_node.monitor.fencing import FencingState, query_fencing_state
 from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.problems import MonitorSnapshot, find_problems, find_unverifiable_codes, is_donor_message
@@ -45,6 +46,7 @@ class Values:
     - ``page``: 1 if the status page is written.
     - ``active_port``: the port of the health URL, or 0 if the nodes reach the virtual IP.
     - ``acme``: 1 if webha-acme provides the certificate.
+    - ``fencing``: 1 if fencing is enabled.
     """
 
     name: str
@@ -60,6 +62,7 @@ class Values:
     page: int
     active_port: int = 0
     acme: int = 0
+    fencing: int = 0
 
 
 class NodeMonitor:
@@ -80,6 +83,7 @@ class NodeMonitor:
             lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
+        self.fencing = PeriodicCheck(query_fencing_state, 15)
         self.known_problems = state.read_previous_problems()
         self.departures = DepartureTracker(values.nodes)
         self.notifier = Notifier(values.name, values.nodes, values.vip, values.active_port)
@@ -96,6 +100,8 @@ class NodeMonitor:
             self.restore_points.start()
         if self.values.https:
             self.certificate_expiry.start()
+        if self.values.fencing:
+            self.fencing.start()
         self.notifier.start()
 
     def collect_snapshot(self, now: float) -> MonitorSnapshot:
@@ -143,6 +149,7 @@ class NodeMonitor:
             point_age=values.point_age * 3600.0,
             https=bool(values.https),
             acme=acme_report.read_report() if values.acme else None,
+            fencing=self.fencing.get_latest_result() if values.fencing else FencingState(),
             silent=self._silent_members,
             failovers=self.failovers.entries,
             maintenance=maintenance.is_enabled(),

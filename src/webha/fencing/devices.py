@@ -1,0 +1,109 @@
+"""The fence devices that the setting ``fencing`` describes, and their packages and Pacemaker objects."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from webha.cluster.cib import Ban, DesiredCib, Operation, Primitive
+from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX
+from webha.secrets import credentials
+
+PASSWORD_NAME = "fence_password"
+# These are all fence_ipmilan, which would put the password on ipmitool's command line.
+_IPMI_AGENTS = tuple(f"fence_{name}" for name in ("ipmilan", "ipmilanplus", "idrac", "ilo3", "ilo4", "ilo5", "imm"))
+_SECRET_PARAMETERS = ("password", "passwd", "snmp_priv_passwd", "hexadecimal_kg")
+_MANAGED_PARAMETERS = ("action", "pcmk_host_list", "pcmk_host_map", "pcmk_host_check")
+_DEBIAN_WITH_ONE_PACKAGE = 12
+
+
+@dataclass(frozen=True)
+class FenceDevice:
+    """The device that fences ``node``; ``password`` is empty if it needs none."""
+
+    node: str
+    agent: str
+    options: Mapping[str, str]
+    password: str = field(default="", repr=False)
+
+    @property
+    def id(self) -> str:
+        return f"{RESOURCE_PREFIX}{self.node}"
+
+    @property
+    def script_path(self) -> str:
+        """The script on each node that holds the password, which therefore stays out of the CIB."""
+        return f"{PASSWORD_DIR}/{self.node}"
+
+    @property
+    def parameters(self) -> dict[str, str]:
+        """The owner's options, and the one through which the agent gets the password."""
+        key = "ipmitool_path" if self.agent in _IPMI_AGENTS else "password_script"
+        return {**self.options, key: self.script_path} if self.password else dict(self.options)
+
+
+def read_devices(fencing: Mapping[str, Mapping[str, str]], names: Sequence[str]) -> list[FenceDevice]:
+    """Return a device for each of the nodes ``names``. Raises ValueError if the setting or a password is unusable."""
+    if set(fencing) != set(names):
+        raise ValueError(
+            f"fencing has devices for {', '.join(fencing)}, but the nodes are {', '.join(names)}: "
+            "every node needs exactly one (docs/fencing.md)"
+        )
+    for name in names:
+        if secret := next((key for key in _SECRET_PARAMETERS if key in fencing[name]), None):
+            raise ValueError(
+                f"fencing has {secret} for {name}, which Pacemaker would show and log: remove it, and write the "
+                f"password into secrets/{PASSWORD_NAME}"
+            )
+        if managed := next((key for key in _MANAGED_PARAMETERS if key in fencing[name]), None):
+            raise ValueError(f"fencing has {managed} for {name}: remove it; name the machine with the parameter plug")
+        if twin := next((other for other in names if other != name and fencing[other] == fencing[name]), None):
+            raise ValueError(
+                f"fencing is the same for {name} and {twin}, so the wrong machine could be switched off: "
+                "give each its own ip or plug"
+            )
+    return [
+        FenceDevice(
+            name,
+            fencing[name]["agent"],
+            {key: value for key, value in fencing[name].items() if key != "agent"},
+            _read_password(name),
+        )
+        for name in names
+    ]
+
+
+def _read_password(node: str) -> str:
+    for name in (f"{PASSWORD_NAME}_{node}", PASSWORD_NAME):
+        if credentials.get_secret_from_env(name) or (credentials.SECRETS_DIR / name).exists():
+            return credentials.read_supplied_secret(name, f"the fence device of {node} has no usable password")
+    return ""
+
+
+def list_agent_packages(devices: Iterable[FenceDevice], debian: int) -> list[str]:
+    """Return the packages for the devices' agents. Debian 13 has a package for each agent."""
+    names = {"ipmilan" if device.agent in _IPMI_AGENTS else device.agent.removeprefix("fence_") for device in devices}
+    if debian > _DEBIAN_WITH_ONE_PACKAGE:
+        return sorted(f"fence-agents-{name.replace('_', '-')}" for name in names)
+    tools = {"ipmilan": "ipmitool", "virsh": "openssh-client", "openstack": "python3-novaclient"}
+    return ["fence-agents", *sorted(package for name, package in tools.items() if name in names)]
+
+
+def build_fencing_cib(devices: Sequence[FenceDevice], existing_ids: Iterable[str]) -> DesiredCib:
+    """Return the CIB objects for ``devices``. Managed devices among ``existing_ids`` that are not named are removed."""
+    operations = (Operation("start", "60s"), Operation("monitor", "60s", "60s"))
+    return DesiredCib(
+        # The delay matters only if the cluster splits into equal halves: the one with the active node then wins.
+        properties={"stonith-enabled": "true", "priority-fencing-delay": "15s"} if devices else {},
+        primitives=tuple(
+            Primitive(
+                device.id, f"stonith:{device.agent}", {"pcmk_host_list": device.node}, operations, device.parameters
+            )
+            for device in devices
+        ),
+        # Many management controllers that share a network port cannot be reached from their own machine.
+        constraints=tuple(Ban(f"{device.id}-not-on-target", device.id, device.node) for device in devices),
+        gone=tuple(sorted(set(select_managed_ids(existing_ids)) - {device.id for device in devices})),
+    )
+
+
+def select_managed_ids(resource_ids: Iterable[str]) -> list[str]:
+    return [resource_id for resource_id in resource_ids if resource_id.startswith(RESOURCE_PREFIX)]

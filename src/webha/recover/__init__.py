@@ -1,0 +1,1 @@
+"""Recovery from the loss of all nodes but one (tasks/recover.py)."""

@@ -1,0 +1,25 @@
+"""The check that lets backups, rollbacks and partial restores run while a minority of the nodes is down."""
+
+from functools import partial
+
+from webha.replace.decisions import find_absence_problems
+from webha.replace.facts import ClusterMembership
+from webha.run import context, summary, survey
+
+
+def tolerate_absent_nodes() -> None:
+    """Go on without the unreachable nodes if the others have quorum and no longer see them; otherwise stop the run."""
+    names = context.exclude_unreachable_nodes()
+    if not names or not context.is_cluster_node():
+        return
+    absent = {node.name: node.address for node in context.start_run() if node.name in names}
+    settings = context.get_settings()
+    survey.run_preflight_check(
+        partial(find_absence_problems, absent),
+        ClusterMembership(),
+        volume=settings.gluster_volume,
+        brick=settings.gluster_brick,
+        root=settings.drupal_root,
+        vip=settings.active_address,
+    )
+    summary.add_final_note(f"This run left out {', '.join(names)}. A node that returns catches up before it serves.")

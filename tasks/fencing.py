@@ -1,0 +1,58 @@
+"""Let Pacemaker switch off a node that does not answer, if the setting fencing names devices.
+
+The how-to has no fencing. Every device is checked before fencing is enabled. See docs/fencing.md.
+"""
+
+from dataclasses import replace
+from shlex import quote
+
+from webha.cluster import operations as cluster
+from webha.cluster.facts import Cluster
+from webha.fencing import operations as fencing
+from webha.fencing.devices import build_fencing_cib, list_agent_packages, read_devices, select_managed_ids
+from webha.fencing.manifest import FENCING_PART
+from webha.ground.render import render
+from webha.machine import operations as machine
+from webha.reset.operations import remove_part
+from webha.run import context, survey
+
+if context.is_cluster_node():
+    names = [node.name for node in context.start_run()]
+    data = context.get_settings()
+    existing_ids = [name for peer in survey.query_all_nodes(Cluster()).values() if peer for name in peer.resources]
+
+    if data.fencing:
+        devices = context.call_or_abort(read_devices, data.fencing, names)
+
+        machine.packages(name="Fencing: agents", names=list_agent_packages(devices, context.get_debian_release()))
+
+        if passwords := [
+            machine.File(device.script_path, render("fencing/password.sh.j2", password=quote(device.password)), "700")
+            for device in devices
+            if device.password
+        ]:
+            machine.managed_files(name="Fencing: passwords", files=passwords)
+
+        fencing.check_devices(name="Fencing: every node reaches the others' devices", devices=devices)
+
+        cluster.wait_for_nodes_online(name="Fencing: all nodes online", nodes=names)
+
+        cluster.cib_objects(
+            name="Fencing: devices configured and enabled",
+            wanted=replace(build_fencing_cib(devices, existing_ids), first_properties=data.cluster_properties),
+            _if=context.is_first_node,
+        )
+
+        fencing.wait_for_devices(name="Fencing: devices run", devices=devices, _if=context.is_first_node)
+    else:
+        if select_managed_ids(existing_ids):
+            cluster.cib_objects(
+                name="Fencing: unused devices removed",
+                wanted=replace(
+                    build_fencing_cib([], existing_ids),
+                    properties={"stonith-enabled": str(data.stonith_enabled).lower()},
+                ),
+                _if=context.is_first_node,
+            )
+
+        remove_part(name="Fencing: unused passwords removed", part=FENCING_PART)

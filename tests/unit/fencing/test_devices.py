@@ -1,0 +1,69 @@
+"""The setting ``fencing``: refusals, passwords, packages and Pacemaker's objects."""
+
+import subprocess
+
+import pytest
+
+from webha.cluster.cib import Cib, merge_desired_objects
+from webha.fencing.devices import build_fencing_cib, list_agent_packages, read_devices
+from webha.secrets import credentials
+
+from ..prepared import SECRETS, prepare
+from ..stubs import NAMES
+
+IPMI = {name: {"agent": "fence_idrac", "ip": f"192.0.2.{number}"} for number, name in enumerate(NAMES, 1)}
+EMPTY = Cib("0.1", "<configuration><crm_config/><nodes/><resources/><constraints/></configuration>")
+
+
+@pytest.fixture(autouse=True)
+def secrets_dir(tmp_path, monkeypatch):
+    monkeypatch.setattr(credentials, "SECRETS_DIR", tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"web9": IPMI[NAMES[0]]}, "every node needs exactly one"),
+        ({NAMES[1]: IPMI[NAMES[0]]}, "the wrong machine could be switched off"),
+        ({NAMES[1]: {**IPMI[NAMES[1]], "password": "hunter2"}}, "write the password into secrets/fence_password$"),
+        ({NAMES[1]: {**IPMI[NAMES[1]], "pcmk_host_map": "a:1"}}, "with the parameter plug"),
+    ],
+)
+def test_an_unsafe_setting_is_refused(change, message):
+    with pytest.raises(ValueError, match=message):
+        read_devices(IPMI | change, NAMES)
+
+
+def test_a_nodes_own_password_wins_and_none_reaches_the_cib(tmp_path):
+    (tmp_path / "fence_password").write_text("common-secret\n")
+    (tmp_path / f"fence_password_{NAMES[1]}").write_text("own-secret\n")
+    devices = read_devices(IPMI | {NAMES[2]: {"agent": "fence_pve", "plug": "103"}}, NAMES)
+    assert [device.password for device in devices] == ["common-secret", "own-secret", "common-secret"]
+    assert [list(device.parameters)[-1] for device in devices] == ["ipmitool_path", "ipmitool_path", "password_script"]
+    assert "secret" not in merge_desired_objects(EMPTY, build_fencing_cib(devices, ()))[0] + repr(devices)
+    assert list_agent_packages(devices, 13) == ["fence-agents-ipmilan", "fence-agents-pve"]
+    assert list_agent_packages(devices, 12) == ["fence-agents", "ipmitool"]
+
+
+def test_the_script_prints_the_password_unchanged():
+    script = prepare("tasks/fencing.py", fencing=IPMI).rendered[0][3]
+    output = subprocess.run(["sh"], input=script, capture_output=True, text=True, check=True).stdout
+    assert output == SECRETS["WEBHA_FENCE_PASSWORD"] + "\n"
+
+
+def test_devices_converge_and_only_managed_ones_are_removed():
+    own = '<primitive id="my-fence" class="stonith" type="fence_apc"/>'
+    before = Cib("0.1", EMPTY.configuration.replace("<resources/>", f"<resources>{own}</resources>"))
+    devices = read_devices(IPMI, NAMES)
+    ids = ["my-fence", *(device.id for device in devices)]
+    configured = Cib("0.2", merge_desired_objects(before, build_fencing_cib(devices, ["my-fence"]))[0])
+    assert merge_desired_objects(configured, build_fencing_cib(devices, ids))[1] == []
+    after = merge_desired_objects(configured, build_fencing_cib([], ids))[0]
+    assert ("my-fence" in after, "webha-fence" in after) == (True, False)
+
+
+def test_the_devices_are_checked_before_fencing_is_enabled():
+    steps = prepare("deploy.py", fencing=IPMI).operations
+    assert steps.index("Fencing: every node reaches the others' devices") < steps.index(
+        "Fencing: devices configured and enabled"
+    )

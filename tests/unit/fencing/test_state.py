@@ -1,0 +1,46 @@
+"""What the status and the alerts make of Pacemaker's fencing state."""
+
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from webha.cluster.safety import find_unsafe_properties
+from webha.cluster.state import CrmStatus, parse_cib_summary
+from webha_node.monitor.fencing import find_fencing_faults, find_recent_fencing, parse_fencing_state
+
+CRM_MON = """<pacemaker-result>
+<summary><current_dc with_quorum="true"/><cluster_options stonith-enabled="true"/></summary>
+<nodes><node name="a" unclean="true"/><node name="b" unclean="false"/></nodes>
+<resources>
+<resource id="fence-a" resource_agent="stonith:fence_ipmilan" role="Stopped" failed="false"/>
+<resource id="fence-b" resource_agent="stonith:fence_ipmilan" role="Started" failed="false"/>
+</resources>
+<fence_history>
+<fence_event target="a" status="failed" completed="1970-01-01 00:20:00.5Z"/>
+<fence_event target="b" status="failed" completed="1970-01-01 00:09:00Z"/>
+<fence_event target="b" status="success" completed="1970-01-01 01:10:00 +01:00"/>
+</fence_history>
+</pacemaker-result>"""
+
+
+def parse(text):
+    return parse_fencing_state(ET.fromstring(text))  # noqa: S314
+
+
+def test_a_failed_attempt_counts_only_while_its_node_is_unclean():
+    faults = [(fault.code, fault.about) for fault in find_fencing_faults(parse(CRM_MON))]
+    assert faults == [("fence-failed", "a"), ("fence-device", "fence-a")]
+    assert not list(find_fencing_faults(parse(CRM_MON.replace('enabled="true"', 'enabled="false"'))))
+
+
+@pytest.mark.parametrize(("now", "expected"), [(1199, ["b was fenced"]), (1201, [])])
+def test_an_event_is_reported_for_ten_minutes(now, expected):
+    assert [problem.text for problem in find_recent_fencing(parse(CRM_MON), now)] == expected
+
+
+@pytest.mark.parametrize(("timeout", "problem_count"), [("10s", 0), ("-1", 0), ("0", 1)])
+def test_diskless_sbd_needs_no_device(timeout, problem_count):
+    pairs = f'<nvpair name="have-watchdog" value="true"/><nvpair name="stonith-watchdog-timeout" value="{timeout}"/>'
+    summary = parse_cib_summary(f"<cib><configuration><crm_config>{pairs}</crm_config></configuration></cib>")
+    status = CrmStatus("a", quorate=True, nodes=(), properties={"stonith-enabled": "true"})
+    assert len(find_unsafe_properties(status, status.properties, summary.has_sbd)) == problem_count

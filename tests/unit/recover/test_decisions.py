@@ -1,0 +1,86 @@
+"""When the last node may go on alone, and what the operator is told."""
+
+from dataclasses import replace
+
+import pytest
+
+from webha.galera.state import GaleraNodeState
+from webha.gluster.state import GlusterNodeState
+from webha.recover.decisions import SurvivorState, describe_recovery, find_missing_confirmation, find_recovery_problems
+from webha.replace.decisions import Membership, find_absence_problems
+from webha.settings.schema import Settings
+from webha_node.galera.grastate import Grastate
+
+LOST = {"web1": "192.0.2.11", "web2": "192.0.2.12"}
+DATABASE = GaleraNodeState(True, "failed", grastate=Grastate("6c1e0b3a-0000-0000-0000-000000000001", 42, False))
+BRICK = GlusterNodeState(True, "active", brick="used")
+SURVIVOR = SurvivorState(Membership(galera=DATABASE, gluster=BRICK))
+FENCING = {name: {"agent": "fence_pve", "plug": name} for name in (*LOST, "web3")}
+
+
+def build_survivor(galera: GaleraNodeState = DATABASE, gluster: GlusterNodeState = BRICK) -> SurvivorState:
+    return SurvivorState(Membership(galera=galera, gluster=gluster))
+
+
+def test_a_node_with_both_copies_that_reaches_nobody_may_go_on() -> None:
+    assert find_recovery_problems({"web3": SURVIVOR}, LOST) == []
+
+
+@pytest.mark.parametrize(
+    ("survivor", "problem"),
+    [
+        (None, "cannot read the state"),
+        (replace(SURVIVOR, answering=("192.0.2.12",)), "web3 reaches web2 (192.0.2.12)"),
+        (build_survivor(replace(DATABASE, status={"wsrep_cluster_size": "3"})), "still sees other nodes"),
+        (build_survivor(replace(DATABASE, joining=True)), "no complete copy of the database"),
+        (build_survivor(replace(DATABASE, grastate=None)), "no complete copy of the database"),
+        (build_survivor(gluster=replace(BRICK, replacing=True)), "no complete copy of the files"),
+        (build_survivor(gluster=replace(BRICK, brick="absent")), "no complete copy of the files"),
+    ],
+)
+def test_recovery_is_refused(survivor: SurvivorState | None, problem: str) -> None:
+    (found,) = find_recovery_problems({"web3": survivor}, LOST)
+    assert problem in found
+
+
+def test_an_interrupted_recovery_may_have_removed_the_grastate_file() -> None:
+    survivor = replace(build_survivor(replace(DATABASE, grastate=None)), is_marked=True)
+    assert find_recovery_problems({"web3": survivor}, LOST) == []
+
+
+@pytest.mark.parametrize(
+    ("data", "is_confirmed"),
+    [
+        ({"confirm": "hacloud", "off": "web2, web1"}, True),
+        ({"confirm": "hacloud", "off": "web1"}, False),
+        ({"confirm": "hacloud"}, False),
+        ({"confirm": "yes", "off": "web1,web2"}, False),
+        ({"confirm": "hacloud", "fencing": FENCING}, True),
+        ({"confirm": "hacloud", "fencing": FENCING, "off": "web3"}, False),
+        ({"fencing": FENCING}, False),
+    ],
+)
+def test_it_needs_the_clusters_name_and_every_lost_node_off(data: dict[str, object], is_confirmed: bool) -> None:
+    assert (find_missing_confirmation(LOST, Settings(data)) == "") is is_confirmed
+
+
+def test_the_report_shows_the_age_of_the_data_and_the_risks() -> None:
+    survivor = replace(SURVIVOR, left_galera_at="2026-11-25 12:00:03", heartbeats={"web1": "2026-11-25 11:59:58"})
+    report = "\n".join(describe_recovery("web3", survivor, LOST, Settings({"gluster_tls": False})))
+    assert "in sync until 2026-11-25 12:00:03, last transaction 42" in report
+    assert "from web1 at 2026-11-25 11:59:58" in report
+    assert "could still claim the site's address" in report
+    assert "new keys cannot lock them out" in report
+
+
+def test_before_a_recovery_one_node_may_not_back_up_or_roll_back_alone() -> None:
+    assert find_absence_problems(LOST, {"web3": SURVIVOR.membership}) == [
+        "only web3 answered, which is no majority: see docs/recovery.md"
+    ]
+
+
+def test_two_nodes_need_quorum_in_every_layer_to_act_without_the_third() -> None:
+    problems = find_absence_problems({"web1": LOST["web1"]}, {"web2": SURVIVOR.membership, "web3": None})
+    assert {tuple(problem.split()[:2]) for problem in problems} == {
+        (f"{node}:", layer) for node in ("web2", "web3") for layer in ("Corosync", "Galera", "Gluster")
+    }
