@@ -154,6 +154,6 @@ NOT_SHOWN = {
     "page cache lost with the power": (
         "the kernel is the machine's and lives on: what was written but not synced is still there"
     ),
-    "kernel panic, hypervisor, a fencing device": "one kernel for all nodes",
+    "kernel panic, hypervisor, watchdog": "one kernel for all nodes",
     "name servers dead": "there are none in the lab: every run here is one",
 }

@@ -1,0 +1,85 @@
+"""Fencing with the real fence_ipmilan, against the lab's IPMI controllers. The tests build on each other."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from lab import bmc, topology
+from tests.lab import nodes
+from tests.lab.states import Machines
+from tests.lab.topologies import deploy_in_topology
+
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
+WATCH_STATE = "cat /run/webha-watch/state.json"
+IS_ENABLED = "crm_attribute --name stonith-enabled --query --quiet"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def fenced_cluster(machines: Machines) -> Iterator[None]:
+    with deploy_in_topology(topology.FENCED, machines):
+        yield
+
+
+def count_power_requests() -> int:
+    return sum((bmc.DIRECTORY / "log").read_text().count(f" {verb} nodoha") for verb in ("cut", "boot"))
+
+
+def find_active_node(names: list[str]) -> str | None:
+    return next((name for name in names if nodes.on(name, f"ip -o address show to {nodes.VIP}/32")), None)
+
+
+def test_a_second_run_changes_nothing_and_the_password_is_only_in_files_of_root() -> None:
+    run = nodes.converge("deploy.py")
+    assert (run.converged, "at risk" in run.text) == (True, False)
+    assert nodes.pyinfra("tasks/status.py").code == 0
+    assert nodes.on("nodoha", IS_ENABLED) == "true"
+    search = "grep -rlF '$bmc' /etc /var/lib/pacemaker /var/log /run/webha | xargs stat -c '%a %h %U' | sort -u"
+    assert set(nodes.everywhere(search).values()) == {"700 1 root"}
+
+
+def test_a_reboot_fences_nobody() -> None:
+    active = nodes.holder()
+    boot_time = "stat -c %Y /run/webha/corosync.conf"
+    before = nodes.on(active, boot_time)
+    nodes.on(active, "systemctl reboot", check=False)
+    nodes.eventually(lambda: nodes.on(active, boot_time, check=False) not in ("", before), 120, "it is back")
+    nodes.whole()
+    assert count_power_requests() == 0
+
+
+def test_a_hung_node_is_fenced_once_and_that_is_reported() -> None:
+    active = nodes.holder()
+    others = [name for name in nodes.ADDRESSES if name != active]
+    nodes.on(active, "pkill -STOP -x corosync")
+    nodes.eventually(lambda: find_active_node(others) is not None, 60, "another node has the address")
+    nodes.eventually(lambda: f"{active} was fenced" in nodes.on(others[0], WATCH_STATE), 60, "the report")
+    nodes.whole(240)
+    assert count_power_requests() == 2
+    assert f"{active} was fenced on " in nodes.pyinfra("tasks/status.py").text
+
+
+def test_a_node_that_fails_with_its_device_blocks_the_failover_until_it_is_confirmed_off() -> None:
+    active = nodes.holder()
+    others = [name for name in nodes.ADDRESSES if name != active]
+    (bmc.DIRECTORY / f"{active}.dead").touch()
+    nodes.lab("cut", active)
+    nodes.eventually(lambda: "could not be fenced" in nodes.on(others[0], WATCH_STATE), 120, "the report")
+    assert f"stonith_admin --confirm {active}" in nodes.pyinfra("tasks/status.py").text
+    assert find_active_node(others) is None
+    nodes.on(others[0], f"stonith_admin --confirm {active}")
+    nodes.eventually(lambda: find_active_node(others) is not None, 120, "another node has the address")
+    (bmc.DIRECTORY / f"{active}.dead").unlink()
+    nodes.lab("boot", active)
+    nodes.whole(240)
+
+
+def test_fencing_can_be_turned_off_and_stays_off_with_a_wrong_password() -> None:
+    nodes.converge("tasks/fencing.py", "--data", "fencing={}")
+    assert nodes.on("nodoha", f"{IS_ENABLED}; cibadmin -Q -o resources | grep -c webha-fence || :") == "false\n0"
+    assert set(nodes.everywhere("ls /etc/webha | grep fencing || :").values()) == {""}
+    message = nodes.refused("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
+    print(message[-700:])
+    assert "cannot be used from this node: check the setting fencing and secrets/fence_password" in message
+    assert nodes.on("nodoha", IS_ENABLED) == "false"
+    nodes.converge("tasks/fencing.py")
+    assert nodes.on("nodoha", IS_ENABLED) == "true"

@@ -1,0 +1,145 @@
+"""Two nodes are destroyed under load, the third goes on alone, and new machines join. The tests build on each other."""
+
+import signal
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from lab import visitor
+from lab.layout import SPARES
+from tests.faults import measure
+from tests.faults.audit import FOLDER, audit
+from tests.faults.points import TARGET, WITH
+from tests.faults.site import Site
+from tests.lab import nodes
+from tests.lab.restorepoints import CONFIRM
+
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
+RECOVER = ("tasks/recover.py", *WITH)
+
+
+@pytest.fixture(scope="module")
+def site() -> Iterator[Site]:
+    visitor.connect_guest()
+    page = Site(rate=5)
+    page.prepare()
+    yield page
+    visitor.remove_guest()
+
+
+def destroy_all_but_one(survivor: str) -> tuple[str, ...]:
+    """Cut the other nodes' power at once, and return the options that confirm it."""
+    lost = [name for name in nodes.ADDRESSES if name != survivor]
+    time.sleep(10)
+    for name in lost:
+        nodes.lab("cut", name)
+    query = "SHOW STATUS LIKE 'wsrep_cluster_status'"
+    nodes.eventually(lambda: "non-Primary" in nodes.on(survivor, f'mariadb -e "{query}"'), 60, "the loss is noticed")
+    return (*CONFIRM, "--data", f"off={','.join(lost)}")
+
+
+def find_missing_writes(name: str, site: Site) -> set[int]:
+    rows = nodes.on(name, "mariadb -NBe 'SELECT number FROM webha_faults.writes'").split()
+    files = nodes.on(name, f"find {FOLDER} -type f -printf '%f\\n'").split()
+    print(f"{len(site.acknowledged)} acknowledged writes")
+    return site.acknowledged - {int(number) for number in set(rows) & set(files)}
+
+
+def wait_for_page(seconds: float) -> float:
+    return nodes.eventually(lambda: "<title>" in nodes.page(), seconds, "the page")
+
+
+def test_it_refuses_while_other_nodes_run() -> None:
+    assert "this task is for a single surviving node" in nodes.refused(*RECOVER, *CONFIRM)
+    assert "run this without --limit" in nodes.refused(*RECOVER, *CONFIRM, "--limit", "nodoha3")
+
+
+def test_one_command_brings_the_site_back_with_every_acknowledged_write(site: Site) -> None:
+    nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
+    nodes.converge("tasks/backups.py", *WITH)
+    assert nodes.holder() != "nodoha3"
+    with site.client() as requests:
+        confirmation = destroy_all_but_one("nodoha3")
+        report = nodes.refused(*RECOVER, *CONFIRM)
+        print(report[-1100:])
+        assert "database: in sync until 20" in report
+        assert "last change received from nodoha at 20" in report
+        assert "--data off=nodoha,nodoha2" in report
+        begun = time.monotonic()
+        run = nodes.converge(*RECOVER, *confirmation)
+        ended = time.monotonic()
+        time.sleep(5)
+    first_write = min(one.end for one in requests if one.kind == "write" and one.good and one.end > begun)
+    print(f"writes worked after {first_write - begun:.0f} s, and the run took {ended - begun:.0f} s")
+    assert "restore point " in run.text
+    assert find_missing_writes("nodoha3", site) == set()
+    assert "nodoha3: runs alone after a recovery, so there is no redundancy" in nodes.pyinfra("tasks/status.py").text
+    assert nodes.converge("tasks/recover.py").converged
+
+
+def test_the_recovered_node_survives_a_power_cut(site: Site) -> None:
+    with site.client():
+        time.sleep(3)
+        nodes.lab("cut", "nodoha3")
+        nodes.lab("boot", "nodoha3")
+        print(f"the page was back after {wait_for_page(180):.0f} s")
+    assert find_missing_writes("nodoha3", site) == set()
+
+
+def test_the_old_nodes_cannot_join(site: Site) -> None:
+    for name in ("nodoha", "nodoha2"):
+        nodes.lab("boot", name)
+    with site.client():
+        time.sleep(60)
+    assert "Total votes: 1" in " ".join(nodes.on("nodoha3", "corosync-quorumtool -s").split())
+    assert nodes.on("nodoha3", "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_cluster_size'\"").split()[1] == "1"
+    assert nodes.on("nodoha3", "gluster pool list | grep -c Disconnected") == "2"
+    assert find_missing_writes("nodoha3", site) == set()
+    assert "nothing was changed" in nodes.refused("tasks/nodes.py", *WITH)
+
+
+def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
+    for name in ("nodoha", "nodoha2"):
+        nodes.lab("renew", name)
+    wait_for_page(60)
+    with site.client() as requests:
+        begun = time.monotonic()
+        nodes.converge("tasks/nodes.py")
+        ended = time.monotonic()
+    print(f"three nodes after {ended - begun:.0f} s: {measure.summary(requests, begun, ended)}")
+    nodes.whole()
+    assert audit(site.acknowledged).sentences == []
+    assert nodes.on("nodoha3", "find /etc /var/lib/webha -xdev -name '*recovered*'") == ""
+    assert "Expected votes: 3" in " ".join(nodes.on("nodoha3", "corosync-quorumtool -s").split())
+    assert nodes.converge("deploy.py").converged
+
+
+def test_a_killed_recovery_is_finished_by_the_next(site: Site) -> None:
+    with site.client():
+        command = ("tasks/recover.py", *destroy_all_but_one("nodoha"), "--data", "takeover=True")
+        for step in ("new TLS keys", "database runs", "volume is mounted", "new Corosync key"):
+            process = nodes.start(*command, "-y")
+            assert process.stderr is not None
+            assert any(f"Starting operation: Recover: {step}" in line for line in process.stderr)
+            time.sleep(0.3)
+            process.kill()
+            assert process.wait() == -signal.SIGKILL
+        nodes.converge(*command)
+        time.sleep(3)
+    assert find_missing_writes("nodoha", site) == set()
+
+
+def test_machines_with_other_names_can_join_too(site: Site) -> None:
+    for spare in SPARES:
+        nodes.lab("renew", spare.name)
+    listed = " ".join([f"nodoha={nodes.ADDRESSES['nodoha']}", *(f"{spare.name}={spare.address}" for spare in SPARES)])
+    inventory = {"inventory": "tests/lab/more.py", "WEBHA_LAB_NODES": listed}
+    with site.client() as requests:
+        begun = time.monotonic()
+        nodes.converge("tasks/nodes.py", **inventory)
+        ended = time.monotonic()
+    print(f"three nodes after {ended - begun:.0f} s: {measure.summary(requests, begun, ended)}")
+    status = nodes.pyinfra("tasks/status.py", **inventory)
+    assert status.code == 0, status.text
+    assert find_missing_writes(SPARES[0].name, site) == set()
