@@ -348,8 +348,12 @@ corosync_crypto_hash = "sha256"
 # Corosync's UDP port (mcastport in the how-to).
 corosync_port = 5405
 
-# Fencing. False: disabled, as in the how-to, and every run warns about the risk. Set it to True only if you have
-# configured a fencing device.
+# The fence agent and its parameters for each node, such as {"web1": {"agent": "fence_ipmilan", "ip": "192.0.2.101",
+# "username": "admin"}, ...}. Passwords go into secrets/fence_password (docs/fencing.md). Empty: no fencing, as in
+# the how-to, and every run warns about the risk.
+fencing = {}
+
+# True: enable fencing with devices that you have configured in Pacemaker yourself. They are left alone.
 stonith_enabled = False
 
 # --- §2.3.3-2.3.4 Pacemaker resources -----------------------------------------------------------------------------
