@@ -46,8 +46,9 @@ def find_missing_writes(name: str, site: Site) -> set[int]:
     return site.acknowledged - {int(number) for number in set(rows) & set(files)}
 
 
-def wait_for_page(seconds: float) -> float:
-    return nodes.eventually(lambda: "<title>" in nodes.page(), seconds, "the page")
+def wait_until_serving(name: str) -> float:
+    check = f"ip -o address show to {nodes.VIP}/32 | grep -q . && curl -s -m 5 http://127.0.0.1:8081/"
+    return nodes.eventually(lambda: nodes.on(name, check, check=False) == "ready", 180, f"{name} serves")
 
 
 def test_it_refuses_while_other_nodes_run() -> None:
@@ -83,7 +84,7 @@ def test_the_recovered_node_survives_a_power_cut(site: Site) -> None:
         time.sleep(3)
         nodes.lab("cut", "nodoha3")
         nodes.lab("boot", "nodoha3")
-        print(f"the page was back after {wait_for_page(180):.0f} s")
+        print(f"it served again after {wait_until_serving('nodoha3'):.0f} s")
     assert find_missing_writes("nodoha3", site) == set()
 
 
@@ -102,7 +103,7 @@ def test_the_old_nodes_cannot_join(site: Site) -> None:
 def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
     for name in ("nodoha", "nodoha2"):
         nodes.lab("renew", name)
-    wait_for_page(60)
+    wait_until_serving("nodoha3")
     with site.client() as requests:
         begun = time.monotonic()
         nodes.converge("tasks/nodes.py")

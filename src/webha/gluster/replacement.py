@@ -41,27 +41,33 @@ while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid"
 printf 'UUID=%s\\noperating-version=%s\\n' "$1" "$2" > {GLUSTERD_INFO_PATH}.new
 sync; mv {GLUSTERD_INFO_PATH}.new {GLUSTERD_INFO_PATH}
 """
+# For a volume learned from its peers, glusterd has no path of its own brick in memory, and would take the same brick
+# for a new one (glusterd-utils.c, glusterd_import_new_brick). It is therefore restarted before the brick is reset.
+_RESTART_GLUSTERD_SCRIPT = f"""
+mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$2"; : > {REPLACING_MARKER_PATH}
+{shell.build_wait_loop(f'{GLUSTER_CLI} volume info "$1" >/dev/null 2>&1', 60, "glusterd to learn of the volume from the others")}
+systemctl restart glusterd.service
+"""  # noqa: E501
 # Before reset-brick starts this brick, it records on the other bricks that this one needs a full heal
 # (glusterd-replace-brick.c). Without that record, clients would trust an empty brick. The docroot keeper is stopped,
-# because it would start the brick too early. glusterd is restarted first: for a volume learned from its peers it has no
-# path of its own brick in memory, and would take the same brick for a new one (glusterd-utils.c,
-# glusterd_import_new_brick). A disk's lost+found has no gfid and would keep the top directory from ever being healed
-# (afr-self-heal-entry.c, afr_selfheal_recreate_entry), so it is removed. e2fsck recreates it when needed.
+# because it would start the brick too early. A commit that fails has already given the directory the volume's id, so
+# glusterd may start the brick, and each attempt must stop it first. A disk's lost+found has no gfid and would keep the
+# top directory from ever being healed (afr-self-heal-entry.c, afr_selfheal_recreate_entry), so it is removed. e2fsck
+# recreates it when needed.
 _RESET_BRICK_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
-mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$3"; : > {REPLACING_MARKER_PATH}
 if systemctl is-active -q {KEEPER_TIMER}; then
   systemctl stop {KEEPER_TIMER} {KEEPER_SERVICE}; trap 'systemctl start {KEEPER_TIMER}' EXIT
 fi
-{shell.build_wait_loop('timeout 20 gluster --mode=script volume info "$1" >/dev/null 2>&1', 60, "glusterd to learn of the volume from the others")}
-systemctl restart glusterd.service
-{shell.build_wait_loop(build_peers_connected_condition("$4"), 60, "all peers to connect")}
 [ ! -d "$3/lost+found" ] || rmdir "$3/lost+found"
-change_gluster volume reset-brick "$1" "$2:$3" start
-change_gluster volume reset-brick "$1" "$2:$3" "$2:$3" commit force
+reset_brick() {{
+  change_gluster volume reset-brick "$1" "$2:$3" start &&
+    timeout 120 gluster --mode=script volume reset-brick "$1" "$2:$3" "$2:$3" commit force >&2
+}}
+{shell.build_wait_loop('reset_brick "$@"', 180, "Gluster to reset this brick")}
 sync; rm {REPLACING_MARKER_PATH}
 # Start healing now instead of at the next scan of the self-heal daemon (cluster.heal-timeout).
 change_gluster volume heal "$1" || :
-"""  # noqa: E501
+"""
 
 
 # $1 is the volume, $2 the lost brick, and $3 the new brick or the remaining replica count. Prints "committed" if this
@@ -265,8 +271,14 @@ def reset_empty_brick(volume: str, nodes: Iterable[str], brick: str, root: str) 
     verdict = identity.decide_brick_reset(
         host.name, volume, brick, get_fact_from_hosts(Gluster, nodes, brick=brick, root=root)
     )
-    if needs_action(verdict):
-        yield shell.build_script(_RESET_BRICK_SCRIPT, volume, host.name, brick, str(len(to_tuple(nodes)) - 1))
+    if not needs_action(verdict):
+        return
+    names, local_name, runner = to_tuple(nodes), host.name, NodeRunner()
+    # Each glusterd has its own connection to this one, and rejects the reset until it has reconnected.
+    wait = shell.build_wait_command(build_peers_connected_condition(len(names) - 1), 60, "all peers to connect")
+    yield shell.build_script(_RESTART_GLUSTERD_SCRIPT, volume, brick)
+    if (yield from run_or_refuse(lambda: runner.run_on_all(names, wait), "{}: run this again".format)):
+        yield shell.build_script(_RESET_BRICK_SCRIPT, volume, local_name, brick)
 
 
 @operation()
