@@ -12,7 +12,7 @@ import time
 from lab.cgroup import Cgroup
 from lab.layout import GATEWAY, HUB_NAMESPACE, NODES, RUN_DIR, LabError, Node
 
-USER, PASSWORD = "admin", "lab's $bmc"
+USER, PASSWORD = "admin", "lab's$bmc"
 DIRECTORY = RUN_DIR / "bmc"
 _CGROUP = Cgroup("bmc")
 _CONTROL_SCRIPT = """\
