@@ -10,14 +10,18 @@ from webha.cluster import operations as cluster
 from webha.cluster.facts import Cluster
 from webha.fencing import operations as fencing
 from webha.fencing.devices import build_fencing_cib, list_agent_packages, read_devices, select_managed_ids
-from webha.fencing.manifest import FENCING_PART
+from webha.fencing.manifest import FENCING_PART, JOIN_CHECK_DROP_IN
+from webha.ground.manifest import build_program_command
 from webha.ground.render import render
 from webha.machine import operations as machine
+from webha.programs.values import build_program_files
 from webha.reset.operations import remove_part
 from webha.run import context, survey
+from webha_node.failover.join_check import EXIT_TRY_AGAIN
 
 if context.is_cluster_node():
-    names = [node.name for node in context.start_run()]
+    nodes = context.start_run()
+    names = [node.name for node in nodes]
     data = context.get_settings()
     existing_ids = [name for peer in survey.query_all_nodes(Cluster()).values() if peer for name in peer.resources]
 
@@ -26,12 +30,19 @@ if context.is_cluster_node():
 
         machine.packages(name="Fencing: agents", names=list_agent_packages(devices, context.get_debian_release()))
 
-        if passwords := [
+        passwords = [
             machine.File(device.script_path, render("fencing/password.sh.j2", password=quote(device.password)), "700")
             for device in devices
             if device.password
-        ]:
-            machine.managed_files(name="Fencing: passwords", files=passwords)
+        ]
+        join_check = render(
+            "fencing/corosync.service.conf.j2", program=build_program_command("join-check"), try_again=EXIT_TRY_AGAIN
+        )
+
+        machine.managed_files(
+            name="Fencing: passwords and loop protection",
+            files=[*passwords, *build_program_files(nodes), machine.File(JOIN_CHECK_DROP_IN, join_check)],
+        )
 
         fencing.check_devices(name="Fencing: every node reaches the others' devices", devices=devices)
 
@@ -55,4 +66,4 @@ if context.is_cluster_node():
                 _if=context.is_first_node,
             )
 
-        remove_part(name="Fencing: unused passwords removed", part=FENCING_PART)
+        remove_part(name="Fencing: unused files removed", part=FENCING_PART)

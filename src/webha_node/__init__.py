@@ -10,6 +10,7 @@ PROGRAMS = {
     "acme": "webha_node.acme.program",
     "alert": "webha_node.monitor.alerts.delivery_check",
     "aside": "webha_node.failover.self_isolation",
+    "join-check": "webha_node.failover.join_check",
     "departure": "webha_node.failover.departure",
     "docroot-keeper": "webha_node.gluster.docroot",
     "galera-keeper": "webha_node.galera.keeper",

@@ -6,6 +6,7 @@ import pytest
 
 from lab import bmc, topology
 from tests.lab import nodes
+from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
 from tests.lab.topologies import deploy_in_topology
 
@@ -58,6 +59,36 @@ def test_a_hung_node_is_fenced_once_and_that_is_reported() -> None:
     assert f"{active} was fenced on " in nodes.pyinfra("tasks/status.py").text
 
 
+def test_a_lasting_broken_link_gets_one_node_fenced_once() -> None:
+    first, second, witness = nodes.ADDRESSES
+    before = count_power_requests()
+    # The lab's own packet loss would end when a node boots.
+    ends = f"{{ {nodes.ADDRESSES[first]}, {nodes.ADDRESSES[second]} }}"
+    chain = f"chain forward {{ type filter hook forward priority 0; ip saddr {ends} ip daddr {ends} drop; }}"
+    nodes.lab("run", "nft", f"table bridge fencing-test {{ {chain}; }}")
+    try:
+        journal = "journalctl -b -u corosync | grep -c 'Corosync waits' || :"
+        nodes.eventually(
+            lambda: any(int(nodes.on(name, journal, check=False) or 0) > 4 for name in (first, second)), 150, "it waits"
+        )
+        assert count_power_requests() == before + 2
+        assert nodes.on(witness, "crm_node -q") == "1"
+    finally:
+        nodes.lab("run", "nft", "delete table bridge fencing-test")
+    nodes.whole(240)
+    assert count_power_requests() == before + 2
+
+
+def test_a_slow_device_only_delays_the_failover() -> None:
+    active = nodes.holder()
+    others = [name for name in nodes.ADDRESSES if name != active]
+    (bmc.DIRECTORY / f"{active}.delay").write_text("3")
+    nodes.on(active, "pkill -STOP -x corosync")
+    print(f"moved after {nodes.eventually(lambda: find_active_node(others) is not None, 180, 'the failover'):.0f} s")
+    (bmc.DIRECTORY / f"{active}.delay").unlink()
+    nodes.whole(240)
+
+
 def test_a_node_that_fails_with_its_device_blocks_the_failover_until_it_is_confirmed_off() -> None:
     active = nodes.holder()
     others = [name for name in nodes.ADDRESSES if name != active]
@@ -83,3 +114,29 @@ def test_fencing_can_be_turned_off_and_stays_off_with_a_wrong_password() -> None
     assert nodes.on("nodoha", IS_ENABLED) == "false"
     nodes.converge("tasks/fencing.py")
     assert nodes.on("nodoha", IS_ENABLED) == "true"
+
+
+def test_a_rolling_upgrade_with_reboots_fences_nobody() -> None:
+    before = count_power_requests()
+    nodes.converge("tasks/upgrade.py", "--data", "reboot=True")
+    assert count_power_requests() == before
+
+
+def test_a_recovery_switches_the_lost_nodes_off_and_new_machines_bring_fencing_back() -> None:
+    (bmc.DIRECTORY / "nodoha3.dead").touch()
+    (bmc.DIRECTORY / "nodoha2.dead").touch()  # or Pacemaker could reboot it before it loses quorum
+    nodes.lab("isolate", "nodoha2")
+    nodes.lab("cut", "nodoha3")
+    nodes.eventually(lambda: nodes.on("nodoha", "crm_node -q") == "0", 60, "the loss of quorum")
+    nodes.eventually(lambda: "non-Primary" in nodes.on("nodoha", 'mariadb -e "SHOW STATUS"'), 60, "Galera notices")
+    (bmc.DIRECTORY / "nodoha2.dead").unlink()
+    assert "nodoha3 could not be fenced. Make sure that it is off" in nodes.refused("tasks/recover.py", *CONFIRM)
+    nodes.converge("tasks/recover.py", *CONFIRM, "--data", "off=nodoha3")
+    (bmc.DIRECTORY / "nodoha3.dead").unlink()
+    assert [(bmc.DIRECTORY / f"{name}.power").read_text() for name in nodes.ADDRESSES] == ["1", "0", "0"]
+    before = count_power_requests()
+    for name in ("nodoha2", "nodoha3"):
+        nodes.lab("renew", name)
+    nodes.converge("tasks/nodes.py")
+    assert (nodes.on("nodoha", IS_ENABLED), count_power_requests()) == ("true", before)
+    assert nodes.pyinfra("tasks/status.py").code == 0
