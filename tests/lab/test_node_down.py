@@ -16,7 +16,7 @@ _a_share = pytest.fixture(scope="module", autouse=True)(share)
 
 
 def test_a_node_that_the_others_still_see_is_not_left_out() -> None:
-    message = nodes.refused("tasks/backup.py", *WITH, "--limit", "nodoha2,nodoha3")
+    message = nodes.refused("tasks/backup.py", *WITH, "--limit", "nodoha2", "--limit", "nodoha3")
     assert "this run does not reach nodoha, but it is running (nodoha2 hears it in Corosync" in message
 
 
