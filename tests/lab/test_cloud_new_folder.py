@@ -1,5 +1,6 @@
 """A new ``webha init`` folder on OpenStack, with the rights of a project's member."""
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -13,6 +14,8 @@ from tests.lab.states import Machines
 from webha.settings.folder import create_project_folder
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.spoils, pytest.mark.long]
+READ_TRUSTED_HOSTS = f"""cd {nodes.DOCROOT}; php -r '$app_root = getcwd(); $site_path = "sites/default";
+require "$site_path/settings.php"; echo implode(" ", $settings["trusted_host_patterns"]);'"""
 
 
 def run_pyinfra(folder: Path, *arguments: str) -> str:
@@ -42,7 +45,8 @@ def test_the_page_answers_at_an_allocated_floating_ip(machines: Machines, tmp_pa
         nodes.lab("forward")
         curl = ("ip", "netns", "exec", network.CLIENT_NAMESPACE, "curl", "-s", "-m", "60", f"http://{address}/")
         assert "<title>" in run_command(*curl)
-        assert run_command(*curl, "-H", "Host: 172.22.0.99", "-o", "/dev/null", "-w", "%{http_code}") == "400"
+        for patterns in nodes.everywhere(READ_TRUSTED_HOSTS).values():  # the stand-in for Drupal accepts any host
+            assert f"^{re.escape(address)}$" in patterns.split()
         assert '"success": 0' in run_pyinfra(tmp_path, "deploy.py", "--json").partition('"totals"')[2]
         refusal = run_pyinfra(tmp_path, "tasks/cloud.py", "--data", f"floating_ip={tenant.FLOATING_IP}")
         assert "set floating_ip = None" in refusal, refusal[-2000:]
