@@ -116,6 +116,8 @@ def _of_all(said: Mapping[str, str]) -> list[str]:
         counts = [line.rsplit(":", 1)[-1].strip() for line in said.get(key, "").splitlines()]
         if not counts:
             found.append(f"whether {what} was not told")
+        elif "-" in counts:  # Gluster prints this for a brick that it is not connected to
+            found.append(f"a brick did not tell whether {what}: {', '.join(counts)}")
         elif set(counts) != {"0"}:
             found.append(f"{what}: {', '.join(counts)}")
     return found

@@ -30,8 +30,8 @@ LAYERS = [
     "VIP",
 ]
 # reset needs a confirmation; guards and status only judge.
-# These need more than bare nodes: tests/unit/replace has the last two's.
-OTHERS = ("reset", "guards", "status", "replace", "nodes")
+# The last three need more than bare nodes: see tests/unit/replace and tests/unit/recover.
+OTHERS = ("reset", "guards", "status", "replace", "nodes", "recover")
 TASKS = sorted(one.stem for one in (ROOT / "tasks").glob("*.py") if one.stem not in OTHERS)
 
 

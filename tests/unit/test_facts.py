@@ -12,6 +12,7 @@ from pyinfra_cli.util import json_encode
 from webha.apache.facts import WebConfiguration
 from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
+from webha.recover.facts import Survivor
 from webha.replace.facts import ClusterMembership, HealthPage, Readiness
 from webha.upkeep.facts import PendingUpdates, PythonWorks, ReleaseUpgradeReadiness
 from webha.vip.facts import PublicLinkProblem
@@ -39,6 +40,7 @@ ELSEWHERE = {WebConfiguration, NodeResources} | {
     ReleaseUpgradeReadiness,
     PendingUpdates,
     PublicLinkProblem,
+    Survivor,
 }
 
 

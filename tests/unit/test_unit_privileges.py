@@ -14,7 +14,17 @@ UNITS = [one for one in (ROOT / "templates").rglob("*.service.j2") if "User=" no
 # The last three run in Debian's own units and programs: mariadb.service, before it stops, apt-daily-upgrade.service,
 # and apt. What upkeep does a person does at root's prompt. "release" runs in a transient unit, whose sandbox
 # webha_node.site.fetch sets.
-WITHOUT_A_UNIT = {"release", "site", "alert", "upkeep", "departure", "upgrades", "upgrade-hook", "public-link"}
+WITHOUT_A_UNIT = {
+    "release",
+    "site",
+    "alert",
+    "upkeep",
+    "departure",
+    "upgrades",
+    "upgrade-hook",
+    "public-link",
+    "join-check",
+}
 
 
 @pytest.fixture(scope="module")

@@ -99,6 +99,8 @@ def test_a_number_written_twice_is_found():
 def test_healing_and_split_brain_are_found_and_silence_is_not_health():
     assert sentences(of_all={"heal": "Number of entries: 3"}) == ["files wait for healing: 3"]
     assert sentences(of_all={"split": ""}) == ["whether files are in split-brain was not told"]
+    unconnected = {"split": "Number of entries in split-brain: -"}
+    assert sentences(of_all=unconnected) == ["a brick did not tell whether files are in split-brain: -"]
 
 
 def test_answers_are_told_apart():

@@ -2,6 +2,7 @@
 
 import subprocess
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 from pyinfra.api.command import FunctionCommand
@@ -10,6 +11,7 @@ from webha.gluster import identity, replacement
 from webha.gluster.pending_heals import _COUNT_PENDING_HEALS_SCRIPT, PendingHeals
 from webha.gluster.state import PoolMember
 from webha.ground import probe
+from webha.run.remote import NodeRunner
 
 from ..stubs import NAMES, execute, fake_program, perform
 from .test_gluster import store, volume
@@ -107,21 +109,34 @@ def test_the_files_of_glusterd_are_written_as_it_writes_them(tmp_path, monkeypat
     assert (tmp_path / "brick").is_dir()
 
 
+@pytest.fixture
+def runner(monkeypatch):
+    runner = Mock(spec=NodeRunner)
+    monkeypatch.setattr(replacement, "NodeRunner", lambda: runner)
+    return runner
+
+
 @pytest.mark.parametrize("brick", ["absent", "empty"])
-def test_an_empty_brick_is_filled_by_the_others(brick):
-    (command,) = perform(
+def test_an_empty_brick_is_filled_by_the_others_once_all_have_reconnected(runner, brick):
+    restart, wait, reset = perform(
         replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=member(B, brick=brick)), **WHERE
-    ).texts
-    start, commit = (line for line in command.splitlines() if line.startswith("change_gluster volume reset-brick"))
-    assert start.endswith("start")
-    assert commit.endswith("commit force")
-    assert command.endswith("webha fs_ha nodoha2 /gluster 2")
+    ).commands
+    assert "systemctl restart glusterd.service" in restart.get_raw_value()
+    wait.function()
+    assert runner.run_on_all.call_args.args[0] == tuple(NAMES)
+    command = reset.get_raw_value()
+    start, commit = (line for line in command.splitlines() if "volume reset-brick" in line)
+    assert start.endswith("start &&")
+    assert commit.endswith("commit force >&2")
+    assert command.endswith("webha fs_ha nodoha2 /gluster")
 
 
+@pytest.mark.usefixtures("runner")
 def test_a_brick_of_the_volume_is_left_alone_unless_its_filling_was_cut_off():
     assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(), **WHERE).idle
     cut_off = stores(nodoha2=member(B, replacing=True))
-    assert "reset-brick" in perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=cut_off, **WHERE).text
+    outcome = perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=cut_off, **WHERE)
+    assert "reset-brick" in outcome.commands[-1].get_raw_value()
 
 
 @pytest.mark.parametrize("new", [None, member(B, brick="foreign")])

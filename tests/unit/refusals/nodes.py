@@ -42,7 +42,7 @@ Told = Mapping[str, Sequence[str]]  # node to what it answers otherwise
 @cache
 def _captured(suite: str) -> dict[Questions, str]:
     answers = [text(suite, name) for name in FACTS]
-    answers += map(prepared.frame_answers, (prepared.RESOURCES, prepared.NO_WEB_TIER))
+    answers += map(prepared.frame_answers, (prepared.RESOURCES, prepared.NO_WEB_TIER, {"paths": ""}))
     return {tuple(_ANSWERED.findall(one)): one for one in answers}
 
 

@@ -9,10 +9,12 @@ from webha.replace import preflight
 from ..prepared import planned, prepare
 
 OWN = [  # the steps that only a change of the nodes has among a deploy's
+    "Nodes: a recovered node no longer starts alone",
     "Cluster: nodes that left are forgotten",
+    "Cluster: recovery is over",
     "Gluster: new machine has the lost one's identity",
     "Gluster: nodes that left are out of the pool",
-    "Gluster: new machine's brick belongs to the volume",
+    *["Gluster: new machine's brick belongs to the volume"] * 3,  # one node at a time
 ]
 END = ["Nodes: all files healed", "Nodes: new machines are ready to serve"]
 
