@@ -19,7 +19,7 @@ def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest
         return []
     disassociations = _plan_disassociations(associated, port, desired)
     if floating is None:
-        return [*disassociations, _build_allocate_request(cloud, desired, port)]
+        return [_build_allocate_request(cloud, desired, port, disassociations)]
     if floating.port:
         _require_takeover_allowed(cloud, desired, floating)
     return [*disassociations, _build_associate_request(floating, port, desired)]
@@ -97,11 +97,15 @@ def _build_associate_request(floating: FloatingIp, port: Port, desired: DesiredC
     )
 
 
-def _build_allocate_request(cloud: Cloud, desired: DesiredCloud, port: Port) -> NeutronRequest:
+def _build_allocate_request(
+    cloud: Cloud, desired: DesiredCloud, port: Port, disassociations: list[NeutronRequest]
+) -> NeutronRequest:
+    """Return the request for a new floating IP. The current one is released only after Neutron has granted it."""
+    association = {"port_id": port.id, "fixed_ip_address": desired.vip}
+    switch = NeutronRequest(f"associate it with {desired.vip}", "PUT", "/floatingips/{id}", {"floatingip": association})
     body = {
         "floating_network_id": _find_external_network_id(cloud, desired),
-        "port_id": port.id,
-        "fixed_ip_address": desired.vip,
+        **({} if disassociations else association),
         "description": desired.description,
     }
     if desired.floating_ip is not None:
@@ -114,7 +118,10 @@ def _build_allocate_request(cloud: Cloud, desired: DesiredCloud, port: Port) -> 
         "POST",
         "/floatingips",
         {"floatingip": body},
-        then=(build_tag_request("floatingips", "{id}", desired.tag, f"tag it {desired.tag}"),),
+        then=(
+            build_tag_request("floatingips", "{id}", desired.tag, f"tag it {desired.tag}"),
+            *((*disassociations, switch) if disassociations else ()),
+        ),
     )
 
 

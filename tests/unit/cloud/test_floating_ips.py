@@ -144,12 +144,19 @@ def test_a_left_over_address_of_ours_is_used_before_another_is_allocated():
     assert request.body == ASSOCIATED
 
 
-@pytest.mark.parametrize("there", [(floating(),), (floating(), floating(OTHER, tags=OURS)), ()])
+@pytest.mark.parametrize("there", [(floating(),), (floating(), floating(OTHER, tags=OURS))])
 def test_our_vips_former_address_is_released_before_it_gets_another(there):
     release, last = plan_floating_ip(project(on_vip("172.22.206.9"), *there), NAMED)
     assert asked([release]) == [("PUT", "/floatingips/id-172.22.206.9")]
     assert release.body == RELEASED
-    assert last.verb == ("PUT" if there else "POST")
+    assert last.verb == "PUT"
+
+
+def test_the_former_address_is_released_only_after_a_new_one_is_granted():
+    (allocation,) = plan_floating_ip(project(on_vip("172.22.206.9")), NAMED)
+    assert "port_id" not in allocation.body["floatingip"]
+    assert asked(allocation.then[1:]) == [("PUT", "/floatingips/id-172.22.206.9"), ("PUT", "/floatingips/{id}")]
+    assert [request.body for request in allocation.then[1:]] == [RELEASED, ASSOCIATED]
 
 
 def test_nothing_is_released_where_the_wanted_address_is_refused():
