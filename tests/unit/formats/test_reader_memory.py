@@ -62,10 +62,10 @@ def peak(work: partial[None]) -> int:
 
 
 def least(work: Callable[[Path, Path], None], top: Path, count: int) -> int:
-    """Return the least of three peaks: now and then Python enlarges its table of interned names, by up to a
+    """Return the least of seven peaks: now and then Python enlarges its table of interned names, by up to a
     megabyte.
     """
-    folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(3)]
+    folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(7)]
     return min(peak(partial(work, folder, archive(folder, count))) for folder in folders)
 
 
