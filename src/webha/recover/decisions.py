@@ -10,7 +10,7 @@ from webha.settings.schema import Settings
 
 @dataclass(frozen=True)
 class SurvivorState(JsonSerializable):
-    """What the last node knows about itself and about the lost nodes. Times are by the node's clock."""
+    """The state of the last node and its view of the lost nodes. Times are by its own clock."""
 
     membership: Membership = field(default_factory=Membership)
     is_marked: bool = False  # a recovery has begun on this node
