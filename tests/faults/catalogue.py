@@ -19,6 +19,7 @@ class Fault:
     aimed at with failover = fast. ``says``: what the status must name while the fault lasts. ``healing``: seconds that
     the files may take to be whole again; an emptied brick of a real Drupal has 24,000 of them, 25 a second.
     ``prepare``: what the node must be given first, before anything is measured; the struck node keeps its part.
+    ``measures_return``: the client keeps running for two minutes after the node returns.
     """
 
     name: str
@@ -32,6 +33,7 @@ class Fault:
     short: bool = False
     healing: float = 240
     prepare: Act = nothing
+    measures_return: bool = False
 
 
 def _kill(program: str, signal: str = "KILL") -> Act:
@@ -54,8 +56,8 @@ f"{_BRICK}; systemctl stop webha-docroot.timer; {_RESET} $brick start && find /g
           hands="gluster volume reset-brick, twice"),
 )  # fmt: skip
 _POWER = (
-    Fault("power-cut-active", _cut, _boot, bound=4.5, lasting=20, short=True),
-    Fault("power-cut-passive", _cut, _boot, active=False, bound=4.5, lasting=20),
+    Fault("power-cut-active", _cut, _boot, bound=4.5, lasting=20, short=True, measures_return=True),
+    Fault("power-cut-passive", _cut, _boot, active=False, bound=4.5, lasting=20, measures_return=True),
     Fault("power-cut-two", scenarios.power_cut_two, boot_all, lasting=20, says="galera"),
     Fault("power-cut-all", scenarios.power_cut_all, boot_all, lasting=3),
     Fault("power-cut-all-one-stays-away", scenarios.power_cut_all_and_one_stays_away, scenarios.as_status_says,
@@ -74,8 +76,10 @@ _POWER = (
     Fault("standby-active", run("crm_standby -v on"), run("crm_standby -v off"), lasting=10, bound=1),
 )  # fmt: skip
 _NETWORK = (
-    Fault("network-cut-active", lab("isolate"), lab("rejoin"), lasting=60, bound=4.5, short=True),
-    Fault("network-cut-passive", lab("isolate"), lab("rejoin"), active=False, lasting=30, bound=4.5),
+    Fault("network-cut-active", lab("isolate"), lab("rejoin"), lasting=60, bound=4.5, short=True,
+          measures_return=True),
+    Fault("network-cut-passive", lab("isolate"), lab("rejoin"), active=False, lasting=30, bound=4.5,
+          measures_return=True),
     Fault("loss-from-active", lab("drop", "node", "all"), lab("undrop"), lasting=30, bound=10),
     Fault("loss-to-active", lab("drop", "all", "node"), lab("undrop"), lasting=30, bound=10),
     Fault("link-between-two-active", then(lab("drop", "node", "other"), lab("drop", "other", "node")), lab("undrop"),

@@ -50,6 +50,12 @@ def summary(requests: list[Request], start: float, stop: float) -> dict[str, Any
     }
 
 
+def compute_error_percent(requests: Iterable[Request], start: float, stop: float) -> float | None:
+    """Return the percentage of failed requests among those sent between ``start`` and ``stop``; None if none was."""
+    failed = [not request.good for request in requests if start <= request.begin <= stop]
+    return round(100 * sum(failed) / len(failed), 2) if failed else None
+
+
 Span = tuple[float, float]
 BACK_AND_FORTH = 2.0  # seconds; a virtual IP that comes back later has moved twice
 

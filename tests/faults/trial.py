@@ -21,6 +21,7 @@ from tests.lab.nodes import ADDRESSES, pyinfra, unhealthy
 
 SETTLE = 5.0
 PATIENCE = 240.0
+RETURN_WINDOW = 120.0  # seconds after a node returns
 _MISSED = "journalctl -q -u corosync -o short-monotonic --no-pager | grep 'A processor failed'"  # all share one clock
 _HEAL = "timeout 20 gluster --mode=script volume heal fs_ha statistics heal-count | grep '^Number of entries:'"
 
@@ -54,7 +55,8 @@ def run(fault: Fault, site: Site, failover: str) -> dict[str, Any]:
     with watching() as recorders, site.client() as requests:
         time.sleep(SETTLE)
         _play(fault, scene, moments)
-        time.sleep(SETTLE)
+        window_end = moments.mended + RETURN_WINDOW if fault.measures_return else 0.0
+        time.sleep(max(SETTLE, window_end - time.monotonic()))
         moments.stopped = time.monotonic()
     result = _measured(fault, scene, moments, requests, recorders) | {"failover": failover, "said": moments.said}
     return result if moments.whole is None else result | audited(site, moments.said)
@@ -101,6 +103,11 @@ def _measured(
         "began": round(time.time() - time.monotonic() + moments.struck, 1),  # seconds of the epoch
         "outcome": "whole" if moments.whole is not None else f"not whole: {moments.why}",
         **measure.summary(requests, moments.struck, moments.stopped),
+        "return_error_percent": (
+            measure.compute_error_percent(requests, moments.mended, moments.mended + RETURN_WINDOW)
+            if fault.measures_return
+            else None
+        ),
         "whole_after_mend_s": None if moments.whole is None else round(moments.whole - moments.mended, 1),
         "mended_after_s": None if fault.mend is nothing else round(moments.mended - moments.struck, 1),
         "two_owners_s": round(measure.shared(awake), 2),
