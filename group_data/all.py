@@ -353,6 +353,13 @@ corosync_port = 5405
 # the how-to, and every run warns about the risk.
 fencing = {}
 
+# The nodes that reset themselves through their watchdog when they are cut off (diskless SBD), such as ["web1",
+# "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. Not possible in containers.
+sbd_nodes = []
+
+# Seconds after which the watchdog resets such a node. The other nodes wait twice as long before they take over.
+sbd_timeout = 5
+
 # True: enable fencing with devices that you have configured in Pacemaker yourself. They are left alone.
 stonith_enabled = False
 

@@ -97,6 +97,7 @@ def build_qemu_command(node: Node) -> list[str]:
         # A power cut kills QEMU, not the host, so data that the guest has written survives without a sync on the host.
         *("-drive", f"if=none,id=disk,file={node.vm_disk},format=raw,cache=unsafe,discard=unmap"),
         *("-device", "virtio-blk-pci,drive=disk,serial=webha-lab,addr=4"),
+        *("-device", "i6300esb,addr=5", "-action", "watchdog=reset"),  # resets only the guest
         *("-device", "virtio-rng-pci", "-device", "VGA"),  # the cloud image's GRUB does not boot without a screen
     )
 

@@ -32,6 +32,7 @@ from webha.machine.releases import require_same_release
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.run import context, summary, survey
+from webha.run.folder import task
 from webha_node.failover import detach
 
 if context.is_cluster_node():
@@ -113,8 +114,10 @@ if context.is_cluster_node():
     if context.can_change_membership():
         cluster.remove_departed_nodes(name="Cluster: nodes that left are forgotten", nodes=names)
 
-    if data.fencing or not data.stonith_enabled:
+    if data.manages_fencing or not data.stonith_enabled:
         cluster.initial_cib(name="Cluster: initial Pacemaker configuration")
+
+    task("sbd")  # before Corosync's first start, which then needs no restart
 
     machine.unit(name="Cluster: Corosync is running", unit="corosync.service")
 
@@ -159,7 +162,8 @@ if context.is_cluster_node():
 
     machine.daemon(name="Cluster: automatic recovery service", unit=KEEPER_UNIT, program="galera-keeper")
 
-    stonith_enabled = None if data.fencing else data.stonith_enabled  # tasks/fencing.py first checks the devices
+    # tasks/fencing.py first checks the devices.
+    stonith_enabled = None if data.manages_fencing else data.stonith_enabled
 
     cluster.cib_objects(
         name="Cluster: Pacemaker properties",

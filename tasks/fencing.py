@@ -1,4 +1,4 @@
-"""Let Pacemaker switch off a node that does not answer, if the setting fencing names devices.
+"""Let Pacemaker switch off a node that does not answer, if the setting fencing or sbd_nodes is set.
 
 The how-to has no fencing. Every device is checked before fencing is enabled. See docs/fencing.md.
 """
@@ -25,10 +25,12 @@ if context.is_cluster_node():
     data = context.get_settings()
     existing_ids = [name for peer in survey.query_all_nodes(Cluster()).values() if peer for name in peer.resources]
 
-    if data.fencing:
-        devices = context.call_or_abort(read_devices, data.fencing, names)
+    if data.manages_fencing:
+        devices = context.call_or_abort(read_devices, data.fencing, names, data.sbd_nodes)
+        wanted = build_fencing_cib(devices, existing_ids, data.sbd_nodes, data.sbd_timeout)
 
-        machine.packages(name="Fencing: agents", names=list_agent_packages(devices, context.get_debian_release()))
+        if devices:
+            machine.packages(name="Fencing: agents", names=list_agent_packages(devices, context.get_debian_release()))
 
         passwords = [
             machine.File(device.script_path, render("fencing/password.sh.j2", password=quote(device.password)), "700")
@@ -46,15 +48,20 @@ if context.is_cluster_node():
 
         fencing.check_devices(name="Fencing: every node reaches the others' devices", devices=devices)
 
+        if data.sbd_nodes:
+            fencing.require_sbd(name="Fencing: SBD runs", nodes=data.sbd_nodes, timeout=data.sbd_timeout)
+
         cluster.wait_for_nodes_online(name="Fencing: all nodes online", nodes=names)
 
         cluster.cib_objects(
             name="Fencing: devices configured and enabled",
-            wanted=replace(build_fencing_cib(devices, existing_ids), first_properties=data.cluster_properties),
+            wanted=replace(wanted, first_properties=data.cluster_properties),
             _if=context.is_first_node,
         )
 
-        fencing.wait_for_devices(name="Fencing: devices run", devices=devices, _if=context.is_first_node)
+        fencing.wait_for_devices(
+            name="Fencing: devices run", ids=[device.id for device in wanted.primitives], _if=context.is_first_node
+        )
     else:
         if select_managed_ids(existing_ids):
             cluster.cib_objects(

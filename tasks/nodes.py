@@ -27,7 +27,7 @@ if context.is_cluster_node():
         name="Nodes: a recovered node no longer starts alone", paths=(GALERA_OVERRIDE_PATH, COROSYNC_OVERRIDE_PATH)
     )
 
-    if data.fencing and context.get_new_node_names():
+    if data.manages_fencing and context.get_new_node_names():
         # Pacemaker would fence a node that it knows but has not seen yet. tasks/fencing.py enables fencing again.
         cluster.cib_objects(
             name="Nodes: fencing suspended",

@@ -42,7 +42,7 @@ if context.is_cluster_node():
 
     if not survivor.is_recovered:
         if data.fencing:
-            devices = context.call_or_abort(read_devices, data.fencing, [node.name for node in nodes])
+            devices = context.call_or_abort(read_devices, data.fencing, [node.name for node in nodes], data.sbd_nodes)
             unconfirmed = set(lost) - parse_node_list(data.off)
 
             switch_off_nodes(

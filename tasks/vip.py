@@ -51,7 +51,7 @@ if context.is_cluster_node():
         (
             Operation("start", data.apache_timeouts["start"]),
             # Apache may run on all nodes at once. Fencing for a broken configuration would reboot them in a loop.
-            Operation("stop", data.apache_timeouts["stop"], on_fail="block" if data.fencing else None),
+            Operation("stop", data.apache_timeouts["stop"], on_fail="block" if data.manages_fencing else None),
             Operation("monitor", data.apache_timeouts["monitor"], timers.apache_monitor_interval),
         ),
     )

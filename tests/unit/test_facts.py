@@ -10,6 +10,7 @@ from pyinfra.api.exceptions import FactProcessError
 from pyinfra_cli.util import json_encode
 
 from webha.apache.facts import WebConfiguration
+from webha.fencing.sbd import Sbd
 from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
 from webha.recover.facts import Survivor
@@ -40,6 +41,7 @@ ELSEWHERE = {WebConfiguration, NodeResources} | {
     ReleaseUpgradeReadiness,
     PendingUpdates,
     PublicLinkProblem,
+    Sbd,
     Survivor,
 }
 

@@ -98,6 +98,16 @@ Constraint = Colocation | Order | Preference | Ban
 
 
 @dataclass(frozen=True)
+class FencingLevel:
+    """The device with which Pacemaker fences ``node`` after those with a lower ``index`` have failed."""
+
+    id: str
+    node: str
+    index: int
+    device: str
+
+
+@dataclass(frozen=True)
 class DesiredCib:
     """The desired state of the managed objects in the CIB; all other objects are left alone.
 
@@ -112,6 +122,7 @@ class DesiredCib:
     gone: tuple[str, ...] = ()
     # Initial properties, applied only while the cluster has no resources and only if they are not set yet.
     first_properties: Mapping[str, str] = field(default_factory=dict)
+    fencing_levels: tuple[FencingLevel, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -159,6 +170,11 @@ def merge_desired_objects(cib: Cib, desired: DesiredCib) -> tuple[str, list[str]
         _add_or_replace_element(
             _get_or_create_section(root, "constraints"), build_constraint_element(desired_constraint), changes
         )
+    for level in desired.fencing_levels:
+        element = ET.Element(
+            "fencing-level", id=level.id, target=level.node, index=str(level.index), devices=level.device
+        )
+        _add_or_replace_element(_get_or_create_section(root, "fencing-topology"), element, changes)
     # Remove references to objects that were replaced above, such as a foreign tag on an operation.
     references.remove_with_dependents(root, ids_before - references.collect_object_ids(root))
     return ET.tostring(root, encoding="unicode"), changes

@@ -19,6 +19,7 @@ from webha.cluster.facts import (
     SitePage,
 )
 from webha.cluster.manifest import BACK_UP_CIB_COMMAND
+from webha.cluster.online import DIAGNOSTICS_COMMAND, build_online_wait_command
 from webha.cluster.patch import PATCH_CIB_SCRIPT
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
@@ -29,7 +30,6 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, read_secret_file, run_or_refuse
 
 _FIRST_PAGE_TIMEOUT_SECONDS = 300
-_DIAGNOSTICS_COMMAND = "timeout 10 crm_mon -1rf; journalctl -u corosync -u pacemaker -n 15 --no-pager -o cat"
 
 
 @operation()
@@ -151,28 +151,13 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None
             run_on_node(name, _build_record_running_config_script())
 
     if (yield from run_or_refuse(distribute_and_reload_key, "{}: run this again".format)):
-        yield _build_online_wait_command(names, 60)
+        yield build_online_wait_command(names, 60)
 
 
 def _build_record_running_config_script() -> str:
     return (
         f"mkdir -p /run/webha; sha256sum < {AUTHKEY_PATH} > {RUNNING_KEY_DIGEST_PATH}; "
         f"cp {COROSYNC_CONF_PATH} {RUNNING_CONF_PATH}.new; mv {RUNNING_CONF_PATH}.new {RUNNING_CONF_PATH}"
-    )
-
-
-def _build_online_wait_command(names: Iterable[str], seconds: int) -> StringCommand:
-    conditions = " && ".join(
-        f'printf \'%s\' "$s" | grep -q \'<node name="{name}".* online="true".* pending="false"\'' for name in names
-    )
-    return shell.build_wait_command(
-        (
-            f"s=$(timeout 10 crm_mon -1 --output-as=xml) && {conditions} && "
-            "printf '%s' \"$s\" | grep -q 'with_quorum=\"true\"'"
-        ),
-        seconds,
-        f"{', '.join(names)} to be online with quorum",
-        _DIAGNOSTICS_COMMAND,
     )
 
 
@@ -213,7 +198,7 @@ def activate_configuration(seconds: int = 120) -> Commands:
             f"corosync -t -c {COROSYNC_CONF_PATH}; systemctl stop pacemaker corosync; "
             "systemctl start corosync pacemaker"
         )
-        yield _build_online_wait_command([host.name], seconds)
+        yield build_online_wait_command([host.name], seconds)
 
 
 # Every node gets the same text and version, so it does not matter whose copy wins the first election. The CIB of a
@@ -294,7 +279,7 @@ def wait_for_nodes_online(nodes: Iterable[str], seconds: int = 120, wait: bool =
         )
     if not wait:
         raise shell.RefusedError("; ".join(problems) + ": run tasks/cluster.py first")
-    yield _build_online_wait_command(names, seconds)
+    yield build_online_wait_command(names, seconds)
 
 
 def build_cib_patch_command(live: cib.Cib, configuration: str) -> StringCommand:
@@ -374,7 +359,7 @@ def wait_for_resources(everywhere: str, once: str, nodes: Iterable[str], seconds
         ),
         seconds,
         f"{everywhere} to run on all nodes and {once} on one",
-        _DIAGNOSTICS_COMMAND,
+        DIAGNOSTICS_COMMAND,
         # On busy nodes Pacemaker runs one action at a time, and each action has its own timeout.
         overtime="crm_resource --wait --timeout=10min >/dev/null 2>&1",
     )
@@ -432,7 +417,7 @@ def site_reachable(
                 f"a page of this site at {url} (if another site answers there: run tasks/apache.py, "
                 "then 'apachectl -S' on its holder)"
             ),
-            f"{PAGE_CHECK_COMMAND.format(seconds=15, url=url)}; {_DIAGNOSTICS_COMMAND}",
+            f"{PAGE_CHECK_COMMAND.format(seconds=15, url=url)}; {DIAGNOSTICS_COMMAND}",
         )
     if not failing_urls:
         host.noop(f"a page of this site answers at {address}")

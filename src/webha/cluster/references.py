@@ -16,6 +16,7 @@ _MANAGED_TAGS = (
     "rsc_colocation",
     "rsc_order",
     "alert",
+    "fencing-level",
 )
 _WRAPPER_TAGS = ("group", "clone", "master", "bundle")  # resources that contain other resources
 _REFERENCE_TAGS = ("obj_ref", "resource_ref", "role")  # elements whose ``id`` refers to another object

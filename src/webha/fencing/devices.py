@@ -1,10 +1,10 @@
 """The fence devices that the setting ``fencing`` describes, and their packages and Pacemaker objects."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from webha.cluster.cib import Ban, DesiredCib, Operation, Primitive
-from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX
+from webha.cluster.cib import Ban, DesiredCib, FencingLevel, Operation, Primitive
+from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX, WATCHDOG_RESOURCE
 from webha.secrets import credentials
 
 PASSWORD_NAME = "fence_password"
@@ -40,13 +40,16 @@ class FenceDevice:
         return {**self.options, key: self.script_path} if self.password else dict(self.options)
 
 
-def read_devices(fencing: Mapping[str, Mapping[str, str]], names: Sequence[str]) -> list[FenceDevice]:
-    """Return a device for each of the nodes ``names``. Raises ValueError if the setting or a password is unusable."""
-    if set(fencing) != set(names):
+def read_devices(
+    fencing: Mapping[str, Mapping[str, str]], nodes: Sequence[str], sbd_nodes: Collection[str] = ()
+) -> list[FenceDevice]:
+    """Return the nodes' devices. Raises ValueError if a node cannot be fenced, or a device or password is unusable."""
+    if (covered := {*fencing, *sbd_nodes}) != set(nodes):
         raise ValueError(
-            f"fencing has devices for {', '.join(fencing)}, but the nodes are {', '.join(names)}: "
-            "every node needs exactly one (docs/fencing.md)"
+            f"fencing and sbd_nodes name {', '.join(sorted(covered))}, but the nodes are {', '.join(nodes)}: "
+            "every node needs a fence device, SBD or both (docs/fencing.md)"
         )
+    names = [name for name in nodes if name in fencing]
     for name in names:
         if secret := next((key for key in _SECRET_PARAMETERS if key in fencing[name]), None):
             raise ValueError(
@@ -87,23 +90,43 @@ def list_agent_packages(devices: Iterable[FenceDevice], debian: int) -> list[str
     return ["fence-agents", *sorted(package for name, package in tools.items() if name in names)]
 
 
-def build_fencing_cib(devices: Sequence[FenceDevice], existing_ids: Iterable[str]) -> DesiredCib:
-    """Return the CIB objects for ``devices``. Managed devices among ``existing_ids`` that are not named are removed."""
+def build_fencing_cib(
+    devices: Sequence[FenceDevice], existing_ids: Iterable[str], sbd_nodes: Collection[str] = (), sbd_timeout: int = 0
+) -> DesiredCib:
+    """Return the CIB objects for the devices and SBD. Other managed devices among ``existing_ids`` are removed."""
     operations = (Operation("start", "60s"), Operation("monitor", "60s", "60s"))
+    primitives = [
+        Primitive(device.id, f"stonith:{device.agent}", {"pcmk_host_list": device.node}, operations, device.parameters)
+        for device in devices
+    ]
+    # The delay matters only if the cluster splits into equal halves: the one with the active node then wins.
+    properties = {"stonith-enabled": "true", "priority-fencing-delay": "15s"} if devices or sbd_nodes else {}
+    if sbd_nodes:
+        hosts = {"pcmk_host_list": " ".join(sorted(sbd_nodes))}
+        primitives.append(Primitive(WATCHDOG_RESOURCE, "stonith:fence_watchdog", hosts, operations))
+        properties["stonith-watchdog-timeout"] = f"{2 * sbd_timeout}s"
+    levels = tuple(
+        FencingLevel(f"{device.id}-level-{index}", device.node, index, device_id)
+        for device in devices
+        if device.node in sbd_nodes
+        for index, device_id in enumerate((device.id, WATCHDOG_RESOURCE), 1)
+    )
+    managed_ids = select_managed_ids(existing_ids)
+    wanted_ids = {*(device.id for device in devices), *(level.id for level in levels)}
     return DesiredCib(
-        # The delay matters only if the cluster splits into equal halves: the one with the active node then wins.
-        properties={"stonith-enabled": "true", "priority-fencing-delay": "15s"} if devices else {},
-        primitives=tuple(
-            Primitive(
-                device.id, f"stonith:{device.agent}", {"pcmk_host_list": device.node}, operations, device.parameters
-            )
-            for device in devices
-        ),
+        properties=properties,
+        primitives=tuple(primitives),
+        fencing_levels=levels,
         # Many management controllers that share a network port cannot be reached from their own machine.
         constraints=tuple(Ban(f"{device.id}-not-on-target", device.id, device.node) for device in devices),
-        gone=tuple(sorted(set(select_managed_ids(existing_ids)) - {device.id for device in devices})),
+        gone=tuple(sorted({*managed_ids, *list_level_ids(managed_ids)} - wanted_ids)),
     )
 
 
 def select_managed_ids(resource_ids: Iterable[str]) -> list[str]:
     return [resource_id for resource_id in resource_ids if resource_id.startswith(RESOURCE_PREFIX)]
+
+
+def list_level_ids(resource_ids: Iterable[str]) -> list[str]:
+    """Return the ids that the fencing levels of the managed devices have, if they exist."""
+    return [f"{device_id}-level-{index}" for device_id in select_managed_ids(resource_ids) for index in (1, 2)]

@@ -1,4 +1,4 @@
-"""Operations that check the fence devices, wait until Pacemaker runs them, and use them without Pacemaker."""
+"""Operations that check and use the fence devices, wait until Pacemaker runs them, and start or stop SBD."""
 
 from collections.abc import Sequence
 from hashlib import sha256
@@ -7,8 +7,10 @@ from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
 from webha.cluster.facts import Cluster
+from webha.cluster.online import build_online_wait_command
 from webha.fencing.devices import FenceDevice
 from webha.fencing.manifest import CHECK_MARKER_PATH
+from webha.fencing.sbd import Sbd, render_sbd_config
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.facts import Files
@@ -34,6 +36,15 @@ _SWITCH_OFF_SCRIPT = """
 output=$(timeout 180 "/usr/sbin/$1" 2>&1) && exit 0
 echo "refused: $2 could not be fenced. Make sure that it is off, and name it in --data off=NAME,NAME." \\
   "$1 says: $(printf %s "$output" | grep . | tail -n 3 | tr '\\n' ' ')" >&2
+exit 1
+"""
+# If SBD cannot start, Corosync cannot either. The node then rejoins without SBD, while fencing is still suspended.
+_RESTART_SCRIPT = """
+[ "$1" = yes ] || systemctl -q disable sbd.service
+systemctl stop pacemaker.service corosync.service
+systemctl start corosync.service pacemaker.service && exit 0
+systemctl -q disable sbd.service; systemctl start corosync.service pacemaker.service
+echo "refused: SBD does not start, so fencing stays suspended: journalctl -u sbd" >&2
 exit 1
 """
 
@@ -71,21 +82,21 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
 
 
 @operation()
-def wait_for_devices(devices: Sequence[FenceDevice], seconds: int = 120) -> Commands:
+def wait_for_devices(ids: Sequence[str], seconds: int = 120) -> Commands:
     """Wait until Pacemaker runs every device, after clearing its earlier failures. Run it on one node only.
 
-    + devices: the devices of all nodes
+    + ids: the resource ids of the devices
     + seconds: how long to wait for each device
 
     Example::
 
-        wait_for_devices(devices=read_devices(settings.fencing, ["web1", "web2", "web3"]))
+        wait_for_devices(ids=["webha-fence-web1", "watchdog"])
     """
     status = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node").status
     pending = [
-        device.id
-        for device in devices
-        if status is None or not status.get_active_nodes(device.id) or device.id in status.fencing_state.failing_devices
+        device_id
+        for device_id in ids
+        if status is None or not status.get_active_nodes(device_id) or device_id in status.fencing_state.failing_devices
     ]
     if not pending:
         host.noop("Pacemaker runs all fence devices")
@@ -111,3 +122,59 @@ def switch_off_nodes(devices: Sequence[FenceDevice]) -> Commands:
     """
     for device in devices:
         yield _build_agent_command(_SWITCH_OFF_SCRIPT, device, "off")
+
+
+@operation()
+def enable_sbd() -> Commands:
+    """Make SBD start with Corosync. Refuses in a container, where SBD would reset the host.
+
+    Example::
+
+        enable_sbd()
+    """
+    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node")
+    if state.is_container:
+        raise shell.RefusedError("this node is a container, where SBD would reset the host")
+    if state.is_enabled:
+        host.noop("SBD starts with Corosync")
+    else:
+        yield shell.build_command("systemctl", "-q", "enable", "sbd.service")
+
+
+@operation()
+def restart_for_sbd(enabled: bool, nodes: Sequence[str], seconds: int = 180) -> Commands:
+    """Restart Corosync and Pacemaker, so that SBD starts or stops with them. Run it on one node at a time.
+
+    It is not idempotent. It waits until all nodes are online, both before and after the restart.
+
+    + enabled: whether SBD is to run afterwards; if so, it must already be enabled
+    + nodes: names of all nodes in the cluster
+    + seconds: how long to wait for the nodes
+
+    Example::
+
+        restart_for_sbd(enabled=True, nodes=["web1", "web2", "web3"])
+    """
+    yield build_online_wait_command(nodes, seconds)
+    yield shell.build_script(_RESTART_SCRIPT, "yes" if enabled else "no")
+    yield build_online_wait_command(nodes, seconds)
+
+
+@operation()
+def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
+    """Fail if this node is one of ``nodes`` and does not run SBD with ``timeout``.
+
+    Pacemaker would otherwise count the node as fenced although nothing resets it.
+
+    + nodes: names of the nodes that must run SBD
+    + timeout: the watchdog's timeout in seconds
+
+    Example::
+
+        require_sbd(nodes=["web1", "web2", "web3"], timeout=5)
+    """
+    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node")
+    if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):
+        yield shell.build_refusal("SBD is not running with the current settings: run deploy.py")
+    else:
+        host.noop("SBD runs where it should")

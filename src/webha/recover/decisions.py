@@ -61,10 +61,11 @@ def parse_node_list(text: str | None) -> set[str]:
 def find_missing_confirmation(lost: Collection[str], settings: Settings) -> str:
     """Return how to confirm the recovery, or "" if it is confirmed. Fence devices can stand in for ``off``."""
     off = parse_node_list(settings.off)
-    if settings.confirm == settings.cluster_name and (off <= set(lost) if settings.fencing else off == set(lost)):
+    without_device = [name for name in lost if name not in settings.fencing]
+    if settings.confirm == settings.cluster_name and set(without_device) <= off <= set(lost):
         return ""
     command = f"pyinfra inventory.py tasks/recover.py --data confirm={settings.cluster_name}"
-    if settings.fencing:
+    if not without_device:
         return f"To switch {' and '.join(lost)} off with their fence devices and go on: {command}"
     return f"Make sure that {' and '.join(lost)} are off and stay off, then: {command} --data off={','.join(lost)}"
 

@@ -91,9 +91,14 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         return self.active_port if self.active_interface else None
 
     @property
+    def manages_fencing(self) -> bool:
+        """True if the settings describe fence devices or SBD."""
+        return bool(self.fencing or self.sbd_nodes)
+
+    @property
     def is_fencing_enabled(self) -> bool:
         """True if Pacemaker is to fence, with managed devices or the owner's."""
-        return self.stonith_enabled or bool(self.fencing)
+        return self.stonith_enabled or self.manages_fencing
 
     @property
     def has_trusted_certificate(self) -> bool:

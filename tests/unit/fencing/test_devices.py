@@ -23,7 +23,7 @@ def secrets_dir(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"web9": IPMI[NAMES[0]]}, "every node needs exactly one"),
+        ({"web9": IPMI[NAMES[0]]}, "every node needs a fence device, SBD or both"),
         ({NAMES[1]: IPMI[NAMES[0]]}, "the wrong machine could be switched off"),
         ({NAMES[1]: {**IPMI[NAMES[1]], "password": "hunter2"}}, "write the password into secrets/fence_password$"),
         ({NAMES[1]: {**IPMI[NAMES[1]], "pcmk_host_map": "a:1"}}, "with the parameter plug"),

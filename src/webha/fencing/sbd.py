@@ -1,0 +1,118 @@
+"""Diskless SBD: its state on a node, and the decisions that follow from that state."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import ClassVar
+
+from webha.fencing.manifest import SBD_CONFIG_PATH
+from webha.ground import probe
+from webha.ground.conversions import JsonSerializable
+from webha.ground.fact import Probe
+from webha.ground.manifest import MANAGED_HEADER
+from webha.ground.render import render
+
+# The watchdog's state comes from sysfs, because opening the device would arm it.
+_FLAG_TESTS = {
+    "is_container": "systemd-detect-virt --quiet --container",
+    "has_watchdog": "[ -c /dev/watchdog ]",
+    "is_watchdog_open": "grep -qsx active /sys/class/watchdog/watchdog0/state",
+    "is_corosync_running": "systemctl -q is-active corosync.service",
+    "is_enabled": "systemctl -q is-enabled sbd.service",
+    "is_running": "systemctl -q is-active sbd.service",
+    "is_stale": f"[ {SBD_CONFIG_PATH} -nt /run/sbd.pid ]",
+}
+
+
+@dataclass(frozen=True)
+class SbdState(JsonSerializable):
+    """The state of SBD and the watchdog on one node."""
+
+    configuration: str = ""  # empty unless this project wrote the file
+    is_container: bool = False
+    has_watchdog: bool = False
+    is_watchdog_open: bool = False
+    is_corosync_running: bool = False
+    is_enabled: bool = False
+    is_running: bool = False
+    is_stale: bool = False  # the configuration has changed since SBD started
+
+    def needs_restart(self, configuration: str | None) -> bool:
+        """Return True if Corosync must restart for SBD to run with ``configuration``, or to stop if that is None."""
+        if configuration is None:
+            return bool(self.configuration) and self.is_running
+        is_current = self.is_running and not self.is_stale and self.configuration.strip() == configuration.strip()
+        return self.is_corosync_running and not is_current
+
+
+class Sbd(Probe[SbdState]):
+    """Whether this node can run SBD, and whether it does.
+
+    Example::
+
+        host.get_fact(Sbd)
+        # SbdState(configuration="", is_container=False, has_watchdog=True, ...)
+    """
+
+    lasting: ClassVar = False
+
+    def command(self) -> str:
+        """Return the script that reads the configuration and prints the name of each flag that is true."""
+        return probe.build_script(
+            {
+                "configuration": f"! grep -qsF '{MANAGED_HEADER}' {SBD_CONFIG_PATH} || cat {SBD_CONFIG_PATH}",
+                "flags": "\n".join(
+                    f"if {test} 2>/dev/null; then echo {flag}; fi" for flag, test in _FLAG_TESTS.items()
+                ),
+            }
+        )
+
+    def answer(self, answers: probe.Answers) -> SbdState:
+        flags = {flag: flag in answers["flags"].lines for flag in _FLAG_TESTS}
+        return SbdState(answers["configuration"].text, **flags)
+
+
+def render_sbd_config(timeout: int) -> str:
+    return render("fencing/sbd.j2", timeout=timeout)
+
+
+def list_nodes_to_restart(
+    states: Mapping[str, SbdState | None], sbd_nodes: Collection[str], configuration: str
+) -> list[str]:
+    """Return the nodes on which SBD must start, stop or load ``configuration`` while Corosync is running."""
+    return [
+        name
+        for name, state in states.items()
+        if state is not None and state.needs_restart(configuration if name in sbd_nodes else None)
+    ]
+
+
+def find_sbd_problems(
+    states: Mapping[str, SbdState | None], sbd_nodes: Collection[str], configuration: str
+) -> list[str]:
+    """Return the reasons why SBD cannot be set up as the settings say."""
+    problems = [
+        f"{name} is in sbd_nodes, but {obstacle}"
+        for name, state in states.items()
+        if name in sbd_nodes and (obstacle := _describe_obstacle(state))
+    ]
+    stopped = [name for name, state in states.items() if state is None or not state.is_corosync_running]
+    if not problems and stopped and list_nodes_to_restart(states, sbd_nodes, configuration):
+        problems.append(
+            f"changing SBD restarts Corosync node by node, but it is not running on {', '.join(stopped)}: "
+            "deploy with the previous sbd_nodes and sbd_timeout first"
+        )
+    return problems
+
+
+def _describe_obstacle(state: SbdState | None) -> str:
+    if state is None:
+        return "the state of its watchdog cannot be read"
+    if state.is_container:
+        return "it is a container, where SBD would reset the host: use a fence agent (docs/fencing.md)"
+    if not state.configuration and (state.is_enabled or state.is_running):
+        return "SBD was set up there by hand: to keep it, set stonith_enabled = True instead (docs/fencing.md)"
+    if not state.has_watchdog:
+        return "it has no /dev/watchdog: add a watchdog to the machine and load its driver (docs/fencing.md)"
+    if state.is_watchdog_open and not state.is_running:
+        return "another program uses its watchdog: fuser -v /dev/watchdog*"
+    return ""
