@@ -10,6 +10,8 @@ import tempfile
 from pathlib import Path
 
 from lab import visitor
+from lab.layout import NODES
+from lab.limits import limit_cpu
 from tests.faults import reach, report
 from tests.faults.catalogue import FAULTS, NOT_SHOWN, SHORT
 from tests.faults.course import bench, order, sound
@@ -22,6 +24,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all; --list names them")
     parser.add_argument("--times", type=int, default=1, help="how often each")
     parser.add_argument("--failover", choices=("fast", "document"), help="deploy this first; default: what is deployed")
+    parser.add_argument("--cpu", type=float, metavar="SHARE", help="limit each node to this share of a processor")
     parser.add_argument("--short", action="store_true", help=f"only {', '.join(SHORT)}")
     parser.add_argument("--walk", type=int, default=0, metavar="N", help="N faults in random order, of those given")
     parser.add_argument("--seed", type=int, help="the walk that had this seed, again")
@@ -65,9 +68,13 @@ def main() -> int:
     print(f"faults: {len(names)} runs, kept in {file}", file=sys.stderr)
     visitor.connect_guest()
     try:
+        for node in NODES if given.cpu else ():
+            limit_cpu(node, given.cpu)
         result = bench([FAULTS[name] for name in names], given.failover or reach.failover(), file, seed)
     finally:
         visitor.remove_guest()
+        for node in NODES if given.cpu else ():
+            limit_cpu(node, None)
     if given.docs:
         report.write([result])
     print(json.dumps(result))

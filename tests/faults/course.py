@@ -66,7 +66,7 @@ def save(file: Path, result: dict[str, Any]) -> None:
 def once(fault: Fault, site: Site, failover: str) -> Run:
     """Run the fault; if the cluster is not whole after it, repair it and say so."""
     try:
-        result = run(fault, site, failover)
+        result = run(fault, site, failover, observe_return=True)
     except (NotDoneError, LabError, OSError, subprocess.SubprocessError) as error:
         result = {"fault": fault.name, "failover": failover, "outcome": f"not begun: {error}"}
     if result["outcome"] != "whole":

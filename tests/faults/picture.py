@@ -38,12 +38,12 @@ _SETTINGS: Any = {
 
 
 def gaps(found: Mapping[str, Sequence[Sequence[float]]]) -> Figure:
-    """Draw the median of each failure's gap as two bars, one for each setting."""
+    """Draw each failure's gap of reads as two bars, one for each setting, and label them with the gap of writes."""
     height = 54 * len(found) + 60
     figure = Figure(figsize=(WIDTH * PIXEL, height * PIXEL))
     axes = figure.add_axes((0.01, 0, 0.98, 1 - 60 / height))
     axes.axis("off")
-    axes.set(xlim=(0, 1.5 * max(both[0] for cells in found.values() for both in cells)), ylim=(len(found) - 0.4, -0.5))
+    axes.set(xlim=(0, 1.6 * max(both[0] for cells in found.values() for both in cells)), ylim=(len(found) - 0.4, -0.5))
     looks: dict[str, Any] = {
         '"document", the default': {"facecolor": BAD, "edgecolor": BAD},
         '"fast"': {"facecolor": "white", "edgecolor": BAD, "hatch": "////"},
@@ -52,9 +52,8 @@ def gaps(found: Mapping[str, Sequence[Sequence[float]]]) -> Figure:
         places = [row + 0.28 * setting for row in range(len(found))]
         seconds = [both[setting] for both in found.values()]
         axes.barh(places, [one[0] for one in seconds], 0.24, label=name, **look)
-        for place, (median, *worst) in zip(places, seconds, strict=True):
-            words = f"{median} s" + "".join(f" (worst {one})" for one in worst)
-            axes.text(median + 0.15, place, words, va="center", size=9.5)
+        for place, (reads, writes) in zip(places, seconds, strict=True):
+            axes.text(reads + 0.15, place, f"{reads} s (writes {writes})", va="center", size=9.5)
     for row, failure in enumerate(found):
         axes.text(0, row - 0.29, failure, va="center")
     figure.text(0.01, 1 - 14 / height, "How long visitors wait for an answer", size=12, weight="bold", va="center")

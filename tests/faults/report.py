@@ -9,7 +9,6 @@ import re
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from statistics import median
 from typing import Any
 
 from tests.faults.catalogue import FAULTS, NOT_SHOWN
@@ -23,38 +22,36 @@ Setting = tuple[str, str]  # failover, and what served
 _BEGIN = """\
 # Failures: what a client sees
 
-Measured, not promised. Every line comes from `script/bench faults`, which puts the deployed lab (`script/demo`) through the fault while a client reads
-and writes through the virtual IP. Written by `python -m tests.faults.report`; do not edit by hand. A fault's name leads to its worst run,
-second by second.
+`script/bench faults` puts the deployed lab through each fault while a client reads and writes through the virtual IP.
+`python -m tests.faults.report` writes this page; do not edit it. Each fault links to a chart of its worst run.
 
-- **The machine** here: {machine}. Three nodes share it, and its kernel, with the client.
-- **The client** is in the nodes' network and opens a new connection 20 times a second, whatever became of the others, every other time to write. It waits
-  5 seconds for an answer and does not repeat a request.
-- **An acknowledged write** was answered with 200. It is then a row in Galera and a file on Gluster, both synced. *Lost* is one that is not there on every
-  node, as row and as file, when the fault is over.
-- **The longest gap** is the longest time without any good answer between the fault and the end, when all is whole again. A request that was under way in
-  the fault counts when its answer comes. *Writes*: the same among the writes alone.
-- **Errors** are requests that got no 200 within 5 s. Even a gap of half a second has some: nobody repeats them.
-- **Two owners**: how long two nodes had the virtual IP configured at the same time, looked at every 20 ms from outside; a node that stands still does not
-  count while it does. **Two served**: how long the client got answers from two by turns.
-- **Whole after**: all three nodes, databases, mounts and bricks in, nothing left to heal; counted from the moment somebody lent a hand (power, cable, what the column *hands*
-  says), or from the fault where nobody did. In that case it is looked at only some seconds after the fault, so small numbers mean "at most".
-- **Afterwards** an audit looks at everything on all nodes: one holder, one configuration, membership, database states and checksums, heal, files, the
-  status. What it found stands below the table.
-"""  # noqa: E501
+- **Machine:** {machine}, shared by the three nodes and the client.
+- **Client:** opens 20 connections a second, half of them writes. It waits 5 s for an answer and never retries.
+- **Reads, writes:** the longest time without a successful one, in the worst run. The **target** applies to reads.
+- **Errors:** requests that got no status 200 within 5 s.
+- **After return:** the share of requests that failed in the two minutes after the node came back.
+- **Lost writes:** an acknowledged write is a synced row in Galera and a synced file on GlusterFS. It is lost if any
+  node lacks either afterwards.
+- **Two owners:** how long two running nodes had the virtual IP, sampled every 20 ms. **Two served:** how long two
+  nodes answered in turn.
+- **Healthy after:** the time until all layers are complete and all files are healed. It counts from the repair
+  (power, cable or the manual step), or from the fault if there was no repair.
+
+After each fault, an audit compares all nodes' configuration, membership, databases and files, and runs the status.
+"""
 
 _LIMITS = """\
 ## What this lab cannot show
 
 {limits}
 
-The nodes share one kernel and two cores or so: what takes processor time (a boot, a heal, a deploy) is slower than on machines of their own, and a node's
-boot is faster than a real machine's.
-"""  # noqa: E501
+Booting, healing and deploying compete for the same processors here, which
+[can delay writes](performance.md#while-a-node-catches-up). A container boots faster than a real machine.
+"""
 
 _HEAD = (
-    "| fault | runs | gap, median / worst s | writes, worst s | aim s | errors, worst | lost writes | two owners s | "
-    "two served s | whole after s | hands |\n|---|---|---|---|---|---|---|---|---|---|---|"
+    "| fault | runs | reads, s | writes, s | target, s | errors | after return | lost writes | two owners, s | "
+    "two served, s | healthy after, s | manual step |\n|---|---|---|---|---|---|---|---|---|---|---|---|"
 )
 
 
@@ -71,7 +68,7 @@ def number(value: float | None, digits: int = 1) -> str:
 def row(name: str, setting: Setting, runs: Sequence[Run]) -> str:
     """Return a fault's line."""
     measured = [one for one in runs if "gap_s" in one]
-    gaps = [one["gap_s"] for one in measured]
+    after_return = [one["return_error_percent"] for one in measured if one.get("return_error_percent") is not None]
     whole = [one["whole_after_mend_s"] for one in measured if one.get("whole_after_mend_s") is not None]
     fault = FAULTS.get(name)
     bound = fault.bound if fault and setting[0] == "fast" else None
@@ -81,10 +78,11 @@ def row(name: str, setting: Setting, runs: Sequence[Run]) -> str:
         if any("series" in one for one in runs)
         else cell(name),
         f"{len(runs)}" + (f", **{failed} not whole**" if failed else ""),
-        f"{number(median(gaps))} / {number(max(gaps))}" if gaps else "-",
+        number(max((one["read_gap_s"] for one in measured), default=None)),
         number(max((one["write_gap_s"] for one in measured), default=None)),
         f"{bound:g}" if bound is not None else "-",
         max((one["errors"] for one in measured), default="-"),
+        f"{max(after_return):.1f}%" if after_return else "-",
         sum(sum(one.get("missing", {}).values()) for one in runs),
         number(max((one.get("two_owners_s", 0.0) for one in runs), default=0.0), 2),
         number(max((one.get("two_served_s", 0.0) for one in runs), default=0.0), 2),
@@ -149,7 +147,7 @@ def page(results: Sequence[Mapping[str, Any]], machine: str) -> str:
             f"## failover = {setting[0]}, {setting[1]}\n",
             *[f"{said}\n" for said in took(results, setting)],
             "\n".join([_HEAD, *(row(name, setting, runs) for name, runs in by_fault.items())]),
-            "\nNot as it should be:\n" if wrong else "\nThe audit found nothing.\n",
+            "\nFindings:\n" if wrong else "\nThe audit found nothing.\n",
             *(["\n".join(wrong) + "\n"] if wrong else []),
         ]
     ends = sorted({sentence for result in results for sentence in result.get("at_the_end", ())})
@@ -187,9 +185,9 @@ def write(results: Sequence[Mapping[str, Any]], docs: Path = DOCS, kept: Path = 
 
 
 def gaps(text: str) -> dict[str, list[list[float]]]:
-    """Return the README's table: for each failure and setting the median and, of several runs, the worst."""
-    rows = re.findall(r"^\| ([^|]+) \| ([\d.]+ s[^|]*) \| ([\d.]+ s[^|]*) \|$", text, re.MULTILINE)
-    return {name: [[float(one) for one in re.findall(r"([\d.]+) s", cell)] for cell in cells] for name, *cells in rows}
+    """Return the README's table: for each failure and setting, the gaps of reads and of writes."""
+    rows = re.findall(r"^\| ([^|]+) \| ([\d.]+ / [\d.]+) s \| ([\d.]+ / [\d.]+) s \|$", text, re.MULTILINE)
+    return {name: [[float(gap) for gap in cell.split(" / ")] for cell in cells] for name, *cells in rows}
 
 
 def pictures(docs: Path = DOCS, kept: Path = RUNS) -> dict[Path, dict[str, Any]]:

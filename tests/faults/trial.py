@@ -4,7 +4,7 @@ not.
 
 import subprocess
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from lab import disk, visitor
@@ -38,8 +38,12 @@ class Moments:
     said: list[str] = field(default_factory=list)
 
 
-def run(fault: Fault, site: Site, failover: str) -> dict[str, Any]:
-    """Put the cluster through ``fault`` once and say what it was like. Raises NotDoneError where it cannot begin."""
+def run(fault: Fault, site: Site, failover: str, *, observe_return: bool = False) -> dict[str, Any]:
+    """Put the cluster through ``fault`` once and return the measurements. Raises NotDoneError if it cannot begin.
+
+    With ``observe_return``, a fault that has ``measures_return`` runs until two minutes after the node's return.
+    """
+    fault = replace(fault, measures_return=fault.measures_return and observe_return)
     wait(lambda: unhealthy() == "", PATIENCE, "whole before the fault", 1)
     active = holder()
     if active is None:

@@ -6,6 +6,7 @@ import pytest
 from jinja2 import UndefinedError
 
 from webha.cluster.corosync_conf import parse_dotted_keys
+from webha.fencing.sbd import render_sbd_config
 from webha.ground.render import render
 from webha_node.site.apps import APPS
 
@@ -36,6 +37,7 @@ def rendered():
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:
             if template.startswith(prefix):
                 found.setdefault(template, {}).setdefault(node, []).append(text)
+    found["fencing/sbd.j2"] = {name: [render_sbd_config(5)] for name in NAMES}
     for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2"):  # only a surviving node has these
         found[template] = {name: [render(template)] for name in NAMES}
     for app in APPS:

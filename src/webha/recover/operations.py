@@ -46,7 +46,7 @@ for name in standby {MAINTENANCE_ATTRIBUTE}; do crm_attribute --type nodes --nod
 sync {AUTHKEY_PATH}.new; mv {AUTHKEY_PATH}.new {AUTHKEY_PATH}
 corosync-cfgtool -R; sha256sum < {AUTHKEY_PATH} > {RUNNING_KEY_DIGEST_PATH}
 corosync-quorumtool -e 1
-"""  # noqa: E501
+"""  # noqa: E501 (one shell command)
 
 
 def _build_exclusive_script(text: str, *arguments: str) -> StringCommand:

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.faults import report
+from tests.faults import measure, report
 from tests.faults.catalogue import FAULTS, NOT_SHOWN, SHORT
 from tests.faults.course import order, save, summarised
 
@@ -13,6 +13,7 @@ def outcome(fault, gap=2.0, failover="fast", **more):
         "failover": failover,
         "outcome": "whole",
         "gap_s": gap,
+        "read_gap_s": gap,
         "write_gap_s": gap + 1,
         "errors": 7,
         "whole_after_mend_s": 12.3,
@@ -34,10 +35,10 @@ def lines(text):
     return [line for line in text.splitlines() if line.startswith(("| [", "| **", "| power", "| x"))]
 
 
-def test_a_fault_has_a_line_with_median_and_worst():
-    text = page(*(outcome("power-cut-active", gap) for gap in (3.0, 4.1, 5.5)))
+def test_a_fault_has_a_line_with_its_worst_figures():
+    text = page(*(outcome("power-cut-active", gap, return_error_percent=gap / 10) for gap in (3.0, 4.1, 5.5)))
     (line,) = lines(text)
-    assert "| 3 | 4.1 / 5.5 | 6.5 | 4.5 | 7 | 0 | 0.04 | 0.00 | 12.3 | - |" in line
+    assert "| 3 | 5.5 | 6.5 | 4.5 | 7 | 0.6% | 0 | 0.04 | 0.00 | 12.3 | - |" in line
     assert "(failures/power-cut-active.svg)" in line
 
 
@@ -90,8 +91,8 @@ def test_the_pictures_show_the_results_in_the_repository():
 
 
 def test_the_gaps_are_read_from_the_table():
-    table = "| failure | a | b |\n|---|---|---|\n| power cut | 8.7 s (worst of five: 9.2 s) | 3.5 s |\n"
-    assert report.gaps(table) == {"power cut": [[8.7, 9.2], [3.5]]}
+    table = "| failure | a | b |\n|---|---|---|\n| power cut | 8.7 / 9.2 s | 3.5 / 3.6 s |\n"
+    assert report.gaps(table) == {"power cut": [[8.7, 9.2], [3.5, 3.6]]}
     assert len(report.gaps((report.DOCS.parent / "README.md").read_text())) >= 5
 
 
@@ -135,3 +136,10 @@ def test_a_catalogue_in_one_piece_says_how_long_it_took_and_a_few_faults_do_not(
     text = report.page([whole, few], "2 cores")
     assert f"{len(FAULTS)} runs one after the other took 48 minutes." in text
     assert "3 minutes" not in text
+
+
+def test_only_requests_sent_within_the_window_count_after_a_return():
+    statuses = {1.0: 0, 10.0: 200, 11.0: 503, 12.0: 200, 13.0: 200, 30.0: 0}
+    requests = [measure.Request("read", 0, begin, begin + 1, status, "") for begin, status in statuses.items()]
+    assert measure.compute_error_percent(requests, 10, 20) == 25
+    assert measure.compute_error_percent(requests, 40, 50) is None

@@ -58,6 +58,9 @@ def test_an_interrupted_recovery_may_have_removed_the_grastate_file() -> None:
         ({"confirm": "hacloud", "fencing": FENCING}, True),
         ({"confirm": "hacloud", "fencing": FENCING, "off": "web3"}, False),
         ({"fencing": FENCING}, False),
+        ({"confirm": "hacloud", "sbd_nodes": list(FENCING)}, False),
+        ({"confirm": "hacloud", "fencing": {"web1": FENCING["web1"]}}, False),
+        ({"confirm": "hacloud", "fencing": {"web1": FENCING["web1"]}, "off": "web2"}, True),
     ],
 )
 def test_it_needs_the_clusters_name_and_every_lost_node_off(data: dict[str, object], is_confirmed: bool) -> None:
