@@ -1,9 +1,12 @@
-"""A site of any size comes in with the same memory: what a reader allocates at most does not grow with the files or
-the rows.
+"""A reader's peak memory does not grow with the number of files or rows.
+
+Each reader is measured in a new interpreter, because tracemalloc would also count the greenlets of earlier tests.
 """
 
 import gzip
 import io
+import subprocess
+import sys
 import tarfile
 import tempfile
 import tracemalloc
@@ -14,6 +17,7 @@ from pathlib import Path
 import pytest
 
 from tests.unit.site.sample_dumps import mysqldump, table
+from tests.unit.stubs import ROOT
 from webha.formats import normalized_tar
 from webha.site.transfer import dumps
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
@@ -52,7 +56,21 @@ def unpack(folder: Path, path: Path) -> None:
     release_store.unpack_archive(path, into, links=False)
 
 
-def peak(work: partial[None]) -> int:
+def write_dump(folder: Path, count: int) -> Path:
+    path = folder / f"{count}.sql.gz"
+    row = f"INSERT INTO `node` VALUES (1,'{'x' * 1000}');\n"
+    path.write_bytes(gzip.compress(mysqldump(table() + row * count).encode(), 1))
+    return path
+
+
+def filter_dump(folder: Path, path: Path) -> None:
+    dumps.prepare_dump(path, folder / "cache")
+
+
+READERS = {"look": look, "repack": repack, "unpack": unpack, "dump": filter_dump}
+
+
+def measure_peak(work: Callable[[], None]) -> int:
     tracemalloc.start()
     try:
         work()
@@ -61,28 +79,21 @@ def peak(work: partial[None]) -> int:
         tracemalloc.stop()
 
 
-def least(work: Callable[[Path, Path], None], top: Path, count: int) -> int:
-    """Return the least of seven peaks: now and then Python enlarges its table of interned names, by up to a
-    megabyte.
-    """
-    folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(7)]
-    return min(peak(partial(work, folder, archive(folder, count))) for folder in folders)
+def measure_least_peak(reader: str, top: Path, count: int) -> int:
+    """Return the least of three peaks, because Python sometimes enlarges its table of interned names by a megabyte."""
+    write_input = write_dump if reader == "dump" else archive
+    folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(3)]
+    return min(measure_peak(partial(READERS[reader], folder, write_input(folder, count))) for folder in folders)
 
 
-@pytest.mark.parametrize("work", [look, repack, unpack])
-def test_an_archive_of_more_files_needs_no_more_memory(tmp_path, monkeypatch, work):
-    monkeypatch.setattr(
-        release_store, "_MAX_BUFFERED_FILES", 5
-    )  # how many of them wait for a writer is chance, and 3 KB each
-    few, many = (least(work, tmp_path, count) for count in (FEW, MANY))
+@pytest.mark.parametrize("reader", READERS)
+def test_a_larger_input_needs_no_more_memory(tmp_path, reader):
+    command = [sys.executable, "-m", __name__, reader, tmp_path]
+    few, many = map(int, subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout.split())
     assert many - few < OF_ONE * (MANY - FEW)
 
 
-def test_a_longer_dump_needs_no_more_memory(tmp_path):
-    row = f"INSERT INTO `node` VALUES (1,'{'x' * 1000}');\n"
-    peaks = []
-    for count in (FEW, MANY):
-        path = tmp_path / f"{count}.sql.gz"
-        path.write_bytes(gzip.compress(mysqldump(table() + row * count).encode(), 1))
-        peaks.append(peak(partial(dumps.prepare_dump, path, tmp_path / "cache")))
-    assert peaks[1] - peaks[0] < OF_ONE * (MANY - FEW)
+if __name__ == "__main__":
+    # Each file that waits for a writer takes 3 KB, and their number depends on the scheduler.
+    release_store._MAX_BUFFERED_FILES = 5
+    print(*(measure_least_peak(sys.argv[1], Path(sys.argv[2]), count) for count in (FEW, MANY)))
