@@ -110,7 +110,8 @@ DUMP = str(Path(__file__).parent / "site" / "mysql8.sql")
 
 @pytest.mark.parametrize("task", TASKS)
 def test_every_task_runs_alone(task):
-    assert prepare(f"tasks/{task}.py", openstack_cloud="lab", part="ca", database=DUMP, node=NAMES[0]).operations
+    data = {"openstack_cloud": "lab", "part": "ca", "database": DUMP, "node": NAMES[0]}
+    assert prepare(f"tasks/{task}.py", **data, sbd_nodes=list(NAMES) if task == "sbd" else []).operations
 
 
 def test_the_cloud_comes_last_and_is_all_that_the_control_machine_has():

@@ -133,7 +133,7 @@ def test_the_wait_for_all_nodes_reads_crm_mon(tmp_path, suite, old, new, code):
     (tmp_path / "shown").write_text(shown.replace(old, new) if old else shown)
     fake_program(tmp_path, "crm_mon", f"cat {tmp_path}/shown")
     fake_program(tmp_path, "journalctl", ":")
-    done = execute(cluster._build_online_wait_command(NAMES, 0), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    done = execute(cluster.build_online_wait_command(NAMES, 0), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
     assert done.returncode == code
 
 
