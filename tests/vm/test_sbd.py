@@ -19,11 +19,13 @@ CONTAINERS = [name for name in ADDRESSES if name != VM]
 CONTAINER_DEVICES = {name: ALL_DEVICES[name] for name in CONTAINERS}
 HAS_ADDRESS = f"ip -o address show to {VIP}/32"
 DEAD_MARKER = bmc.DIRECTORY / f"{VM}.dead"
+FENCING_STEPS = ("tasks/cluster.py", "tasks/fencing.py")  # a whole deploy takes ten minutes under emulation
 SBD_TIMEOUT = 15  # an emulated machine can stall for longer than the default
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _controllers() -> Iterator[None]:
+    bmc.stop_controllers()  # those of an interrupted run
     bmc.start_controllers()
     yield
     bmc.stop_controllers()
@@ -69,12 +71,12 @@ def test_a_container_is_refused_before_anything_is_installed(cluster: Cluster) -
 def test_sbd_is_turned_on_in_a_running_cluster(cluster: Cluster) -> None:
     write_settings(CONTAINER_DEVICES, [VM])
     boot_id = on(VM, BOOT_ID)
-    cluster.run("deploy.py", "-y")
+    cluster.run(*FENCING_STEPS, "-y")
     assert on(VM, "cat /sys/class/watchdog/watchdog0/state /sys/class/watchdog/watchdog0/timeout").split() == [
         "active",
         str(SBD_TIMEOUT),
     ]
-    assert "] Success" not in " ".join(cluster.run("deploy.py", "-y").split())
+    assert "] Success" not in " ".join(cluster.run(*FENCING_STEPS, "-y").split())
     assert on(VM, BOOT_ID) == boot_id
     assert [on(name, "command -v sbd || :") for name in CONTAINERS] == ["", ""]
 
@@ -93,7 +95,7 @@ def test_sbd_takes_over_from_a_dead_device(cluster: Cluster) -> None:
 def test_sbd_is_turned_off_without_a_reset(cluster: Cluster) -> None:
     write_settings({}, [])
     boot_id = on(VM, BOOT_ID)
-    cluster.run("deploy.py", "-y")
+    cluster.run(*FENCING_STEPS, "-y")
     assert on(VM, "cat /sys/class/watchdog/watchdog0/state") == "inactive"
     assert on(VM, "ls /usr/sbin/sbd /etc/default/sbd 2>/dev/null || :") == ""
     configuration = on(CONTAINERS[0], "cibadmin --query --scope configuration")

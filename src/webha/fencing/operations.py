@@ -135,7 +135,8 @@ def enable_sbd() -> Commands:
     state = read_or_refuse(Sbd, "cannot read the state of SBD on this node")
     if state.is_container:
         raise shell.RefusedError("this node is a container, where SBD would reset the host")
-    if state.is_enabled:
+    # Debian's package enables the unit without reloading systemd. "systemctl enable" reloads it.
+    if state.is_enabled and state.is_required:
         host.noop("SBD starts with Corosync")
     else:
         yield shell.build_command("systemctl", "-q", "enable", "sbd.service")

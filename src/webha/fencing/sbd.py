@@ -18,6 +18,7 @@ _FLAG_TESTS = {
     "is_watchdog_open": "grep -qsx active /sys/class/watchdog/watchdog0/state",
     "is_corosync_running": "systemctl -q is-active corosync.service",
     "is_enabled": "systemctl -q is-enabled sbd.service",
+    "is_required": "systemctl show -P Requires corosync.service | grep -qwF sbd.service",
     "is_running": "systemctl -q is-active sbd.service",
     "is_stale": f"[ {SBD_CONFIG_PATH} -nt /run/sbd.pid ]",
 }
@@ -33,6 +34,7 @@ class SbdState(JsonSerializable):
     is_watchdog_open: bool = False
     is_corosync_running: bool = False
     is_enabled: bool = False
+    is_required: bool = False  # systemd has loaded Corosync's dependency on SBD
     is_running: bool = False
     is_stale: bool = False  # the configuration has changed since SBD started
 
