@@ -1,12 +1,14 @@
 """Diskless SBD on the VM, with QEMU's watchdog; the containers have IPMI devices. The tests build on each other."""
 
 import json
+import re
 import time
 from collections.abc import Iterator
 
 import pytest
 
 from lab import bmc
+from lab.layout import NODES
 from tests.lab.nodes import ADDRESSES, VIP, eventually, everywhere, lab, on
 from tests.vm.conftest import FOLDER, LOG, VM, Cluster
 from tests.vm.test_vm import BOOT_ID, move_address_to_vm, wait_until_healthy
@@ -20,7 +22,8 @@ CONTAINER_DEVICES = {name: ALL_DEVICES[name] for name in CONTAINERS}
 HAS_ADDRESS = f"ip -o address show to {VIP}/32"
 DEAD_MARKER = bmc.DIRECTORY / f"{VM}.dead"
 FENCING_STEPS = ("tasks/cluster.py", "tasks/fencing.py")  # a whole deploy takes ten minutes under emulation
-SBD_TIMEOUT = 15  # an emulated machine can stall for longer than the default
+SBD_TIMEOUT = 30  # under emulation, Pacemaker can take 23 s to record that it has lost quorum
+START_HEARTBEAT = """systemd-run -q sh -c 'while sleep 1; do date "+heartbeat %s" > /dev/ttyS0; done'"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -41,21 +44,19 @@ def write_settings(fencing: dict[str, dict[str, str]], sbd_nodes: list[str]) -> 
 def isolate_vm_until_it_is_fenced(cluster: Cluster) -> None:
     """Cut the active VM off. It must reset itself before another node takes the address, and then rejoin."""
     move_address_to_vm()
-    boot_id, start = on(VM, BOOT_ID), time.monotonic()
+    on(VM, START_HEARTBEAT)
+    boot_id, start = on(VM, BOOT_ID), time.time()
     lab("isolate", VM)
     try:
-        eventually(lambda: any(on(name, HAS_ADDRESS) for name in CONTAINERS), 180, "the takeover")
-        takeover_seconds = time.monotonic() - start
+        eventually(lambda: any(on(name, HAS_ADDRESS) for name in CONTAINERS), 300, "the takeover")
+        takeover = time.time()
     finally:
         DEAD_MARKER.unlink(missing_ok=True)
         lab("rejoin", VM)
     eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 240, "a new boot", pause=5)
-    kernel_start_seconds = time.monotonic() - float(on(VM, "cut -d' ' -f1 /proc/uptime")) - start
-    print(
-        f"the new kernel started after {kernel_start_seconds:.0f} s, the address moved after {takeover_seconds:.0f} s"
-    )
-    assert takeover_seconds > 2 * SBD_TIMEOUT
-    assert kernel_start_seconds < takeover_seconds + SBD_TIMEOUT, "the boot loader takes some seconds after the reset"
+    last_heartbeat = int(re.findall(rb"heartbeat (\d+)\s", NODES[0].console.read_bytes())[-1])
+    print(f"the VM ran for another {last_heartbeat - start:.0f} s, the address moved after {takeover - start:.0f} s")
+    assert start < last_heartbeat < takeover - 2
     assert f" {VM}\n" not in (bmc.DIRECTORY / "log").read_text(), "the controller did not switch the VM"
     wait_until_healthy(cluster)
     assert f"{VM} was fenced on " in LOG.read_text()
