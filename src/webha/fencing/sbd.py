@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import ClassVar
 
+from webha.cluster.facts import RUNNING_CONF_PATH
 from webha.fencing.manifest import SBD_CONFIG_PATH
 from webha.ground import probe
 from webha.ground.conversions import JsonSerializable
@@ -16,7 +17,7 @@ _FLAG_TESTS = {
     "is_container": "systemd-detect-virt --quiet --container",
     "has_watchdog": "[ -c /dev/watchdog ]",
     "is_watchdog_open": "grep -qsx active /sys/class/watchdog/watchdog0/state",
-    "is_corosync_running": "systemctl -q is-active corosync.service",
+    "is_corosync_running": f"systemctl -q is-active corosync && grep -qsF '{MANAGED_HEADER}' {RUNNING_CONF_PATH}",
     "is_enabled": "systemctl -q is-enabled sbd.service",
     "is_required": "systemctl show -P Requires corosync.service | grep -qwF sbd.service",
     "is_running": "systemctl -q is-active sbd.service",
@@ -32,7 +33,7 @@ class SbdState(JsonSerializable):
     is_container: bool = False
     has_watchdog: bool = False
     is_watchdog_open: bool = False
-    is_corosync_running: bool = False
+    is_corosync_running: bool = False  # with this project's configuration; a deploy stops Debian's default cluster
     is_enabled: bool = False
     is_required: bool = False  # systemd has loaded Corosync's dependency on SBD
     is_running: bool = False

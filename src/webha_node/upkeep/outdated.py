@@ -68,7 +68,8 @@ def find_outdated_units() -> set[str]:
                 )
         except OSError:  # the process has exited
             continue
-    return unit_names - {""}
+    # SBD refuses to be restarted by itself. It restarts together with Corosync.
+    return {COROSYNC_UNIT if name == "sbd.service" else name for name in unit_names} - {""}
 
 
 def describe_reboot_reason(outdated_units: Iterable[str] = ()) -> str:

@@ -165,3 +165,11 @@ def test_a_database_that_is_killed_while_it_stops_gets_one_more_try(database):
     assert database("active", "success", -1, ("timeout", "success")) == ["stop", "start", "stop"]
     with pytest.raises(UpkeepError, match="does not stop by itself"):
         database("active", "success", -1, ("timeout", "timeout"))
+
+
+def test_an_outdated_sbd_is_restarted_through_corosync(tmp_path, monkeypatch):
+    (tmp_path / "7").mkdir()
+    (tmp_path / "7/maps").write_text("7f00-7f01 r-xp 0 08:01 5 /usr/sbin/sbd (deleted)\n")
+    (tmp_path / "7/cgroup").write_text("0::/system.slice/sbd.service\n")
+    monkeypatch.setattr(outdated, "PROC", tmp_path)
+    assert outdated.find_outdated_units() == {"corosync.service"}
