@@ -9,7 +9,13 @@ from shlex import quote
 from webha.cluster import operations as cluster
 from webha.cluster.facts import Cluster
 from webha.fencing import operations as fencing
-from webha.fencing.devices import build_fencing_cib, list_agent_packages, read_devices, select_managed_ids
+from webha.fencing.devices import (
+    build_fencing_cib,
+    list_agent_packages,
+    list_resource_ids,
+    read_devices,
+    select_managed_ids,
+)
 from webha.fencing.manifest import FENCING_PART, JOIN_CHECK_DROP_IN
 from webha.ground.manifest import build_program_command
 from webha.ground.render import render
@@ -23,7 +29,7 @@ if context.is_cluster_node():
     nodes = context.start_run()
     names = [node.name for node in nodes]
     data = context.get_settings()
-    existing_ids = [name for peer in survey.query_all_nodes(Cluster()).values() if peer for name in peer.resources]
+    existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))
 
     if data.manages_fencing:
         devices = context.call_or_abort(read_devices, data.fencing, names, data.sbd_nodes)
@@ -67,7 +73,7 @@ if context.is_cluster_node():
             cluster.cib_objects(
                 name="Fencing: unused devices removed",
                 wanted=replace(
-                    build_fencing_cib([], existing_ids),
+                    build_fencing_cib([], existing_ids, (), data.sbd_timeout),
                     properties={"stonith-enabled": str(data.stonith_enabled).lower()},
                 ),
                 _if=context.is_first_node,

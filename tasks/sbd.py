@@ -12,7 +12,7 @@ from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
 from webha.cluster.facts import Cluster
 from webha.fencing import operations as fencing
-from webha.fencing.devices import list_level_ids
+from webha.fencing.devices import list_level_ids, list_resource_ids
 from webha.fencing.manifest import SBD_CONFIG_PATH, SBD_PART, WATCHDOG_RESOURCE
 from webha.fencing.sbd import Sbd, find_sbd_problems, list_nodes_to_restart, render_sbd_config
 from webha.machine import operations as machine
@@ -22,7 +22,7 @@ from webha.run import context, survey
 if context.is_cluster_node():
     names = [node.name for node in context.start_run()]
     data = context.get_settings()
-    existing_ids = [name for peer in survey.query_all_nodes(Cluster()).values() if peer for name in peer.resources]
+    existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))
     states = survey.query_all_nodes(Sbd()) if data.sbd_nodes or WATCHDOG_RESOURCE in existing_ids else {}
 
     if data.sbd_nodes or any(state and state.configuration for state in states.values()):

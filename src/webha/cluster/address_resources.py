@@ -17,7 +17,7 @@ def build_vip_resource(settings: Settings, monitor_interval: str) -> Primitive:
         {"ip": settings.active_address, "cidr_netmask": manifest.PREFIX_LENGTH, "arp_count_refresh": "2"},
         _build_operations(settings, monitor_interval),
         overrides={"nic": settings.active_interface} if settings.active_interface else {},
-        meta={"priority": "1"} if settings.fencing else {},  # for priority-fencing-delay
+        meta={"priority": "1"} if settings.manages_fencing else {},  # for priority-fencing-delay
     )
 
 

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webha.cluster.cib import Ban, DesiredCib, FencingLevel, Operation, Primitive
+from webha.cluster.state import ClusterNodeState
 from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX, WATCHDOG_RESOURCE
 from webha.secrets import credentials
 
@@ -91,7 +92,7 @@ def list_agent_packages(devices: Iterable[FenceDevice], debian: int) -> list[str
 
 
 def build_fencing_cib(
-    devices: Sequence[FenceDevice], existing_ids: Iterable[str], sbd_nodes: Collection[str] = (), sbd_timeout: int = 0
+    devices: Sequence[FenceDevice], existing_ids: Iterable[str], sbd_nodes: Collection[str], sbd_timeout: int
 ) -> DesiredCib:
     """Return the CIB objects for the devices and SBD. Other managed devices among ``existing_ids`` are removed."""
     operations = (Operation("start", "60s"), Operation("monitor", "60s", "60s"))
@@ -106,7 +107,7 @@ def build_fencing_cib(
         primitives.append(Primitive(WATCHDOG_RESOURCE, "stonith:fence_watchdog", hosts, operations))
         properties["stonith-watchdog-timeout"] = f"{2 * sbd_timeout}s"
     levels = tuple(
-        FencingLevel(f"{device.id}-level-{index}", device.node, index, device_id)
+        FencingLevel(_format_level_id(device.id, index), device.node, index, device_id)
         for device in devices
         if device.node in sbd_nodes
         for index, device_id in enumerate((device.id, WATCHDOG_RESOURCE), 1)
@@ -123,10 +124,19 @@ def build_fencing_cib(
     )
 
 
+def list_resource_ids(peers: Mapping[str, ClusterNodeState | None]) -> list[str]:
+    """Return the ids of the Pacemaker resources that any of the nodes reports."""
+    return [resource_id for peer in peers.values() if peer for resource_id in peer.resources]
+
+
 def select_managed_ids(resource_ids: Iterable[str]) -> list[str]:
     return [resource_id for resource_id in resource_ids if resource_id.startswith(RESOURCE_PREFIX)]
 
 
 def list_level_ids(resource_ids: Iterable[str]) -> list[str]:
     """Return the ids that the fencing levels of the managed devices have, if they exist."""
-    return [f"{device_id}-level-{index}" for device_id in select_managed_ids(resource_ids) for index in (1, 2)]
+    return [_format_level_id(device_id, index) for device_id in select_managed_ids(resource_ids) for index in (1, 2)]
+
+
+def _format_level_id(device_id: str, index: int) -> str:
+    return f"{device_id}-level-{index}"

@@ -40,7 +40,7 @@ def test_a_nodes_own_password_wins_and_none_reaches_the_cib(tmp_path):
     devices = read_devices(IPMI | {NAMES[2]: {"agent": "fence_pve", "plug": "103"}}, NAMES)
     assert [device.password for device in devices] == ["common-secret", "own-secret", "common-secret"]
     assert [list(device.parameters)[-1] for device in devices] == ["ipmitool_path", "ipmitool_path", "password_script"]
-    assert "secret" not in merge_desired_objects(EMPTY, build_fencing_cib(devices, ()))[0] + repr(devices)
+    assert "secret" not in merge_desired_objects(EMPTY, build_fencing_cib(devices, (), (), 5))[0] + repr(devices)
     assert list_agent_packages(devices, 13) == ["fence-agents-ipmilan", "fence-agents-pve"]
     assert list_agent_packages(devices, 12) == ["fence-agents", "ipmitool"]
 
@@ -56,9 +56,9 @@ def test_devices_converge_and_only_managed_ones_are_removed():
     before = Cib("0.1", EMPTY.configuration.replace("<resources/>", f"<resources>{own}</resources>"))
     devices = read_devices(IPMI, NAMES)
     ids = ["my-fence", *(device.id for device in devices)]
-    configured = Cib("0.2", merge_desired_objects(before, build_fencing_cib(devices, ["my-fence"]))[0])
-    assert merge_desired_objects(configured, build_fencing_cib(devices, ids))[1] == []
-    after = merge_desired_objects(configured, build_fencing_cib([], ids))[0]
+    configured = Cib("0.2", merge_desired_objects(before, build_fencing_cib(devices, ["my-fence"], (), 5))[0])
+    assert merge_desired_objects(configured, build_fencing_cib(devices, ids, (), 5))[1] == []
+    after = merge_desired_objects(configured, build_fencing_cib([], ids, (), 5))[0]
     assert ("my-fence" in after, "webha-fence" in after) == (True, False)
 
 

@@ -5,10 +5,12 @@ from dataclasses import replace
 
 import pytest
 
+from webha.cluster.address_resources import build_vip_resource
 from webha.cluster.cib import Cib, merge_desired_objects
 from webha.fencing.devices import build_fencing_cib, read_devices
 from webha.fencing.sbd import Sbd, SbdState, find_sbd_problems, list_nodes_to_restart, render_sbd_config
 from webha.secrets import credentials
+from webha.settings.schema import Settings
 
 from ..prepared import prepare
 from ..stubs import NAMES
@@ -94,3 +96,8 @@ def test_sbd_starts_with_corosync_and_is_checked_before_fencing_is_enabled():
         "Fencing: devices configured and enabled",
     ]
     assert [step for step in steps if step in expected] == expected
+
+
+def test_the_active_node_gets_its_head_start_with_sbd_alone():
+    assert build_vip_resource(Settings({"sbd_nodes": NAMES}), "10s").meta == {"priority": "1"}
+    assert build_vip_resource(Settings({}), "10s").meta == {}
