@@ -1,4 +1,7 @@
-"""The how-to from beginning to end: three bare Debian machines become a highly available web server."""
+"""Turn three bare Debian machines into a highly available web server, or apply changed settings.
+
+The steps follow the how-to. A second run changes nothing. See docs/install.md.
+"""
 
 from pyinfra import local
 

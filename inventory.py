@@ -1,11 +1,11 @@
-"""The document's three machines. Replace names and addresses by your own, or set the WEBHA_SSH_* variables."""
+"""The cluster's machines, and how to log in to them. The WEBHA_SSH_* variables override the login."""
 
 from os import environ
 
+_user = environ.get("WEBHA_SSH_USER", "root")
 _login = {
-    "ssh_user": environ.get("WEBHA_SSH_USER", "root"),
-    # The cluster's daemons are root's: any other user needs sudo without a password, as cloud images give it.
-    "_sudo": environ.get("WEBHA_SSH_USER", "root") != "root",
+    "ssh_user": _user,
+    "_sudo": _user != "root",  # needs sudo without a password, as on cloud images
     "ssh_strict_host_key_checking": environ.get("WEBHA_SSH_HOST_KEYS", "accept-new"),
 }
 if "WEBHA_SSH_KEY" in environ:

@@ -1,6 +1,6 @@
 """Create a restore point of the database and the files now.
 
-It also works while one node is down. See docs/backup.md.
+It needs the setting backup_target in group_data/all.py, and also works while one node is down. See docs/backup.md.
 """
 
 from pyinfra import local

@@ -1,7 +1,7 @@
 """Run the site's own drush on the active node, as the web server's user.
 
 Options:
-    --data run="status"    the drush command and its arguments
+    --data run=COMMAND    the drush command and its arguments, in quotes
 
 See docs/sites.md.
 """

@@ -1,7 +1,7 @@
 """Export the site's code, database and uploads to the control machine.
 
 Options:
-    --data to=FOLDER    the directory to write to
+    --data to=FOLDER    the directory to write to (required)
 
 See docs/sites.md.
 """

@@ -1,13 +1,12 @@
 """Import the database and uploads of an existing site.
 
-Run deploy.py with site_source first.
+First set site_source to the site's code, and deploy with --data drupal_install=False. One archive, such as a hosting
+provider's backup, may be given for several options.
 
 Options:
-    --data database=DUMP    the SQL dump to import
-    --data files=ARCHIVE    the uploads to import
-    --data private=ARCHIVE  Drupal's private files
-
-One archive, such as a hoster's backup, may be given for several options.
+    --data database=DUMP      the SQL dump to import
+    --data files=ARCHIVE      the uploads to import
+    --data private=ARCHIVE    Drupal's private files
 
 See docs/sites.md.
 """

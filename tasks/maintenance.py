@@ -1,8 +1,10 @@
 """Take a node out of service for planned work, after moving the virtual IP away from it.
 
 Options:
-    --data node=NAME            the node to take out of service (required)
-    --data reason="new disk"    a note that the status shows
+    --data node=NAME      the node to take out of service (required)
+    --data reason=TEXT    a note that the status shows
+
+See docs/operations.md.
 """
 
 from webha.machine import operations as machine

@@ -3,7 +3,7 @@
 Without options, it only shows how current that node's data are.
 
 Options:
-    --data confirm=CLUSTER    the cluster's name
+    --data confirm=CLUSTER    the cluster's name, to confirm the recovery
     --data off=NAME,NAME      the lost nodes, which you have made sure are off; not needed for those that can be fenced
 
 See docs/recovery.md.

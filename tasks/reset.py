@@ -1,8 +1,12 @@
 """Erase the whole cluster, or some of its layers, from the machines.
 
+The layers are cloud, vip, metrics, backup, drupal, gluster, cluster, apache, galera, firewall and hosts.
+
 Options:
-    --data confirm=<cluster_name>    confirms that data is erased (required)
-    --data layer=drupal,vip          the layers to erase; by default all
+    --data confirm=CLUSTER      the cluster's name, to confirm that data is erased (required)
+    --data layer=LAYER,LAYER    the layers to erase; by default all
+
+See docs/operations.md.
 """
 
 from functools import partial

@@ -1,13 +1,15 @@
 """Restore the site from a restore point, onto a running cluster or onto bare machines.
 
+If a site exists and the confirmation is missing, it only lists the restore points.
+
 Options:
-    --data confirm=<cluster_name>           confirms that the current data is replaced
-    --data point=ID                         the restore point; by default the newest
-    --data part=database|files|settings     restore only this part
-    --data table=NAME                       restore only this table
-    --data path=PATH                        restore only this file or directory
-    --data until="YYYY-MM-DD HH:MM:SS"      restore to this second; needs galera_binlog
-    --data before=False                     do not back up the current site first
+    --data confirm=CLUSTER                 the cluster's name, to confirm that the current data is replaced
+    --data point=ID                        the restore point; by default the newest
+    --data part=database|files|settings    restore only this part
+    --data table=NAME                      restore only this table
+    --data path=PATH                       restore only this file or directory, relative to the docroot
+    --data until=TIME                      restore to a second, such as "2026-11-25 12:00:00"; needs galera_binlog
+    --data before=False                    do not back up the current site first
 
 A part, a table or a path can also be restored while one node is down. See docs/backup.md.
 """

@@ -3,8 +3,10 @@
 If the update changed the database, the database is rolled back too. It also works while one node is down.
 
 Options:
-    --data release=NAME              the release to activate; by default the previous one
-    --data confirm=<cluster_name>    confirms that the database is rolled back
+    --data release=NAME       the release to activate; by default the previous one
+    --data confirm=CLUSTER    the cluster's name, to confirm that the database is rolled back
+
+See docs/sites.md.
 """
 
 from webha.machine import operations as machine

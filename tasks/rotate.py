@@ -1,10 +1,12 @@
 """Replace keys, certificates or the database password while the site stays online.
 
-Options (choose one):
-    --data part=certificates    the certificates of the nodes and the site
-    --data part=ca              those certificates and the cluster's CA
-    --data part=corosync        Corosync's key
-    --data part=database        the site's database password
+The parts are the certificates of the nodes and the site, the cluster's CA with all those certificates, Corosync's key,
+and the site's database password.
+
+Options:
+    --data part=certificates|ca|corosync|database    the part to replace (required)
+
+See docs/security.md.
 """
 
 from pyinfra import local

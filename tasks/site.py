@@ -1,6 +1,7 @@
 """Update the site to another release on all nodes, and run that release's database updates.
 
-See docs/sites.md.
+The release is the one in the setting site_source, drupal_archive or drupal_version, or else the newest. If the update
+fails, code and database are rolled back. See docs/sites.md.
 """
 
 from pyinfra.context import host

@@ -1,9 +1,12 @@
 """Upgrade the Debian packages, one node at a time, while the site stays online.
 
 Options:
-    --data release=13      upgrade to the next Debian release
-    --data reboot=False    never reboot; not allowed together with release
-    --data dry=True        only show the pending work
+    --data release=NUMBER     upgrade to this Debian release, such as 13
+    --data confirm=CLUSTER    the cluster's name, to upgrade to another release without a restore point
+    --data reboot=False       never reboot; not possible for another release
+    --data dry=True           only show the pending work
+
+See docs/operations.md.
 """
 
 from webha.apache import php

@@ -10,6 +10,7 @@ import os
 import re
 import subprocess
 import sys
+import zipfile
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -73,9 +74,9 @@ class Reader:
         self._filled = {  # what the page leaves to him
             "ADDRESS": str(ROOT),
             "/srv/mysite": str(self.site),
-            "openstack_cloud=NAME": "openstack_cloud=lab",
-            "to=FOLDER": f"to={home / 'exported'}",
-            "site_source=FOLDER": f"site_source={home / 'own-code'}",
+            '"NAME"': '"lab"',
+            "--to FOLDER": f"--to {home / 'exported'}",
+            "--site-source FOLDER": f"--site-source {home / 'own-code'}",
         }
 
     def types(self, page: str, section: str, *folders: Path, only: str = "") -> None:
@@ -94,9 +95,10 @@ class Reader:
             self.seen.add(one)
             if one.left_out:
                 lines.append(f"echo {quote(f'--- {one}')}; echo {quote(f'    left out: {one.left_out}')}")
-            else:  # an empty line is the answer that pyinfra's question wants
+            else:
+                answer = "y" if one.text.startswith("webha") else "''"  # pyinfra expects an empty line
                 text = re.sub("|".join(self._filled), lambda found: self._filled[found[0]], one.text)
-                lines.append(f"echo {quote(f'>>> {one}')}\ntime {{ {text}\n}} <<< '' || exit")
+                lines.append(f"echo {quote(f'>>> {one}')}\ntime {{ {text}\n}} <<< {answer} || exit")
         own = str(Path(sys.prefix) / "bin")
         environment = {name: value for name, value in self._environment().items() if name != "VIRTUAL_ENV"}
         environment["PATH"] = os.pathsep.join(one for one in environment["PATH"].split(os.pathsep) if one != own)
@@ -126,7 +128,7 @@ def clones(reader: Reader) -> None:
 
 def installs(reader: Reader) -> None:
     page = "docs/install.md"
-    reader.types(page, "The first run", reader.folder)
+    reader.types(page, "2. Deploy", reader.folder)
     reader.types(page, "Upgrade this package", reader.clone)
 
 
@@ -158,7 +160,10 @@ def brings_a_site(reader: Reader, puts_settings_aside: Callable[[], object]) -> 
     puts_settings_aside()
     (reader.home / "own-code").mkdir()
     (reader.home / "own-code/index.php").write_text("<?php echo '<title>mine</title>';")
-    for section in ("WordPress", "PHP of your own"):
+    with zipfile.ZipFile(folder / "plugin.zip", "w") as plugin:
+        plugin.writestr("greeting/greeting.php", "<?php\n/* Plugin Name: Greeting */\n")
+    for sections in (("WordPress", "Add a plugin or theme"), ("PHP of your own",)):
         reader.types(page, "You deployed first", folder)
         data.write_text(before)
-        reader.types(page, section, folder)
+        for section in sections:
+            reader.types(page, section, folder)

@@ -1,6 +1,7 @@
 """What must be true of the cluster when a fault is over. Each finding is a sentence; none: all is as it should be."""
 
 import re
+import time
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 FOLDER = f"{DOCROOT}/.webha-faults"  # whatever application the site is
 NUMBERS_PER_FOLDER = 1000
 FULL = 90
+OVERLOAD_REPORT_SECONDS = 65  # the status reports an overload for one minute
 
 _QUESTIONS = {
     "cib": "timeout 15 cibadmin --query --local --scope configuration | md5sum",
@@ -132,12 +134,22 @@ def _numbers(said: Mapping[str, str], key: str) -> set[int]:
     return {int(word) for word in said.get(key, "").split() if word.isdigit()}
 
 
+def _read_settled_status() -> tuple[int, str]:
+    """Return the status once it no longer reports requests that were rejected during the fault."""
+    deadline = time.monotonic() + OVERLOAD_REPORT_SECONDS
+    while True:
+        code, text = reach.status()
+        if "within the last minute" not in text or time.monotonic() > deadline:
+            return code, text
+        time.sleep(5)
+
+
 def audit(acknowledged: Iterable[int], tries: int = 2) -> Findings:
     """Look at everything, the status task's verdict included; once more if something is wrong that may be passing."""
     wanted = set(acknowledged)
     for _ in range(tries):
         found = judge(*look(wanted), wanted)
-        code, text = reach.status()
+        code, text = _read_settled_status()
         if code != 0:
             unwell = [line.strip() for line in text.splitlines() if line.strip()]
             found.sentences.append(f"tasks/status.py ends with {code}: {' | '.join(unwell)[:600]}")

@@ -23,6 +23,8 @@ PATIENCE = 1800  # seconds for the commands of one block
 # The control machine is in the nodes' network, and on the internet: here those are two.
 SHELL = f"""
 pyinfra() {{ ip netns exec {HUB_NAMESPACE} pyinfra "$@"; }}
+webha() {{ ip netns exec {HUB_NAMESPACE} webha "$@"; }}
+unzip() {{ python3 -m zipfile -e "$1" "$3"; }}
 curl() {{ ip netns exec {HUB_NAMESPACE} curl --fail "$@"; }}
 nano() {{ ls "$@"; }}  # the folder's own addresses are the lab's
 """
@@ -53,7 +55,12 @@ def test_install(reader: manual.Reader) -> None:
 @pytest.mark.needs("cluster")
 @pytest.mark.usefixtures("cloud")
 def test_openstack(reader: manual.Reader) -> None:
-    reader.types("docs/install.md", "OpenStack", reader.folder)
+    data = reader.folder / "group_data/all.py"
+    before = data.read_text()
+    try:
+        reader.types("docs/install.md", "OpenStack", reader.folder)
+    finally:
+        data.write_text(before)
 
 
 @pytest.mark.needs("cluster")

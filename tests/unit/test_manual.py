@@ -3,13 +3,14 @@ they name are there.
 """
 
 import os
+import shutil
 import sys
 
 import pytest
 
 from tests import manual
 
-# Everything else is real: git, webha, tar, cp, mv.
+# webha parses its arguments but does not start pyinfra. git, tar, cp and mv are real.
 SHELL = f"""
 pyinfra() {{
     for word; do
@@ -22,7 +23,11 @@ pyinfra() {{
     done
     mkdir -p secrets
 }}
-webha() {{ {sys.executable} -P -m webha "$@"; }}
+webha() {{
+    {sys.executable} -P -c 'import os, webha.__main__; os.execv = print; webha.__main__.main()' "$@" || return
+    [ "$1" != export ] || {{ mkdir -p "$3/site/wp-content/plugins" && tar -C "$3" -czf "$3/code.tar.gz" site; }}
+}}
+unzip() {{ {sys.executable} -m zipfile -e "$1" "$3"; }}
 python3() {{ mkdir -p .venv/bin && touch .venv/bin/activate; }}
 pip() {{ [ "$2" != . ] || [ -f pyproject.toml ]; }}
 curl() {{ :; }}
@@ -38,6 +43,8 @@ def reader(tmp_path):
 
 
 def test_every_command_can_be_typed_where_the_page_says(reader):
+    reader.types("docs/install.md", "1. Create the cluster's folder", reader.home)
+    shutil.rmtree(reader.clone)
     manual.clones(reader)
     reader.types("README.md", "Try it on one machine", reader.clone, only="script")
     reader.types("README.md", "Your machines", reader.folder, only="pyinfra")

@@ -13,15 +13,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
 
-from webha.__main__ import main
+from webha.cli.commands import cli
 
 from .lock.control import Run, ended
 from .prepared import prepare
 from .stubs import NAMES, ROOT
 
-LINES = (Path(__file__).parent / "released/0.2.0.txt").read_text().splitlines()
-LINES += (Path(__file__).parent / "released/0.3.0.txt").read_text().splitlines()
+LISTS = sorted(Path(__file__).with_name("released").glob("*.txt"))
+LINES = [line for path in LISTS for line in path.read_text().splitlines()]
 # Nodes that take every login and answer nothing.
 SILENT = """
 from pyinfra.connectors.ssh import SSHConnector
@@ -46,10 +47,9 @@ def values(kind: str) -> dict[str, Any]:
 
 
 @pytest.fixture
-def own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def own(tmp_path: Path) -> Path:
     """A folder that ``webha init`` made."""
-    monkeypatch.setattr("sys.argv", ["webha", "init", str(tmp_path / "own")])
-    main()
+    assert CliRunner().invoke(cli, ["init", str(tmp_path / "own")]).exit_code == 0
     return tmp_path / "own"
 
 
@@ -81,6 +81,13 @@ def test_every_word_for_a_task_is_known() -> None:
 
 def test_every_task_is_there() -> None:
     assert [name for (name,) in offered("task") if not (ROOT / "tasks" / name).is_file()] == []
+
+
+def test_every_command_accepts_its_options() -> None:
+    released = list(offered("cli"))
+    assert released
+    for name, *options in released:
+        assert set(options) <= {option for parameter in cli.commands[name].params for option in parameter.opts}, name
 
 
 def test_the_command_makes_a_folder_with_these_files(own: Path) -> None:

@@ -66,7 +66,7 @@ def test_decisions_know_nothing_of_pyinfra():
 
 
 FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above")
-ABOVE = ("programs", "recover", "replace", "reset", "status")
+ABOVE = ("cli", "programs", "recover", "replace", "reset", "status")
 
 
 def floor(package):

@@ -34,6 +34,10 @@ class Refusal(StringCommand):
     """A command that only prints a reason and fails."""
 
 
+class FailureReport(Refusal):
+    """A refusal to go on because work has failed, rather than because of a check."""
+
+
 class RefusedError(Exception):
     """The error that an operation raises when it must not continue.
 
@@ -41,13 +45,13 @@ class RefusedError(Exception):
     """
 
 
-def build_refusal(reason: str) -> Refusal:
+def build_refusal(reason: str, kind: type[Refusal] = Refusal) -> Refusal:
     """Return a command that fails the host with the message ``reason`` and changes nothing.
 
     This is a command rather than an exception, because an exception in an operation ends the run before the other hosts
     can report their findings. Without ``-y`` it would even end the run during change detection.
     """
-    return Refusal("printf", "'%s\\n'", QuoteString(f"refused: {reason}"), ">&2;", "exit", "1")
+    return kind("printf", "'%s\\n'", QuoteString(f"refused: {reason}"), ">&2;", "exit", "1")
 
 
 def build_wait_command(

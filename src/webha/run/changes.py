@@ -15,7 +15,7 @@ from pyinfra.api.operation import OperationMeta
 from pyinfra.api.state import State, StateStage
 
 from webha.ground.shell import Refusal
-from webha.run.pyinfra_patches import get_executed_commands
+from webha.run.pyinfra_patches import get_executed_commands, is_marked_as_changing
 from webha_node.system.lock import LockHolder, sanitize_for_display
 
 StartedOperations = Iterable[tuple[Host, str]]  # pairs of host and operation hash
@@ -48,6 +48,11 @@ def find_changed_operations(state: State, started: StartedOperations) -> dict[st
     return _group_hosts_by_operation(state, started, lambda meta: meta.is_complete() and meta.did_change())
 
 
+def find_planned_operations(state: State, operations: StartedOperations) -> dict[str, tuple[str, ...]]:
+    """Return the operations that change detection expects to change something."""
+    return _group_hosts_by_operation(state, operations, is_marked_as_changing)
+
+
 def find_unfinished_operations(state: State, started: StartedOperations) -> dict[str, tuple[str, ...]]:
     """Return the operations that failed or were interrupted, and so may have changed something.
 
@@ -67,18 +72,27 @@ def determine_run_result(state: State, started: StartedOperations) -> str:
     return "interrupted" if isinstance(sys.exc_info()[1], (SystemExit, KeyboardInterrupt)) else "failed"
 
 
+def has_check_refused(state: State) -> bool:
+    """Return True if operations have failed, and each because a check refused to go on."""
+    metas = [operation.operation_meta for host in state.failed_hosts for operation in state.ops[host].values()]
+    failed = [meta for meta in metas if meta.is_complete() and meta.did_error()]
+    return bool(failed) and all(type(get_executed_commands(meta)[-1]) is Refusal for meta in failed)
+
+
+def get_operation_name(state: State, op_hash: str) -> str:
+    """Return an operation's name without the deploy file's prefix."""
+    (name,) = list(state.get_op_meta(op_hash).names)[:1] or ["without a name"]
+    return name.split(" | ")[-1]
+
+
 def _group_hosts_by_operation(
     state: State, started: StartedOperations, predicate: Callable[[OperationMeta], bool]
 ) -> dict[str, tuple[str, ...]]:
-    """Map the name of each operation that matches ``predicate`` to its hosts, in start order.
-
-    The names do not include the deploy file's prefix.
-    """
+    """Map the name of each operation that matches ``predicate`` to its hosts, in start order."""
     hosts_by_operation: dict[str, list[str]] = {}
     for host, op_hash in started:
         if predicate(_get_operation_meta(state, host, op_hash)):
-            (name,) = list(state.get_op_meta(op_hash).names)[:1] or ["without a name"]
-            hosts = hosts_by_operation.setdefault(name.split(" | ")[-1], [])
+            hosts = hosts_by_operation.setdefault(get_operation_name(state, op_hash), [])
             hosts += [] if host.name in hosts else [host.name]
     return {name: tuple(sorted(hosts)) for name, hosts in hosts_by_operation.items()}
 

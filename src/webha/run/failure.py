@@ -59,6 +59,11 @@ def install_error_recorder(state: State) -> None:
     pyinfra_patches.wrap_error_display(_show_error)
 
 
+def get_failed_operation() -> tuple[str, list[str]]:
+    """Return the name of the last operation that started, if any, and the errors that it logged."""
+    return _recorder.operation, _recorder.lines
+
+
 def _show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
     summary.end_failed_run()
     show(error, *arguments)

@@ -57,19 +57,23 @@ class Progress(BaseStateCallback):
         suffix = f", {self.detail}" if self.detail else ""
         return f"    {elapsed:.0f} s: {self.operation} ({', '.join(sorted(self.busy_hosts))}){suffix}"
 
+    def report(self) -> None:
+        """Print a progress line if one is due. Called every second."""
+        line = self.format_line_if_due(time.monotonic())
+        if line is not None:
+            print(line, file=sys.stderr, flush=True)
 
-def start_progress_reports(state: State) -> None:
+
+def start_progress_reports(state: State, progress: Progress | None = None) -> None:
     """Start printing progress lines for this run's slow operations. Further calls do nothing."""
     if any(isinstance(handler, Progress) for handler in state.callback_handlers):
         return
-    progress = Progress()
+    progress = progress or Progress()
     state.callback_handlers.append(progress)
-    gevent.spawn(_print_progress_forever, progress)
+    gevent.spawn(_report_forever, progress)
 
 
-def _print_progress_forever(progress: Progress) -> None:
+def _report_forever(progress: Progress) -> None:
     while True:
         gevent.sleep(1)
-        line = progress.format_line_if_due(time.monotonic())
-        if line is not None:
-            print(line, file=sys.stderr, flush=True)
+        progress.report()

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import cache, partial
 from importlib import import_module
 from importlib.metadata import version
-from types import FrameType
+from types import FrameType, SimpleNamespace
 from typing import Any, NamedTuple
 
 from pyinfra.api.command import PyinfraCommand
@@ -76,6 +76,33 @@ def confirm_all_prompts() -> None:
     _replace_attribute("pyinfra_cli.cli", "_do_confirm", lambda _question: True)
 
 
+def run_command_line(wrapper: Wrapper) -> None:
+    """Run pyinfra's command line through ``wrapper``, which gets its errors as click exceptions."""
+    command_line = partial(_get_attribute("pyinfra_cli.cli", "cli").main, prog_name="pyinfra", standalone_mode=False)
+    _replace_attribute("pyinfra_cli.main", "cli", partial(wrapper, command_line))
+    _get_attribute("pyinfra_cli.main", "main")()
+
+
+def replace_prompts(confirm: Callable[[str], bool]) -> None:
+    """Let ``confirm`` ask about the proposed changes. Nobody is asked whether to go on without a failed host."""
+    _replace_attribute("pyinfra_cli.cli", "_do_confirm", confirm)
+    _replace_attribute("pyinfra_cli.cli", "_set_fail_prompts", lambda *_: None)
+
+
+def replace_output(set_up_logging: Wrapper, print_plan: Wrapper, print_results: Wrapper) -> None:
+    """Replace the command line's log handler and its two tables, and drop its note about proposed changes."""
+    _replace_attribute("pyinfra_cli.cli", "setup_logging", set_up_logging)
+    _replace_attribute("pyinfra_cli.cli", "print_meta", print_plan)
+    _replace_attribute("pyinfra_cli.cli", "print_results", print_results)
+    silent_click = SimpleNamespace(**vars(_get_attribute("pyinfra_cli.cli", "click")) | {"echo": lambda *_, **__: None})
+    _replace_attribute("pyinfra_cli.cli", "click", silent_click)
+
+
+def wrap_connect(wrapper: Wrapper) -> None:
+    """Wrap the function that connects to all hosts at the start of a run."""
+    _wrap_function("pyinfra_cli.cli", "connect_all", wrapper)
+
+
 def wrap_change_reports(wrapper: Wrapper) -> None:
     """Wrap the functions that print a run's proposed changes."""
     for name in ("print_meta", "print_run_json", "print_state_operations", "print_state_operations_json"):
@@ -121,6 +148,11 @@ def wrap_host_access(host: Host, fact_wrapper: Wrapper, command_wrapper: Wrapper
 def mark_as_changing(meta: OperationMeta) -> None:
     """Count an operation as a change without evaluating it."""
     _replace_attribute(meta, "_maybe_is_change", True)
+
+
+def is_marked_as_changing(meta: OperationMeta) -> bool:
+    """Return True if change detection has found that an operation would change something."""
+    return bool(_get_attribute(meta, "_maybe_is_change"))
 
 
 def get_executed_commands(meta: OperationMeta) -> list[PyinfraCommand]:

@@ -130,7 +130,7 @@ def run_or_refuse(work: Callable[[], object], format_error: Callable[[str], str]
 
     yield FunctionCommand(try_work, (), {})
     if errors:
-        yield shell.build_refusal(format_error(errors[0]))
+        yield shell.build_refusal(format_error(errors[0]), shell.FailureReport)
     return not errors
 
 

@@ -5,8 +5,13 @@ It contains wrappers that run the package's tasks, the settings that the user ha
 
 import ast
 import json
+import os
 import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from hashlib import sha256
 from pathlib import Path
+from typing import Any
 
 from webha.ground.package_data import DATA_ROOT, MANUAL_DIR, MONITORING_DIR, TASKS_DIR
 from webha.settings.schema import Settings
@@ -27,10 +32,13 @@ INITIAL_SETTINGS = (
 )
 # The package's defaults for these are the how-to's, which belong to a real school.
 _PLACEHOLDERS = {"domain": "cluster.internal", "server_name": "www.example.org", "floating_ip": None}
-_COPIED_FILES = ("inventory.py", "config.py", "deploy.py")
+_USER_FILES = ("inventory.py", "group_data/all.py", ".gitignore")
+CHECKSUMS_FILE = ".webha-checksums"
+_NODE_LINES_PATTERN = re.compile(r'(^    \(".+_login}\),\n)+', re.MULTILINE)
 # The manual pages for cluster operators.
 MANUAL_PAGES = (
     "install.md",
+    "commands.md",
     "going-live.md",
     "fencing.md",
     "recovery.md",
@@ -56,23 +64,58 @@ _PARENTHESIZED_LINKS_PATTERN = re.compile(rf" \({_LINK_PATTERN.pattern}(?:, {_LI
 _GITIGNORE_TEXT = "/secrets/\n/.venv/\n__pycache__/\npyinfra-debug.log\n"
 
 
-def build_project_files() -> dict[str, str]:
-    """Return the files of a new project folder, as a mapping from path to text."""
-    files = {name: (DATA_ROOT / name).read_text() for name in _COPIED_FILES}
+@dataclass(frozen=True)
+class InventoryEntry:
+    """A node for a new inventory. ``ssh_host`` is set if the control machine reaches it at another address."""
+
+    name: str
+    address: str
+    ssh_host: str | None = None
+
+
+def build_package_files() -> dict[str, str]:
+    """Return the files that the package maintains in a project folder, as a mapping from path to text."""
+    files = {name: _read(DATA_ROOT / name) for name in ("config.py", "deploy.py")}
     for path in sorted(TASKS_DIR.glob("*.py")):
-        usage = ast.get_docstring(ast.parse(path.read_text())) or path.stem
+        usage = ast.get_docstring(ast.parse(_read(path))) or path.stem
         files[f"tasks/{path.name}"] = f'"""{usage}"""\n\nfrom webha.run.folder import task\n\ntask("{path.stem}")\n'
-    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS
+    files |= {f"docs/{name}": _remove_dead_links(_read(MANUAL_DIR / name)) for name in MANUAL_PAGES}
+    return files | {f"monitoring/{path.name}": _read(path) for path in sorted(MONITORING_DIR.iterdir())}
+
+
+def compute_checksum(content: bytes) -> str:
+    """Return a file's checksum. It ignores the line endings, which git may convert."""
+    return sha256(content.replace(b"\r\n", b"\n")).hexdigest()[:16]
+
+
+def format_checksums(files: Mapping[str, str]) -> str:
+    """Return the text of ``CHECKSUMS_FILE`` for these files."""
+    lines = [f"{compute_checksum(text.encode())} {name}\n" for name, text in files.items()]
+    return "".join(["# By these checksums, webha refresh tells the package's files from yours.\n", *lines])
+
+
+def _read(path: Path) -> str:
+    return path.read_text(encoding="utf-8")
+
+
+def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> str:
+    text = _read(DATA_ROOT / "inventory.py")
+    if ssh_user:
+        text = text.replace('"WEBHA_SSH_USER", "root"', f'"WEBHA_SSH_USER", {_format_python_literal(ssh_user)}')
+    if not nodes:
+        return text
+    lines = []
+    for node in nodes:
+        fields = {"ssh_hostname": node.ssh_host or node.address} | ({"address": node.address} if node.ssh_host else {})
+        lines.append(f"    ({_format_python_literal(node.name)}, {json.dumps(fields)[:-1]}, **_login}}),\n")
+    return _NODE_LINES_PATTERN.sub(lambda _: "".join(lines), text)
+
+
+def _render_group_data(settings: Mapping[str, Any]) -> str:
+    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS | dict(settings)
     assignments = "".join(f"{key} = {_format_python_literal(value)}\n" for key, value in values.items())
-    files["group_data/all.py"] = (
-        '"""What only you can decide. Every other key has the package\'s default (docs/data.md); '
-        'one that is set here wins."""\n\n'
-        f"{assignments}"
-    )
-    files |= {f"docs/{name}": _remove_dead_links((MANUAL_DIR / name).read_text()) for name in MANUAL_PAGES}
-    files |= {f"monitoring/{path.name}": path.read_text() for path in sorted(MONITORING_DIR.iterdir())}
-    files[".gitignore"] = _GITIGNORE_TEXT
-    return files
+    docstring = '"""Your settings. All others have their default: see docs/data.md, or run webha settings."""'
+    return f"{docstring}\n\n{assignments}"
 
 
 def _remove_dead_links(page: str) -> str:
@@ -88,20 +131,36 @@ def _has_available_target(link: re.Match[str]) -> bool:
 
 
 def _format_python_literal(value: str | int | None) -> str:
-    return json.dumps(value) if isinstance(value, str) else repr(value)
+    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else repr(value)
 
 
-def create_project_folder(directory: Path) -> list[str]:
-    """Write a new project folder and return the paths of its files.
+def require_no_project(directory: Path) -> None:
+    """Raise FileExistsError if ``directory`` has one of the files of a project folder."""
+    existing = [name for name in (*_USER_FILES, *build_package_files()) if os.path.lexists(directory / name)]
+    if existing:
+        raise FileExistsError(
+            f"{directory} has {', '.join(existing[:3])} already: nothing was written. "
+            "Name a new folder, or run 'webha refresh' to update this one"
+        )
+
+
+def create_project_folder(
+    directory: Path,
+    nodes: Sequence[InventoryEntry] = (),
+    ssh_user: str | None = None,
+    settings: Mapping[str, Any] | None = None,
+) -> list[str]:
+    """Write a new project folder and return the paths of its files. What is not given gets a placeholder.
 
     Raises FileExistsError, without writing anything, if one of the files already exists.
     """
-    files = build_project_files()
-    existing = [name for name in files if (directory / name).exists()]
-    if existing:
-        raise FileExistsError(f"{directory} has {', '.join(existing)} already: nothing was written. Name a new folder")
+    require_no_project(directory)
+    files = build_package_files()
+    files[CHECKSUMS_FILE] = format_checksums(files)
+    user_texts = (_render_inventory(nodes, ssh_user), _render_group_data(settings or {}), _GITIGNORE_TEXT)
+    files |= dict(zip(_USER_FILES, user_texts, strict=True))
     for name, text in files.items():
         path = directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text)
+        path.write_text(text, encoding="utf-8")
     return list(files)

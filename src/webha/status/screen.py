@@ -12,6 +12,10 @@ from webha.run.command_line import STATUS_TASK_FILE, get_deploy_files
 from webha.status.state import Report
 
 
+class UnhealthyError(PyinfraError):
+    """The error that ends the status task if a layer is not healthy."""
+
+
 def require_writable_files(*files: str | None) -> None:
     """Raise PyinfraError if one of the output files cannot be written.
 
@@ -46,5 +50,5 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
         Path(file).write_text(json.dumps(report.to_json(), indent=2) + "\n")
     if not report.healthy:
         unhealthy = ", ".join(name for name, layer in report.layers.items() if not layer.healthy)
-        raise PyinfraError(f"not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
+        raise UnhealthyError(f"not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
     sys.exit(0)

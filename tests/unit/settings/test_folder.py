@@ -7,7 +7,6 @@ import sys
 
 import pytest
 
-from webha.__main__ import main
 from webha.settings import folder
 from webha.settings.schema import Settings
 
@@ -82,12 +81,11 @@ def test_a_folder_that_is_there_is_not_written_over(own):
     assert (own / "inventory.py").read_text() == "mine"
 
 
-def test_the_command_makes_a_folder_once_and_says_what_to_do(tmp_path, monkeypatch):
+def test_the_command_makes_a_folder_once_and_says_what_to_do(tmp_path):
     words = ["init", str(tmp_path / "x")]
     first = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
     assert first.returncode == 0
     assert "pyinfra inventory.py deploy.py" in first.stdout
-    monkeypatch.setattr(sys, "argv", ["webha", *words])
-    with pytest.raises(SystemExit, match=r"^webha: ") as second:
-        main()
-    assert isinstance(second.value.code, str), "Python prints it, and ends with 1"
+    second = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
+    assert second.returncode == 1
+    assert "nothing was written" in second.stderr

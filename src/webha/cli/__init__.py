@@ -1,0 +1,1 @@
+"""The ``webha`` command, a thin front for the tasks that pyinfra runs."""

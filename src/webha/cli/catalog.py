@@ -1,0 +1,77 @@
+"""The commands that run a task. Their descriptions and options come from the tasks' docstrings."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class TaskCommand:
+    """A ``webha`` command and the deploy file that it runs."""
+
+    name: str
+    file: str
+    summary: str
+    example: str
+    settings: tuple[str, ...] = ()  # offered as options, in addition to the task's own
+    argument: str | None = None  # the task option that is given without its name
+    asks: bool = True  # False if the command runs without showing its changes and asking first
+
+
+SECTIONS = {
+    "Deploy": (
+        TaskCommand("deploy", "deploy.py", "Set up the cluster, or apply changed settings.", "--step firewall"),
+        TaskCommand("status", "tasks/status.py", "Show the health of every layer.", "--report status.json", asks=False),
+        TaskCommand("alert", "tasks/alert.py", "Send a test alert from each node.", ""),
+    ),
+    "Site": (
+        TaskCommand(
+            "import",
+            "tasks/import_site.py",
+            "Import the database and uploads of an existing site.",
+            "--database site.sql.gz --files files.tar.gz",
+        ),
+        TaskCommand(
+            "update",
+            "tasks/site.py",
+            "Put a new release of the site's code on all nodes.",
+            "--site-source /srv/mysite",
+            settings=("site_source", "drupal_version", "site_code"),
+        ),
+        TaskCommand("rollback", "tasks/rollback.py", "Return to an earlier release.", "--confirm hacloud"),
+        TaskCommand(
+            "export", "tasks/export_site.py", "Download the code, database and uploads.", "--to export", asks=False
+        ),
+        TaskCommand("drush", "tasks/drush.py", "Run the site's drush.", "cache:rebuild", argument="run", asks=False),
+    ),
+    "Backups": (
+        TaskCommand("backup", "tasks/backup.py", "Create a restore point now.", ""),
+        TaskCommand(
+            "restore",
+            "tasks/restore.py",
+            "Restore the site, a table or a file.",
+            "--confirm hacloud --path sites/default/files/logo.png",
+        ),
+        TaskCommand("drill", "tasks/drill.py", "Test the newest restore point.", "", asks=False),
+    ),
+    "Machines": (
+        TaskCommand("upgrade", "tasks/upgrade.py", "Upgrade Debian, one node at a time.", "--dry"),
+        TaskCommand("restart", "tasks/restart.py", "Restart services or machines, one node at a time.", "--reboot"),
+        TaskCommand(
+            "maintenance",
+            "tasks/maintenance.py",
+            "Take a node out of service.",
+            'web2 --reason "new disk"',
+            argument="node",
+        ),
+        TaskCommand("back", "tasks/back.py", "Return a node to service.", "web2", argument="node"),
+        TaskCommand("nodes", "tasks/nodes.py", "Add and remove nodes to match inventory.py.", ""),
+        TaskCommand("replace", "tasks/replace.py", "Replace a lost node with a new machine.", "web2", argument="node"),
+        TaskCommand(
+            "recover",
+            "tasks/recover.py",
+            "Go on with the last node after losing the others.",
+            "--off web2,web3 --confirm hacloud",
+        ),
+        TaskCommand("rotate", "tasks/rotate.py", "Replace keys, certificates or a password.", "--part certificates"),
+        TaskCommand("reset", "tasks/reset.py", "Erase the cluster, or some layers.", "--confirm hacloud"),
+    ),
+}

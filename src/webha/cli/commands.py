@@ -1,0 +1,59 @@
+"""The ``webha`` command group, and ``webha settings``."""
+
+import textwrap
+
+import click
+
+from webha.cli import catalog, project, tasks
+from webha.settings.descriptions import read_descriptions
+from webha.settings.schema import VALIDATORS, Settings
+
+_EPILOG = """\b
+Exit codes: 0 success, 1 failed or unhealthy, 2 wrong usage, 3 refused, 130 interrupted.
+Completion: eval "$(_WEBHA_COMPLETE=bash_source webha)"; also zsh_source, fish_source."""
+
+
+class SectionedGroup(click.Group):
+    """A group whose help lists the commands under headings."""
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
+        sections = {"Folder": ["init", "refresh", "settings"]}
+        sections |= {title: [task.name for task in commands] for title, commands in catalog.SECTIONS.items()}
+        width = max(map(len, self.commands))
+        for title, names in sections.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), self.commands[name].get_short_help_str(80)) for name in names])
+
+
+@click.group(cls=SectionedGroup, epilog=_EPILOG, context_settings={"help_option_names": ["-h", "--help"]})
+@click.version_option(package_name="pyinfra-webha", message="pyinfra-webha %(version)s")
+def cli() -> None:
+    """Deploy and operate a highly available web server on three Debian machines.
+
+    Start with 'webha init FOLDER', and run the other commands in that folder. Each has its own --help.
+    """
+
+
+@cli.command(short_help="Look up settings and their defaults.", epilog="Example:  webha settings backup")
+@click.argument("word", default="")
+def settings(word: str) -> None:
+    """Describe the settings whose name contains WORD, or list all names.
+
+    To change a setting, write it into group_data/all.py and run 'webha deploy'.
+    """
+    if not word:
+        click.echo(textwrap.fill(", ".join(VALIDATORS), 100))
+        return
+    keys = [key for key in VALIDATORS if word.lower().replace("-", "_") in key]
+    if not keys:
+        raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
+    for key in keys:
+        click.echo(f"{key} = {getattr(Settings, key)!r}")
+        click.echo(textwrap.fill(read_descriptions()[key], 100, initial_indent="    ", subsequent_indent="    "))
+
+
+cli.add_command(project.init)
+cli.add_command(project.refresh)
+for _commands in catalog.SECTIONS.values():
+    for _task in _commands:
+        cli.add_command(tasks.build_command(_task))

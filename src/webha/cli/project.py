@@ -1,0 +1,185 @@
+"""The commands that create a project folder and refresh it: ``webha init`` and ``webha refresh``."""
+
+import re
+import shlex
+import sys
+from collections.abc import Callable, Sequence
+from ipaddress import IPv4Address
+from pathlib import Path
+from typing import Any
+
+import click
+
+from webha.cli import options
+from webha.cli.tasks import FolderError
+from webha.ground.inventory import MIN_CLUSTER_NODES, Node, find_inventory_problems
+from webha.settings import folder, folder_refresh
+from webha.settings.folder import InventoryEntry
+from webha.settings.schema import Settings
+
+_NODE_FORMAT = "NAME=ADDRESS[,SSH_HOST]"
+_NO_VIP = "none"
+_INIT_EXAMPLE = """\b
+Example:  webha init mycluster --vip 192.0.2.10 --server-name www.example.org \\
+              --node web1=192.0.2.11 --node web2=192.0.2.12 --node web3=192.0.2.13"""
+
+
+def _parse_node(text: str) -> InventoryEntry:
+    match = re.fullmatch(r"([^=\s]+)=([^,\s]+)(?:,([\w.:-]+))?", text.strip(), re.ASCII)
+    if not match:
+        raise click.BadParameter(f"{text!r} is not {_NODE_FORMAT}, such as web1=192.0.2.11")
+    try:
+        return InventoryEntry(match[1], str(IPv4Address(match[2])), match[3])
+    except ValueError:
+        raise click.BadParameter(f"{match[2]!r} is not an IPv4 address") from None
+
+
+def _parse_vip(text: str) -> str:
+    return _NO_VIP if text.lower() in (_NO_VIP, "null") else str(options.validate_value("vip", text))
+
+
+def _parse_ssh_user(text: str) -> str:
+    if not re.fullmatch(r"\w[\w.@-]*", text, re.ASCII):
+        raise click.BadParameter(f"{text!r} is not a user name")
+    return text
+
+
+def _make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, click.Parameter, Any], Any]:
+    """Return a click callback that parses an option's value, or each value of a repeated option."""
+
+    def parse_value(_context: click.Context, _parameter: click.Parameter, value: Any) -> Any:
+        return list(map(parse, value)) if isinstance(value, tuple) else None if value is None else parse(value)
+
+    return parse_value
+
+
+@click.command(
+    short_help="Create the folder for a new cluster.",
+    epilog=_INIT_EXAMPLE,
+    params=[
+        click.Argument(["directory"], type=click.Path(path_type=Path)),
+        click.Option(
+            ["--node", "nodes"],
+            multiple=True,
+            metavar=_NODE_FORMAT,
+            callback=_make_callback(_parse_node),
+            help="A machine; give three or more. Add SSH_HOST if you reach it at another address than the nodes do.",
+        ),
+        click.Option(
+            ["--vip"],
+            metavar="ADDRESS",
+            callback=_make_callback(_parse_vip),
+            help=f"The virtual IP: a free address in the nodes' subnet, or '{_NO_VIP}' behind a load balancer.",
+        ),
+        options.build_setting_option("vip_netmask", "LENGTH"),
+        options.build_setting_option("server_name", "NAME"),
+        options.build_setting_option("cluster_name", "NAME"),
+        options.build_setting_option("app", "APP"),
+        click.Option(
+            ["--ssh-user"],
+            metavar="NAME",
+            callback=_make_callback(_parse_ssh_user),
+            help="The account for SSH; root by default. Any other needs sudo without a password.",
+        ),
+    ],
+)
+def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **given: str | None) -> None:
+    """Create DIRECTORY with an inventory, settings, the tasks and the manual.
+
+    On a terminal, it asks for the nodes, the virtual IP and the site's name unless they are given. Otherwise it writes
+    placeholders for them.
+    """
+    settings: dict[str, Any] = {key: value for key, value in given.items() if value is not None}
+    try:
+        folder.require_no_project(directory)
+        if sys.stdin is not None and sys.stdin.isatty():
+            if not nodes and (nodes := _ask_for_nodes()) and ssh_user is None:
+                ssh_user = click.prompt("SSH user (root, or one with sudo)", "root", value_proc=_parse_ssh_user)
+            settings |= _ask_for_settings(settings)
+        placeholders = [
+            *([] if nodes else ["the nodes in inventory.py"]),
+            *(f"{key} in group_data/all.py" for key in ("vip", "server_name") if key not in settings),
+        ]
+        if "vip_netmask" in settings:
+            settings["vip_netmask"] = int(settings["vip_netmask"])
+        if settings.get("vip") == _NO_VIP:
+            settings["vip"] = None
+        _validate_nodes(nodes, settings)
+        folder.create_project_folder(directory, nodes, ssh_user, settings)
+    except OSError as error:
+        raise click.ClickException(str(error)) from error
+    click.echo(f"Created {directory}.")
+    if placeholders:
+        click.echo(f"Replace the placeholders: {', '.join(placeholders)}.")
+    if settings.get("vip", "") is None:
+        click.echo("Put the load balancer's addresses into web_sources in group_data/all.py (docs/going-live.md).")
+    click.echo(
+        f"\n    cd {shlex.quote(str(directory))}\n"
+        "    pyinfra inventory.py deploy.py    # or: webha deploy. Shows the changes and asks\n"
+        "    webha status\n\n"
+        "The manual starts at docs/install.md. If you have a site already, read docs/sites.md before you deploy."
+    )
+
+
+def _ask_for_nodes() -> list[InventoryEntry]:
+    click.echo("Enter each machine as NAME=ADDRESS, such as web1=192.0.2.11. Press Enter to leave placeholders.")
+    nodes: list[InventoryEntry] = []
+    while len(nodes) < MIN_CLUSTER_NODES:
+        node = _ask(f"Node {len(nodes) + 1}", _parse_node)
+        if node is not None:
+            nodes.append(node)
+        elif not nodes:
+            break
+    return nodes
+
+
+def _ask_for_settings(given: dict[str, Any]) -> dict[str, Any]:
+    questions: dict[str, tuple[str, Callable[[str], Any]]] = {
+        "vip": (f"Virtual IP (a free address in the nodes' subnet, or '{_NO_VIP}')", _parse_vip),
+        "server_name": ("The site's host name", lambda text: options.validate_value("server_name", text)),
+    }
+    answers = {key: _ask(*question) for key, question in questions.items() if key not in given}
+    return {key: answer for key, answer in answers.items() if answer is not None}
+
+
+def _ask(question: str, parse: Callable[[str], Any]) -> Any:
+    """Ask until ``parse`` accepts the answer; return None for an empty answer."""
+    return click.prompt(question, "", show_default=False, value_proc=lambda text: parse(text.strip()) if text else None)
+
+
+def _validate_nodes(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> None:
+    if not entries:
+        return
+    nodes = tuple(Node(entry.name, entry.address, entry.name) for entry in entries)
+    problems = find_inventory_problems(nodes, settings.get("vip"), settings.get("vip_netmask", Settings.vip_netmask))
+    if len(nodes) < MIN_CLUSTER_NODES:
+        problems = [f"a cluster needs {MIN_CLUSTER_NODES} nodes or more: give --node for each"]
+    elif len({node.name for node in nodes}) < len(nodes):
+        problems = ["two nodes have the same name"]
+    elif any("is outside" in problem for problem in problems):
+        problems.append("For a larger subnet, give --vip-netmask. For another network, leave out --vip")
+    if problems:
+        raise click.UsageError("\n    ".join(["nothing was written:", *problems]))
+
+
+@click.command(short_help="Update a folder after upgrading this package.", epilog="Example:  webha refresh")
+@click.argument("directory", type=click.Path(path_type=Path), default=".")
+def refresh(directory: Path) -> None:
+    """Bring the tasks, deploy.py, config.py, the manual and monitoring/ up to the installed version.
+
+    It never touches inventory.py, group_data/, secrets/ or a file that you have edited. The new version of an edited
+    file is written beside it as FILE.new. The cluster itself changes with the next deploy.
+    """
+    if not (directory / "inventory.py").is_file() or not (directory / "tasks").is_dir():
+        raise FolderError(f"{directory.absolute()} is not a cluster's folder: it needs inventory.py and tasks/.")
+    if (directory / "src/webha").is_dir():
+        raise FolderError(f"{directory.absolute()} is a clone of the package itself: update it with git.")
+    try:
+        result = folder_refresh.refresh_project_folder(directory)
+    except OSError as error:
+        raise click.ClickException(f"{error}. Fix that, and run 'webha refresh' again.") from error
+    click.echo(f"{len(result.written)} files updated, {len(result.removed)} removed.")
+    for name in result.edited:
+        click.echo(f"{name} has your changes and was kept. Compare it with {name}.new.")
+    if result.written:
+        click.echo("'webha deploy' shows what this version changes on the cluster.")

@@ -1,0 +1,100 @@
+"""Run pyinfra's command line for ``webha``: ``python -m webha.cli.runner compact|full ARGUMENT...``."""
+
+import pyinfra_cli  # noqa: F401  # first, because it lets gevent patch the standard library
+
+# isort: split
+import os
+import signal
+import sys
+from collections.abc import Callable
+from typing import Any
+
+import click
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.api.state import State, StateStage
+
+from webha.cli import display, exit_codes
+from webha.run import changes, failure, pyinfra_patches, summary
+from webha.status.screen import UnhealthyError
+
+
+class Run:
+    """One run of pyinfra, with ``webha``'s question, output and exit codes."""
+
+    def __init__(self, is_compact: bool) -> None:
+        self.is_compact = is_compact
+        self.state: State | None = None  # set once the inventory is loaded
+
+    def execute(self, command_line: Callable[[], None]) -> None:
+        """Run pyinfra's command line, and exit with the code for the outcome."""
+        signal.signal(signal.SIGINT, lambda *_: sys.exit(exit_codes.INTERRUPTED))  # pyinfra would exit with 0
+        pyinfra_patches.wrap_connect(self._connect)
+        pyinfra_patches.replace_prompts(self._confirm)
+        if self.is_compact:
+            display.install()
+        try:
+            command_line()
+        except click.ClickException as error:
+            is_refusal = self._is_refusal(error)
+            if self.is_compact and _is_expected(error):
+                summary.end_failed_run()
+                display.print_error(self.state, error.message, is_refusal)
+            else:
+                error.show()
+            sys.exit(exit_codes.REFUSED if is_refusal else exit_codes.FAILED)
+        except SystemExit as ending:
+            if ending.code in (exit_codes.INTERRUPTED, exit_codes.REFUSED):
+                summary.end_failed_run()
+            if ending.code == exit_codes.INTERRUPTED:
+                click.echo("\nInterrupted. Run the same command again to finish.", err=True)
+            raise
+
+    def _connect(self, connect: Callable[[State], None], state: State) -> None:
+        self.state = state
+        failure.install_error_recorder(state)
+        if self.is_compact:
+            display.start_progress(state)
+        connect(state)
+
+    def _confirm(self, _question: str) -> bool:
+        """Ask whether to apply the planned changes, if there are any; exit if the answer is no."""
+        if self.state is not None and not display.list_planned_changes(self.state):
+            return True
+        try:
+            if click.confirm("Apply these changes?", err=True):
+                return True
+            click.echo("Nothing was changed.", err=True)
+        except click.Abort:
+            click.echo("\nNothing was changed. To run without this question, add --yes.", err=True)
+        sys.exit(exit_codes.REFUSED)
+
+    def _is_refusal(self, error: click.ClickException) -> bool:
+        """Return True if a check stopped the run, and False if something failed."""
+        if not _is_expected(error) or isinstance(_get_cause(error), UnhealthyError):
+            return False
+        if self.state is None or error.message.startswith("nothing was changed"):
+            return True
+        if self.state.current_stage < StateStage.Execute:
+            return not self.state.failed_hosts
+        return changes.has_check_refused(self.state)
+
+
+def _get_cause(error: click.ClickException) -> Any:
+    return getattr(error, "exception", None)
+
+
+def _is_expected(error: click.ClickException) -> bool:
+    """Return False for a bug in the package or in the user's files, whose traceback must be shown."""
+    return _get_cause(error) is None or isinstance(_get_cause(error), PyinfraError)
+
+
+def main() -> None:
+    """Run pyinfra with this process's arguments, except the first, which selects the output."""
+    run = Run(is_compact=sys.argv.pop(1) == "compact")
+    if run.is_compact:
+        os.environ["PYINFRA_PROGRESS"] = "off"
+    pyinfra_patches.run_command_line(run.execute)
+
+
+if __name__ == "__main__":
+    main()

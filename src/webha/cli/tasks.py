@@ -1,0 +1,103 @@
+"""The commands that run a task: their parameters, and the pyinfra command line that results."""
+
+import json
+import os
+import re
+import shlex
+import sys
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from webha.cli import exit_codes, options
+from webha.cli.catalog import TaskCommand
+from webha.ground.package_data import DATA_ROOT
+
+_DEPLOY_FILE = "deploy.py"
+_NESTED_STEPS = ("fencing", "cloud")  # tasks/vip.py includes them
+_COMMAND_LINE_OPTION = "run"  # takes all remaining words
+
+
+class FolderError(click.ClickException):
+    """The working directory lacks a file that the command needs."""
+
+    exit_code = exit_codes.REFUSED
+
+
+def build_command(task: TaskCommand) -> click.Command:
+    """Return the click command for a task."""
+    description, task_options = options.read_task_usage(task.file)
+    parameters: list[click.Parameter] = [
+        _build_argument(option.key) if option.key == task.argument else options.build_task_option(option)
+        for option in task_options
+    ]
+    parameters += map(options.build_setting_option, task.settings)
+    if task.file == _DEPLOY_FILE:
+        steps = list_steps()
+        step_help = f"Run only this step: {', '.join(steps)}."
+        parameters.append(click.Option(["--step"], type=click.Choice(steps), metavar="STEP", help=step_help))
+    if task.asks and not any(option.key == "dry" for option in task_options):
+        parameters.append(click.Option(["--dry", "is_preview"], is_flag=True, help="Only show what would change."))
+    parameters += [
+        click.Option(["-y", "--yes"], is_flag=True, hidden=not task.asks, help="Do not ask before changing anything."),
+        click.Option(["-v", "--verbose"], count=True, help="Show pyinfra's full output; repeat for more detail."),
+        options.build_data_option(),
+        click.Option(
+            ["--inventory"], type=click.Path(), default="inventory.py", help="Use this file instead of inventory.py."
+        ),
+    ]
+    return click.Command(
+        task.name,
+        callback=partial(_run_task, task),
+        params=parameters,
+        help=description,
+        short_help=task.summary,
+        epilog=f"\b\nExample:  webha {task.name} {task.example}\nRuns:     pyinfra inventory.py {task.file}",
+        context_settings={"allow_interspersed_args": task.argument != _COMMAND_LINE_OPTION},
+    )
+
+
+def list_steps() -> list[str]:
+    """Return the steps of a deploy that can run alone, in order."""
+    return [*re.findall(r"tasks/(\w+)\.py\"", (DATA_ROOT / _DEPLOY_FILE).read_text(encoding="utf-8")), *_NESTED_STEPS]
+
+
+def _build_argument(key: str) -> click.Argument:
+    if key == _COMMAND_LINE_OPTION:
+        return click.Argument([key], metavar="COMMAND...", nargs=-1, required=True)
+    return click.Argument([key])
+
+
+def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[str]:
+    """Return pyinfra's arguments for the values that click has parsed."""
+    data = dict(values)
+    step, inventory, verbosity = data.pop("step", None), data.pop("inventory"), data.pop("verbose")
+    skips_question = data.pop("yes") or not task.asks or data.get("dry")
+    flags = ["--dry"] if data.pop("is_preview", False) else ["-y"] if skips_question else []
+    assignments = list(data.pop("data"))
+    for key, value in data.items():
+        if value is not None:  # as JSON, so that pyinfra does not turn a text such as "007" into a number
+            assignments.append(f"{key}={json.dumps(shlex.join(value) if key == _COMMAND_LINE_OPTION else value)}")
+    return [
+        inventory,
+        f"tasks/{step}.py" if step else task.file,
+        *flags,
+        *["-v"] * (verbosity - 1),
+        *(word for assignment in assignments for word in ("--data", assignment)),
+    ]
+
+
+def _run_task(task: TaskCommand, **values: Any) -> None:
+    arguments = build_pyinfra_arguments(task, values)
+    inventory, file = arguments[:2]
+    if not Path(inventory).is_file():
+        raise FolderError(
+            f"{Path(inventory).absolute()} does not exist. Go to your cluster's folder, or run 'webha init'."
+        )
+    if not Path(file).is_file():
+        raise FolderError(f"this folder has no {file}. 'webha refresh' adds the tasks of the installed version.")
+    # A new interpreter, because gevent must patch the standard library before anything else imports it.
+    output = "full" if values["verbose"] else "compact"
+    os.execv(sys.executable, [sys.executable, "-P", "-m", "webha.cli.runner", output, *arguments])  # noqa: S606

@@ -1,0 +1,65 @@
+"""The update of a project folder to the installed version of the package.
+
+A file is replaced or removed only if it is exactly as some version of the package wrote it.
+"""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from webha.settings.folder import CHECKSUMS_FILE, build_package_files, compute_checksum, format_checksums
+
+# For the folders of versions 0.2.0 and 0.3.0, which have no CHECKSUMS_FILE.
+_RELEASED_CHECKSUMS_PATH = Path(__file__).with_name("released_checksums.txt")
+_PACKAGE_DIRECTORIES = ("tasks", "docs", "monitoring")
+
+
+@dataclass
+class RefreshResult:
+    """The files that a refresh wrote, removed, and kept because the user has edited them."""
+
+    written: list[str] = field(default_factory=list)
+    removed: list[str] = field(default_factory=list)
+    edited: list[str] = field(default_factory=list)
+
+
+def refresh_project_folder(directory: Path) -> RefreshResult:
+    """Update the package's files in ``directory``. An interrupted refresh can be repeated."""
+    files, result = build_package_files(), RefreshResult()
+    recorded = _read_checksums(directory / CHECKSUMS_FILE)
+    known = recorded | _read_checksums(_RELEASED_CHECKSUMS_PATH)
+
+    def is_unedited(name: str) -> bool:
+        path = directory / name
+        return path.is_file() and not path.is_symlink() and (compute_checksum(path.read_bytes()), name) in known
+
+    for name, text in files.items():
+        path, checksum = directory / name, compute_checksum(text.encode())
+        if path.is_file() and compute_checksum(path.read_bytes()) == checksum:
+            continue
+        if is_unedited(name) or not (path.exists() or path.is_symlink()):
+            _replace_file(path, text)
+            result.written.append(name)
+        elif (checksum, name) not in recorded:  # the package's version has changed too
+            _replace_file(path.with_name(f"{path.name}.new"), text)
+            result.edited.append(name)
+    for folder in _PACKAGE_DIRECTORIES:
+        for path in sorted((directory / folder).iterdir()):
+            if (name := f"{folder}/{path.name}") not in files and is_unedited(name):
+                path.unlink()
+                result.removed.append(name)
+    _replace_file(directory / CHECKSUMS_FILE, format_checksums(files))
+    return result
+
+
+def _read_checksums(path: Path) -> set[tuple[str, ...]]:
+    """Return the pairs of checksum and file name in a list, which may be missing."""
+    text = path.read_text(encoding="utf-8", errors="replace") if path.is_file() else ""
+    return {tuple(line.split()) for line in text.splitlines()}
+
+
+def _replace_file(path: Path, text: str) -> None:
+    """Write a file atomically, because a partly written one would count as edited."""
+    path.parent.mkdir(exist_ok=True)
+    temporary = path.with_name(f".{path.name}.webha-tmp")
+    temporary.write_text(text, encoding="utf-8")
+    temporary.replace(path)

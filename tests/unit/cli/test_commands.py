@@ -1,0 +1,130 @@
+"""The commands' help, and the pyinfra command lines that they result in."""
+
+import re
+import shlex
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+from pyinfra_cli.util import parse_cli_arg
+
+from webha.cli import catalog, options, tasks
+from webha.cli.commands import cli
+from webha.settings import folder
+from webha.settings.descriptions import read_descriptions
+from webha.settings.schema import VALIDATORS
+
+from ..stubs import ROOT
+
+TASKS = [task for section in catalog.SECTIONS.values() for task in section]
+Translate = Callable[[str], list[str]]
+
+
+@pytest.fixture
+def translate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Translate:
+    """A function that returns pyinfra's arguments for a ``webha`` command line in a new project folder."""
+    folder.create_project_folder(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    executed: list[list[str]] = []
+    monkeypatch.setattr("os.execv", lambda _program, arguments: executed.append(arguments))
+
+    def translate_line(line: str) -> list[str]:
+        result = CliRunner().invoke(cli, shlex.split(line))
+        assert result.exit_code == 0, f"webha {line}: {result.output}"
+        return executed.pop()[5:]
+
+    return translate_line
+
+
+def parse_data(arguments: list[str]) -> dict[str, object]:
+    """Return the data as pyinfra reads them."""
+    pairs = (arguments[index + 1].split("=", 1) for index, word in enumerate(arguments) if word == "--data")
+    return {key: parse_cli_arg(value) for key, value in pairs}
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("deploy", "deploy.py"),
+        ("deploy --step galera -y", "tasks/galera.py -y"),
+        ("deploy --dry -y", "deploy.py --dry"),
+        ("deploy -vv --data failover=fast", "deploy.py -v --data failover=fast"),
+        ("status", "tasks/status.py -y"),
+        ("upgrade --dry", "tasks/upgrade.py -y --data dry=true"),
+        ("restart --reboot", "tasks/restart.py --data reboot=true"),
+    ],
+)
+def test_a_command_runs_its_task(translate: Translate, line: str, expected: str) -> None:
+    assert translate(line) == ["inventory.py", *expected.split()]
+
+
+@pytest.mark.parametrize("text", ["007", "true", "null", "[1]", 'it\'s a "disk" = $HOME', "café"])
+def test_a_text_reaches_the_task_unchanged(translate: Translate, text: str) -> None:
+    assert parse_data(translate(f"maintenance web2 --reason {shlex.quote(text)}")) == {"node": "web2", "reason": text}
+
+
+def test_drush_gets_its_own_options_and_quoting(translate: Translate) -> None:
+    words = ["config:set", "system.site", "name", "Ana's shop", "-y", "--help"]
+    assert shlex.split(str(parse_data(translate(f"drush {shlex.join(words)}"))["run"])) == words
+
+
+@pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
+def test_the_example_in_the_help_works(translate: Translate, task: catalog.TaskCommand) -> None:
+    (example,) = re.findall(r"Example:  webha (.+)", CliRunner().invoke(cli, [task.name, "--help"]).output)
+    assert parse_data(translate(example)).keys() <= VALIDATORS.keys()
+
+
+def test_every_command_line_in_the_manual_works(translate: Translate) -> None:
+    text = "\n".join(page.read_text() for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")])
+    lines = re.findall(r"^(?:\$ )?webha ([^#&|\n]+)", text, re.MULTILINE) + re.findall(r"`webha (\w+ [^`]+)`", text)
+    task_lines = {line for line in lines if line.split()[0] not in ("init", "refresh", "settings", "COMMAND")}
+    assert len(task_lines) > 20
+    for line in sorted(task_lines):
+        assert translate(line)
+
+
+def test_every_task_is_a_command_or_a_step() -> None:
+    files = {task.file for task in TASKS} | {f"tasks/{step}.py" for step in tasks.list_steps()}
+    assert {f"tasks/{path.name}" for path in ROOT.glob("tasks/*.py")} | {"deploy.py"} == files
+
+
+@pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
+def test_every_option_in_a_tasks_docstring_is_offered(task: catalog.TaskCommand) -> None:
+    description, task_options = options.read_task_usage(task.file)
+    assert "Options:" not in description
+    assert {option.key for option in task_options} <= VALIDATORS.keys()
+
+
+def test_every_setting_has_a_description() -> None:
+    assert read_descriptions().keys() == VALIDATORS.keys()
+    assert "backup_target = None" in CliRunner().invoke(cli, ["settings", "backup"]).output
+
+
+@pytest.mark.parametrize(
+    ("line", "exit_code", "message"),
+    [
+        ("status", 3, "Go to your cluster's folder"),
+        ("deploy --step database", 2, "'galera'"),
+        ("deploy --data failover", 2, "expected KEY=VALUE"),
+        ("update --site-code elsewhere", 2, "site_code"),
+        ("maintenance", 2, "NODE"),
+        ("settings nothing_like_it", 2, "lists them all"),
+    ],
+)
+def test_a_mistake_is_explained(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str, exit_code: int, message: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(cli, line.split())
+    assert result.exit_code == exit_code
+    assert message in result.output
+
+
+@pytest.mark.parametrize(
+    ("typed", "expected"), [("resto", "restore"), ("deploy --step gal", "galera"), ("deploy --data failo", "failover=")]
+)
+def test_shell_completion(typed: str, expected: str) -> None:
+    words = {"COMP_WORDS": f"webha {typed}", "COMP_CWORD": str(len(typed.split()))}
+    result = CliRunner().invoke(cli, prog_name="webha", env={"_WEBHA_COMPLETE": "bash_complete", **words})
+    assert f"plain,{expected}" in result.output.splitlines()

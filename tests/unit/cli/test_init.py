@@ -1,0 +1,104 @@
+"""``webha init``: its options, its questions and its refusals."""
+
+import os
+import pty
+import runpy
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+from click.testing import CliRunner, Result
+
+from webha.cli.commands import cli
+
+from ..prepared import prepare
+
+NODES = ["--node", "web1=192.0.2.11", "--node", "web2=192.0.2.12", "--node", "web3=192.0.2.13"]
+
+
+def run_init(directory: Path, *arguments: str) -> Result:
+    return CliRunner().invoke(cli, ["init", str(directory), *arguments])
+
+
+def answer_init(directory: Path, *answers: str) -> subprocess.CompletedProcess[str]:
+    """Run ``webha init`` on a terminal, and type one answer per line."""
+    keyboard, terminal = pty.openpty()
+    try:
+        os.write(keyboard, "".join(f"{answer}\n" for answer in answers).encode())
+        command = [sys.executable, "-P", "-m", "webha", "init", str(directory)]
+        return subprocess.run(command, stdin=terminal, capture_output=True, text=True, timeout=120, check=False)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+
+
+def read_nodes(directory: Path) -> dict[str, dict[str, Any]]:
+    return dict(runpy.run_path(str(directory / "inventory.py"))["nodes"])
+
+
+def read_settings(directory: Path) -> dict[str, Any]:
+    return runpy.run_path(str(directory / "group_data/all.py"))
+
+
+def test_options_reach_the_rendered_configuration(tmp_path: Path) -> None:
+    result = run_init(tmp_path, *NODES, "--vip", "192.0.2.10", "--server-name", "shop.example.org")
+    assert result.exit_code == 0, result.output
+    assert "placeholders" not in result.output
+    rendered = "".join(text for *_, text in prepare("deploy.py", root=tmp_path).rendered)
+    assert "gcomm://192.0.2.11,192.0.2.12,192.0.2.13" in rendered
+    assert "ServerName shop.example.org" in rendered
+    assert read_settings(tmp_path)["vip"] == "192.0.2.10"
+
+
+def test_a_node_can_have_another_address_for_ssh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
+    run_init(tmp_path, *NODES[:4], "--node", "web3=192.0.2.13,203.0.113.5", "--ssh-user", "debian")
+    node = read_nodes(tmp_path)["web3"]
+    assert (node["address"], node["ssh_hostname"], node["ssh_user"]) == ("192.0.2.13", "203.0.113.5", "debian")
+
+
+def test_without_options_it_names_the_placeholders(tmp_path: Path) -> None:
+    assert "placeholders: the nodes in inventory.py, vip in group_data/all.py" in run_init(tmp_path).output
+
+
+def test_a_cluster_behind_a_load_balancer_has_no_virtual_ip(tmp_path: Path) -> None:
+    assert "web_sources" in run_init(tmp_path, *NODES, "--vip", "none").output
+    assert read_settings(tmp_path)["vip"] is None
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["--node", "web1"], "is not NAME=ADDRESS"),
+        (["--node", "web1=192.0.2.300"], "is not an IPv4 address"),
+        (NODES[:4], "needs 3 nodes or more"),
+        ([*NODES, "--node", "web1=192.0.2.14"], "same name"),
+        ([*NODES[:4], "--node", 'we"b=192.0.2.13'], 'we"b'),
+        ([*NODES, "--vip", "192.0.2.11"], "192.0.2.11"),
+        ([*NODES, "--vip", "198.51.100.1"], "--vip-netmask"),
+        (["--vip-netmask", "many"], "vip_netmask"),
+        (["--server-name", "https://example.org/"], "server_name"),
+        (["--app", "joomla"], "wordpress"),
+        (["--ssh-user", 'a"b'], "not a user name"),
+    ],
+)
+def test_bad_input_is_explained_and_nothing_is_written(tmp_path: Path, arguments: list[str], message: str) -> None:
+    result = run_init(tmp_path / "new", *arguments)
+    assert result.exit_code == 2
+    assert message in result.output
+    assert not (tmp_path / "new").exists()
+
+
+def test_on_a_terminal_it_asks_and_repeats_a_question_after_a_bad_answer(tmp_path: Path) -> None:
+    nodes = ["web1=192.0.2.11", "web2", "web2=192.0.2.12", "web3=192.0.2.13"]
+    result = answer_init(tmp_path, *nodes, "", "nowhere", "192.0.2.10", "www.example.com")
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert list(read_nodes(tmp_path)) == ["web1", "web2", "web3"]
+    settings = read_settings(tmp_path)
+    assert (settings["vip"], settings["server_name"]) == ("192.0.2.10", "www.example.com")
+
+
+def test_empty_answers_leave_placeholders(tmp_path: Path) -> None:
+    assert "Replace the placeholders: the nodes" in answer_init(tmp_path, "", "", "").stdout

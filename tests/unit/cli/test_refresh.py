@@ -1,0 +1,93 @@
+"""``webha refresh`` on folders that released versions created."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner, Result
+
+from webha.cli.commands import cli
+from webha.settings import folder
+
+from ..prepared import prepare
+from ..stubs import ROOT
+
+RELEASE_COMMITS = {"0.2.0": "c492117", "0.3.0": "d5a4a9f"}
+USER_FILES = ("inventory.py", "group_data/all.py", ".gitignore")
+
+
+def run_refresh(directory: Path) -> Result:
+    return CliRunner().invoke(cli, ["refresh", str(directory)])
+
+
+def read_files(directory: Path) -> dict[str, str]:
+    return {str(path.relative_to(directory)): path.read_text() for path in directory.rglob("*") if path.is_file()}
+
+
+@pytest.fixture(scope="module", params=RELEASE_COMMITS)
+def released_folder(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder that the released version's own ``webha init`` created."""
+    source = tmp_path_factory.mktemp("release")
+    command = ["git", "-C", str(ROOT), "archive", RELEASE_COMMITS[request.param]]
+    archive = subprocess.run(command, capture_output=True, check=False)
+    if archive.returncode:
+        pytest.skip("this clone does not have the released commits")
+    subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
+    environment = {**os.environ, "PYTHONPATH": str(source / "src")}
+    subprocess.run([sys.executable, "-P", "-m", "webha", "init", source / "folder"], env=environment, check=True)
+    return source / "folder"
+
+
+@pytest.fixture
+def project(released_folder: Path, tmp_path: Path) -> Path:
+    return Path(shutil.copytree(released_folder, tmp_path / "project"))
+
+
+def test_an_old_folder_gets_the_current_files_and_keeps_the_users(project: Path) -> None:
+    (project / "secrets").mkdir()
+    for name in ("secrets/drupal_db_password", "tasks/mine.py", "docs/notes.md"):
+        (project / name).write_text("mine")
+    before = read_files(project)
+    assert "tasks/recover.py" not in before
+    assert run_refresh(project).exit_code == 0
+    after = read_files(project)
+    del after[folder.CHECKSUMS_FILE]
+    kept = {name: text for name, text in before.items() if name in USER_FILES or text == "mine"}
+    assert after == folder.build_package_files() | kept
+    assert prepare("deploy.py", root=project).operations
+    assert run_refresh(project).output == "0 files updated, 0 removed.\n"
+
+
+def test_an_edited_file_is_kept_and_the_new_version_is_written_beside_it(project: Path) -> None:
+    edited = (project / "deploy.py").read_text() + 'local.include("tasks/mine.py")\n'
+    (project / "deploy.py").write_text(edited)
+    assert "deploy.py has your changes" in run_refresh(project).output
+    assert (project / "deploy.py").read_text() == edited
+    assert (project / "deploy.py.new").read_text() == folder.build_package_files()["deploy.py"]
+    assert "your changes" not in run_refresh(project).output, "the package's version has not changed since"
+
+
+def test_windows_line_endings_do_not_count_as_an_edit(project: Path) -> None:
+    (project / "deploy.py").write_bytes((project / "deploy.py").read_bytes().replace(b"\n", b"\r\n"))
+    assert "your changes" not in run_refresh(project).output
+
+
+def test_a_file_that_the_package_no_longer_has_is_removed_unless_it_was_edited(tmp_path: Path) -> None:
+    folder.create_project_folder(tmp_path)
+    (tmp_path / folder.CHECKSUMS_FILE).write_text(folder.format_checksums({"tasks/a.py": "old", "tasks/b.py": "old"}))
+    (tmp_path / "tasks/a.py").write_text("old")
+    (tmp_path / "tasks/b.py").write_text("edited")
+    assert "1 removed" in run_refresh(tmp_path).output
+    assert [(tmp_path / f"tasks/{name}.py").exists() for name in "ab"] == [False, True]
+
+
+def test_a_folder_that_is_not_a_project_is_refused(tmp_path: Path) -> None:
+    assert run_refresh(tmp_path).exit_code == 3
+    assert list(tmp_path.iterdir()) == []
+    for name in ("tasks", "src/webha"):
+        (tmp_path / name).mkdir(parents=True)
+    (tmp_path / "inventory.py").touch()
+    assert "update it with git" in run_refresh(tmp_path).output

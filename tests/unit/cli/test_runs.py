@@ -1,0 +1,132 @@
+"""The output and exit codes of real ``webha`` runs, against nodes that are local folders."""
+
+import os
+import pty
+import signal
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ..lock.control import CHANGE, LASTS, TASK, Control
+from ..stubs import NAMES
+
+ALL_NODES = ", ".join(NAMES)
+
+
+@pytest.fixture
+def control(tmp_path: Path) -> Control:
+    return Control(tmp_path / "control", tmp_path / "nodes")
+
+
+def start_deploy(control: Control, body: str, *arguments: str, **streams: Any) -> subprocess.Popen[str]:
+    (control.place / "deploy.py").write_text(TASK + body)
+    return subprocess.Popen(
+        [sys.executable, "-P", "-m", "webha", "deploy", *arguments],
+        cwd=control.place,
+        env={**os.environ, "NODES": str(control.nodes), "TERM": "xterm"},
+        text=True,
+        **{"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT} | streams,
+    )
+
+
+def run_deploy(control: Control, body: str, *arguments: str, answer: str = "") -> tuple[int, str]:
+    process = start_deploy(control, body, *arguments)
+    output, _ = process.communicate(answer, timeout=120)
+    return process.returncode, output
+
+
+def has_changed(control: Control) -> bool:
+    return (control.nodes / NAMES[0] / "changed").exists()
+
+
+def test_a_run_without_changes_prints_one_line_and_does_not_ask(control: Control) -> None:
+    assert run_deploy(control, "") == (0, "Done: nothing changed.\n")
+
+
+def test_a_run_lists_its_plan_asks_and_reports_each_change(control: Control) -> None:
+    exit_code, output = run_deploy(control, CHANGE, answer="y\n")
+    assert exit_code == 0
+    assert (
+        output.index(f"to change   A change ({ALL_NODES})") < output.index("Apply") < output.index("changed     A ch")
+    )
+    assert "Nothing to do" not in output
+    assert has_changed(control)
+    assert control.locks() == []
+
+
+@pytest.mark.parametrize(("answer", "message"), [("n\n", "Nothing was changed."), ("", "add --yes")])
+def test_a_run_that_is_not_confirmed_is_a_refusal(control: Control, answer: str, message: str) -> None:
+    exit_code, output = run_deploy(control, CHANGE, answer=answer)
+    assert exit_code == 3
+    assert message in output
+    assert not has_changed(control)
+
+
+def test_a_dry_run_changes_nothing(control: Control) -> None:
+    assert run_deploy(control, CHANGE, "--dry") == (0, f"to change   A change ({ALL_NODES})\n")
+    assert not has_changed(control)
+
+
+def test_verbose_shows_pyinfras_output(control: Control) -> None:
+    exit_code, output = run_deploy(control, "", "-v", "-y")
+    assert exit_code == 0
+    assert "Starting operation: Nothing to do" in output
+
+
+@pytest.mark.parametrize(
+    ("body", "expected_code", "message"),
+    [
+        ('refuses(name="A check")', 3, f"Refused in A check:\n    [{ALL_NODES}] it is somebody's"),
+        (
+            'says(name="A step", command="echo no space >&2; false")',
+            1,
+            f"Failed in A step:\n    [{ALL_NODES}] no space",
+        ),
+    ],
+)
+def test_a_refusal_and_a_failure_differ(control: Control, body: str, expected_code: int, message: str) -> None:
+    exit_code, output = run_deploy(control, body, "-y")
+    assert message in output
+    assert "Traceback" not in output
+    assert exit_code == expected_code
+    assert control.locks() == []
+
+
+def test_a_wrong_setting_is_a_refusal(control: Control) -> None:
+    exit_code, output = run_deploy(control, CHANGE, "-y", "--data", "failover=quick")
+    assert exit_code == 3
+    assert output.startswith("Refused: ")
+    assert "failover" in output
+
+
+def test_an_interrupted_run_exits_with_130_and_releases_the_lock(control: Control) -> None:
+    process = start_deploy(control, LASTS, "-y")
+    try:
+        while not all((control.nodes / name / "begun").exists() for name in NAMES):
+            assert process.poll() is None, process.communicate()
+            time.sleep(0.05)
+        process.send_signal(signal.SIGINT)
+    finally:
+        control.go()
+    output, _ = process.communicate(timeout=120)
+    assert process.returncode == 130
+    assert "Interrupted" in output
+    assert control.locks() == []
+
+
+def test_a_terminal_shows_the_current_step_and_erases_it(control: Control) -> None:
+    screen, terminal = pty.openpty()
+    process = start_deploy(control, CHANGE, "-y", stdout=terminal, stderr=terminal)
+    os.close(terminal)
+    output = b""
+    with suppress(OSError):  # EIO when the process has exited
+        while chunk := os.read(screen, 4096):
+            output += chunk
+    os.close(screen)
+    process.communicate(timeout=120)
+    assert b"[2/2] A change\r\x1b[Kchanged     A change" in output
