@@ -173,10 +173,5 @@ if context.is_cluster_node():
 
     if not data.is_fencing_enabled:
         summary.set_summary_rows(
-            at_risk=(
-                "stonith-enabled=false, as in the document: a node that does not answer is not switched off before "
-                "its resources start elsewhere. Two owners of the virtual IP are possible while a network is cut; "
-                "see docs/failover.md, "
-                '"Without fencing".'
-            )
+            at_risk="no fencing: a network fault can give two nodes the virtual IP (docs/fencing.md)"
         )

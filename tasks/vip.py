@@ -196,10 +196,7 @@ if context.is_cluster_node():
 
     summary.set_summary_rows(
         **build_site_rows(data),
-        next=(
-            "pyinfra inventory.py tasks/status.py; daily work: docs/operations.md; the site is down: "
-            "docs/troubleshooting.md"
-        ),
+        next="webha status; see docs/operations.md and docs/troubleshooting.md",
     )
 
 local.include("tasks/cloud.py")

@@ -61,7 +61,7 @@ _POWER = (
     Fault("power-cut-two", scenarios.power_cut_two, boot_all, lasting=20, says="galera"),
     Fault("power-cut-all", scenarios.power_cut_all, boot_all, lasting=3),
     Fault("power-cut-all-one-stays-away", scenarios.power_cut_all_and_one_stays_away, scenarios.as_status_says,
-          lasting=60, hands="what the status says: the commands around galera_new_cluster on the node that it names"),
+          lasting=60, hands="bootstrap Galera as the status says"),
     Fault("power-cut-twice", scenarios.power_cut_twice, scenarios.boot_others, lasting=10),
     Fault("power-cut-joiner-during-sst", scenarios.power_cut_of_the_joiner, _boot, active=False, lasting=10, bound=4.5),
     Fault("power-cut-donor-during-sst", scenarios.power_cut_of_the_donor, boot_all, active=False, lasting=10),
@@ -122,7 +122,7 @@ _CLUSTER = (
 ),
           run("mv /root/authkey.kept /etc/corosync/authkey; systemctl restart corosync pacemaker"),
           active=False, lasting=20, bound=1, says="key",
-          hands="the other nodes' /etc/corosync/authkey to this one; systemctl restart corosync pacemaker"),
+          hands="copy the right authkey; restart Corosync"),
     Fault("pacemakerd-killed-active", _kill("pacemakerd"), bound=1),
     Fault("vip-does-not-stop-active",
           run(
@@ -130,7 +130,7 @@ f"mv {_VIP_AGENT} {_VIP_AGENT}.kept; printf '#!/bin/sh\\n[ \"$1\" = stop ] && "
           f"exit 1\\nexec {_VIP_AGENT}.kept \"$@\"\\n' > {_VIP_AGENT}; chmod 755 {_VIP_AGENT}; crm_standby -v on"
 ),
           run(f"mv {_VIP_AGENT}.kept {_VIP_AGENT}; crm_standby -v off; crm_resource --cleanup"),
-          lasting=15, says="HA_VIP", hands="what keeps it from stopping taken away; crm_resource --cleanup"),
+          lasting=15, says="HA_VIP", hands="remove the cause; crm_resource --cleanup"),
     Fault("paused-2s-active", lab("pause"), lab("resume"), lasting=2, bound=4.5),
     Fault("paused-10s-active", lab("pause"), lab("resume"), lasting=10, bound=4.5),
     Fault("paused-60s-active", lab("pause"), lab("resume"), lasting=60, bound=4.5),
@@ -139,9 +139,9 @@ f"mv {_VIP_AGENT} {_VIP_AGENT}.kept; printf '#!/bin/sh\\n[ \"$1\" = stop ] && "
 # Last: the nodes keep the small disks.
 _DISKS = (
     Fault("disk-full-active", scenarios.fill_disk, scenarios.make_room, prepare=scenarios.small_disk,
-          lasting=40, bound=15, says="% full", hands="room on the disk"),
+          lasting=40, bound=15, says="% full", hands="free disk space"),
     Fault("disk-read-only-active", scenarios.disk_fails, scenarios.off_and_on, prepare=scenarios.small_disk,
-          lasting=40, bound=15, says="read-only", hands="the machine off and on (its boot repairs the file system)"),
+          lasting=40, bound=15, says="read-only", hands="power-cycle the node"),
 )  # fmt: skip
 
 FAULTS = {one.name: one for one in (*_HEAL, *_POWER, *_NETWORK, *_DAEMONS, *_CLUSTER, *_DISKS)}
@@ -149,15 +149,10 @@ SHORT = [one.name for one in FAULTS.values() if one.short]
 
 # Why these cannot be shown here; docs/failures.md carries the list.
 NOT_SHOWN = {
-    "a disk of the brick's own, full or failing": (
-        "as in the document, a node has one disk for all: disk-full and disk-read-only strike brick, "
-        "database and system at once"
-    ),
-    "clock stepped on one node": "the nodes share the machine's clock",
-    "latency of 50 ms": "needs the kernel's netem, which not every kernel has; packet loss is made with nftables",
-    "page cache lost with the power": (
-        "the kernel is the machine's and lives on: what was written but not synced is still there"
-    ),
-    "kernel panic, hypervisor, watchdog": "one kernel for all nodes",
-    "name servers dead": "there are none in the lab: every run here is one",
+    "A separate brick disk failing": "each node has one disk, so the disk faults hit every layer at once",
+    "A clock jump on one node": "the nodes share a clock",
+    "Latency": "it needs netem, which not every kernel has",
+    "Loss of unsynced data in a power cut": "the shared kernel keeps its page cache",
+    "Kernel panics and watchdogs": "the nodes share a kernel",
+    "A DNS failure": "the lab has no DNS, so every run is without it",
 }

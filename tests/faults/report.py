@@ -77,7 +77,7 @@ def row(name: str, setting: Setting, runs: Sequence[Run]) -> str:
         f"[{cell(name)}](failures/{picture_name(name, setting)})"
         if any("series" in one for one in runs)
         else cell(name),
-        f"{len(runs)}" + (f", **{failed} not whole**" if failed else ""),
+        f"{len(runs)}" + (f", **{failed} not healthy**" if failed else ""),
         number(max((one["read_gap_s"] for one in measured), default=None)),
         number(max((one["write_gap_s"] for one in measured), default=None)),
         f"{bound:g}" if bound is not None else "-",
@@ -129,7 +129,7 @@ def findings(runs: Iterable[Run]) -> list[str]:
 def took(results: Iterable[Mapping[str, Any]], setting: Setting) -> list[str]:
     """Return a sentence for each catalogue that was run in one piece."""
     return [
-        f"{len(result['runs'])} runs one after the other took {result['minutes']:.0f} minutes."
+        f"{len(result['runs'])} consecutive runs took {result['minutes']:.0f} minutes."
         for result in results
         if result.get("minutes")
         and len({one["fault"] for one in result["runs"]}) > len(FAULTS) / 2
@@ -160,7 +160,7 @@ def page(results: Sequence[Mapping[str, Any]], machine: str) -> str:
 def machine() -> str:
     """Return what this machine is."""
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
-    return f"{os.cpu_count()} cores, {memory:.0f} GiB, Linux {os.uname().release}"
+    return f"{os.cpu_count()} cores, {memory:.0f} GiB"
 
 
 def told(result: Mapping[str, Any], file: Path | None) -> None:

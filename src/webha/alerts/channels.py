@@ -6,10 +6,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.secrets.mail import read_mail_settings
 from webha.settings.schema import Settings
 
-ALERTS_DISABLED_MESSAGE = (
-    "alert_mail and alert_url are None: nobody is told when a node fails. "
-    "docs/monitoring.md has the two lines that change it."
-)
+ALERTS_DISABLED_MESSAGE = "Alerts are off: set alert_mail or alert_url (docs/monitoring.md)."
 
 
 def render_channels_file(settings: Settings) -> str:

@@ -25,7 +25,7 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
 def _describe_other_urls(settings: Settings, secure_url: str) -> str:
     text = {
         "off": "",
-        "self-signed": f" and {secure_url}/ (by {keys.SECRETS_DIR / keys.CA_CERTIFICATE_FILE}, which no browser knows)",
+        "self-signed": f" and {secure_url}/ (browsers warn; CA: {keys.SECRETS_DIR / keys.CA_CERTIFICATE_FILE})",
         "acme": f", {secure_url}/ (self-signed until DNS points here; tasks/status.py shows the certificate)",
         "files": f", {secure_url}/",
     }[settings.https]

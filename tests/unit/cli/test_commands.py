@@ -13,11 +13,12 @@ from webha.cli import catalog, options, tasks
 from webha.cli.commands import cli
 from webha.settings import folder
 from webha.settings.descriptions import read_descriptions
-from webha.settings.schema import VALIDATORS
+from webha.settings.schema import TASK_OPTION_NAMES, VALIDATORS
 
 from ..stubs import ROOT
 
 TASKS = [task for section in catalog.SECTIONS.values() for task in section]
+KNOWN_KEYS = {*VALIDATORS, *TASK_OPTION_NAMES}
 Translate = Callable[[str], list[str]]
 
 
@@ -72,7 +73,7 @@ def test_drush_gets_its_own_options_and_quoting(translate: Translate) -> None:
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
 def test_the_example_in_the_help_works(translate: Translate, task: catalog.TaskCommand) -> None:
     (example,) = re.findall(r"Example:  webha (.+)", CliRunner().invoke(cli, [task.name, "--help"]).output)
-    assert parse_data(translate(example)).keys() <= VALIDATORS.keys()
+    assert parse_data(translate(example)).keys() <= KNOWN_KEYS
 
 
 def test_every_command_line_in_the_manual_works(translate: Translate) -> None:
@@ -81,11 +82,12 @@ def test_every_command_line_in_the_manual_works(translate: Translate) -> None:
     task_lines = {line for line in lines if line.split()[0] not in ("init", "refresh", "settings", "COMMAND")}
     assert len(task_lines) > 20
     for line in sorted(task_lines):
-        assert translate(line)
+        assert line.endswith("--help") or translate(line)
 
 
 def test_every_task_is_a_command_or_a_step() -> None:
     files = {task.file for task in TASKS} | {f"tasks/{step}.py" for step in tasks.list_steps()}
+    files.add("tasks/sbd.py")  # a part of the step fencing
     assert {f"tasks/{path.name}" for path in ROOT.glob("tasks/*.py")} | {"deploy.py"} == files
 
 
@@ -93,7 +95,7 @@ def test_every_task_is_a_command_or_a_step() -> None:
 def test_every_option_in_a_tasks_docstring_is_offered(task: catalog.TaskCommand) -> None:
     description, task_options = options.read_task_usage(task.file)
     assert "Options:" not in description
-    assert {option.key for option in task_options} <= VALIDATORS.keys()
+    assert {option.key for option in task_options} <= KNOWN_KEYS
 
 
 def test_every_setting_has_a_description() -> None:

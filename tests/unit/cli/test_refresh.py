@@ -48,7 +48,7 @@ def project(released_folder: Path, tmp_path: Path) -> Path:
 
 def test_an_old_folder_gets_the_current_files_and_keeps_the_users(project: Path) -> None:
     (project / "secrets").mkdir()
-    for name in ("secrets/drupal_db_password", "tasks/mine.py", "docs/notes.md"):
+    for name in ("secrets/drupal_db_password", "tasks/mine.py", "docs/notes.txt"):
         (project / name).write_text("mine")
     before = read_files(project)
     assert "tasks/recover.py" not in before

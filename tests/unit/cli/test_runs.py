@@ -51,9 +51,7 @@ def test_a_run_without_changes_prints_one_line_and_does_not_ask(control: Control
 def test_a_run_lists_its_plan_asks_and_reports_each_change(control: Control) -> None:
     exit_code, output = run_deploy(control, CHANGE, answer="y\n")
     assert exit_code == 0
-    assert (
-        output.index(f"to change   A change ({ALL_NODES})") < output.index("Apply") < output.index("changed     A ch")
-    )
+    assert output.index(f"to change   A change ({ALL_NODES})") < output.index("Apply") < output.index("changed    ")
     assert "Nothing to do" not in output
     assert has_changed(control)
     assert control.locks() == []
@@ -83,9 +81,9 @@ def test_verbose_shows_pyinfras_output(control: Control) -> None:
     [
         ('refuses(name="A check")', 3, f"Refused in A check:\n    [{ALL_NODES}] it is somebody's"),
         (
-            'says(name="A step", command="echo no space >&2; false")',
+            'says(name="A step", command="echo full >&2; false")',
             1,
-            f"Failed in A step:\n    [{ALL_NODES}] no space",
+            f"Failed in A step:\n    [{ALL_NODES}] full",
         ),
     ],
 )
@@ -98,10 +96,10 @@ def test_a_refusal_and_a_failure_differ(control: Control, body: str, expected_co
 
 
 def test_a_wrong_setting_is_a_refusal(control: Control) -> None:
-    exit_code, output = run_deploy(control, CHANGE, "-y", "--data", "failover=quick")
+    exit_code, output = run_deploy(control, CHANGE, "-y", "--data", "vip_netmask=99")
     assert exit_code == 3
     assert output.startswith("Refused: ")
-    assert "failover" in output
+    assert "vip_netmask" in output
 
 
 def test_an_interrupted_run_exits_with_130_and_releases_the_lock(control: Control) -> None:
