@@ -95,7 +95,7 @@ domain = "gonzalonazareno.com"
 # IP, and a load balancer in web_sources sends visitors to the active node. See docs/going-live.md.
 vip = "10.0.0.250"
 
-# The prefix length of the nodes' subnet (§2.3.3: cidr_netmask).
+# The prefix length of the nodes' subnet.
 vip_netmask = 24
 
 # The network interface for the virtual IP, such as "eth1" on a public network. It must have this name on every
@@ -467,19 +467,19 @@ drupal_releases = None
 # administrator, database and cron apply to all three.
 app = "drupal"
 
-# Your own site, to deploy instead of a plain release: a project directory built by Composer (with web/ or docroot/,
-# and vendor/) on the control machine, or a tar archive of it.
+# Your own site, to deploy instead of a plain release: a folder or an archive on the control machine. A Drupal
+# project must include vendor/.
 site_source = None
 
 # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
 # None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.
 site_code = None
 
-# The number of older releases to keep for a rollback, each with its database.
+# The number of older releases to keep for a rollback.
 site_keep = 2
 
-# False: skip the installation, so that you can install the site in the browser or import one. The web installer is
-# then open to everyone until this is True again.
+# False: skip the installation, so that you can install the site in the browser or import one. Unless site_source is
+# set, the web installer is then open to everyone until this is True again.
 drupal_install = True
 
 # Drupal's installation profile.

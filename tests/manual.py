@@ -129,6 +129,7 @@ def clones(reader: Reader) -> None:
 def installs(reader: Reader) -> None:
     page = "docs/install.md"
     reader.types(page, "2. Deploy", reader.folder)
+    reader.types(page, "Run one step", reader.folder)
     reader.types(page, "Upgrade this package", reader.clone)
 
 

@@ -17,7 +17,7 @@ from tests.lab.nodes import ROOT, converge, on, whole
 SETTINGS = {
     "default": {},
     "firewall = False": {"firewall": "False"},
-    "the document's": {
+    "how-to": {
         "firewall": "False",
         "galera_tls": "False",
         "gluster_tls": "False",

@@ -98,7 +98,7 @@ class MachineSettings:
     # IP, and a load balancer in web_sources sends visitors to the active node. See docs/going-live.md.
     vip: types.Address | None = "10.0.0.250"
 
-    # The prefix length of the nodes' subnet (§2.3.3: cidr_netmask).
+    # The prefix length of the nodes' subnet.
     vip_netmask: types.PrefixLength = 24
 
     # The network interface for the virtual IP, such as "eth1" on a public network. It must have this name on every

@@ -45,19 +45,19 @@ class SiteSettings:
     # administrator, database and cron apply to all three.
     app: types.Application = "drupal"
 
-    # Your own site, to deploy instead of a plain release: a project directory built by Composer (with web/ or docroot/,
-    # and vendor/) on the control machine, or a tar archive of it.
+    # Your own site, to deploy instead of a plain release: a folder or an archive on the control machine. A Drupal
+    # project must include vendor/.
     site_source: str | None = None
 
     # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
     # None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.
     site_code: Literal["volume", "local"] | None = None
 
-    # The number of older releases to keep for a rollback, each with its database.
+    # The number of older releases to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
-    # False: skip the installation, so that you can install the site in the browser or import one. The web installer is
-    # then open to everyone until this is True again.
+    # False: skip the installation, so that you can install the site in the browser or import one. Unless site_source is
+    # set, the web installer is then open to everyone until this is True again.
     drupal_install: bool = True
 
     # Drupal's installation profile.

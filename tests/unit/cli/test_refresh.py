@@ -47,8 +47,8 @@ def project(released_folder: Path, tmp_path: Path) -> Path:
 
 
 def test_an_old_folder_gets_the_current_files_and_keeps_the_users(project: Path) -> None:
-    (project / "secrets").mkdir()
     for name in ("secrets/drupal_db_password", "tasks/mine.py", "docs/notes.txt"):
+        (project / name).parent.mkdir(exist_ok=True)
         (project / name).write_text("mine")
     before = read_files(project)
     assert "tasks/recover.py" not in before
