@@ -22,7 +22,7 @@ def stranger() -> Iterator[None]:
 
 
 # Half a minute each, alike on both Debians, or one like the other.
-ONCE = ("every TCP port of a node and of the virtual IP", "join it with a certificate of his own")
+ONCE = ("every TCP port of a node and of the virtual IP", "join it with a forged certificate")
 SELDOM = ("join the database's cluster, by its name", "join the database's cluster, by another name")
 MARKS = dict.fromkeys(ONCE, pytest.mark.any_release) | dict.fromkeys(SELDOM, pytest.mark.long)
 
