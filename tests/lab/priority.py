@@ -53,6 +53,7 @@ MODULES = (
         "point_in_time",
         "php",
         "wheel",
+        "command_line",
         "manual",
         "disaster_recovery",
         "release_upgrade",
