@@ -11,7 +11,7 @@ import pytest
 from lab import access, network
 from lab.patience import scale_timeout
 from tests.faults.points import TARGET
-from tests.lab import restorepoints, standin
+from tests.lab import standin
 from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, lab, on, page
 from tests.lab.states import Machines
 
@@ -64,7 +64,7 @@ def test_init_deploy_update_backup_and_restore(source: str, tmp_path: Path, mach
     webha.run("init", ".", *nodes, "--vip", VIP, "--server-name", "www.example.org")
     with (webha.folder / "group_data/all.py").open("a") as settings:
         settings.write(f'site_source = "{standin.write(tmp_path / "first.tar")}"\nbackup_target = "{TARGET}"\n')
-    restorepoints.begin()
+    on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
 
     assert f"http://{VIP}/" in webha.run("deploy", "-y")
     unchanged = webha.run("deploy")
@@ -85,4 +85,4 @@ def test_init_deploy_update_backup_and_restore(source: str, tmp_path: Path, mach
     lab("cut", "nodoha3")
     assert "2 of 3 nodes answer" in webha.run("status", exit_code=1)
     assert "nodoha3" in webha.run("deploy", "-y", exit_code=1)
-    restorepoints.begin()
+    on("nodoha", f"rm -rf {TARGET}")
