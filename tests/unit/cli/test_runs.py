@@ -6,8 +6,8 @@ import signal
 import subprocess
 import sys
 import time
-from contextlib import suppress
 from pathlib import Path
+from select import select
 from typing import Any
 
 import pytest
@@ -120,11 +120,10 @@ def test_an_interrupted_run_exits_with_130_and_releases_the_lock(control: Contro
 def test_a_terminal_shows_the_current_step_and_erases_it(control: Control) -> None:
     screen, terminal = pty.openpty()
     process = start_deploy(control, CHANGE, "-y", stdout=terminal, stderr=terminal)
-    os.close(terminal)
+    process.communicate(timeout=120)  # the output is short enough for the terminal's buffer
     output = b""
-    with suppress(OSError):  # EIO when the process has exited
-        while chunk := os.read(screen, 4096):
-            output += chunk
+    while select([screen], [], [], 0.2)[0]:
+        output += os.read(screen, 4096)
     os.close(screen)
-    process.communicate(timeout=120)
+    os.close(terminal)
     assert b"[2/2] A change\r\x1b[Kchanged     A change" in output
