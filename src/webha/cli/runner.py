@@ -1,8 +1,10 @@
 """Run pyinfra's command line for ``webha``: ``python -m webha.cli.runner compact|full ARGUMENT...``."""
 
-import pyinfra_cli  # noqa: F401  # first, because it lets gevent patch the standard library
+# ruff: noqa: E402
+from gevent import monkey
 
-# isort: split
+monkey.patch_all()  # before any other import, as pyinfra's own command does
+
 import os
 import signal
 import sys

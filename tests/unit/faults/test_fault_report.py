@@ -54,7 +54,7 @@ def test_lines_are_in_the_order_of_the_catalogue():
 
 
 def test_what_the_cluster_cannot_do_itself_is_in_the_line():
-    assert "galera_new_cluster on the node" in page(outcome("power-cut-all-one-stays-away"))
+    assert "bootstrap Galera as the status says" in page(outcome("power-cut-all-one-stays-away"))
 
 
 def test_a_cell_cannot_break_the_table():
@@ -64,7 +64,7 @@ def test_a_cell_cannot_break_the_table():
 
 def test_a_cluster_that_did_not_come_back_and_every_finding_are_told():
     text = page(outcome("reboot-active", outcome="not whole: nodoha: []", audit=["nodoha lacks 2 acknowledged writes"]))
-    assert "**1 not whole**" in text
+    assert "**1 not healthy**" in text
     assert "- **reboot-active**: nodoha lacks 2 acknowledged writes" in text
     assert "The audit found nothing" in page(outcome("reboot-active"))
     assert "After all faults: files differ" in page(outcome("reboot-active"), at_the_end=["files differ"])
@@ -134,7 +134,7 @@ def test_a_catalogue_in_one_piece_says_how_long_it_took_and_a_few_faults_do_not(
     whole = {"failover": "fast", "minutes": 48.3, "runs": [outcome(name) for name in FAULTS]}
     few = {"failover": "fast", "minutes": 3.2, "runs": [outcome("reboot-active")] * 40}
     text = report.page([whole, few], "2 cores")
-    assert f"{len(FAULTS)} runs one after the other took 48 minutes." in text
+    assert f"{len(FAULTS)} consecutive runs took 48 minutes." in text
     assert "3 minutes" not in text
 
 
