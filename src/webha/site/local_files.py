@@ -15,6 +15,8 @@ from webha_node.site.webroot import LINK_DIRS_NAME, get_document_root
 UPLOAD_PATH_SETTINGS = "file_private_path file_public_path"
 # File systems that all nodes may share at the same path: network shares and the volume itself.
 _SHARED_FILESYSTEMS = "nfs|nfs4|cifs|smb3|ceph|fuse.*|ocfs2|gfs2|lustre|glusterfs|9p|virtiofs"
+# A file of the release counts as changed if its ctime is later than that of the release's metadata. Copying the disk
+# file by file renews every ctime. The metadata's ctime is then far later than its mtime, so mtimes are compared.
 _LOCAL_PATHS_SCRIPT = r"""
 root={root}; cd "$root" || exit 1
 say() {{
@@ -34,7 +36,10 @@ done
 release=$(readlink "$root/{current}" | sed -n 's#^\({local}/[^/]*\).*#\1#p')
 {{
   find {local}/{folders} -mindepth 2 -maxdepth 2 ! -type l
-  [ ! -e "$release.json" ] || find "$release" -mindepth 1 ! -type d ! -type l -cnewer "$release.json"
+  if [ -e "$release.json" ]; then
+    [ $(($(stat -c '%Z - %Y' "$release.json"))) -gt 60 ] && newer=-newer || newer=-cnewer
+    find "$release" -mindepth 1 ! -type d ! -type l $newer "$release.json"
+  fi
 }} 2>/dev/null | tr '\t' ' ' | head -n 1 | sed 's/^/code\t\t/'
 """  # noqa: E501
 

@@ -1,10 +1,13 @@
 """Folders of a site that are on one node alone: looked for by a real shell."""
 
+import os
 import subprocess
+import time
 
 import pytest
 
 from webha.site import local_files
+from webha_node.site import layout
 
 
 @pytest.fixture
@@ -58,3 +61,36 @@ def test_private_files_outside_of_the_docroot_are_named(site, tmp_path, path, le
     assert (found.kind, found.leads) == ("file_private_path", str(tmp_path / leads))
     (line,) = local_files.describe_local_paths((found,), str(site.root))
     assert "'sites/default/private' in" in line
+
+
+@pytest.fixture
+def release(site, monkeypatch):
+    """The folder of the current release, whose only file is a day old."""
+    monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", site.disk)
+    folder = site.disk / "1.0-local"
+    folder.mkdir()
+    write_old_file(folder / "index.php")
+    (site.disk / "1.0-local.json").write_text("{}")
+    (site.root / layout.CURRENT_LINK).symlink_to(folder)
+    time.sleep(0.02)  # longer than the resolution of file times
+    return folder
+
+
+def write_old_file(path, age=86400):
+    path.write_text("x")
+    os.utime(path, (time.time() - age,) * 2)
+
+
+def test_a_file_copied_into_the_release_is_found_although_it_keeps_its_old_time(site, release):
+    assert site() == ()
+    write_old_file(release / "patch.php")
+    assert [(found.kind, found.leads) for found in site()] == [("code", str(release / "patch.php"))]
+
+
+def test_a_release_on_a_copied_disk_is_unchanged_until_it_is_edited(site, release):
+    write_old_file(site.disk / "1.0-local.json", age=3600)
+    time.sleep(0.02)
+    write_old_file(release / "index.php")
+    assert site() == ()
+    (release / "index.php").write_text("edited")
+    assert [found.kind for found in site()] == ["code"]
