@@ -20,6 +20,7 @@ from tests.lab import standin
 
 ROOT = Path(__file__).parents[1]
 PAGES = ("README.md", "docs/install.md", "docs/sites.md", "docs/troubleshooting.md")
+NEEDS_NODES = "pyinfra|webha status"  # the README's commands that connect to the nodes
 # A checkout that is on no branch has nothing to pull.
 GIT = 'git() { [ "$1" = pull ] || command git "$@"; }'
 LEFT_OUT = {  # how a command begins, and why nobody types it here
@@ -123,7 +124,7 @@ class Reader:
 def clones(reader: Reader) -> None:
     """Do what the README says up to the first run: all that needs no node."""
     reader.types("README.md", "Try it on one machine", reader.home, only="git clone")
-    reader.types("README.md", "Your machines", reader.clone, only="(?!pyinfra)")
+    reader.types("README.md", "Your machines", reader.clone, only=f"(?!{NEEDS_NODES})")
 
 
 def installs(reader: Reader) -> None:

@@ -42,7 +42,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
 
 @pytest.mark.needs("bare")
 def test_the_readme_makes_three_machines_a_cluster(reader: manual.Reader, machines: Machines) -> None:
-    reader.types("README.md", "Your machines", reader.folder, only="pyinfra")
+    reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
     whole()
     machines.now = CLUSTER
 

@@ -59,6 +59,9 @@ def test_it_refuses_while_other_nodes_run() -> None:
 def test_one_command_brings_the_site_back_with_every_acknowledged_write(site: Site) -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     nodes.converge("tasks/backups.py", *WITH)
+    if nodes.holder() == "nodoha3":  # the survivor must not be the node that made the writes
+        nodes.on("nodoha3", "crm_standby -v on && crm_resource --wait && crm_standby -v off")
+        nodes.whole()
     assert nodes.holder() != "nodoha3"
     with site.client() as requests:
         confirmation = destroy_all_but_one("nodoha3")

@@ -47,7 +47,7 @@ def test_every_command_can_be_typed_where_the_page_says(reader):
     shutil.rmtree(reader.clone)
     manual.clones(reader)
     reader.types("README.md", "Try it on one machine", reader.clone, only="script")
-    reader.types("README.md", "Your machines", reader.folder, only="pyinfra")
+    reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
     manual.installs(reader)
     reader.types("docs/install.md", "OpenStack", reader.folder)
     reader.types("docs/troubleshooting.md", "The site is down", reader.clone, reader.folder)
