@@ -108,13 +108,13 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
         folder.create_project_folder(directory, nodes, ssh_user, settings)
     except OSError as error:
         raise click.ClickException(str(error)) from error
-    click.echo(f"Created {directory}.")
+    click.echo(f"Created the cluster's folder in {directory.absolute()}")
     if placeholders:
         click.echo(f"Replace the placeholders: {', '.join(placeholders)}.")
     if settings.get("vip", "") is None:
         click.echo("Put the load balancer's addresses into web_sources in group_data/all.py (docs/going-live.md).")
+    click.echo("" if directory == Path() else f"\n    cd {shlex.quote(str(directory))}")
     click.echo(
-        f"\n    cd {shlex.quote(str(directory))}\n"
         "    pyinfra inventory.py deploy.py    # or: webha deploy. Shows the changes and asks\n"
         "    webha status\n\n"
         "The manual starts at docs/install.md. If you have a site already, read docs/sites.md before you deploy."
