@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.lab.nodes import ROOT, VIP, lab
+from tests.unit.settings.test_data_rendered import DEFAULTS
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -20,6 +21,8 @@ def own(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(sys.executable, "-m", "venv", str(place / "venv"))
     run(str(place / "venv/bin/pip"), "install", "-q", *map(str, place.glob("*.whl")))
     run(str(place / "venv/bin/webha"), "init", str(place / "own"))
+    with (place / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's names
+        settings.write(f"domain = {DEFAULTS['domain']!r}\nserver_name = {DEFAULTS['server_name']!r}\n")
     (place / "own/secrets").symlink_to(ROOT / "secrets")
     return place / "own"
 
