@@ -25,7 +25,9 @@ _QUESTIONS = {
     "checksum": "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; CHECKSUM TABLE webha_faults.writes' | cut -f2",
     "rows": "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; SELECT number FROM webha_faults.writes'",
     "disk": "df --output=pcent /var/lib/mysql /gluster | tail -n +2",
-    "page": f"curl -s -b {CACHE_BYPASS_COOKIE} -o /dev/null -m 20 -w '%{{http_code}}' http://{VIP}/",
+    "page": (
+        f"curl -s -b {CACHE_BYPASS_COOKIE} -o /dev/null -m 20 -w '%{{http_code}} %header{{x-webha-state}}' http://{VIP}/"
+    ),
 }
 _OF_ONE = {
     "crm": "timeout 15 crm_mon -1 --output-as=xml",
