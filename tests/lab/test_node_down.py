@@ -17,7 +17,7 @@ _a_share = pytest.fixture(scope="module", autouse=True)(share)
 
 def test_a_node_that_the_others_still_see_is_not_left_out() -> None:
     message = nodes.refused("tasks/backup.py", *WITH, "--limit", "nodoha2", "--limit", "nodoha3")
-    assert "this run does not reach nodoha, but it is running (nodoha2 hears it in Corosync" in message
+    assert "this run does not reach nodoha, but it is running (nodoha2 sees it in Corosync" in message
 
 
 def test_two_nodes_back_up_restore_and_roll_back_and_the_third_catches_up(tmp_path: Path) -> None:

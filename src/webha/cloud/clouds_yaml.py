@@ -60,7 +60,7 @@ def find_quoting_problems(cloud: str, paths: Iterable[str]) -> list[str]:
     except (OSError, ValueError, yaml.YAMLError):
         return []  # openstacksdk skips such a file
     return [
-        f'{path}: {key} below auth is no text to YAML but something else: put it in quotes: {key}: "…"'
+        f'{path}: {key} under auth is not a YAML string: put it in quotes: {key}: "…"'
         for key, value in values.items()
         if value is not None and (not isinstance(value, (str, int)) or str(value) != literals.get(key) or value is True)
     ]

@@ -66,7 +66,7 @@ def _apply_plan(
         cloud_name, desired, desired.security_group is not None if groups is None else groups
     )
     if project is None:
-        raise shell.RefusedError("what OpenStack says is not understood: run it with -vv")
+        raise shell.RefusedError("cannot parse OpenStack's response: run it with -vv")
     try:
         requests = planner(project, desired)
     except ValueError as error:
@@ -219,4 +219,4 @@ def remove_cloud_resources(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
         remove_cloud_resources(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _apply_plan(cloud_removal.plan_full_removal, cloud_name, wanted, "nothing of ours is there", groups=True)
+    yield from _apply_plan(cloud_removal.plan_full_removal, cloud_name, wanted, "nothing to remove", groups=True)

@@ -46,7 +46,7 @@ def find_managed_group(cloud: Cloud, desired: DesiredCloud) -> SecurityGroup | N
         )
     if matches and not is_managed_group(matches[0], desired):
         raise ValueError(
-            f"the security group {desired.security_group!r} is there and not ours (no tag {desired.tag}): "
+            f"the security group {desired.security_group!r} exists but is not managed here (no tag {desired.tag}): "
             "its rules are not touched. Choose another openstack_security_group"
         )
     return matches[0] if matches else None

@@ -247,7 +247,7 @@ def remove_departed_nodes(nodes: Iterable[str]) -> Commands:
     """
     departed = decisions.find_departed_nodes(host.get_fact(Cluster), to_tuple(nodes))
     if not departed:
-        host.noop("Pacemaker knows the nodes that there are")
+        host.noop("Pacemaker's node list is up to date")
     for node in departed:
         yield shell.build_command("crm_node", "--force", "--remove", node)
 

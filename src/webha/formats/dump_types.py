@@ -196,7 +196,7 @@ class CodePageDetector:
         ):
             return ""
         return (
-            "is not in UTF-8, as it says, but in an old code page: an editor saved it so, and letters like ñ would be "
+            "declares UTF-8, but an editor saved it in a legacy code page, and letters like ñ would be "
             "lost. Take the dump as it was made, or convert it: iconv -f windows-1252 -t utf-8 OLD > NEW"
         )
 

@@ -105,7 +105,7 @@ def decide_uuid_adoption(name: str, states: GlusterNodeStates) -> IdentityVerdic
     ]:
         return IdentityVerdict(
             Action.REFUSE,
-            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell by what the pool knows {name}",
+            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell which UUID the pool has for {name}",
         )
     known_uuids = find_peer_uuids(name, states)
     if not known_uuids or local_state.uuid in known_uuids:

@@ -72,7 +72,7 @@ REMOVE_FILTER_SCRIPT = (
 )
 _SET_MANAGEMENT_TLS_SCRIPT = f"""
 if [ "$1" = off ] && [ -e {SECURE_ACCESS_PATH} ] && ! grep -qF '{MANAGED_HEADER}' {SECURE_ACCESS_PATH}; then
-  echo "{SECURE_ACCESS_PATH} is there and does not say that it is ours: move it away first" >&2; exit 1
+  echo "{SECURE_ACCESS_PATH} exists and was not written by pyinfra-webha: move it away first" >&2; exit 1
 fi
 systemctl stop glusterd.service
 if [ "$1" = on ]; then

@@ -51,7 +51,7 @@ class ClusterLockStatus(JsonSerializable):
 
     def describe_holders(self, now: float) -> list[str]:
         messages = [lock_copies.describe_holder(now) for lock_copies in self.held]
-        messages += [f"{name}: unknown, it did not say" for name in self.unknown]
+        messages += [f"{name}: unknown, no answer" for name in self.unknown]
         return messages or ["free"]
 
 

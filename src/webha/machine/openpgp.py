@@ -95,14 +95,14 @@ def _parse_new_format_header(block: bytes, offset: int, first_octet: int) -> tup
     if length < _PARTIAL:
         return tag, ((length - _TWO_OCTETS) << 8) + block[offset + 1] + _TWO_OCTETS, offset + 2
     if length < _FOUR_OCTETS:
-        raise ValueError("it is no OpenPGP key: no key has a partial length")
+        raise ValueError("not an OpenPGP key: a packet has a partial length")
     return tag, int.from_bytes(block[offset + 1 : offset + 5], "big"), offset + 5
 
 
 def _parse_old_format_header(block: bytes, offset: int, first_octet: int) -> tuple[int, int, int]:
     length_type = first_octet & 3
     if length_type == len(_OLD_FORMAT_LENGTH_BYTES):
-        raise ValueError("it is no OpenPGP key: no key is without a length")
+        raise ValueError("not an OpenPGP key: a packet has no length")
     size = _OLD_FORMAT_LENGTH_BYTES[length_type]
     return first_octet >> 2 & 0xF, int.from_bytes(block[offset : offset + size], "big"), offset + size
 

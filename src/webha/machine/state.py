@@ -17,14 +17,14 @@ def parse_active_states(answer: probe.Answer) -> list[str]:
     Raises ProbeError if the command failed or printed anything other than known states.
     """
     if not answer.ok or not answer.lines or not ACTIVE_STATES.issuperset(answer.lines):
-        raise probe.ProbeError(f"systemd does not say: {answer.text}")
+        raise probe.ProbeError(f"no answer from systemd: {answer.text}")
     return answer.lines
 
 
 def get_dpkg_lines(answer: probe.Answer) -> list[str]:
     """Return the output lines of dpkg or dpkg-query; raise ProbeError if the command failed."""
     if answer.status not in (0, 1):  # 1 means that dpkg does not know one of the packages
-        raise probe.ProbeError(f"dpkg does not say: {answer.text}")
+        raise probe.ProbeError(f"no answer from dpkg: {answer.text}")
     return answer.lines
 
 

@@ -100,7 +100,7 @@ def find_absence_problems(absent: AddressByNode, memberships: MembershipByNode) 
     """
     present = {node: membership or Membership() for node, membership in memberships.items()}
     if len(present) <= len(absent) and not any(view.is_running_alone for view in present.values()):
-        return [f"only {', '.join(present)} answered, which is no majority: see docs/recovery.md"]
+        return [f"only {', '.join(present)} answered, which is not a majority: see docs/recovery.md"]
     problems = [
         f"{node}: {layer} has no quorum, or does not answer: run tasks/status.py"
         for node, view in present.items()
@@ -129,7 +129,7 @@ def _collect_signs_of_life(
         else (None, None, None)
     )
     evidence = [
-        f"{other} hears it in {service}"
+        f"{other} sees it in {service}"
         for other, membership in others.items()
         for service, is_visible in (
             ("Corosync", _is_online_in_pacemaker(name, membership.cluster) and not (cluster and cluster.is_running)),
@@ -209,7 +209,7 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
     problems += identity.describe_pending_heals(
         pending_heals, {lacking for counts in pending_heals.values() for lacking in counts or ()} - others.keys()
     )
-    return [f"{line} (the others must be whole first)" for line in problems]
+    return [f"{line} (the other nodes must be healthy first)" for line in problems]
 
 
 def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membership]) -> list[str]:
@@ -270,7 +270,7 @@ def describe_node_changes(
         else:
             files_plan = "the others fill its brick; the run waits until all are healed"
         lines += [
-            f"{name} ({nodes[name]}) {verb} its place in the cluster; {' and '.join(others)} go on serving.",
+            f"{name} ({nodes[name]}) {verb} its place in the cluster; {' and '.join(others)} keep serving.",
             f"  database: {'it is a member' if is_synced else f'it gets what it lacks from {donors[0]}'}",
             f"  files:    {files_plan}",
         ]

@@ -244,7 +244,7 @@ def erase_databases(database: str) -> Commands:
     if member.installed:
         scope = "state" if member.grastate is not None else "note"
     if scope == "note" and not member.purged:
-        host.noop("MariaDB and its data stay" if member.installed else f"nothing of ours is in {DATADIR}")
+        host.noop("MariaDB and its data stay" if member.installed else f"nothing from pyinfra-webha is in {DATADIR}")
     else:
         yield shell.build_script(_ERASE_DATA_SCRIPT, scope)
 
@@ -348,7 +348,7 @@ def remove_database_account(account_name: str, grants: str) -> Commands:
     """
     member = host.get_fact(Galera)
     if member is None or not member.is_synced:
-        host.noop("MariaDB is no Synced member here: its accounts are left to its data")
+        host.noop("MariaDB is not a Synced member here: its accounts are removed together with its data")
         return
     current_grants = read_or_refuse(
         AccountGrants, f"account {account_name}: cannot read its grants from MariaDB", account=account_name

@@ -203,9 +203,9 @@ def find_node_certificate_problems(
     problems = []
     for name, chain in chains_by_node.items():
         if chain is None:
-            problems.append(f"{name}: unknown, by which certificate the other nodes know it")
+            problems.append(f"{name}: cannot read its node certificate")
         elif not chain:
-            problems.append(f"{name}: the certificate by which the other nodes know it is not there: run {task}")
+            problems.append(f"{name}: its node certificate is missing: run {task}")
         elif warning := describe_expiry(chain, now):
             problems.append(f"{name}: {warning}: run {task}; that of the authority: tasks/rotate.py --data part=ca")
     return problems

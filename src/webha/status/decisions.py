@@ -149,7 +149,7 @@ def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
 def _describe_health_response(response: str | None) -> str:
     """Explain the response of a health page that does not report ``ready``."""
     if response is not None and "<?php" in response:
-        return "Apache hands out PHP's source, its PHP module is off: run tasks/apache.py"
+        return "Apache serves PHP source code, as its PHP module is off: run tasks/apache.py"
     if response is not None and "503 Service Unavailable" in response:
         return "Apache cannot reach PHP-FPM: systemctl status 'php*-fpm', or run tasks/apache.py"
     return response or "the health page does not answer"

@@ -400,5 +400,5 @@ def _parse_unit_states(text: str) -> dict[str, UnitStatus]:
         if block.keys() >= {"Id", "ActiveState", "UnitFileState"}
     }
     if len(units) != len(OWN_UNITS) + len(BOOT_UNITS) + 1:
-        raise ValueError("systemd did not say all")
+        raise ValueError("systemd's answer is incomplete")
     return units

@@ -48,7 +48,7 @@ def parse_heal_count(text: str) -> int:
     """
     counts = re.findall(r"^Number of entries: (\S+)$", text, re.MULTILINE)
     if len(counts) != len(re.findall(r"^Brick ", text, re.MULTILINE)):
-        raise ValueError("a brick did not say")
+        raise ValueError("a brick did not answer")
     return max(map(int, counts))
 
 

@@ -11,7 +11,7 @@ def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedS
     """Check the restore points that the nodes report, or state that backups are turned off."""
     settings = expected.data
     if settings.backup_target is None:
-        return LayerStatus("off, as backup_target = None wants it")
+        return LayerStatus("off (backup_target = None)")
     points_by_node, now = {name: status.points for name, status in statuses.items()}, time.time()
     binlog_minutes = settings.backup_log_minutes if settings.galera_binlog else 0
     return LayerStatus(

@@ -49,7 +49,7 @@ def run_job(nodes: NodeRunner, name: str, request: Mapping[str, Any]) -> str:
     Waits first for any job that an earlier run started there. Raises PyinfraError with the reason if the job fails.
     """
     if _poll_job(nodes, name)[0]:
-        print(f"    {name}: an earlier run's work goes on, and is waited for", file=sys.stderr)
+        print(f"    {name}: waiting for a job from an earlier run", file=sys.stderr)
         _follow_job_output(nodes, name)
     nodes.run(name, shell.build_script(_START_JOB_SCRIPT, stdin=json.dumps(request)))
     return parse_job_result(name, _follow_job_output(nodes, name))

@@ -43,7 +43,7 @@ def take_out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Co
         try:
             wait_until_healthy(all_nodes, names, [node])
         except PyinfraError as error:
-            raise PyinfraError(f"{node} stays in service, the others could not stand in for it: {error}") from error
+            raise PyinfraError(f"{node} stays in service, as the others could not take over: {error}") from error
         jobs.run_job(all_nodes, node, {"do": "leave", "reason": reason})
 
     yield from run_or_refuse(leave_service)

@@ -70,7 +70,7 @@ def decide_release_upgrade(
         if not safe:
             reasons.append(
                 "backup_target is None, so there will be no restore point, and there is no way back: "
-                f"set it, or say that you know by --data confirm={cluster}"
+                f"set it, or confirm with --data confirm={cluster}"
             )
     return refuse("; ".join(reasons)) if reasons else Verdict(Action.MOVE, ", ".join(older) or "all nodes have it")
 

@@ -49,7 +49,7 @@ def upgrade_or_restart_nodes(
             summary.add_final_note(
                 f"{name}: {_describe_unreadable_node(name) if pending is None else pending.describe_work()}"
             )
-        host.noop("only said what there is to do")
+        host.noop("dry run, nothing was changed")
         return
     if unknown := [name for name, pending in pending_by_node.items() if pending is None]:
         raise shell.RefusedError("; ".join(map(_describe_unreadable_node, unknown)))

@@ -175,7 +175,7 @@ def save_snapshot(
         message = json.loads(line)
         if message.get("message_type") == "summary":
             return dict(message)
-    raise BackupError("restic did not say what it saved")
+    raise BackupError("restic did not report a snapshot")
 
 
 def shorten_snapshot_id(full_id: str) -> str:

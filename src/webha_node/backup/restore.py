@@ -167,7 +167,7 @@ def _apply_extracted_data(
     if request.part == "settings":
         shutil.rmtree(RESTORED_SETTINGS_DIR, ignore_errors=True)
         shutil.copytree(folder / record.MACHINE_DIR_NAME, RESTORED_SETTINGS_DIR)
-        return f"what made {backup_record.node} ours, in {RESTORED_SETTINGS_DIR} on {values.name}, to be read,"
+        return f"the configuration of {backup_record.node} (into {RESTORED_SETTINGS_DIR} on {values.name})"
     with block_pages_during_restore():
         if request.part != "database":
             shared = apps.APPS[backup_record.app].shared if request.part == "files" else ""

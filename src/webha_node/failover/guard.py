@@ -157,7 +157,7 @@ def find_release_reason(gap: float, silence: float, quorum_lost: bool, values: V
     if gap > values.detection:
         return f"this node was frozen for {gap:.1f} s, another may have it by now"
     if quorum_lost:
-        return "Corosync says that this node is no longer in the majority"
+        return "Corosync reports that this node is no longer in the majority"
     if silence > values.patience:
         return f"no quorum reported by Corosync for {silence:.1f} s"
     return None

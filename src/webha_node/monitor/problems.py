@@ -142,7 +142,7 @@ def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Probl
     elif facts.served is False:
         yield Problem("site-down", "vip", "no node has the virtual IP and serves", "crm_mon -1rf")
     for name in facts.silent:
-        message = f"{name} is in the cluster, and says nothing of itself"
+        message = f"{name} is in the cluster, but does not report its state"
         yield Problem("node-silent", "hosts", message, f"ssh {name} systemctl restart webha-watch", name)
     if (
         sum(failover.code != "planned" and now - failover.at < HOUR_SECONDS for failover in facts.failovers)
@@ -164,7 +164,7 @@ def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Probl
 def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     if facts.findings is None:
         yield Problem(
-            "readiness", "vip", "webha-ready does not say whether this node could serve", "journalctl -u webha-ready"
+            "readiness", "vip", "webha-ready does not report whether this node can serve", "journalctl -u webha-ready"
         )
     for check, detail in (facts.findings.wrong if facts.findings is not None else {}).items():
         layer, code, help_command = _READINESS_PROBLEMS.get(check, ("hosts", check, _STATUS_COMMAND))

@@ -106,7 +106,7 @@ def describe_changed_values(warnings: Iterable[bytes]) -> list[str]:
         return [
             (
                 "LETTERS WERE LOST: the dump has text in another character set than it says "
-                f"({decode_for_display(charset_warning)}), and ? stands there now. Erase the site, "
+                f"({decode_for_display(charset_warning)}), and some characters became ?. Erase the site, "
                 "convert the dump (iconv -f windows-1252 -t utf-8), and import it again"
             )
         ]

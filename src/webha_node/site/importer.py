@@ -30,7 +30,7 @@ IMPORT_RECORD_FILE = ".webha-releases/imported.json"
 # 0 in an AUTO_INCREMENT column, and tables can come in any order.
 SESSION_INIT_SQL = "SET SESSION sql_mode='NO_AUTO_VALUE_ON_ZERO', foreign_key_checks=0"
 _UNSUPPORTED_SYNTAX_HINT = (
-    "Only another server or version knows this: change it there, and dump again without a compatibility mode"
+    "Only another server or version supports this: change it there, and dump again without a compatibility mode"
 )
 # Advice for a statement that MariaDB refuses, by error number.
 HINTS_BY_ERROR = dict.fromkeys(import_checks.ACCESS_DENIED_ERRORS, import_checks.OTHER_DATABASE_HINT) | {

@@ -220,7 +220,7 @@ def _acquire_turn(node: str) -> None:
         )
         if turn_owner is None or turn_owner.strip() != node:
             raise LockedError(
-                f"it is the turn of {(turn_owner or 'another node').strip()}. If that node is gone for good: "
+                f"it is the turn of {(turn_owner or 'another node').strip()}. If that node is permanently gone: "
                 f"cibadmin --delete -o crm_config -X '<cluster_property_set id=\"{TURN_PROPERTY}\"/>'"
             )
     elif result.returncode != 0:

@@ -121,7 +121,7 @@ def upgrade_node_release(values: Values, to: str) -> str:
             if not was_interrupted:
                 _check_and_download_upgrade(to)
             if pacemaker.query_status() is None:  # a DC with a newer Pacemaker does not let an older node join
-                print("Pacemaker does not run here, so the node serves nobody", flush=True)
+                print("Pacemaker does not run here, so the node is not serving", flush=True)
             else:
                 node_standby.take_out_of_service(values, f"upgrade to Debian {to}")
         _disable_automatic_mariadb_upgrade()

@@ -135,7 +135,7 @@ def _find_heal_problems(volume: str, brick_count: int) -> list[str]:
     output = capture_stdout("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
     counts = _PENDING_HEALS_PATTERN.findall(output or "")
     if len(counts) != brick_count or not all(count.isdigit() for count in counts):
-        return ["Gluster does not say whether files need healing"]
+        return ["Gluster does not report whether files need healing"]
     return [f"{sum(map(int, counts))} files need healing"] if any(map(int, counts)) else []
 
 

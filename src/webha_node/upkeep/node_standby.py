@@ -51,7 +51,7 @@ def return_to_service(values: Values) -> str:
     health.wait_until_no_problems(
         lambda: health.find_cluster_problems(values, absent_nodes, serving=False),
         HEAL_TIMEOUT_SECONDS,
-        f"{values.name} to be whole",
+        f"{values.name} to be healthy",
     )
     pacemaker.delete_node_attribute(values.name, STANDBY_ATTRIBUTE)
     health.wait_until_no_problems(

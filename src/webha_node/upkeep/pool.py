@@ -61,5 +61,5 @@ def _read_op_version(prefix: str) -> int:
         re.MULTILINE,
     )
     if match is None:
-        raise UpkeepError(f"Gluster does not say its {option}: gluster volume get all {option}")
+        raise UpkeepError(f"Gluster does not report its {option}: gluster volume get all {option}")
     return int(match[1])

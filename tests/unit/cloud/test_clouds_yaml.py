@@ -62,7 +62,7 @@ AUTH = "clouds:\n  lab:\n    auth:\n      username: maria\n      password: {}\n"
 @pytest.mark.parametrize("password", ["0123456", "true", "True", "2024-01-01", "1.50", "0x1f", "1_000", "12:30:45"])
 def test_a_password_that_yaml_reads_as_something_else_is_said(written, password):
     (said,) = find_quoting_problems("lab", written(AUTH.format(password)))
-    assert "password below auth is no text to YAML" in said
+    assert "password under auth is not a YAML string" in said
     assert password not in said
     assert find_quoting_problems("lab", written(AUTH.format(f'"{password}"'))) == []
 
@@ -101,7 +101,7 @@ def test_a_merge_key_is_followed(written):
     [
         ("lab", "application_credential_id: a, application_credential_secret: b", "", "v3applicationcredential"),
         ("lab", "username: a, pasword: b", "", "has pasword below auth"),
-        ("lab", "username: a", AUTH.format("0123456"), "secure.yaml: password below auth is no text"),
+        ("lab", "username: a", AUTH.format("0123456"), "secure.yaml: password under auth is not a YAML string"),
         ("envvars", "username: a", "", "source ./openrc.sh"),
     ],
 )

@@ -93,7 +93,7 @@ def test_only_the_control_machine_asks_and_does_anything(monkeypatch, asked, ope
 
 @pytest.mark.parametrize("operation", ALL)
 def test_what_is_not_understood_is_refused(operation):
-    assert "is not understood" in run(operation, None).refused
+    assert "cannot parse OpenStack" in run(operation, None).refused
 
 
 @pytest.mark.parametrize("operation", ALL)
@@ -109,7 +109,7 @@ def test_a_cloud_that_does_not_answer_is_refused_with_its_problem(operation):
     [
         (cloud.vip_port, tenant(foreign(device="machine-9")), "machine-9"),
         (cloud.address_pairs, tenant(ports=nodes()[:2]), "nodoha3"),
-        (cloud.security_group, tenant(groups=(group(tags=frozenset(), description=""),)), "not ours"),
+        (cloud.security_group, tenant(groups=(group(tags=frozenset(), description=""),)), "not managed here"),
         (cloud.attach_security_group, tenant(), "not there yet"),
         (
             cloud.floating_ip,

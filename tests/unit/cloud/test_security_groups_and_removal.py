@@ -103,7 +103,7 @@ def test_the_tag_that_is_missing_is_put_on():
 def test_somebody_elses_group_of_that_name_is_refused(decide):
     theirs = group(description="the shop's", tags=frozenset({"webha-other"}))
     sentence = refusal(decide, with_groups(theirs), ASKS)
-    assert "'web' is there and not ours" in sentence
+    assert "'web' exists but is not managed here" in sentence
     assert "Choose another openstack_security_group" in sentence
 
 

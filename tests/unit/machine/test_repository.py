@@ -92,7 +92,7 @@ def test_a_key_that_is_in_place_already_needs_no_name(placed):
         (armoured(EVIL), FINGERPRINT, "but mariadb_repository_fingerprint is"),
         (armoured(PACKETS[:40]), FINGERPRINT, "it ends in the middle of a key"),
         (armoured(PACKETS[:1]), FINGERPRINT, "it ends in the middle of a key"),
-        (armoured(b"\x9b"), FINGERPRINT, "no key is without a length"),
+        (armoured(b"\x9b"), FINGERPRINT, "a packet has no length"),
         (KEY.replace("mDME", "mD=E"), FINGERPRINT, "its armour is damaged"),
         ("<html>404</html>", FINGERPRINT, "it is not one block"),
         (armoured(b"\x98\x02\x03\x00"), FINGERPRINT, "a key of version 3 and 2 bytes is in it"),

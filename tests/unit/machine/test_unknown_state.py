@@ -36,7 +36,7 @@ def test_what_systemd_did_not_say_is_unknown(suite, fact, name, question, unsaid
     active = "\n".join(["active"] * (1 + (name == "cluster")))
     assert fact().process(answered(suite, name, question, active, 0)) is not None
     with pytest.raises(
-        FactProcessError, match=r"systemd does not say|not been booted with systemd|systemctl: not found"
+        FactProcessError, match=r"no answer from systemd|not been booted with systemd|systemctl: not found"
     ):
         fact().process(answered(suite, name, question, *unsaid))
 

@@ -78,7 +78,7 @@ def test_the_report_shows_the_age_of_the_data_and_the_risks() -> None:
 
 def test_before_a_recovery_one_node_may_not_back_up_or_roll_back_alone() -> None:
     assert find_absence_problems(LOST, {"web3": SURVIVOR.membership}) == [
-        "only web3 answered, which is no majority: see docs/recovery.md"
+        "only web3 answered, which is not a majority: see docs/recovery.md"
     ]
 
 

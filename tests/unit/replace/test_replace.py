@@ -56,7 +56,7 @@ def told(nodes=ADDRESSES, new=(B,), **changes):
 def test_a_bare_machine_among_whole_nodes_is_taken_in():
     assert said() == ""
     first, database, files, keys = told()
-    assert first == "nodoha2 (10.0.0.134) takes its place in the cluster; nodoha and nodoha3 go on serving."
+    assert first == "nodoha2 (10.0.0.134) takes its place in the cluster; nodoha and nodoha3 keep serving."
     assert database.endswith("it gets what it lacks from nodoha3")
     assert "the others fill its brick" in files
     assert keys == "A machine that was a member has its keys: it must stay off."
@@ -89,16 +89,16 @@ CONNECTED = tuple(PoolMember((name,), True, "3", name) for name in (B, C))
 @pytest.mark.parametrize(
     ("changes", "words"),
     [
-        ({"cluster": peer(nodes=ONLINE)}, "nodoha hears it in Corosync"),
+        ({"cluster": peer(nodes=ONLINE)}, "nodoha sees it in Corosync"),
         (
             {
                 "galera": replace(
                     MEMBER, status=MEMBER.status | {"wsrep_incoming_addresses": "10.0.0.134:3306,10.0.0.135"}
                 )
             },
-            "hears it in Galera",
+            "sees it in Galera",
         ),
-        ({"gluster": member(A, pool=CONNECTED)}, "hears it in Gluster"),
+        ({"gluster": member(A, pool=CONNECTED)}, "sees it in Gluster"),
         ({"answering": ("10.0.0.134 02:00:0a:00:00:86", "10.0.0.134 52:54:00:00:00:01")}, "both answer for 10.0.0.134"),
     ],
 )
@@ -122,7 +122,7 @@ def test_the_old_machine_that_is_still_on_is_noticed(changes, words):
 def test_the_others_must_be_whole(changes, words):
     found = said(nodoha3=whole(C, **changes))
     assert words in found
-    assert "the others must be whole first" in found
+    assert "the other nodes must be healthy first" in found
 
 
 @pytest.mark.parametrize("silent", [None, replace(BARE, galera=None)])
@@ -157,7 +157,7 @@ class TestOtherNodes:
     def test_a_machine_of_another_name_takes_the_brick_of_the_one_that_left(self):
         assert find_node_change_problems([D], RENAMED, self.renamed(), "fs_ha") == []
         first, _, files, last, _ = describe_node_changes([D], RENAMED, self.renamed(), "fs_ha")
-        assert first.startswith("nodoha4 (10.0.0.136) takes its place in the cluster; nodoha and nodoha3 go on")
+        assert first.startswith("nodoha4 (10.0.0.136) takes its place in the cluster; nodoha and nodoha3 keep")
         assert "the others fill its brick" in files
         assert last == "nodoha2 (10.0.0.134) leaves the cluster."
 
@@ -182,7 +182,7 @@ class TestOtherNodes:
         nodes = {A: "10.0.0.133", C: "10.0.0.135", D: "10.0.0.136"}
         there = {A: whole(A, cluster=peer(nodes=ONLINE)), C: whole(C), D: whole(C)}
         (said,) = find_node_change_problems([], nodes, there, "fs_ha")
-        assert said.startswith("the old machine nodoha2 is still on (nodoha hears it in Corosync)")
+        assert said.startswith("the old machine nodoha2 is still on (nodoha sees it in Corosync)")
 
     @pytest.mark.parametrize(("name", "address"), [("web2", "10.0.0.134"), (B, "10.0.0.200")])
     def test_a_node_that_runs_keeps_its_name_and_address(self, name, address):

@@ -166,7 +166,7 @@ def test_what_lands_is_the_key_and_each_certificate_once_and_nothing_else() -> N
     ("ca", "words"),
     [
         (KEY + CA_CERTIFICATE, "its key is not that of its certificate"),
-        (pem(rsa.generate_private_key(65537, 2048)) + CA_CERTIFICATE, "its key is of another kind"),
+        (pem(rsa.generate_private_key(65537, 2048)) + CA_CERTIFICATE, "its key has a different type"),
         (generate_ca("old", later(-3600)), "it ends on 2027-01-17, too soon"),
     ],
 )

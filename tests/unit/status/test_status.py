@@ -54,7 +54,7 @@ def test_the_states_of_a_whole_cluster_say_where_things_are():
 
 def test_without_a_place_for_restore_points_the_layer_says_so_and_nothing_is_wrong():
     judged = build_report(whole(), expecting(backup_target=None)).layers["backup"]
-    assert (judged.healthy, judged.state) == (True, "off, as backup_target = None wants it")
+    assert (judged.healthy, judged.state) == (True, "off (backup_target = None)")
 
 
 @pytest.mark.parametrize("size", ["2", "3"])
@@ -206,7 +206,10 @@ def test_members_that_do_not_see_each_other_are_named_also_while_a_node_is_lost(
         (None, "the health page does not answer"),
         ("", "the health page does not answer"),
         ("database: not Synced; docroot: not mounted", "database: not Synced; docroot: not mounted"),
-        ("<?php; // Written by", "Apache hands out PHP's source, its PHP module is off: run tasks/apache.py"),
+        (
+            "<?php; // Written by",
+            "Apache serves PHP source code, as its PHP module is off: run tasks/apache.py",
+        ),
     ],
 )
 def test_the_health_page_counts_on_every_node(health, words):

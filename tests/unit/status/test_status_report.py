@@ -73,7 +73,7 @@ def test_a_lock_that_is_held_is_said_and_no_problem():
 def test_a_node_that_does_not_say_who_holds_the_lock_is_said_so_and_no_problem():
     judged = build_report(with_(B, runs=None), EXPECTED)
     assert judged.healthy
-    assert judged.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, it did not say"
+    assert judged.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, no answer"
 
 
 def test_the_last_three_runs_of_all_nodes_journals_are_shown_each_once_the_newest_last():

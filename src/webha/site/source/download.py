@@ -84,7 +84,7 @@ def _choose_debian_release(request: feed.ReleaseSettings, packaged: PackageCandi
     if not packaged.fresh:
         add_final_note(
             "apt's package lists could not be updated on the first node: "
-            f"{request.app.title} {packaged.version} is the newest that it knows; a newer one may be out"
+            f"{request.app.title} {packaged.version} is the newest in them; a newer one may be out"
         )
     return Release(f"{DEBIAN_SOURCE_PREFIX}{packaged.version}", None, request.app)
 

@@ -125,7 +125,7 @@ def read_channels() -> Channels:
     except FileNotFoundError:
         return Channels()
     except (ValueError, AttributeError) as error:
-        raise OSError(f"{CHANNELS_FILE} is not as a deploy writes it: deploy again") from error
+        raise OSError(f"{CHANNELS_FILE} has an unexpected format: deploy again") from error
 
 
 def _encode_mail_address(address: str) -> str:

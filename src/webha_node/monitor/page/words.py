@@ -85,7 +85,7 @@ _TRANSLATIONS = {
         "Debian's own upgrades have waited for days",
         "las actualizaciones de Debian esperan desde hace días",
     ),
-    "code node-silent": ("says nothing of itself", "no dice nada de sí mismo"),
+    "code node-silent": ("does not report its state", "no dice nada de sí mismo"),
     "code address-restless": ("the address keeps moving", "la dirección cambia de nodo una y otra vez"),
     "code address-shared": ("another machine has the address, too", "otra máquina tiene también la dirección"),
     "code maintenance": ("maintenance mode is on", "el modo de mantenimiento está activo"),

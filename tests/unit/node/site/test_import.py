@@ -193,7 +193,7 @@ def test_a_dump_without_settings_is_taken_as_mysqldump_means_it(root, tmp_path):
     [
         ("CREATE VIEW v AS SELECT euros(nid) FROM node", "dump again with --routines"),
         ("CREATE VIEW v AS SELECT * FROM orders", "dump all of it"),
-        ("CREATE TABLE t (i INT, KEY ((i + 1)))", "Only another server or version knows this"),
+        ("CREATE TABLE t (i INT, KEY ((i + 1)))", "Only another server or version supports this"),
         ("DELETE FROM crm.log", "mysqldump --databases NAME"),
     ],
 )

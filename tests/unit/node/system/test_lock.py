@@ -146,7 +146,7 @@ def test_one_node_has_its_turn_and_the_next_one_after_it(node):
         lock.LOCK_PATH.unlink()  # nodoha2 has its own
         node("nodoha2")
         with pytest.raises(
-            lock.LockedError, match=r"it is the turn of nodoha\. If that node is gone for good: cibadmin --delete"
+            lock.LockedError, match=r"it is the turn of nodoha\. If that node is permanently gone: cibadmin --delete"
         ):
             lock.hold_cluster_turn("upgrades", "security updates").__enter__()
         assert lock.describe_current_holder() is None, "refused as a whole"
