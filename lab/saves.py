@@ -139,19 +139,19 @@ def require_loadable(save_name: str) -> None:
     missing_images = [image for images in record["images"].values() for image in images if not Path(image).is_dir()]
     if missing_images:
         raise LabError(f"the save {save_name} stands on {missing_images[0]}, which is gone: deploy and save anew")
-    if SECRETS_DIR.is_dir() and any(SECRETS_DIR.iterdir()) and not _has_saved_secrets(save_name):
+    if SECRETS_DIR.is_dir() and any(SECRETS_DIR.iterdir()) and not has_saved_secrets(save_name):
         raise LabError(f"{SECRETS_DIR} is another cluster's: move it away first, the save {save_name} brings its own")
 
 
 def restore_secrets(save_name: str) -> None:
     """Copy the save's secrets into this checkout."""
     saved_secrets = SAVES_DIR / save_name / "secrets"
-    if saved_secrets.is_dir() and not _has_saved_secrets(save_name):
+    if saved_secrets.is_dir() and not has_saved_secrets(save_name):
         shutil.copytree(saved_secrets, SECRETS_DIR, dirs_exist_ok=True)
         SECRETS_DIR.chmod(0o700)
 
 
-def _has_saved_secrets(save_name: str) -> bool:
+def has_saved_secrets(save_name: str) -> bool:
     """Return True if this checkout has an identical copy of every secret in the save."""
     saved_secrets = SAVES_DIR / save_name / "secrets"
     files = [path.relative_to(saved_secrets) for path in saved_secrets.rglob("*") if path.is_file()]

@@ -45,7 +45,8 @@ class Machines:
 
     def end(self) -> None:
         """Give the secrets back; remember what a next session can begin with."""
-        if self.now == DEPLOYED and RUN_DIR.exists() and self.save in saves.list_saves():
+        is_saved = self.save in saves.list_saves() and saves.has_saved_secrets(self.save)  # a test may renew a key
+        if self.now == DEPLOYED and RUN_DIR.exists() and is_saved:
             _LAST.write_text(self.save)
         shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)
         if _KEPT.exists():

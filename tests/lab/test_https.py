@@ -143,7 +143,7 @@ OTHERS = {
         ),
         f"rm {THEIRS}",
     ),
-    "port 443 is in use by python3": (
+    "port 443 is held by python3": (
         "crm node standby nodoha3; sleep 8; systemd-run -q --unit=theirs python3 -m http.server 443; sleep 1",
         "systemctl stop theirs; crm node online nodoha3",
     ),
@@ -152,7 +152,7 @@ OTHERS = {
 
 @pytest.mark.any_release
 @pytest.mark.parametrize(
-    "words", ["a site called", pytest.param("port 443 is in use by python3", marks=pytest.mark.long)]
+    "words", ["a site called", pytest.param("port 443 is held by python3", marks=pytest.mark.long)]
 )
 def test_what_somebody_has_at_443_is_neither_taken_over_nor_run_into(words: str) -> None:
     """By a program: on a node where Apache is not wanted for the time, so that its port is free."""

@@ -21,8 +21,8 @@ def own(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(sys.executable, "-m", "venv", str(place / "venv"))
     run(str(place / "venv/bin/pip"), "install", "-q", *map(str, place.glob("*.whl")))
     run(str(place / "venv/bin/webha"), "init", str(place / "own"))
-    with (place / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's names
-        settings.write(f"domain = {DEFAULTS['domain']!r}\nserver_name = {DEFAULTS['server_name']!r}\n")
+    with (place / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
+        settings.writelines(f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip"))
     (place / "own/secrets").symlink_to(ROOT / "secrets")
     return place / "own"
 
