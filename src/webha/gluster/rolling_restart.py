@@ -235,8 +235,8 @@ class RollingRestart:
             # All glusterds are about to restart, and one that sees no majority would stop its brick.
             with suppress(PyinfraError) if resumed else nullcontext():
                 self.set_volume_options({SERVER_QUORUM_OPTION: "none"})
-            self.run_on_nodes(_SET_MANAGEMENT_TLS_SCRIPT, tls_mode)
-            self.wait_for_peers()
+            if tls or resumed:  # an interrupted run may have left the glusterds in different modes
+                self._set_management_tls(tls_mode)
             for name in self.names if resumed else ():
                 self.start_volume_processes(name)
             plaintext_nodes = self._find_plaintext_bricks()
@@ -246,7 +246,7 @@ class RollingRestart:
                 or dict.fromkeys(("client.ssl", "server.ssl"), tls_mode)
             )
             # A client whose TLS mode differs from glusterd's can no longer ask it for a brick.
-            if resumed or not tls:
+            if resumed:
                 self.remount_clients()
             self.wait_for_heal()
             for name in self.brick_nodes:
@@ -256,6 +256,8 @@ class RollingRestart:
                     self._install_volfile_filter(plaintext_nodes, quorum)
                     self.remount_clients()
                     self.wait_for_heal()
+            if not tls:
+                self._disable_management_tls()
             self.run_on_nodes(REMOVE_FILTER_SCRIPT)
             self.set_volume_options({**({SERVER_QUORUM_OPTION: quorum} if quorum else {}), **final_options})
             self.run_on_nodes(f"rm -f {PLAINTEXT_BRICKS_PATH}")
@@ -287,6 +289,25 @@ class RollingRestart:
             yield
         finally:
             self.run_on_nodes("systemctl start webha-docroot.timer 2>/dev/null || :")
+
+    def _set_management_tls(self, mode: str) -> None:
+        """Restart every glusterd with TLS ``on`` or ``off``, and wait until they are connected again."""
+        self.run_on_nodes(_SET_MANAGEMENT_TLS_SCRIPT, mode)
+        self.wait_for_peers()
+
+    def _disable_management_tls(self) -> None:
+        """Switch the glusterds to plain connections, and restart the mounts and bricks so that they reach them again.
+
+        This must come after the bricks have stopped using TLS. A brick keeps trying TLS with its glusterd until it is
+        restarted. Each failed handshake leaves an error in OpenSSL's queue, which Gluster then attributes to a
+        client's TLS connection and closes it.
+        """
+        self._set_management_tls("off")
+        self.remount_clients()
+        self.wait_for_heal()
+        for name in self.brick_nodes:
+            self.restart_brick(name)
+            self.wait_for_heal()
 
     def _find_plaintext_bricks(self) -> list[str]:
         """Probe the bricks and return the nodes whose brick does not use TLS."""

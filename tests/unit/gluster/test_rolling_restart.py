@@ -34,6 +34,7 @@ class World:
     quorum_noted: dict[str, str] = field(default_factory=dict)
     stopped: set[str] = field(default_factory=set)
     least: int = 3
+    had_tls_brick_without_tls_management: bool = False
 
     def __post_init__(self):
         self.ssl = self.kind
@@ -62,6 +63,9 @@ class World:
             raise PyinfraError("cut off")
         said = self.done(name, text, *arguments, stdin=stdin)
         self.least = min(self.least, *(len(self.seen(one)) for one in NODES))
+        self.had_tls_brick_without_tls_management |= any(
+            (self.bricks[one], self.management[one]) == ("on", "off") for one in NODES
+        )
         return said
 
     def done(self, name, text, *arguments, stdin=None):  # noqa: C901, PLR0912 (one command each)
@@ -170,3 +174,11 @@ def test_a_brick_that_does_not_say_how_it_speaks_stops_it_before_anything():
     with pytest.raises(PyinfraError, match="the brick on b is not running, or cannot tell"):
         run(world, TLS, tls=True)
     assert (world.quorum, set(world.management.values())) == ("server", {"off"})
+
+
+def test_glusterd_keeps_tls_until_no_brick_uses_it():
+    """A TLS brick whose handshakes with glusterd fail drops the connections of its clients."""
+    world = World("on")
+    run(world, build_tls_options(NODES, tls=False), tls=False)
+    assert is_whole(world, "off")
+    assert not world.had_tls_brick_without_tls_management
