@@ -59,4 +59,4 @@ def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced() -> None:
         assert "90-webha.ini exists, but was not written by pyinfra-webha" in run.text
     finally:
         on("nodoha2", f"mv /root/90-webha.ini $(echo {path})")
-    assert converge("tasks/apache.py").converged
+    assert converge("tasks/apache.py").changed == {}

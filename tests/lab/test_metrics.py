@@ -2,6 +2,7 @@
 
 import json
 import re
+from functools import partial
 
 import pytest
 
@@ -20,6 +21,10 @@ def scraped(address: str) -> str:
     return "".join(lab("run", "curl", "-sf", "-m", "30", f"http://{address}:{port}/metrics") for port in PORTS)
 
 
+def has_metric(address: str, prefix: str) -> bool:
+    return f"\n{prefix}" in scraped(address)
+
+
 def asked_for() -> set[str]:
     """Return the metrics that alerts and dashboard name."""
     panels = json.loads((MONITORING_DIR / "dashboard.json").read_text())["panels"]
@@ -34,6 +39,8 @@ def test_metrics_are_for_their_sources_alone_and_have_all_that_alerts_ask_for() 
         assert converge("tasks/metrics.py", *ON).converged
         eventually(lambda: "webha_ready 1" in scraped(ADDRESSES["nodoha"]), 60, "the node's state is a metric")
         for name, address in ADDRESSES.items():
+            # After a boot, the first check of the certificate fails because Apache is not running yet.
+            eventually(partial(has_metric, address, "webha_certificate_"), 90, f"{name} reports its certificate")
             found = set(re.findall(r"^(\w+)", scraped(address), re.MULTILINE))
             assert asked_for() - found - SOMETIMES == set(), name
         assert "refused" in on("nodoha2", f"curl -sS -m 5 http://{ADDRESSES['nodoha']}:9100/ 2>&1", check=False).lower()

@@ -25,30 +25,21 @@ CASES = 8
 FOLDER = PurePosixPath("/root/webha-parsers")
 # What only chooses among files, machines and clouds, or what they must have, stands in no file that a program reads.
 LEFT = {
-    *("minimum_ram_mb", "minimum_disk_mb", "maximum_clock_skew"),
-    *("nodes_group", "control_group", "failover", "failovers", "https", (
-"https_certificate"
-), "https_key", "vip", "domain"),
-    *("vip_netmask", "drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", (
-"drupal_insecure"
-), "drupal_feed", "site_keep", "site_source", "site_code", (
-"site_mail_relay"
-)),
+    *("minimum_ram_mb", "minimum_disk_mb", "maximum_clock_skew", "nodes_group", "control_group"),
+    *("failover", "failovers", "https", "https_certificate", "https_key", "vip", "vip_netmask", "domain"),
+    *("drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed"),
+    *("site_keep", "site_source", "site_code", "site_mail_relay", "site_mail_user"),
     *("mariadb_repository", "mariadb_repository_key", "apache_rules", "php_handler"),
-}  # fmt: skip
+}
 BROKEN = "broken"  # the case in which every file has a line that is none, by which it is seen that it is read
 READ = {
-    *("agent.sh", "corosync.conf", "firewall.nft", "galera.cnf", "php.ini", "commands.ini", "webha.conf", (
-"webha-health.conf"
-), (
-"webha-protection.conf"
-)),
-    *("cron.php", "health.php", "install.php", "settings.php", "settings.webha.php", "cib.xml"),
-    *("daemon.service", "webha-cron.service", "webha-docroot.service", "webha-firewall.service", (
-"webha-handover.service"
-)),
+    *("agent.sh", "corosync.conf", "firewall.nft", "galera.cnf", "php.ini", "commands.ini", "cib.xml"),
+    *("webha.conf", "webha-health.conf", "webha-protection.conf"),
+    *("cron.php", "health.php", "install.php", "settings.php", "settings.webha.php"),
+    *("daemon.service", "webha-cron.service", "webha-docroot.service", "webha-firewall.service"),
+    "webha-handover.service",
     *("webha-cron.timer", "webha-docroot.timer", get_mount_unit_name(DEFAULTS["drupal_root"])),
-}  # fmt: skip
+}
 
 
 def drawn() -> list[dict[str, Any]]:
