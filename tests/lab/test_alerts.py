@@ -82,6 +82,7 @@ def test_the_holders_power_cut_is_told_by_another(people: People) -> None:
 
 
 def test_a_stopped_database_is_told(people: People) -> None:
+    all_speak()  # an earlier test may have just rebooted the node
     name = next(one for one in ADDRESSES if one != holder())
     fault(
         people,
