@@ -58,5 +58,6 @@ def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced() -> None:
         assert run.code == 1
         assert "90-webha.ini exists, but was not written by pyinfra-webha" in run.text
     finally:
-        on("nodoha2", f"mv /root/90-webha.ini $(echo {path})")
+        # Overwrite it in place: a rename changes the directory, which rightly makes the next run reload PHP-FPM.
+        on("nodoha2", f"cp -a /root/90-webha.ini $(echo {path}); rm /root/90-webha.ini")
     assert converge("tasks/apache.py").changed == {}
