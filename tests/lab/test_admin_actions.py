@@ -141,7 +141,7 @@ def test_a_table_without_a_key_is_named_before_it_stops_the_site_and_so_is_who_h
     (line,) = (one for one in problems("drupal").splitlines() if "old_log" in one)
     on("nodoha", "mariadb drupal -e 'UPDATE old_log SET b=MD5(b)'")
     assert '"UPDATE old_log SET …", so the table needs a primary key' in problems("galera")
-    on("nodoha", f"mariadb -e '{line[line.index('ALTER') :]}'", timeout=600)
+    on("nodoha", f"mariadb -e '{line[line.index('USE') :]}'", timeout=600)
     eventually(lambda: "old_log" not in problems("drupal"), 120, "every node has the key")
 
 

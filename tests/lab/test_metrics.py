@@ -43,7 +43,7 @@ def test_metrics_are_for_their_sources_alone_and_have_all_that_alerts_ask_for() 
             eventually(partial(has_metric, address, "webha_certificate_"), 90, f"{name} reports its certificate")
             found = set(re.findall(r"^(\w+)", scraped(address), re.MULTILINE))
             assert asked_for() - found - SOMETIMES == set(), name
-        assert "refused" in on("nodoha2", f"curl -sS -m 5 http://{ADDRESSES['nodoha']}:9100/ 2>&1", check=False).lower()
+        assert "refused" in on("nodoha2", f"curl -sv -m 5 http://{ADDRESSES['nodoha']}:9100/ 2>&1", check=False).lower()
         assert set(everywhere(f"ps -o user= -C {','.join(PROCESSES)} | sort -u").values()) == {"prometheus"}
     finally:
         for task in ("metrics", "firewall"):
