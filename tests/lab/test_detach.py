@@ -72,6 +72,7 @@ def test_a_detached_holder_lets_go_when_another_node_takes_the_address() -> None
     time.sleep(9)
     assert on(here, HELD) == "1"
     on(other, "crm_attribute -q -n maintenance-mode -v false")
-    eventually(lambda: holder() != here, 30, "another node holds it")
-    assert on(here, HELD) == "0"
+    # A detached node releases the address only after the new holder has answered for it, so both have it briefly.
+    eventually(lambda: on(here, HELD) == "0", 30, "the detached node releases the address")
+    assert holder() != here
     assert lab("run", "curl", "-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", f"http://{VIP}/") == "200"
