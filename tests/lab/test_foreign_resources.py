@@ -60,4 +60,4 @@ def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced() -> None:
     finally:
         # Overwrite it in place: a rename changes the directory, which rightly makes the next run reload PHP-FPM.
         on("nodoha2", f"cp -a /root/90-webha.ini $(echo {path}); rm /root/90-webha.ini")
-    assert converge("tasks/apache.py").changed == {}
+    assert converge("tasks/apache.py").converged
