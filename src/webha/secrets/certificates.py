@@ -220,7 +220,7 @@ def _load_key_and_certificate(pair: str) -> tuple[ec.EllipticCurvePrivateKey, x5
     key = load_pem_private_key(pair.encode(), None)
     certificate = x509.load_pem_x509_certificate(pair.encode())
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise ValueError("its key has a different type")  # # noqa: TRY004 (bad user input)
+        raise ValueError("its key has a different type")  # noqa: TRY004 (bad user input)
     if key.public_key() != certificate.public_key():
         raise ValueError("its key is not that of its certificate")
     return key, certificate

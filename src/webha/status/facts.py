@@ -96,7 +96,7 @@ done | sort -u"""
 # The mount options show "ro" only if an administrator asked for it. Since Linux 6.15, an ext4 file system that an error
 # made read-only still shows rw (and emergency_ro), and access(2) succeeds although writes fail. The check therefore
 # creates a file in a world-writable directory.
-SCRATCH_DIRECTORY = "/var/tmp"  # # noqa: S108 (mktemp creates the file)
+SCRATCH_DIRECTORY = "/var/tmp"  # noqa: S108 (mktemp creates the file)
 READ_ONLY_CHECK_SCRIPT = """\
 for d in / /var {brick}; do [ ! -d $d ] || [ -w $d ] || echo $d; done
 f=$(LC_ALL=C mktemp -p {scratch} webha.XXXXXX 2>&1) && rm -f "$f" || \

@@ -36,7 +36,7 @@ def parse_brick_status(text: str) -> dict[str, bool]:
     """
     return {
         f"{node.findtext('hostname')}:{node.findtext('path')}": node.findtext("status") == "1"
-        for node in ET.fromstring(text.strip()).iter("node")  # # noqa: S314 (output of a root-only command on a cluster node)
+        for node in ET.fromstring(text.strip()).iter("node")  # noqa: S314 (output of a root-only command on a cluster node)
         if (node.findtext("path") or "").startswith("/")
     }
 
