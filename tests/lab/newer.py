@@ -1,5 +1,7 @@
 """Newer packages for the lab's nodes: Debian's own, rebuilt with a higher version in a repository on each node."""
 
+import time
+
 from tests.lab.nodes import everywhere
 
 PACKAGES = ("mariadb-server", "mariadb-server-core", "corosync")
@@ -10,7 +12,7 @@ mkdir -p /srv/newer; cd /srv/newer
 for name in @NAMES@; do
   apt-get -q download "$name=$(apt-cache madison $name | awk 'NR == 1 { print $3 }')" > /dev/null
   dpkg-deb -R "$name"_*.deb tree; rm -f "$name"_*.deb
-  sed -i "s/^Version: .*/&+newer@NUMBER@/" tree/DEBIAN/control
+  sed -i "s/^Version: .*/&@SUFFIX@/" tree/DEBIAN/control
   dpkg-deb -Znone -b tree $name.deb > /dev/null; rm -rf tree
 done
 for file in *.deb; do
@@ -21,12 +23,14 @@ apt-get -q update > /dev/null
 """  # noqa: E501
 
 
-def offer(number: int = 1, names: tuple[str, ...] = PACKAGES) -> None:
-    """Have every node find a newer version of the packages ``names``."""
-    everywhere(_OFFER.replace("@NAMES@", " ".join(names)).replace("@NUMBER@", str(number)))
+def offer_packages() -> str:
+    """Offer every node a version of ``PACKAGES`` that is newer than all earlier offers; return its version suffix."""
+    suffix = f"+newer{int(time.time())}"
+    everywhere(_OFFER.replace("@NAMES@", " ".join(PACKAGES)).replace("@SUFFIX@", suffix))
+    return suffix
 
 
-def installed(number: int = 1, name: str = PACKAGES[0]) -> list[str]:
-    """Return the nodes that have that version."""
-    versions = everywhere(f"dpkg-query -W -f '${{Version}}' {name}")
-    return [node for node, version in versions.items() if version.endswith(f"+newer{number}")]
+def list_upgraded_nodes(suffix: str) -> list[str]:
+    """Return the nodes that have installed the version with ``suffix``."""
+    versions = everywhere(f"dpkg-query -W -f '${{Version}}' {PACKAGES[0]}")
+    return [node for node, version in versions.items() if version.endswith(suffix)]

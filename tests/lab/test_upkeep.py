@@ -144,8 +144,7 @@ def killed(*task: str, when: Callable[[], object]) -> None:
 def test_a_run_that_is_killed_at_any_nodes_turn_is_finished_by_the_next_one(verb: str, turns: tuple[int, ...]) -> None:
     """An upgrade does not begin again with those that have it."""
     whole()
-    if verb == "upgrade":
-        newer.offer(3)
+    suffix = newer.offer_packages() if verb == "upgrade" else None
     with visited():
         for number in turns:
             killed(f"tasks/{verb}.py", when=partial(its_turn, number))
@@ -153,8 +152,8 @@ def test_a_run_that_is_killed_at_any_nodes_turn_is_finished_by_the_next_one(verb
         converge(f"tasks/{verb}.py", "--data", "takeover=True")
         whole(30)
     assert out_of_service() == set()
-    if verb == "upgrade":
-        assert newer.installed(3) == [*ADDRESSES]
+    if suffix:
+        assert newer.list_upgraded_nodes(suffix) == [*ADDRESSES]
 
 
 def test_a_node_leaves_and_comes_back_wherever_the_run_was_killed() -> None:
@@ -221,14 +220,14 @@ def test_another_node_that_is_lost_meanwhile_stops_the_change_and_the_next_run_f
 @pytest.mark.spoils
 def test_packages_are_upgraded_one_node_after_the_other_and_a_second_run_finds_nothing_to_do() -> None:
     whole()
-    newer.offer()
+    suffix = newer.offer_packages()
     told = pyinfra("tasks/upgrade.py", "--dry").text
     assert told.count("newer packages (") == len(ADDRESSES), told
-    assert newer.installed() == []
+    assert newer.list_upgraded_nodes(suffix) == []
     with visited():
         converge("tasks/upgrade.py")
         whole(30)
-    assert newer.installed() == [*ADDRESSES]
+    assert newer.list_upgraded_nodes(suffix) == [*ADDRESSES]
     assert set(
         everywhere(
             "[ ! -e /usr/sbin/policy-rc.d ] && grep -c 'r-xp.*deleted' /proc/$(pidof mariadbd)/maps || :"
@@ -246,17 +245,17 @@ END
 rm -f /var/lib/apt/periodic/upgrade-stamp
 """
 # From the first to the last word that dpkg says of the newer packages, in seconds since 1970.
-SPAN = "grep newer2 /var/log/dpkg.log | sed -n '1p;$p' | cut -d' ' -f1,2 | xargs -d '\\n' -I @ date -d @ +%s"
+SPAN = "grep -F {} /var/log/dpkg.log | sed -n '1p;$p' | cut -d' ' -f1,2 | xargs -d '\\n' -I @ date -d @ +%s"
 
 
 @pytest.mark.spoils
 def test_unattended_upgrades_of_all_nodes_in_the_same_minute_go_one_after_the_other() -> None:
     whole()
-    newer.offer(2)
+    suffix = newer.offer_packages()
     everywhere(UNATTENDED)
     everywhere("systemctl start --no-block apt-daily-upgrade.service")
-    eventually(lambda: newer.installed(2) == [*ADDRESSES], 600, "every node is upgraded", 2)
-    spans = sorted([int(one) for one in said.split()] for said in everywhere(SPAN).values())
+    eventually(lambda: newer.list_upgraded_nodes(suffix) == [*ADDRESSES], 600, "every node is upgraded", 2)
+    spans = sorted([int(one) for one in said.split()] for said in everywhere(SPAN.format(suffix)).values())
     assert all(before[1] < after[0] for before, after in itertools.pairwise(spans)), spans
     eventually(
         lambda: set(everywhere("systemctl is-active apt-daily-upgrade || :").values()) == {"inactive"},
