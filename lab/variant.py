@@ -47,7 +47,7 @@ VARIANTS = {
             everywhere=("hardened",),
             login="debian",
         ),
-        Variant(PACKAGED, "with the packages of a deploy, whose daemons never ran", everywhere=("packaged",)),
+        Variant(PACKAGED, "with the packages of a deploy, in Debian's default configuration", everywhere=("packaged",)),
         Variant("spanish", "es_ES.UTF-8 for everybody, Europe/Madrid", everywhere=("spanish",)),
         Variant(
             "used",

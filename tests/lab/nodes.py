@@ -131,6 +131,12 @@ def everywhere(command: str) -> dict[str, str]:
         return dict(zip(ADDRESSES, pool.map(lambda name: on(name, command), ADDRESSES), strict=True))
 
 
+def boot_packaged_nodes(suite: str) -> None:
+    """Replace the nodes with unconfigured ones that already have the packages, which saves installing them."""
+    lab("up", "--suite", suite, "--variant", "packaged", timeout=900)
+    everywhere("systemctl stop mariadb")  # Debian starts it at boot, and the deploy refuses to stop it
+
+
 def get_active_address() -> str:
     """Return the address that marks the active node in the lab's current topology."""
     return {topology.PUBLIC: topology.PUBLIC_VIP, topology.ROUTED: MARKER_ADDRESS}.get(topology.get_topology(), VIP)

@@ -2,19 +2,19 @@
 
 import pytest
 
-from tests.lab.nodes import converge, everywhere, lab, on, page, whole
+from tests.lab.nodes import boot_packaged_nodes, converge, everywhere, on, page, whole
 from tests.lab.restorepoints import DRUPAL, WITH, hashes, only_the_password, share
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 _a_share = pytest.fixture(scope="module", autouse=True)(share)
 
 
-def test_three_bare_machines_have_the_site_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_three_bare_machines_have_the_site_again(suite: str, monkeypatch: pytest.MonkeyPatch) -> None:
     on("nodoha", f"{DRUPAL} 'CREATE OR REPLACE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
     title = page().split("served by")[0]
     converge("tasks/backup.py", *WITH)
     before = hashes()
-    lab("up", "--variant", "packaged", timeout=600)  # installing them again would show nothing
+    boot_packaged_nodes(suite)
     only_the_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
     run = converge("tasks/restore.py", *WITH)

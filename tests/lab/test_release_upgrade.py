@@ -11,7 +11,20 @@ from pathlib import Path
 import pytest
 
 from lab.patience import scale_timeout
-from tests.lab.nodes import ADDRESSES, Run, converge, eventually, everywhere, lab, on, page, pyinfra, start, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    Run,
+    boot_packaged_nodes,
+    converge,
+    eventually,
+    everywhere,
+    lab,
+    on,
+    page,
+    pyinfra,
+    start,
+    whole,
+)
 from tests.lab.restorepoints import CONFIRM, DRUPAL, WITH, begin, hashes, only_the_password
 from tests.lab.test_upkeep import visited
 
@@ -33,8 +46,7 @@ LEFT = (
 @pytest.fixture
 def old(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Have a site on Debian 12."""
-    lab("up", "--suite", "bookworm", "--variant", "packaged", timeout=900)
-    everywhere("systemctl stop mariadb")  # as the deploy would say: Debian has started it
+    boot_packaged_nodes("bookworm")
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")
     whole()
@@ -142,8 +154,7 @@ def at_it(names: list[str]) -> str:
 
 
 def test_machines_of_debian_13_have_the_site_of_debian_12(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    lab("up", "--suite", "bookworm", "--variant", "packaged", timeout=900)
-    everywhere("systemctl stop mariadb")  # as the deploy would say: Debian has started it
+    boot_packaged_nodes("bookworm")
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")
     whole()
@@ -152,7 +163,7 @@ def test_machines_of_debian_13_have_the_site_of_debian_12(archive: Path, monkeyp
     title = page().split("served by")[0]
     converge("tasks/backup.py", *WITH)
     before = hashes()
-    lab("up", "--suite", "trixie", "--variant", "packaged", timeout=900)
+    boot_packaged_nodes("trixie")
     only_the_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
     assert "is back" in converge("tasks/restore.py", *WITH).text
