@@ -18,7 +18,7 @@ from lab.variant import PLAIN, VARIANTS
 from tests.lab import nodes, patching, priority
 from tests.lab.standin import write
 from tests.lab.states import Machines
-from tests.lab.tenant import FLOATING_IP, ON, allocate_as_administrator, allowed, ask, floating
+from tests.lab.tenant import FLOATING_IP, ON, allocate_as_administrator, allowed, ask, close_sessions, floating
 
 patching.prevent()
 
@@ -142,10 +142,17 @@ def first() -> Host:
     return nodes.host("nodoha")
 
 
+@pytest.fixture(scope="module", autouse=True)
+def _close_cloud_sessions() -> Iterator[None]:
+    """Log out of OpenStack after each module, because the next one may replace the lab and its network."""
+    yield
+    close_sessions()
+
+
 @pytest.fixture(scope="module")
-def cloud(suite: str) -> None:
+def cloud(machines: Machines) -> None:
     """A lab with a cloud in which nothing is ours; nodes may be bare or deployed, the step does not ask."""
-    nodes.lab("up", "--suite", suite, "--cloud", timeout=900)
+    nodes.lab("up", "--suite", machines.suite, "--variant", machines.variant, "--cloud", timeout=900)
     ask("[n.delete_port(port.id) for port in n.ports(name='theirs')]", "lab-admin")  # an earlier session's
     allocate_as_administrator()
     nodes.converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)

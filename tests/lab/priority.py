@@ -25,6 +25,7 @@ MODULES = (
         "protection",
         "backups",
         "cloud",
+        "cloud_deploy",
         "faults",
         "attack",
         "site",

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-from functools import cache
 from typing import Any
 
 from tests.lab.nodes import ADDRESSES, ROOT, VIP
@@ -26,18 +25,29 @@ for line in sys.stdin:
 """
 
 
-@cache
-def _asked(cloud: str) -> subprocess.Popen[str]:
-    """One login a cloud and test run: a new one for each question would be most of the time."""
-    return subprocess.Popen(
-        [str(ROOT / "script" / "lab"), "run", "python", "-c", _ANSWERING, cloud],
-        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-    )  # fmt: skip
+_sessions: dict[str, subprocess.Popen[str]] = {}
+
+
+def _get_session(cloud: str) -> subprocess.Popen[str]:
+    """Return a process that stays logged in to ``cloud``; a login for each query would take most of the time."""
+    if cloud not in _sessions:
+        _sessions[cloud] = subprocess.Popen(
+            [str(ROOT / "script" / "lab"), "run", "python", "-c", _ANSWERING, cloud],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+        )  # fmt: skip
+    return _sessions[cloud]
+
+
+def close_sessions() -> None:
+    """End the processes that ``ask`` has started."""
+    while _sessions:
+        _, process = _sessions.popitem()
+        process.communicate()
 
 
 def ask(code: str, cloud: str = "lab") -> Any:
     """Return what the expression ``code`` gives with ``n``, the SDK's network API as ``cloud``."""
-    process = _asked(cloud)
+    process = _get_session(cloud)
     assert process.stdin is not None
     assert process.stdout is not None
     process.stdin.write(json.dumps(code) + "\n")

@@ -3,8 +3,6 @@
 The nodes' packets are the lab's, the API is Neutron's.
 """
 
-import subprocess
-
 import pytest
 
 from lab.tenant import PASSWORD
@@ -170,18 +168,6 @@ def test_reset_removes_ours_and_nothing_else() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
     assert everything("lab") == before
     assert converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON).converged
-
-
-@pytest.mark.needs("deployed")
-def test_the_page_is_served_at_the_floating_ip() -> None:
-    converge("deploy.py", *ON)
-    fetched = subprocess.run(
-        ["ip", "netns", "exec", "client", "curl", "-s", "-m", "20", f"http://{FLOATING_IP}/"],
-        capture_output=True, text=True, check=True,
-    )  # fmt: skip
-    assert "<title>" in fetched.stdout
-    listed = lab("run", "openstack", "--os-cloud", "lab", "floating", "ip", "list", "-f", "value")
-    assert f"{FLOATING_IP} {VIP}" in listed
 
 
 RANGE = f"{VIP}/32"

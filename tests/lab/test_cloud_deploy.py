@@ -1,0 +1,30 @@
+"""A complete deploy with the OpenStack step.
+
+This has its own module because loading a saved cluster also resets the lab's cloud.
+"""
+
+import subprocess
+
+import pytest
+
+from tests.lab.nodes import VIP, converge, lab
+from tests.lab.tenant import FLOATING_IP, ON
+
+pytestmark = [
+    pytest.mark.needs("deployed"),
+    pytest.mark.spoils,
+    pytest.mark.usefixtures("cloud"),
+    pytest.mark.any_release,
+]
+
+
+def test_the_page_is_served_at_the_floating_ip() -> None:
+    converge("deploy.py", *ON)
+    lab("forward")
+    fetched = subprocess.run(
+        ["ip", "netns", "exec", "client", "curl", "-s", "-m", "20", f"http://{FLOATING_IP}/"],
+        capture_output=True, text=True, check=True,
+    )  # fmt: skip
+    assert "<title>" in fetched.stdout
+    listed = lab("run", "openstack", "--os-cloud", "lab", "floating", "ip", "list", "-f", "value")
+    assert f"{FLOATING_IP} {VIP}" in listed
