@@ -115,6 +115,8 @@ def reset_nodes(suite: str, save_name: str | None = None) -> None:
     layers.ensure_node_images(suite, get_current_variant())  # build missing layers while the old nodes still exist
     READY_FILE.unlink()  # if this reset is killed, the next `up` rebuilds the lab
     had_cloud = cloud.is_enabled()
+    if had_cloud:
+        cloud.remove_cloud()
     run_for_each_node(node.switch_off)
     for lab_node in SPARES:
         node.switch_off(lab_node)

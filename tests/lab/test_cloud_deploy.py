@@ -7,7 +7,9 @@ import subprocess
 
 import pytest
 
-from tests.lab.nodes import VIP, converge, lab
+from lab.layout import run_command
+from tests.lab.nodes import VIP, converge, lab, on
+from tests.lab.states import Machines
 from tests.lab.tenant import FLOATING_IP, ON
 
 pytestmark = [
@@ -28,3 +30,12 @@ def test_the_page_is_served_at_the_floating_ip() -> None:
     assert "<title>" in fetched.stdout
     listed = lab("run", "openstack", "--os-cloud", "lab", "floating", "ip", "list", "-f", "value")
     assert f"{FLOATING_IP} {VIP}" in listed
+
+
+def test_a_lab_reset_replaces_the_cloud(machines: Machines) -> None:
+    read_boot_id = "cat /proc/sys/kernel/random/boot_id"
+    boot_id = on("cloud", read_boot_id)
+    machines.now = None
+    lab("reset")
+    assert on("cloud", read_boot_id) != boot_id
+    assert run_command("pgrep", "-fc", "lab[.]keeper cloud$").strip() == "1"
