@@ -63,7 +63,8 @@ def all_is_of_13(*data: str) -> None:
     """Look at what had to wait for the last node, and that a deploy has little to do, and then nothing."""
     assert set(everywhere(VERSIONS).values()) == {"13"}
     assert set(everywhere(LEFT).values()) == {"1"}
-    assert pyinfra(*TO_13, "-y").converged
+    rerun = pyinfra(*TO_13, "-y", *data)
+    assert rerun.converged, rerun.changed
     converge("deploy.py", *data)
     again = pyinfra("deploy.py", "-y", *data)
     assert again.converged, again.changed
