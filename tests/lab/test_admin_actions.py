@@ -71,7 +71,7 @@ def moved(name: str, there: str, back: str) -> Iterator[None]:
     ],
     ids=["sshd_config", "ssh.socket"],
 )
-def test_who_gives_sshd_another_port_gets_in_there(there: str, back: str) -> None:
+def test_a_changed_ssh_port_stays_reachable(there: str, back: str) -> None:
     with moved("nodoha2", there, back):
         eventually(lambda: enters("nodoha2", 2222), 10, "the firewall lets in at port 2222")
     eventually(lambda: enters("nodoha2", 22), 10, "the firewall lets in at port 22 again")
@@ -87,7 +87,7 @@ def test_a_node_whose_logs_were_cleaned_serves_after_a_power_cut() -> None:
     assert {name: said.count("/var/log") for name, said in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip  # noqa: E501
 
 
-def test_a_port_that_another_program_has_is_named_before_anything_changes() -> None:
+def test_a_port_conflict_is_reported_before_anything_changes() -> None:
     on("nodoha2", "systemd-run -q -u other python3 -m http.server 8082")
     try:
         for task in ("tasks/guards.py", "tasks/apache.py"):
@@ -99,7 +99,7 @@ def test_a_port_that_another_program_has_is_named_before_anything_changes() -> N
 
 
 @pytest.mark.spoils
-def test_a_folder_that_its_owner_closed_stays_closed_and_the_owners_rules_count(tmp_path: Path) -> None:
+def test_the_owners_access_rules_stay_in_force(tmp_path: Path) -> None:
     on(
         "nodoha",
         (
@@ -125,7 +125,7 @@ def test_a_folder_that_its_owner_closed_stays_closed_and_the_owners_rules_count(
     assert get("staff/a.html") == "403"
 
 
-def test_uploads_on_a_disk_of_one_node_are_named() -> None:
+def test_uploads_on_a_local_disk_are_reported() -> None:
     here = f"cd {DOCROOT}/sites/default"
     on("nodoha", f"{here}; mkdir -p /srv/large; mv files files.was; ln -s /srv/large files")
     try:
@@ -135,7 +135,7 @@ def test_uploads_on_a_disk_of_one_node_are_named() -> None:
 
 
 @pytest.mark.spoils
-def test_a_table_without_a_key_is_named_before_it_stops_the_site_and_so_is_who_holds_the_others_up() -> None:
+def test_a_table_without_a_key_and_its_slow_statement_are_reported() -> None:
     make = "CREATE TABLE old_log (a INT, b VARCHAR(100)); INSERT INTO old_log SELECT seq, MD5(seq) FROM seq_1_to_20000"
     on("nodoha", f"mariadb drupal -e '{make}'")
     (line,) = (one for one in problems("drupal").splitlines() if "old_log" in one)
@@ -146,7 +146,7 @@ def test_a_table_without_a_key_is_named_before_it_stops_the_site_and_so_is_who_h
 
 
 @pytest.mark.spoils
-def test_keepalived_beside_is_named_and_its_protocol_can_be_let_in() -> None:
+def test_keepalived_is_reported_and_its_protocol_can_be_allowed() -> None:
     """Two that do not hear each other both take the address."""
     for name, priority in (("nodoha2", 100), ("nodoha3", 50)):
         on(name, "apt-get -q update; DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends keepalived", timeout=600)  # fmt: skip  # noqa: E501

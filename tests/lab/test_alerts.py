@@ -43,7 +43,7 @@ def fault(people: People, what: str, begin: Callable[[], object], end: Callable[
     return str(people.got("url", since)[0]["body"]["text"])
 
 
-def test_a_test_message_comes_from_each_node_and_the_answers_are_said(people: People) -> None:
+def test_each_node_sends_a_test_alert_and_reports_the_response(people: People) -> None:
     since = time.time()
     said = converge("tasks/alert.py", *SET).text
     assert {one["body"]["node"] for one in people.got("url", since)} == set(ADDRESSES)
@@ -54,7 +54,7 @@ def test_a_test_message_comes_from_each_node_and_the_answers_are_said(people: Pe
     converge("tasks/watch.py", *SET)
 
 
-def test_a_cluster_under_load_tells_nobody_and_costs_little(people: People) -> None:
+def test_a_loaded_cluster_sends_no_alert_and_the_checks_are_cheap(people: People) -> None:
     since, spent = time.time(), "systemctl show -p CPUUsageNSec --value webha-watch"
     before = everywhere(spent)
     with Client():
@@ -67,21 +67,21 @@ def test_a_cluster_under_load_tells_nobody_and_costs_little(people: People) -> N
     assert max(parts.values()) < ONE_PERCENT
 
 
-def test_a_power_cut_is_one_message(people: People) -> None:
+def test_a_power_cut_sends_one_alert(people: People) -> None:
     name = next(one for one in ADDRESSES if one != holder())
     text = fault(people, "power cut", lambda: lab("cut", name), lambda: lab("boot", name))
     assert f"{name} is off or not reached" in text
     assert "One more failure ends it." in text
 
 
-def test_the_holders_power_cut_is_told_by_another(people: People) -> None:
+def test_another_node_reports_a_power_cut_of_the_active_node(people: People) -> None:
     name = holder()
     text = fault(people, "power cut of the holder", lambda: lab("cut", name), lambda: lab("boot", name))
     assert f"{name} is off or not reached" in text
     assert f"The site is served by {holder()}" in text
 
 
-def test_a_stopped_database_is_told(people: People) -> None:
+def test_a_stopped_database_sends_an_alert(people: People) -> None:
     all_speak()  # an earlier test may have just rebooted the node
     name = next(one for one in ADDRESSES if one != holder())
     fault(
@@ -92,7 +92,7 @@ def test_a_stopped_database_is_told(people: People) -> None:
     )
 
 
-def test_a_full_disk_is_told(people: People) -> None:
+def test_a_full_disk_sends_an_alert(people: People) -> None:
     """Whatever the database does on it then."""
     name = next(one for one in ADDRESSES if one != holder())
     lab("cut", name)
@@ -108,7 +108,7 @@ def test_a_full_disk_is_told(people: People) -> None:
     )
 
 
-def test_without_a_majority_the_last_node_speaks(people: People) -> None:
+def test_the_last_node_sends_an_alert_without_quorum(people: People) -> None:
     last, *others = ADDRESSES
     text = fault(
         people,
@@ -120,7 +120,7 @@ def test_without_a_majority_the_last_node_speaks(people: People) -> None:
     assert f"\n{last}, " in text
 
 
-def test_signs_of_life_end_with_the_last_node(people: People) -> None:
+def test_heartbeats_stop_with_the_last_node(people: People) -> None:
     for name in ADDRESSES:
         lab("cut", name)
     since = time.time() + 1

@@ -26,7 +26,7 @@ def _a_point() -> None:
         converge("tasks/backup.py", *WITH)
 
 
-def test_what_is_written_meanwhile_is_in_it_whole_or_not_at_all() -> None:
+def test_concurrent_writes_are_saved_completely_or_not_at_all() -> None:
     """A row's file and a file's row: of rows that come and go twenty times a second, two points."""
     begin()  # without a drill of another test's
     everywhere("chmod 770 /run/webha")  # as MariaDB makes it in a boot before restore points were turned on
@@ -48,7 +48,7 @@ def test_what_is_written_meanwhile_is_in_it_whole_or_not_at_all() -> None:
 
 
 @pytest.mark.usefixtures("_a_point")
-def test_it_is_made_where_the_site_is_not_served_and_nothing_is_saved_twice() -> None:
+def test_a_backup_runs_on_a_passive_node_and_is_incremental() -> None:
     run = converge("tasks/backup.py", *WITH)
     found = re.search(r"made on (\w+) in (\d+) s: .*, of which ([0-9.]+) MB were new", run.text)
     assert found is not None
@@ -57,7 +57,7 @@ def test_it_is_made_where_the_site_is_not_served_and_nothing_is_saved_twice() ->
 
 
 @pytest.mark.usefixtures("_a_point")
-def test_a_drill_says_that_it_restores() -> None:
+def test_a_drill_confirms_that_the_point_restores() -> None:
     run = converge("tasks/drill.py", *WITH)
     assert re.search(r"the restore point [0-9a-f]{8,} works: \d+ files, \d+ rows in \d+ tables", run.text)
     known = status()
@@ -66,12 +66,12 @@ def test_a_drill_says_that_it_restores() -> None:
 
 
 @pytest.mark.usefixtures("_a_point")
-def test_the_timers_do_both() -> None:
+def test_the_backup_and_drill_timers_are_enabled() -> None:
     assert set(everywhere("systemctl is-enabled webha-backup.timer webha-drill.timer").values()) == {"enabled\nenabled"}
     assert converge("tasks/backups.py", *WITH).converged
 
 
-def test_a_table_and_a_file_come_back() -> None:
+def test_a_table_and_a_file_are_restored() -> None:
     before = on("nodoha", f"mariadb -N -B drupal -e 'SELECT name FROM saving ORDER BY 1'; ls {FOLDER}")
     made = point(converge("tasks/backup.py", *WITH))
     on("nodoha", f"mariadb drupal -e 'DROP TABLE saving'; rm -r {FOLDER}")
@@ -85,7 +85,7 @@ def test_a_table_and_a_file_come_back() -> None:
 
 
 @pytest.mark.core
-def test_all_of_it_comes_back_and_what_was_there_is_a_point_first() -> None:
+def test_a_full_restore_saves_the_current_state_first() -> None:
     made = point(converge("tasks/backup.py", *WITH))
     code = on(
         "nodoha", f"cd {DOCROOT}; find . -path './.webha-*' -prune -o -type f -print0 | sort -z | xargs -0 sha256sum"
@@ -128,7 +128,7 @@ def test_a_flipped_byte_is_found() -> None:
 
 
 @pytest.mark.usefixtures("_a_point")
-def test_a_wrong_password_and_a_target_that_is_gone_are_said() -> None:
+def test_a_wrong_password_and_a_missing_target_are_reported() -> None:
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
     said = refused("tasks/backup.py", *WITH)
     assert "has no repository: is the disk or share mounted?" in said

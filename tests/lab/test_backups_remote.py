@@ -83,7 +83,7 @@ def bucket(tmp_path: Path) -> Iterator[tuple[str, ...]]:
 
 
 @pytest.mark.long
-def test_s3_keeps_them(bucket: tuple[str, ...]) -> None:
+def test_restore_points_can_be_stored_in_s3(bucket: tuple[str, ...]) -> None:
     point(converge("tasks/backup.py", *bucket))
     converge("tasks/drill.py", *bucket)
     assert status(bucket)["healthy"]

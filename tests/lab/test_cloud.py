@@ -90,7 +90,7 @@ def test_the_fact_shows_in_pyinfra() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_what_somebody_took_away_is_repaired_and_what_they_added_stays() -> None:
+def test_manual_removals_are_repaired_and_manual_additions_stay() -> None:
     here = ports()
     own = [{"ip_address": "10.0.0.77"}]
     ask(f"n.update_port({here['10.0.0.134']['id']!r}, allowed_address_pairs={own}).id")
@@ -120,7 +120,7 @@ def test_an_unbound_port_at_the_address_is_adopted_and_left_as_it_is() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_a_floating_ip_in_use_is_taken_where_it_may_be() -> None:
+def test_a_floating_ip_in_use_is_taken_over_if_allowed() -> None:
     elsewhere = ports()["10.0.0.135"]["id"]
     ask(f"[n.update_ip(f.id, port_id={elsewhere!r}).id for f in n.ips() if f.floating_ip_address == {FLOATING_IP!r}]")
     assert floating()[FLOATING_IP] == "10.0.0.135"
@@ -129,7 +129,7 @@ def test_a_floating_ip_in_use_is_taken_where_it_may_be() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_a_security_group_opens_what_the_table_says_beside_the_groups_that_are_there() -> None:
+def test_the_security_group_opens_the_listed_ports_and_keeps_other_groups() -> None:
     data = (*ON, "--data", "openstack_security_group=webha")
     before = {address: set(port["groups"]) for address, port in ports().items()}
     converge("tasks/cloud.py", *data)
@@ -148,7 +148,7 @@ def test_a_security_group_opens_what_the_table_says_beside_the_groups_that_are_t
 
 @pytest.mark.usefixtures("associated")
 @pytest.mark.long
-def test_the_other_cloud_has_its_own_and_this_one_is_not_touched() -> None:
+def test_a_run_against_another_cloud_leaves_this_one_unchanged() -> None:
     before = everything("lab")
     inventory = everything("lab-other")
     converge("tasks/cloud.py", *OTHER)
@@ -160,7 +160,7 @@ def test_the_other_cloud_has_its_own_and_this_one_is_not_touched() -> None:
     assert everything("lab-other") == inventory
 
 
-def test_reset_removes_ours_and_nothing_else() -> None:
+def test_reset_removes_only_managed_resources() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
     before = everything("lab")
     converge("tasks/cloud.py", *ON, "--data", "openstack_security_group=webha")
@@ -182,7 +182,7 @@ def _have(address: str, pairs: list[str], tagged: bool) -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_a_range_that_an_earlier_release_allowed_becomes_the_address_and_somebodys_stays() -> None:
+def test_an_old_managed_range_becomes_an_address_and_unmanaged_ranges_stay() -> None:
     """Neutron's OVN driver knows the virtual IP's port by the plain address alone."""
     first, second, third = ADDRESSES.values()
     try:

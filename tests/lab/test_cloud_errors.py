@@ -23,7 +23,7 @@ def clouds() -> Iterator[Path]:
     given.write_text(before)
 
 
-def test_a_wrong_password_is_said_and_never_shown(clouds: Path) -> None:
+def test_a_wrong_password_is_reported_and_never_shown(clouds: Path) -> None:
     line = next(line for line in clouds.read_text().splitlines() if line.startswith("  lab:"))
     clouds.write_text(f"{clouds.read_text()}{line.replace('  lab:', '  wrong:').replace(PASSWORD, 'not-it')}\n")
     text = refused("tasks/cloud.py", "--data", "openstack_cloud=wrong", "-vvv", "--debug")
@@ -34,7 +34,7 @@ def test_a_wrong_password_is_said_and_never_shown(clouds: Path) -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_no_quota_is_said_in_openstacks_words() -> None:
+def test_an_exceeded_quota_is_reported_with_openstacks_message() -> None:
     project = ask("next(n.ports()).project_id")
     try:
         used = ask(f"len(list(n.ports(project_id={project!r})))", "lab-admin")
@@ -47,7 +47,7 @@ def test_no_quota_is_said_in_openstacks_words() -> None:
 
 
 @pytest.mark.long
-def test_a_router_without_a_gateway_is_said_in_openstacks_words() -> None:
+def test_a_router_without_a_gateway_is_reported_with_openstacks_message() -> None:
     before = ask("[(r.id, r.external_gateway_info['network_id']) for r in n.routers()]", "lab-other")
     ((router, external),) = before
     ask(f"n.update_router({router!r}, external_gateway_info={{}}).id", "lab-other")

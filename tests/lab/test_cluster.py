@@ -39,7 +39,7 @@ def test_a_restart_of_networkd_leaves_the_virtual_ip_where_it_is(managed: str) -
     assert converge("tasks/vip.py").converged
 
 
-def test_the_holder_speaks_to_the_others_as_itself_after_its_own_address_was_gone() -> None:
+def test_the_active_node_uses_its_own_source_address_after_losing_it() -> None:
     name = holder()
     own = f"{ADDRESSES[name]}/24 dev eth0"
     other = next(address for one, address in ADDRESSES.items() if one != name)
@@ -52,7 +52,7 @@ def test_the_holder_speaks_to_the_others_as_itself_after_its_own_address_was_gon
     whole()
 
 
-def test_apache_outlives_that_its_node_steps_aside() -> None:
+def test_apache_keeps_running_when_its_node_leaves_the_cluster() -> None:
     """One end of a broken link does; which one, their corosyncs decide."""
     apache, ends = "pgrep -o -x apache2", ("nodoha2", "nodoha3")
     before = everywhere(apache)
@@ -105,7 +105,7 @@ def test_different_releases_are_refused_unless_an_upgrade_is_recorded() -> None:
 
 @pytest.mark.needs("bare")
 @pytest.mark.spoils
-def test_a_cluster_of_one_node_with_a_resource_of_somebodys_is_refused() -> None:
+def test_a_one_node_cluster_with_an_unmanaged_resource_is_refused() -> None:
     """However its attributes are ordered: Pacemaker keeps them as they came."""
     install = "apt-get -q update && apt-get -q -y install --no-install-recommends pacemaker pacemaker-cli-utils"
     on("nodoha2", install)

@@ -154,7 +154,7 @@ OTHERS = {
 @pytest.mark.parametrize(
     "words", ["a site called", pytest.param("port 443 is held by python3", marks=pytest.mark.long)]
 )
-def test_what_somebody_has_at_443_is_neither_taken_over_nor_run_into(words: str) -> None:
+def test_another_service_on_port_443_is_left_alone(words: str) -> None:
     """By a program: on a node where Apache is not wanted for the time, so that its port is free."""
     breaks, mends = OTHERS[words]
     on("nodoha3", breaks)

@@ -43,7 +43,7 @@ def looks() -> None:
     assert as_anybody("debian", "sudo -n id -u")[-1] == "0"
 
 
-def test_hardened_machines_are_hardened_and_the_labs_own_hands_do_not_notice():
+def test_hardened_nodes_are_hardened_and_lab_commands_still_work():
     looks()
     assert on("nodoha2", "umask") == "0022"
 
@@ -65,7 +65,7 @@ def test_they_stay_hardened_through_a_reset_and_an_up_that_names_no_variant():
     looks()
 
 
-def test_one_that_nobody_knows_is_refused():
+def test_an_unknown_variant_is_refused():
     done = subprocess.run(
         ["script/lab", "up", "--variant", "haunted"], capture_output=True, text=True, check=False, timeout=60
     )

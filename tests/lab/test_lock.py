@@ -72,7 +72,7 @@ def is_refused(run: Run) -> None:
     assert "Traceback" not in run.text
 
 
-def test_of_two_deploys_at_once_one_is_told_who_the_other_is(other: Path) -> None:
+def test_a_concurrent_deploy_is_told_who_holds_the_lock(other: Path) -> None:
     first = begun()
     first.send_signal(signal.SIGSTOP)  # or it may be over before the other one asks
     try:
@@ -87,7 +87,7 @@ def test_of_two_deploys_at_once_one_is_told_who_the_other_is(other: Path) -> Non
     assert run_from(other, SHORT).converged
 
 
-def test_a_killed_deploy_keeps_the_lock_until_a_person_says_that_it_is_dead(other: Path, tmp_path: Path) -> None:
+def test_a_killed_deploy_keeps_the_lock_until_it_is_taken_over(other: Path, tmp_path: Path) -> None:
     before = everywhere("cat /var/lib/webha/journal | wc -l")
     dead = begun()
     os.killpg(dead.pid, signal.SIGKILL)
@@ -146,7 +146,7 @@ except lock.LockedError as error:
 
 
 @pytest.mark.long
-def test_of_programs_on_all_nodes_one_has_its_turn_and_no_deploy_beside_it(other: Path) -> None:
+def test_node_programs_take_turns_and_exclude_a_deploy(other: Path) -> None:
     with ThreadPoolExecutor() as pool:
         answers = {name: pool.submit(on, name, PROGRAM) for name in ADDRESSES}
         eventually(lambda: any(everywhere(LOCK).values()), 30, "a program holds the lock")

@@ -113,7 +113,7 @@ except TimeoutError: print(heard)
 """
 
 
-def test_who_was_asked_over_udp_answers_even_in_pieces_and_nobody_else() -> None:
+def test_only_udp_replies_are_accepted_even_if_fragmented() -> None:
     server = subprocess.Popen(["ip", "netns", "exec", STRANGER.namespace, "python3", "-c", ANSWERS])
     try:
         time.sleep(1)
@@ -178,7 +178,7 @@ class TestData:
 
 
 @pytest.mark.any_release
-def test_rules_of_somebodys_stay_and_ours_come_back_after_a_flush() -> None:
+def test_unmanaged_rules_stay_and_managed_rules_return_after_a_flush() -> None:
     theirs = "table inet theirs { chain input { type filter hook input priority 10; tcp dport 9 drop; }; }"
     on("nodoha2", f"nft flush ruleset; nft '{theirs}'")
     try:
@@ -199,7 +199,7 @@ def test_rules_of_somebodys_stay_and_ours_come_back_after_a_flush() -> None:
 
 
 @pytest.mark.any_release
-def test_what_runs_goes_on_while_the_rules_come() -> None:
+def test_open_connections_survive_loading_the_rules() -> None:
     """A connection of a node to a brick is older than the rules, and the first packet may be the other one's."""
     converge("tasks/firewall.py", "--data", "firewall=False")
     ask = "ss -Htn state established '( dport = :24007 or dport = :4567 )' | awk '{print $3, $4}' | sort"

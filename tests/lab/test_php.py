@@ -27,7 +27,7 @@ def without() -> str:
 
 
 @pytest.mark.any_release
-def test_a_node_without_php_is_left_named_and_mended(without: str, tmp_path: Path) -> None:
+def test_a_node_without_php_loses_the_address_and_is_reported_and_repaired(without: str, tmp_path: Path) -> None:
     eventually(lambda: holders() not in ([], [without]), 60, f"the address leaves {without}")
     assert SOURCE not in page()
     run = pyinfra("tasks/status.py", "--data", f"report={tmp_path / 'report'}")

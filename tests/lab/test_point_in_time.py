@@ -87,7 +87,7 @@ def rows() -> set[str]:
 
 
 @pytest.mark.long
-def test_what_logs_cannot_do_is_refused(logged: tuple[str, ...]) -> None:
+def test_a_restore_that_the_logs_cannot_provide_is_refused(logged: tuple[str, ...]) -> None:
     """A node got a full copy since its point; a structure was changed from a session in another database."""
     made = converge("tasks/backup.py", *logged)
     node = re.search(r"made on (\w+) in", made.text)
@@ -110,7 +110,7 @@ def test_what_logs_cannot_do_is_refused(logged: tuple[str, ...]) -> None:
 
 
 @pytest.mark.long
-def test_turned_off_nothing_of_it_stays(logged: tuple[str, ...]) -> None:
+def test_turning_it_off_leaves_nothing_behind(logged: tuple[str, ...]) -> None:
     """Nor does a timer that fired meanwhile stay as a failed unit of ours."""
     on("nodoha", "systemctl start webha-logs.service")
     assert logged

@@ -82,7 +82,7 @@ class TestProtection:
         ]
         assert set(answers("nodoha", f"http://{VIP}", public).values()) == {"200"}
 
-    def test_the_server_does_not_say_what_it_is_made_of(self) -> None:
+    def test_the_server_hides_its_software_versions(self) -> None:
         said = on("nodoha", f"curl -sI http://{VIP}/").lower()
         assert re.findall(r"^server: (.*?)\s*$", said, re.MULTILINE) == ["apache"]
         assert not re.search(r"^(x-powered-by|x-generator):", said, re.MULTILINE)
@@ -90,7 +90,7 @@ class TestProtection:
         assert "apache/" not in on("nodoha", f"curl -s http://{VIP}/sites/default/settings.php").lower()
         assert on("nodoha", f"curl -s -o /dev/null -w '%{{http_code}}' -X TRACE http://{VIP}/") == "405"
 
-    def test_holds_in_a_virtual_host_of_somebodys(self) -> None:
+    def test_holds_in_an_unmanaged_virtual_host(self) -> None:
         site = "Listen 8443\\n<VirtualHost *:8443>\\nDocumentRoot /var/www/html\\n</VirtualHost>\\n"
         with configured("nodoha2", "somebodys.conf", site):
             base = f"http://{ADDRESSES['nodoha2']}:8443/drupal"
@@ -100,7 +100,7 @@ class TestProtection:
             )
 
 
-def test_a_site_of_somebodys_that_sorts_first_gets_its_own_name_alone_and_the_status_knows_ours() -> None:
+def test_an_unmanaged_site_that_sorts_first_serves_only_its_own_name() -> None:
     here = holder()
     site = (
         "<VirtualHost *:80>\\nServerName intranet.example\\nDocumentRoot /srv/intranet\\n<Directory "
@@ -160,7 +160,7 @@ def test_apache_serves_no_file_that_drupals_own_rules_hide() -> None:
     assert set(answers("nodoha", f"http://{VIP}", HIDDEN).values()) == {"403"}
 
 
-def test_nosniff_is_said_once() -> None:
+def test_nosniff_is_sent_once() -> None:
     said = on("nodoha", f"curl -s -o /dev/null -D - -m 20 http://{VIP}/").lower()
     assert said.count("x-content-type-options") == 1
 

@@ -20,7 +20,7 @@ RUNS = f"systemctl show -p MainPID --value mariadb; sha256sum < {CNF}; ls /var/l
         ('wsrep_provider_options={"evs.suspect_timeout": "2seconds"}', "2seconds"),
     ],
 )
-def test_a_configuration_that_mariadb_does_not_take_lands_nowhere(data: str, words: str) -> None:
+def test_a_configuration_that_mariadb_rejects_is_not_installed(data: str, words: str) -> None:
     before = everywhere(RUNS)
     said = refused("tasks/galera.py", "--data", data)
     assert "MariaDB refuses this configuration, nothing was changed" in said
@@ -30,7 +30,7 @@ def test_a_configuration_that_mariadb_does_not_take_lands_nowhere(data: str, wor
 
 
 @pytest.mark.long
-def test_a_password_for_the_databases_root_moves_nothing_and_is_said_with_its_way_out() -> None:
+def test_a_database_root_password_causes_no_failover_and_is_reported_with_a_remedy() -> None:
     here = holder()
     for name in ADDRESSES:
         on(name, "mariadb -e \"ALTER USER root@localhost IDENTIFIED BY 'x'\"", check=False)

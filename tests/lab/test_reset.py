@@ -36,7 +36,7 @@ def of_nobody(name: str, paths: set[str]) -> list[str]:
 class TestFromBareAgain:
     @pytest.mark.core
     @pytest.mark.any_release
-    def test_reset_leaves_nothing_but_what_is_somebodys(self, machines: Machines) -> None:
+    def test_reset_leaves_only_unmanaged_files_and_packages(self, machines: Machines) -> None:
         """nodoha2 had Pacemaker before us, and has a vhost and a drop-in of its administrator's since."""
         bare = machines.bare_files()
         theirs = "/etc/apache2/sites-available/intranet.conf", "/etc/systemd/system/mariadb.service.d/limits.conf"

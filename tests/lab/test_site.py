@@ -89,7 +89,7 @@ def test_updates_that_fail_leave_all_as_it_was(tmp_path: Path) -> None:
     assert everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'") == before
 
 
-def test_the_way_back_takes_the_database_along(tmp_path: Path) -> None:
+def test_a_rollback_restores_the_database_too(tmp_path: Path) -> None:
     (version, release), before = running(), schema()
     converge("tasks/site.py", *archive(tmp_path, "5.0.0", before + 2))
     named = ("--data", f"release={release}")
@@ -99,7 +99,7 @@ def test_the_way_back_takes_the_database_along(tmp_path: Path) -> None:
     assert converge("tasks/rollback.py", *named).converged
 
 
-def test_pages_stay_away_while_a_database_is_put_back_and_not_when_that_has_died() -> None:
+def test_pages_are_blocked_only_while_a_database_restore_is_running() -> None:
     note, asked = (
         "/run/webha/site.restoring",
         f"curl -s -o /dev/null -w '%{{http_code}} %header{{retry-after}}' http://{VIP}/",

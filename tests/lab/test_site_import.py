@@ -47,7 +47,7 @@ def brought(files: Path) -> tuple[str, ...]:
     return "tasks/import_site.py", "--data", f"database={DUMP}", "--data", f"files={files}"
 
 
-def test_it_comes_in_with_its_own_settings_by_two_commands(files: Path) -> None:
+def test_two_commands_import_a_site_with_its_own_settings(files: Path) -> None:
     """One update of the database that its code asks for is made, too, by its own drush."""
     said = converge(*brought(files)).text
     assert "imported: 4 tables, 1 view, 2 triggers" in said
@@ -87,7 +87,7 @@ def test_its_account_writes_through_the_triggers_and_reads_the_views() -> None:
     assert as_the_site("nodoha2", "SET wsrep_sync_wait=1; SELECT * FROM titles; SELECT * FROM noted") == "chair\nchair"
 
 
-def test_and_not_twice(files: Path, source: Path) -> None:
+def test_a_second_import_changes_nothing(files: Path, source: Path) -> None:
     assert converge(*brought(files)).converged
     for step in ("apache", "drupal", "vip"):
         again = converge(f"tasks/{step}.py", "--data", f"site_source={source}")
@@ -109,7 +109,7 @@ def test_it_is_updated_as_any_other(tmp_path: Path) -> None:
     assert "Stand-in for Drupal 5.1.0" in page()
 
 
-def test_it_goes_out_again(tmp_path: Path) -> None:
+def test_the_site_can_be_exported(tmp_path: Path) -> None:
     out = tmp_path / "out"
     converge("tasks/export_site.py", "--data", f"to={out}")
     assert sorted(one.name for one in out.iterdir()) == ["code.tar.gz", "database.sql.gz", "files.tar.gz"]

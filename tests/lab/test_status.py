@@ -134,7 +134,7 @@ def test_a_brick_that_does_not_serve_is_named(look: Look) -> None:
 
 
 @pytest.mark.any_release
-def test_an_address_that_two_hold_is_said(look: Look) -> None:
+def test_an_address_held_by_two_nodes_is_reported(look: Look) -> None:
     passive = next(
         name for name in ("nodoha2", "nodoha3") if on(name, "ip -4 -o a | grep -c ' 10.0.0.250/' || true") == "0"
     )
@@ -171,7 +171,7 @@ def test_a_deploy_beside_the_status_is_refused_and_changes_nothing() -> None:
 
 
 @pytest.mark.any_release
-def test_an_sshd_that_takes_connections_and_says_nothing_holds_nothing_up(look: Look) -> None:
+def test_a_silent_sshd_does_not_block_the_status(look: Look) -> None:
     """The one that listens stands still; the connection that is there goes on, and a timer helps if it does not."""
     away = next(one for one in ADDRESSES if one != holder())
     on(away, "systemd-run -q --on-active=60 systemctl kill -s CONT ssh; systemctl kill --kill-whom=main -s STOP ssh")

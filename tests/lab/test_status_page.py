@@ -25,7 +25,7 @@ def code(*options: str, scheme: str = "https") -> str:
     return ask("-o", "/dev/null", "-w", "%{http_code}", *options, scheme=scheme).strip()
 
 
-def test_the_page_tells_who_has_the_password_of_a_failover_and_goes_with_its_setting() -> None:
+def test_the_page_needs_its_password_shows_a_failover_and_can_be_turned_off() -> None:
     for step in STEPS:
         converge(f"tasks/{step}.py", *ON)
     former = holder()

@@ -48,7 +48,7 @@ def test_the_folders_status_is_healthy(own: Path) -> None:
     assert "vip      healthy" in pyinfra(own, "tasks/status.py").stdout
 
 
-def test_a_datum_of_the_folder_is_taken(own: Path) -> None:
+def test_a_setting_in_the_folder_is_applied(own: Path) -> None:
     """Set for one run, seen in force, and set back by the folder without it."""
     data = own / "group_data/all.py"
     before = data.read_text()
@@ -106,7 +106,7 @@ def in_theirs(own: Path, theirs: Path, *words: str) -> subprocess.CompletedProce
     return run(*command, cwd=theirs, check=False)
 
 
-def test_an_operation_in_somebodys_deploy_takes_its_privileges_to_all_nodes(own: Path, theirs: Path) -> None:
+def test_an_operation_in_a_users_deploy_passes_its_privileges_to_all_nodes(own: Path, theirs: Path) -> None:
     done = in_theirs(own, theirs, "volume.py", "-y", "--json")
     totals = json.loads(done.stdout)["results"]["totals"]
     assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, 3), done.stdout + done.stderr

@@ -110,7 +110,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> str:
     return str(media["source_url"])
 
 
-def test_somebody_logs_in_writes_and_uploads(written: str) -> None:
+def test_a_user_logs_in_writes_and_uploads(written: str) -> None:
     assert written.startswith(f"http://{VIP}/wp-content/uploads/")
     assert status_of(written.removeprefix(f"http://{VIP}/")) == "200"
     assert "Written through the VIP" in page()
@@ -136,7 +136,7 @@ def test_users_in_a_browser_see_only_their_own_pages() -> None:
         "readme.html",
     ],
 )
-def test_what_nobody_gets(path: str) -> None:
+def test_private_files_are_not_served(path: str) -> None:
     on("nodoha", f"echo '<?php echo 1;' > {SHARED}/uploads/x.php")
     assert status_of(path) == "403"
 
@@ -216,7 +216,7 @@ def test_it_is_updated_with_its_database_and_goes_back(newer: Path) -> None:
 
 
 @pytest.mark.usefixtures("written")
-def test_it_goes_out(tmp_path: Path) -> None:
+def test_the_site_can_be_exported(tmp_path: Path) -> None:
     out = tmp_path / "out"
     converge("tasks/export_site.py", *APP, "--data", f"to={out}")
     with tarfile.open(out / "files.tar.gz") as archive:
