@@ -1,2 +1,2 @@
-# All packages of a deploy are there, as after a deploy that was taken away again; none of their daemons has ever run.
+# All packages of a deploy, in Debian's default configuration. Their daemons start at the first boot.
 install_packages @packages@
