@@ -5,7 +5,7 @@ import re
 from ..stubs import ROOT
 
 # These make what they need themselves: a lab, or a cloud.
-WITHOUT = {"test_lab.py", "test_lab_saves.py", "test_lab_variants.py", "test_cloud_errors.py"}
+WITHOUT = {"test_lab.py", "test_lab_saves.py", "test_lab_variants.py", "test_cloud.py", "test_cloud_errors.py"}
 
 
 def test_every_file_of_the_labs_tests_names_the_state_that_it_needs():
