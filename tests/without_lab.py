@@ -47,7 +47,7 @@ def unconcerned(changed: frozenset[Path]) -> list[str]:
 
 
 def _run(files: Sequence[Path]) -> int:
-    """Run the checks and each half of the files side by side.
+    """Run the checks and each half of the files side by side, and end with one line that covers all of them.
 
     A half collects its own files only: that is a tenth of the time.
     """
@@ -58,10 +58,13 @@ def _run(files: Sequence[Path]) -> int:
             [BIN / program, *words], cwd=change_distance.ROOT, capture_output=True, text=True, check=False
         )
 
-    commands = [*CHECKS, *(("pytest", "-q", *files[half::2]) for half in (0, 1))]
-    codes = []
+    commands = {" ".join(check): check for check in CHECKS}
+    commands |= {f"pytest, half {half + 1} of 2": ("pytest", "-q", *map(str, files[half::2])) for half in (0, 1)}
+    failed = []
     with ThreadPoolExecutor(3) as pool:
-        for done in pool.map(one, commands):
+        for name, done in zip(commands, pool.map(one, commands.values()), strict=True):
             print(done.stdout + done.stderr, end="", flush=True)
-            codes.append(done.returncode)
-    return int(any(codes))
+            if done.returncode:
+                failed.append(name)
+    print(f"FAILED, see above: {'; '.join(failed)}" if failed else "passed: linter, type checker and unit tests")
+    return int(bool(failed))

@@ -1,7 +1,8 @@
-"""What `script/test --fast` leaves out."""
+"""What `script/test --fast` leaves out, and how a run without the lab ends."""
 
 from pathlib import Path
 
+from tests import without_lab
 from tests.without_lab import SLOW, UNIT, unconcerned
 
 
@@ -14,3 +15,12 @@ def test_an_edit_of_a_slow_test_or_of_what_it_imports_has_it_run():
     left = unconcerned(edited)
     assert not {"node/monitor/alerts/test_delivery.py", "test_wheel.py"} & set(left)
     assert "node/backup/test_restic.py" in left
+
+
+def test_the_last_line_reports_a_failure_in_the_first_half(tmp_path, monkeypatch, capsys):
+    (tmp_path / "test_a.py").write_text("def test_a():\n    assert False\n")
+    (tmp_path / "test_b.py").write_text("def test_b():\n    assert True\n")
+    monkeypatch.setattr(without_lab, "UNIT", tmp_path)
+    monkeypatch.setattr(without_lab, "CHECKS", ())
+    assert without_lab.everything() == 1
+    assert capsys.readouterr().out.splitlines()[-1] == "FAILED, see above: pytest, half 1 of 2"
