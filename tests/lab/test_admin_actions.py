@@ -66,7 +66,7 @@ def moved(name: str, there: str, back: str) -> Iterator[None]:
                 "systemctl -q disable --now ssh.service; systemctl -q enable --now ssh.socket"
             ),
             "rm -r /etc/systemd/system/ssh.socket.d; systemctl daemon-reload; systemctl -q disable --now ssh.socket; "
-            "systemctl -q enable --now ssh.service",
+            "systemctl -q enable ssh.service; systemctl restart ssh.service",  # a running sshd keeps the old socket
         ),
     ],
     ids=["sshd_config", "ssh.socket"],
