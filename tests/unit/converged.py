@@ -41,7 +41,7 @@ from webha_node.system.sql import hash_native_password
 from .captured_facts import BARE, FACTS, text
 from .fast_pyinfra import quick
 from .prepared import NO_WEB_TIER, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
-from .stubs import NAMES, ROOT, given
+from .stubs import NAMES, ROOT, echo_marker, given
 
 SUITE = "trixie"
 INSTALL = "apt-get -q -y"
@@ -212,7 +212,7 @@ class Node(FakeConnector):
         self.cluster.before(self.host.name, raw)
         self.cluster.sent.append((self.host.name, raw))
         said = self.cluster.say(self.host.name, raw)
-        return True, CommandOutput([OutputLine("stdout", line) for line in said.splitlines()])
+        return True, CommandOutput([OutputLine("stdout", line) for line in (*echo_marker(raw), *said.splitlines())])
 
 
 def learned() -> Cluster:

@@ -16,6 +16,7 @@ from pyinfra.api.connect import connect_all
 from pyinfra.api.inventory import Inventory
 from pyinfra.api.state import State, StateStage
 from pyinfra.connectors.fake import FakeConnector
+from pyinfra.connectors.util import CommandOutput, OutputLine
 from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
 from pyinfra_cli.util import load_deploy_file
 
@@ -32,7 +33,7 @@ from webha.machine.operations import File
 
 from .captured_facts import BARE, text
 from .fast_pyinfra import quick
-from .stubs import ROOT
+from .stubs import ROOT, echo_marker
 
 SECRETS = {
     "WEBHA_DRUPAL_DB_PASSWORD": "db secret it's",
@@ -66,6 +67,15 @@ class Plan:
     hosts: dict[str, set[str]] = field(default_factory=dict)
     rendered: list[tuple[str, str, dict[str, Any], str]] = field(default_factory=list)
     values: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+
+class MarkerEchoingConnector(FakeConnector):
+    """The @fake connector, which also prints a command's output marker, as a real shell does."""
+
+    def run_shell_command(self, command: Any, *args: Any, **kwargs: Any) -> tuple[bool, CommandOutput]:
+        succeeded, output = super().run_shell_command(command, *args, **kwargs)
+        marker = [OutputLine("stdout", line) for line in echo_marker(command)]
+        return succeeded, CommandOutput([*marker, *output.combined_lines])
 
 
 def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, control: bool) -> Inventory:
@@ -114,7 +124,7 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
         groups["control"] = (["@local"], {})
     inventory = Inventory((hosts, defaults), override_data=overrides, **groups)
     for host in inventory:
-        host.connector_cls = FakeConnector
+        host.connector_cls = MarkerEchoingConnector
     return inventory
 
 

@@ -14,6 +14,7 @@ from pyinfra.api.command import StringCommand
 from pyinfra.context import ctx_host
 
 from webha.ground.shell import Refusal
+from webha.run.remote import _OUTPUT_MARKER
 
 NAMES = ("nodoha", "nodoha2", "nodoha3")
 ROOT = Path(__file__).parents[2]
@@ -24,6 +25,11 @@ def given(command: StringCommand) -> str:
     stdin = command.connector_arguments.get("_stdin")
     lines = [] if stdin is None else [stdin] if isinstance(stdin, str) else stdin
     return "".join(line if line.endswith("\n") else f"{line}\n" for line in lines)
+
+
+def echo_marker(command: StringCommand | str) -> list[str]:
+    """Return the marker line that a real shell prints first for ``command``, or no lines if it prints none."""
+    return [_OUTPUT_MARKER] if str(command).startswith(f"echo {_OUTPUT_MARKER};") else []
 
 
 @dataclass

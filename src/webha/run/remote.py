@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable, Generator, Iterable, Mapping
 from functools import partial
+from itertools import dropwhile
 from shlex import quote
 from typing import Any, TypeVar, cast
 
@@ -73,21 +74,28 @@ def get_host_privileges(node: Host) -> dict[str, Any]:
     return {key: value for key, value in arguments.items() if key in CONNECTOR_ARGUMENT_KEYS}
 
 
+def _add_output_marker(command: StringCommand) -> StringCommand:
+    """Return a command that prints the output marker and then runs ``command``."""
+    return StringCommand("echo", f"{_OUTPUT_MARKER};", command, **command.connector_arguments)
+
+
 def run_or_none(
     node: Host, command: StringCommand, seconds: float, extra_privileges: Mapping[str, Any] | None = None
 ) -> list[str] | None:
     """Run ``command`` on ``node`` and return its stdout lines, or None on a timeout or connection error.
 
-    ``extra_privileges`` are added to the node's own. pyinfra itself would wait forever for a node that hangs, and would
-    stop the run if a node fails.
+    A login banner is not part of the result. ``extra_privileges`` are added to the node's own. pyinfra itself would
+    wait forever for a node that hangs, and would stop the run if a node fails.
     """
     arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
     with gevent.Timeout(seconds, False):
         try:
-            _, output = node.run_shell_command(command, print_output=False, print_input=False, **arguments)
-            return list(output.stdout_lines)
+            _, output = node.run_shell_command(
+                _add_output_marker(command), print_output=False, print_input=False, **arguments
+            )
         except (PyinfraError, SSHException, OSError, EOFError):
             return None
+        return list(dropwhile(lambda line: not line.endswith(_OUTPUT_MARKER), output.stdout_lines))[1:]
     return None
 
 
@@ -101,9 +109,8 @@ def run_or_raise(
     arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
     try:
         with gevent.Timeout(seconds, TimeoutError(f"not within {seconds:.0f} s")):
-            marked_command = StringCommand("echo", f"{_OUTPUT_MARKER};", command, **command.connector_arguments)
             succeeded, output = node.run_shell_command(
-                marked_command, print_output=False, print_input=False, **arguments
+                _add_output_marker(command), print_output=False, print_input=False, **arguments
             )
     except (SSHException, OSError, EOFError) as error:
         raise PyinfraError(f"{node.name}: {error}") from error

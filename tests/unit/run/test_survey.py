@@ -18,7 +18,7 @@ from webha.run import remote, survey
 from webha.status import screen
 from webha.status.state import LayerStatus, Report
 
-from ..stubs import NAMES
+from ..stubs import NAMES, echo_marker
 
 CONTROL = "@local"
 FRAMES = [f"{probe.BEGIN_MARKER} word", "hello", f"{probe.END_MARKER} word 0"]
@@ -43,7 +43,7 @@ def look(monkeypatch):
     def shell(name, behaviour):
         def run(command, **arguments):
             asked.append((name, str(command), arguments))
-            return True, SimpleNamespace(stdout_lines=behaviour())
+            return True, SimpleNamespace(stdout_lines=[*echo_marker(command), *behaviour()])
 
         return run
 
@@ -99,7 +99,7 @@ def test_the_control_machine_is_waited_for_and_not_asked(look):
 def test_a_node_is_asked_with_the_facts_arguments_and_the_hosts_privileges(look):
     look({})(NAMES[0])
     ((_, command, arguments),) = look.asked
-    assert command == "echo it"
+    assert command == "echo @@webha-output; echo it"
     assert arguments == {"print_output": False, "print_input": False, "_sudo": True}
 
 

@@ -16,7 +16,7 @@ from webha.status.facts import FIRST_RETRY_SECONDS, LAST_RETRY_SECONDS, Status
 from webha.status.parsers import parse_brick_status
 
 from ..captured_facts import text
-from ..stubs import fake_program
+from ..stubs import echo_marker, fake_program
 from .healthy_stack import EXPECTED, A, B, with_
 from .test_status_fact import ARGUMENTS, answered
 
@@ -117,8 +117,8 @@ def test_the_screen_says_how_slow_a_node_is_and_that_is_no_problem():
 @pytest.mark.parametrize(("alive", "lines"), [(True, ["late"]), (False, None)])
 def test_a_node_that_is_late_is_waited_for_while_it_answers_a_trivial_command(monkeypatch, alive, lines):
     def run(command, **_arguments):
-        gevent.sleep((0.01 if str(command) == "true" else 1.2) if alive else 60)
-        return True, SimpleNamespace(stdout_lines=["late"])
+        gevent.sleep((0.01 if str(command).endswith("; true") else 1.2) if alive else 60)
+        return True, SimpleNamespace(stdout_lines=[*echo_marker(command), "late"])
 
     monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({}, []))
     node = SimpleNamespace(name=A, run_shell_command=run)
