@@ -9,6 +9,7 @@ from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
 from tests.lab.topologies import deploy_in_topology
+from webha.ground.manifest import NODE_ARCHIVE
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 WATCH_STATE = "cat /run/webha-watch/state.json"
@@ -72,6 +73,8 @@ def test_a_lasting_broken_link_gets_one_node_fenced_once() -> None:
             lambda: any(int(nodes.on(name, journal, check=False) or 0) > 4 for name in (first, second)), 150, "it waits"
         )
         assert count_power_requests() == before + 2
+        for name, peer in ((first, second), (second, first)):  # either end may be the one that is fenced
+            assert f"cannot reach {peer}," in nodes.on(name, f"python3 {NODE_ARCHIVE} join-check", check=False)
         assert nodes.on(witness, "crm_node -q") == "1"
     finally:
         nodes.lab("run", "nft", "delete table bridge fencing-test")
@@ -127,7 +130,7 @@ def test_a_recovery_switches_the_lost_nodes_off_and_new_machines_bring_fencing_b
     (bmc.DIRECTORY / "nodoha2.dead").touch()  # or Pacemaker could reboot it before it loses quorum
     nodes.lab("isolate", "nodoha2")
     nodes.lab("cut", "nodoha3")
-    nodes.eventually(lambda: nodes.on("nodoha", "crm_node -q") == "0", 60, "the loss of quorum")
+    nodes.eventually(lambda: nodes.on("nodoha", "crm_node -q", check=False) == "0", 60, "the loss of quorum")
     nodes.eventually(lambda: "non-Primary" in nodes.on("nodoha", 'mariadb -e "SHOW STATUS"'), 60, "Galera notices")
     (bmc.DIRECTORY / "nodoha2.dead").unlink()
     assert "nodoha3 could not be fenced. Make sure that it is off" in nodes.refused("tasks/recover.py", *CONFIRM)

@@ -5,6 +5,7 @@ the other, and get that one fenced in turn. A dead node also cannot be reached, 
 majority. The reachable nodes' glusterd knows the difference.
 """
 
+import socket
 import sys
 import time
 from dataclasses import dataclass
@@ -24,6 +25,14 @@ class Values:
     nodes: dict[str, str]
 
 
+def _resolve_address(hostname: str) -> str | None:
+    """Return the address of ``hostname``, or None if it has none."""
+    try:
+        return socket.gethostbyname(hostname)
+    except OSError:
+        return None
+
+
 def find_broken_links(values: Values) -> list[str]:
     """Return the nodes that this node cannot reach, although another node is connected to them."""
     unreachable = set(find_unreachable_nodes(values.nodes))
@@ -32,7 +41,9 @@ def find_broken_links(values: Values) -> list[str]:
     for witness in witnesses:
         pool = capture_stdout("gluster", "--mode=script", f"--remote-host={values.nodes[witness]}", "pool", "list")
         connected |= {row[1] for row in map(str.split, (pool or "").splitlines()) if row[2:] == ["Connected"]}
-    return sorted(unreachable & connected)
+    # Gluster lists the node that created the pool by the reverse lookup of its address, usually its full name.
+    connected_addresses = set(map(_resolve_address, connected))
+    return sorted(name for name in unreachable if values.nodes[name] in connected_addresses)
 
 
 def main(values: Values) -> None:

@@ -1,17 +1,29 @@
 """A node stays out of Corosync for a broken link, but not for a dead node."""
 
+import socket
+
 import pytest
 
 from webha_node.failover import join_check
 
 VALUES = join_check.Values("web1", {"web1": "192.0.2.11", "web2": "192.0.2.12", "web3": "192.0.2.13"})
 POOL = "UUID\t\t\t\t\tHostname \tState\na7f8\tweb2  \t{} \nf741\tweb1   \tConnected \n81c3\tlocalhost\tConnected \n"
+HOSTS = {**VALUES.nodes, "web2.example.org": "192.0.2.12", "192.0.2.12": "192.0.2.12", "localhost": "127.0.0.1"}
+
+
+def resolve(hostname: str) -> str:
+    if hostname not in HOSTS:
+        raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+    return HOSTS[hostname]
 
 
 @pytest.mark.parametrize(
     ("unreachable", "pool", "broken"),
     [
         (["web2"], POOL.format("Connected"), ["web2"]),
+        (["web2"], POOL.format("Connected").replace("web2", "web2.example.org"), ["web2"]),
+        (["web2"], POOL.format("Connected").replace("web2", "192.0.2.12"), ["web2"]),
+        (["web2"], POOL.format("Connected").replace("web2", "unknown"), []),
         (["web2"], POOL.format("Disconnected"), []),
         (["web2"], None, []),
         (["web2", "web3"], POOL.format("Connected"), []),
@@ -23,4 +35,5 @@ def test_a_link_is_broken_only_if_a_witness_sees_the_other_node(
 ) -> None:
     monkeypatch.setattr(join_check, "find_unreachable_nodes", lambda _nodes: unreachable)
     monkeypatch.setattr(join_check, "capture_stdout", lambda *_command: pool)
+    monkeypatch.setattr(socket, "gethostbyname", resolve)
     assert join_check.find_broken_links(VALUES) == broken
