@@ -233,6 +233,16 @@ def initial_cib() -> Commands:
         yield shell.build_script(_INITIAL_CIB_SCRIPT, CIB_PATH, _FENCING_DISABLED_XML)
 
 
+# $1 is a node's name or ID. Pacemaker 2.1's controller sometimes misses the request although crm_node succeeds. It then
+# keeps the node in its cache, which "crm_node --list" shows, and adds it to the CIB again when another node joins.
+_REMOVE_NODE_SCRIPT = f"""
+remove() {{ crm_node --force --remove "$1"; }}
+is_removed() {{ nodes=$(crm_node --list) && ! echo "$nodes" | cut -d ' ' -f 1,2 | tr ' ' '\\n' | grep -qxF -- "$1"; }}
+remove "$1"
+{shell.build_wait_loop('is_removed "$1" || { remove "$1"; false; }', 60, "Pacemaker to forget the node that left")}
+"""
+
+
 @operation()
 def remove_departed_nodes(nodes: Iterable[str]) -> Commands:
     """Remove the nodes from Pacemaker that are no longer in Corosync's nodelist.
@@ -249,7 +259,7 @@ def remove_departed_nodes(nodes: Iterable[str]) -> Commands:
     if not departed:
         host.noop("Pacemaker's node list is up to date")
     for node in departed:
-        yield shell.build_command("crm_node", "--force", "--remove", node)
+        yield shell.build_script(_REMOVE_NODE_SCRIPT, node)
 
 
 @operation()
