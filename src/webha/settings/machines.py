@@ -119,8 +119,7 @@ class MachineSettings:
     active_port: types.Port = 8082
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
-    # tasks/guards.py refuses machines that do not meet these limits. The how-to ran out of memory (§3: "no había RAM
-    # suficiente").
+    # tasks/guards.py refuses machines that do not meet these limits.
 
     # The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
     minimum_ram_mb: Annotated[int, accept_number(0, 10**9)] | None = None
