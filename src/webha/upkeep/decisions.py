@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from webha.cluster.state import ClusterNodeState
 from webha.ground.verdict import Action, Verdict, refuse
-from webha.vip.manifest import VIP_RESOURCE
+from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
 
 
 def validate_node_name(node: str | None, names: Sequence[str]) -> str:
@@ -25,6 +25,8 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
         return refuse("Pacemaker does not answer on any node; run tasks/status.py")
     standby_nodes = [member.name for member in status.nodes if member.standby]
     if node in standby_nodes:
+        if node in status.get_active_nodes(WEB_RESOURCE):  # an interrupted run has not waited for Apache to stop
+            return Verdict(Action.LEAVE, f"Apache is still running on {node}")
         return Verdict(Action.NOTHING, f"{node} is out of service")
     if standby_nodes:
         return refuse(

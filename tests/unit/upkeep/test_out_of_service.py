@@ -6,7 +6,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.cluster.admin_overrides import describe_overrides
-from webha.cluster.state import parse_cib_summary
+from webha.cluster.state import CrmResource, parse_cib_summary
 from webha.upkeep import decisions
 from webha.upkeep.facts import PendingWork
 
@@ -19,9 +19,11 @@ PEER = fact("trixie", "cluster")
 SINCE = "2026-12-20 07:10 a new disk"
 
 
-def peers(*standby, notes=None):
+def peers(*standby, notes=None, is_stopping=False):
+    serving = [name for name in NAMES if is_stopping or name not in standby]
+    resources = tuple(CrmResource("WebServer", (name,), failed=False, blocked=False) for name in serving)
     nodes = tuple(replace(one, standby=one.name in standby) for one in PEER.status.nodes)
-    seen = replace(PEER, status=replace(PEER.status, nodes=nodes), notes=notes or {})
+    seen = replace(PEER, status=replace(PEER.status, nodes=nodes, resources=resources), notes=notes or {})
     return dict.fromkeys(NAMES, seen)
 
 
@@ -31,6 +33,10 @@ def test_one_node_at_a_time_leaves():
     refused = decisions.decide_leave_service(A, peers(B))
     assert refused.action == "refuse"
     assert refused.reason.startswith(f"{B} is out of service: bring it back first")
+
+
+def test_a_node_in_standby_is_not_out_of_service_until_apache_has_stopped():
+    assert decisions.decide_leave_service(A, peers(A, is_stopping=True)).action == "leave"
 
 
 def test_what_nobody_says_is_not_taken_for_well():
