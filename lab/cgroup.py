@@ -98,10 +98,15 @@ class Cgroup:
 
     def kill(self) -> None:
         """Kill all processes in this cgroup with SIGKILL, wait until they are gone, and remove it."""
-        with contextlib.suppress(FileNotFoundError):
-            (self.path / "cgroup.kill").write_text("1")
+
+        def kill_remaining() -> bool:
+            # Repeated, because a process such as a new SSH client may join the cgroup after the first signal.
+            with contextlib.suppress(FileNotFoundError):
+                (self.path / "cgroup.kill").write_text("1")
+            return not self.is_populated()
+
         error_message = f"processes in {self.path} survive SIGKILL: see its cgroup.procs and /proc/PID/stack"
-        wait_for_condition(lambda: not self.is_populated(), 15, error_message, poll_interval=0.01)
+        wait_for_condition(kill_remaining, 15, error_message, poll_interval=0.01)
         self.remove()
 
     def remove(self) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from lab import disk
+from lab.cgroup import Cgroup
 from lab.patience import scale_timeout, wait_for_condition
 from tests.faults.reach import BY_NAME
 
@@ -298,3 +299,19 @@ def test_without_root_it_says_so_in_one_line_and_does_nothing():
     assert refused.returncode == 1
     assert refused.stderr.count("\n") == 1
     assert "root" in refused.stderr
+
+
+def test_a_process_that_joins_a_cgroup_during_the_kill_is_killed_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A test may open an SSH connection while a fence agent cuts the node's power."""
+    group, is_populated = Cgroup("late-process"), Cgroup.is_populated
+    process = subprocess.Popen(["sleep", "60"])
+
+    def join_and_check(_group: Cgroup) -> bool:
+        monkeypatch.undo()
+        (group.path / "cgroup.procs").write_text(str(process.pid))
+        return is_populated(group)
+
+    group.path.mkdir(parents=True, exist_ok=True)
+    monkeypatch.setattr(Cgroup, "is_populated", join_and_check)
+    group.kill()
+    assert process.wait() == -signal.SIGKILL
