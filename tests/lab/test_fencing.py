@@ -9,7 +9,7 @@ from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
 from tests.lab.topologies import deploy_in_topology
-from webha.ground.manifest import NODE_ARCHIVE
+from webha.ground.manifest import build_program_command
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 WATCH_STATE = "cat /run/webha-watch/state.json"
@@ -74,7 +74,7 @@ def test_a_lasting_broken_link_gets_one_node_fenced_once() -> None:
         )
         assert count_power_requests() == before + 2
         for name, peer in ((first, second), (second, first)):  # either end may be the one that is fenced
-            assert f"cannot reach {peer}," in nodes.on(name, f"python3 {NODE_ARCHIVE} join-check", check=False)
+            assert f"cannot reach {peer}," in nodes.on(name, build_program_command("join-check"), check=False)
         assert nodes.on(witness, "crm_node -q") == "1"
     finally:
         nodes.lab("run", "nft", "delete table bridge fencing-test")
