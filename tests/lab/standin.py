@@ -141,6 +141,8 @@ SETTINGS = """<?php
 $databases['default']['default'] = ['database' => 'old_site', 'username' => 'old', 'password' => 'old', 'host' => 'db.old.example'];
 $settings['hash_salt'] = 'theirs';
 """  # noqa: E501
+# As in Drush 13.7: a shell script starts the PHP entry point.
+DRUSH_LAUNCHER = '#!/usr/bin/env sh\nexec "$(dirname "$0")/drush.php" "$@"\n'
 DRUSH = r"""#!/usr/bin/env php
 <?php
 echo get_current_user(), ' ', implode(' ', array_slice($argv, 1)), PHP_EOL;
@@ -205,7 +207,12 @@ def project(path: Path, version: str) -> Path:
     """Write the archive of a project as composer builds it, with settings of its own and drush; its database is
     tests/unit/site/mysql8.sql.
     """
-    own = {"web/sites/default/settings.php": SETTINGS, "vendor/bin/drush": DRUSH, "composer.json": "{}"}
+    own = {
+        "web/sites/default/settings.php": SETTINGS,
+        "vendor/bin/drush": DRUSH_LAUNCHER,
+        "vendor/bin/drush.php": DRUSH,
+        "composer.json": "{}",
+    }
     return write(path, version, schema=1, docroot="web", more=own)
 
 

@@ -18,7 +18,9 @@ RUN_AS_WEB_SERVER = (
     "--pdeathsig=KILL",
     "--",
 )
-DRUSH_PATHS = ("vendor/bin/drush", "vendor/drush/drush/drush")
+# Since Drush 13.3, "drush" is a shell script that starts drush.php, and PHP would only print it. Before that, it is PHP
+# that includes drush.php. Composer's wrappers in vendor/bin come first: they tell Drush where the autoloader is.
+DRUSH_PATHS = ("vendor/bin/drush.php", "vendor/bin/drush", "vendor/drush/drush/drush.php", "vendor/drush/drush/drush")
 DRUSH_MISSING_MESSAGE = (
     "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), "
     "then run tasks/site.py"
@@ -27,8 +29,12 @@ MAX_ERROR_CHARS = 600  # how much of the end of drush's output is shown
 
 
 def find_drush(release_dir: Path) -> Path | None:
-    """Return the path of drush in a release's directory, or None if the release has none."""
-    return next((release_dir / path for path in DRUSH_PATHS if (release_dir / path).is_file()), None)
+    """Return the path of drush's PHP entry point in a release's directory, or None if the release has none."""
+    return next(filter(_is_php_script, (release_dir / path for path in DRUSH_PATHS)), None)
+
+
+def _is_php_script(path: Path) -> bool:
+    return path.is_file() and any(line.startswith(b"<?php") for line in path.read_bytes().splitlines()[:2])
 
 
 def build_drush_command(drush_path: Path, root: Path, host: str, arguments: Sequence[str]) -> tuple[str, ...]:

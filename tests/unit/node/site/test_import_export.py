@@ -226,12 +226,29 @@ def test_drush_is_the_releases_own(root, tmp_path):
         drush_runner.run_drush(root, "10.0.0.250", ["status"])
     found = root / drush_runner.DRUSH_PATHS[0]
     found.parent.mkdir(parents=True)
-    found.write_text("")
+    found.write_text("<?php")
     fake_program(tmp_path / "bin", "setpriv", f'printf "%s\\n" "$@" > {tmp_path}/words; exit 3')
     assert drush_runner.run_drush(root, "10.0.0.250", ["status", "a b"]) == 3
     words = (tmp_path / "words").read_text().splitlines()
     assert words[:2] == ["--reuid=www-data", "--regid=www-data"]
     assert words[-4:] == [f"--root={root}", "--uri=http://10.0.0.250", "status", "a b"]
+
+
+@pytest.mark.parametrize(
+    ("scripts", "entry_point"),
+    [
+        ({"bin/drush": "sh", "bin/drush.php": "php", "drush/drush/drush": "bash"}, "bin/drush.php"),
+        ({"bin/drush": "sh", "drush/drush/drush": "bash", "drush/drush/drush.php": "php"}, "drush/drush/drush.php"),
+        ({"bin/drush": "php"}, "bin/drush"),
+        ({"bin/drush": "sh"}, None),
+    ],
+)
+def test_php_is_never_given_drushs_shell_launcher(tmp_path, scripts, entry_point):
+    for name, interpreter in scripts.items():
+        path = tmp_path / "vendor" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"#!/usr/bin/env {interpreter}\n{'<?php' if interpreter == 'php' else 'exec drush.php'}\n")
+    assert drush_runner.find_drush(tmp_path) == (entry_point and tmp_path / "vendor" / entry_point)
 
 
 def test_the_note_of_what_was_taken_is_json(root):

@@ -111,7 +111,7 @@ def test_its_own_drush_updates_the_database(node, ask, does, why):
     (notes / "updatedb").write_text(does.format(notes=notes))
     own = layout.get_release_dir(node, NEW) / "vendor/bin/drush"
     own.parent.mkdir(parents=True, exist_ok=True)
-    own.write_text("")
+    own.write_text("<?php")
     said = ask(do="update", release=NEW, before=OLD)
     assert (said["running"], said["why"]) == (OLD if why else NEW, why)
     assert (
