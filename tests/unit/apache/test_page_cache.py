@@ -29,6 +29,18 @@ isset($_GET['unbuffered']) && ob_end_flush();
 echo json_encode(['render' => uniqid('', true), 'filler' => bin2hex(random_bytes(30000))] + $_SERVER);
 isset($_GET['finish']) && fastcgi_finish_request();
 """
+# Answers conditional requests itself, as Drupal's page cache and WordPress's feeds do.
+VALIDATED_PAGE = """<?php
+header('Cache-Control: public, max-age=3600');
+header('ETag: "1"');
+header('Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT');
+header("Content-Type: {$_GET['type']}");
+if (isset($_GET['early']) && (isset($_SERVER['HTTP_IF_NONE_MATCH']) || isset($_SERVER['HTTP_IF_MODIFIED_SINCE']))) {
+    http_response_code(304);
+    exit;
+}
+echo 'the page';
+"""
 RULES = "<Location /staff>\nRequire ip 127.0.0.2\n</Location>\n<Files closed.php>\nRequire ip 127.0.0.2\n</Files>\n"
 
 
@@ -164,3 +176,35 @@ def test_an_old_copy_replaces_only_a_failure(short_lived):
     short_lived.fpm.wait(30)
     assert fetch(short_lived, "/down") == pages["down"]
     assert short_lived.ask("/never-seen")[0] == 503
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        {"If_Match": '"x"'},
+        {"If_Unmodified_Since": "Sun, 01 Jan 2023 00:00:00 GMT"},
+        {"If_None_Match": '"1"'},
+        {"If_Modified_Since": "Mon, 01 Jan 2024 00:00:00 GMT"},
+        {"Range": "bytes=0-1"},
+    ],
+    ids=str,
+)
+def test_a_conditional_request_does_not_change_the_next_visitors_page(server, condition):
+    server.publish("validated.php", VALIDATED_PAGE)
+    path = f"/validated.php?type=text/html&early&{next(iter(condition))}"
+    server.ask(path, **condition)
+    assert fetch(server, path) == "the page"
+
+
+def test_a_refreshed_page_keeps_its_body_and_status(short_lived):
+    short_lived.publish("index.php", VALIDATED_PAGE)
+    paths = ["/jsonapi?type=application/vnd.api%2Bjson", "/feed/?type=text/xml&early"]
+    for pause in (0, 0, 3, 0, 3, 0):
+        time.sleep(pause)
+        assert [short_lived.ask(path)[:2] for path in paths] == [(200, "the page")] * 2
+
+
+def test_a_cached_page_is_answered_with_304_if_the_browser_has_it(server):
+    server.publish("validated.php", VALIDATED_PAGE)
+    fetch(server, "/validated.php?type=text/plain")
+    assert server.ask("/validated.php?type=text/plain", If_None_Match='"1"')[0] == 304
