@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from types import FrameType
 
-from lab import access, cloud, gateway, lifecycle, network, node, packet_loss, saves, topology, vm
+from lab import access, cloud, gateway, lifecycle, network, node, packet_loss, reference, saves, topology, vm
 from lab.layout import CLOUD, NODES, SPARES, SUITES, LabError, Node, has_kvm
 from lab.variant import PLAIN, VARIANTS, get_current_variant
 
@@ -136,6 +136,13 @@ def replace_node(lab_node: Node, kind: str | None) -> None:
     print(f"lab: {lab_node.name} is another machine, and bare, after {time.monotonic() - start_time:.1f} s")
 
 
+def copy_site_to_reference() -> None:
+    if not node.is_on(reference.SERVER):
+        replace_node(reference.SERVER, None)
+    served_dir = reference.copy_site()
+    print(f"lab: {reference.SERVER.name} serves a copy of the site at {reference.SERVER.address}, from {served_dir}")
+
+
 def isolate(lab_node: Node) -> None:
     with _lock_running_lab(lab_node):
         node.set_cable(lab_node, plugged=False)
@@ -232,6 +239,7 @@ def _parse_arguments() -> argparse.Namespace:
     subparser = subparsers.add_parser("topology", help="rewire the network; all nodes lose power and boot again")
     subparser.add_argument("name", choices=topology.TOPOLOGIES)
     subparsers.add_parser("forward", help="forward the floating IP that the lab's OpenStack has associated")
+    subparsers.add_parser("reference", help="copy the deployed site to a single stock Debian server, nodoha5")
     subparser = subparsers.add_parser(
         "run", help="run a command in the lab's network with the project's virtual environment"
     )
@@ -285,6 +293,8 @@ def _dispatch_subcommand(arguments: argparse.Namespace) -> int:
             start_lab(arguments.suite, arguments.variant, arguments.cloud, arguments.vm)
         case "down" | "reset" | "forward":
             {"down": stop_lab, "reset": reset_lab, "forward": forward_floating_ip}[arguments.verb]()
+        case "reference":
+            copy_site_to_reference()
         case "status":
             return print_status()
         case "save" | "load" | "topology":

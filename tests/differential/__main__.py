@@ -1,0 +1,78 @@
+"""Compare the deployed site with its copy on the reference server. Fails if a difference is not documented.
+
+Run ``script/lab reference`` first, and then, in the cluster's folder:
+``script/lab run python -m tests.differential wordpress|drupal|dokuwiki SERVER_NAME``. The last line is JSON with the
+counts. The requests change both sites.
+"""
+
+import argparse
+import json
+import subprocess
+import sys
+import time
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import chain
+from pathlib import Path
+
+from lab import access, reference
+from lab.layout import NODES, VIP
+from tests.differential import catalogue
+from tests.differential.client import Client, Request
+from tests.differential.comparison import compare_responses
+from tests.differential.documented import find_explanation
+
+_SERVED_DIR = "$(sed -n 's/^[[:space:]]*DocumentRoot //p' /etc/apache2/sites-enabled/000-default.conf)"
+
+
+@contextmanager
+def publish_probe(visitor: Client) -> Iterator[None]:
+    """Put probe.php at the top of both sites, and wait until the cluster serves it."""
+    places = {NODES[0]: "/var/www/html/drupal", reference.SERVER: _SERVED_DIR}
+    text = Path(__file__).with_name("probe.php").read_bytes()
+    for node, folder in places.items():
+        subprocess.run(access.build_ssh_command(node, f"cat > {folder}{catalogue.PROBE}"), input=text, check=True)
+    try:
+        for attempt in range(60):
+            if visitor.send(Request(f"{catalogue.PROBE}?case=status&code=201&{attempt}")).status == 201:
+                break
+            time.sleep(1)
+        yield
+    finally:
+        for node, folder in places.items():
+            subprocess.run(access.build_ssh_command(node, f"rm {folder}{catalogue.PROBE}"), check=True)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("application", choices=catalogue.APPLICATIONS)
+    parser.add_argument("server_name")
+    arguments = parser.parse_args()
+    password = Path("secrets/drupal_admin_password").read_text().strip()
+    clients = {
+        role: [
+            Client(address, arguments.server_name, role != "visitor", {} if role == "editor" else None)
+            for address in (VIP, reference.SERVER.address)
+        ]
+        for role in ("visitor", "editor", "api")
+    }
+    count, explained, unexplained = 0, Counter(), []
+    with publish_probe(clients["visitor"][0]):
+        requests = chain(
+            catalogue.list_server_requests(), catalogue.APPLICATIONS[arguments.application](clients, password)
+        )
+        for role, request in requests:
+            count += 1
+            for difference in compare_responses(role, request, *(client.send(request) for client in clients[role])):
+                if explanation := find_explanation(difference):
+                    explained[explanation] += 1
+                else:
+                    unexplained.append(difference)
+                    print(difference, flush=True)
+    print(json.dumps({"requests": count, "documented": dict(explained), "not documented": len(unexplained)}))
+    return int(bool(unexplained))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,64 @@
+"""The deliberate differences. Each is named like the row of docs/single-server.md that explains it."""
+
+import re
+from dataclasses import dataclass
+
+from tests.differential.comparison import Difference
+
+
+@dataclass(frozen=True)
+class Rule:
+    """Regular expressions that must all match: the aspect and both values in full, the request anywhere."""
+
+    aspect: str
+    cluster: str = ".*"
+    reference: str = ".*"
+    request: str = ""
+
+    def matches(self, difference: Difference) -> bool:
+        values = (difference.aspect, difference.cluster, difference.reference)
+        pairs = zip((self.aspect, self.cluster, self.reference), values, strict=True)
+        is_same_kind = all(re.fullmatch(pattern, value, re.DOTALL) for pattern, value in pairs)
+        return is_same_kind and re.search(self.request, f"{difference.role} {difference.request}") is not None
+
+
+_PROTECTED_FILES = (
+    r"/\.(env|hidden)$|/(readme\.html|wp-config\.php|wp-content/|wp-includes/(version\.php)?|wp-admin/install\.php)$"
+)
+RULES: dict[str, tuple[Rule, ...]] = {
+    "Added headers": (
+        Rule("referrer-policy|x-content-type-options|retry-after", reference=""),
+        Rule("vary", "Accept-Encoding", ""),
+    ),
+    "Software names": (
+        Rule("x-generator", cluster=""),
+        Rule("body", "", r"<hr>\n<address>…</address>"),
+        Rule("body", "", r"((<meta name=.generator.|<generator>|<!-- generator)[^\n]*\n?)+"),
+    ),
+    "Browser caching": (
+        Rule("cache-control", "max-age=1209600"),
+        Rule("expires", "present", "", r"\.(js|png)|\{|/wp-admin$"),
+    ),
+    "Cached pages": (
+        Rule("cache-control", r"max-age=\d+, public", "", "^visitor GET"),
+        Rule("vary", "Accept-Encoding, Cookie", "Accept-Encoding", "^visitor GET"),
+    ),
+    "Other anonymous pages": (
+        Rule("cache-control", ".*private.*", request="^visitor GET"),
+        Rule("status", "200", "304", r"^visitor GET .*\[If-(None-Match|Modified-Since)"),
+    ),
+    "Analytics cookies": (Rule("body", request=r"^visitor .*\[Cookie: _ga"),),
+    "Denied files": (Rule("status", "403", request=_PROTECTED_FILES),),
+    "Folder listings": (Rule("status", "40[34]", "200", "/(uploads|files)/$"),),
+    "Error pages": (Rule("(?!status).*", request=r"/(a%2Fb|%00)$"),),
+    "Ranges of PHP output": (Rule("status", "200", "206|416", r"(\.php|/)\S* \[Range"),),
+    "Long headers": (Rule("x-own", request="case=long-header"),),
+    "Rules in writable folders": (Rule("cache-control|vary|x-litespeed-cache-control", request=r"\{image\}"),),
+    "Read-only code": (Rule("body", reference=".*(update-core.php|version-control).*", request="^editor GET"),),
+    "Row IDs": (Rule("body|location|x-wp-upload-attachment-id", r".*\d\}?", r".*\d\}?", "^editor POST /wp-json"),),
+}
+
+
+def find_explanation(difference: Difference) -> str | None:
+    """Return the name of the row that explains a difference, or None."""
+    return next((name for name, rules in RULES.items() if any(rule.matches(difference) for rule in rules)), None)
