@@ -254,6 +254,15 @@ apache_threads = None
 # None: 5 for a new cluster, while an existing one keeps its value.
 page_cache_seconds = None
 
+# True: also cache the anonymous pages of a Drupal or WordPress that does not declare them public itself. None: as
+# False, but an upgrade from 0.4.0 says that such pages are no longer cached.
+page_cache_public = None
+
+# The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
+# rules. "access": only access rules, and none at the top. None: "all" for a new cluster, while an existing one
+# keeps its value.
+htaccess = None
+
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
 
@@ -262,6 +271,10 @@ server_aliases = []
 
 # True: redirect visitors from server_aliases to server_name.
 redirect_aliases = False
+
+# True: on the nodes, server_name and server_aliases lead to this cluster, whatever DNS says. None: True, unless one
+# of trusted_proxies holds the site's certificate.
+resolve_site_locally = None
 
 # HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
 # (secrets/ca.crt). "acme": the nodes order and renew a certificate at acme_directory, whose terms of service you
@@ -474,6 +487,11 @@ site_source = None
 # None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.
 site_code = None
 
+# Further folders that the site may write to, such as {"wp-content/exports": "private"}. "public": served and backed
+# up. "private": only backed up. "cache": only served. "backups": neither. Yours are merged over WordPress's
+# well-known folders, and a value of None removes one.
+writable_folders = {}
+
 # The number of older releases to keep for a rollback.
 site_keep = 2
 
@@ -503,8 +521,9 @@ drupal_db_user = "drupal"
 # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
 drupal_trusted_hosts = []
 
-# The minutes between two cron runs. Cron runs on the active node.
-drupal_cron_minutes = 15
+# The minutes between two cron runs. Cron runs on the active node. None: 1 for a new WordPress and 15 for the other
+# applications, while an existing site keeps its value.
+drupal_cron_minutes = None
 
 # --- Restore points (tasks/backup.py, tasks/restore.py, tasks/drill.py) -------------------------------------------
 

@@ -13,7 +13,7 @@ from webha.apache import operations as apache
 from webha.apache.facts import APACHE_PID_FILE
 from webha.apache.mail import render_mail_files
 from webha.apache.state import RESOURCE_AGENT_PATH, list_required_modules, read_owner_rules
-from webha.apache.tier import read_web_tier
+from webha.apache.tier import announce_upgrade, read_web_tier
 from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
 from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
@@ -43,6 +43,8 @@ if context.is_cluster_node():
     preflight.require_same_application(data)
 
     tier = read_web_tier(data)
+    if tier.is_upgrade and context.is_first_node():
+        announce_upgrade(data, tier)
     sizes = read_sizes(data, GALERA_CONF_PATH)
     summary.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
 
@@ -200,6 +202,11 @@ if context.is_cluster_node():
     apache.hand_over_to_pacemaker(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
+
+    # The nodes link these folders only now that Apache protects them.
+    machine.managed_files(
+        name="Apache: list of writable folders", files=[virtual_hosts.render_writable_folder_list(data)]
+    )
 
     if data.https == "acme":
         machine.managed_files(

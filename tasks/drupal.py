@@ -12,10 +12,12 @@ from webha.apache.fpm import create_state_folders
 from webha.firewall.state import parse_networks
 from webha.galera import operations as galera
 from webha.machine import operations as machine
+from webha.programs.values import build_program_files
 from webha.run import context, summary, survey
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation, settings_files
 from webha.site import operations as releases
+from webha.site.cron import choose_cron_minutes
 from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer, find_data_conflicts
 from webha.site.facts import AptCandidate, SiteInstallation
 from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, get_installer_path
@@ -23,6 +25,7 @@ from webha.site.source import download
 from webha.site.source.feed import read_release_settings
 from webha.site.source.requested import resolve_release
 from webha.site.state import SiteLocation
+from webha.site.writable_folders import writable_folders
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.vip import FLOATING_IP_PATH
@@ -116,7 +119,7 @@ if context.is_cluster_node():
             app,
             root,
             data.active_address,
-            data.drupal_cron_minutes,
+            choose_cron_minutes(data),
             settings_files.build_site_url(data.server_name, data.https),
         ),
     )
@@ -150,6 +153,25 @@ if context.is_cluster_node():
 
     releases.sync_release(
         name="Drupal: release active on all nodes", wanted=first_release, nodes=names, _if=context.is_first_node
+    )
+
+    machine.managed_files(name="Drupal: programs on the nodes", files=build_program_files(nodes))
+
+    writable_folders(
+        name="Drupal: extensions' writable folders",
+        folders=data.all_writable_folders,
+        app=app.name,
+        root=root,
+        nodes=names,
+        _if=context.is_first_node,
+    )
+
+    releases.report_code_files(
+        name="Drupal: scripts and settings among the code",
+        app=app.name,
+        root=root,
+        brick=data.gluster_brick,
+        _if=context.is_first_node,
     )
 
     installation.revoke_old_passwords(

@@ -12,6 +12,7 @@ from webha.galera.facts import (
     GALERA_CONF_PATH,
     LOADED_KEYS_DIGEST_PATH,
     RUNNING_CONF_DIGEST_PATH,
+    SITE_CONF_PATH,
     TLS_CA_PATH,
     TLS_KEY_PAIR_PATH,
     Galera,
@@ -107,8 +108,9 @@ if context.is_cluster_node():
     validation.validate_config(name="Galera: MariaDB accepts its configuration", file=configuration, trial=MARIADB)
 
     machine.managed_files(
-        name="Galera: systemd drop-in for MariaDB",
+        name="Galera: systemd drop-in and site settings",
         files=[
+            machine.File(SITE_CONF_PATH, render("galera/site.cnf.j2")),
             machine.File(
                 MARIADB_DROP_IN,
                 render(
@@ -120,7 +122,7 @@ if context.is_cluster_node():
                     authorities=TLS_CA_PATH,
                     keys_taken=LOADED_KEYS_DIGEST_PATH,
                 ),
-            )
+            ),
         ],
     )
 
@@ -169,5 +171,7 @@ if context.is_cluster_node():
 
     if not encrypted:
         machine.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))
+
+    galera.allow_triggers(name="Galera: the site may create triggers")
 
     galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names)

@@ -64,3 +64,11 @@ if context.is_cluster_node():
             nodes=[member.name for member in nodes],
             where=location,
         )
+
+        operations.report_code_files(
+            name="Site: scripts and settings among the code",
+            app=app.name,
+            root=data.drupal_root,
+            brick=data.gluster_brick,
+            _if=context.is_first_node,
+        )

@@ -13,6 +13,7 @@ from pathlib import Path
 from pyinfra.context import host
 
 from webha.run import context, survey
+from webha.site.served_files import list_served_writable_folders
 from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
@@ -41,6 +42,7 @@ node_states = survey.collect_from_nodes(
     interface=data.active_interface,
     active_port=data.active_url_port,
     acme=data.https == "acme",
+    folders=list_served_writable_folders(data),
 )
 
 if node_states is not None:

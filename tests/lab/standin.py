@@ -33,6 +33,13 @@ namespace Drupal\Core {
         public function preHandle($request) {}
     }
 }
+namespace Drupal\Core\Config {
+    class Config {
+        public function getEditable($name) { return $this; }
+        public function set($key, $value) { return $this; }
+        public function save() { return $this; }
+    }
+}
 namespace Drupal\Core\Site {
     class Settings { public static function get($name) { return null; } }
 }
@@ -51,6 +58,7 @@ namespace {
         const VERSION = '@version@';
         const SCHEMA = @schema@;
         public static function service($name) { return new self(); }
+        public static function configFactory() { return new \Drupal\Core\Config\Config(); }
         public static function hasContainer() { return true; }
         public static function state() { return new self(); }
         public function run() { return standin_db()->exec("REPLACE INTO state VALUES ('cron_last', " . time() . ")") > 0; }

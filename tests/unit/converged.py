@@ -34,13 +34,15 @@ import webha.run.survey
 import webha.secrets.keys
 import webha.secrets.rotation
 import webha.site.installation
+from webha.hosts.decisions import END_MARKER
 from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
 from webha.machine.operations import File, build_write_if_absent_command
+from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, text
 from .fast_pyinfra import quick
-from .prepared import NO_WEB_TIER, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
+from .prepared import NO_WEB_TIER, PLAIN_SITE, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
 from .stubs import NAMES, ROOT, echo_marker, given
 
 SUITE = "trixie"
@@ -60,6 +62,7 @@ _FIXED = {
     ),
     tuple(RESOURCES): frame_answers(RESOURCES),
     tuple(NO_WEB_TIER): frame_answers(NO_WEB_TIER | {"deployed": ""}),  # the captured nodes run mod_php
+    **{tuple(answers): frame_answers(answers) for answers in PLAIN_SITE},
     ("grants",): _framed(grants="GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost`"),
     ("paths",): _framed(paths=""),
     ("vip network",): _framed(**{"vip network": "route 10.0.0.250 dev eth0\n2: eth0: <BROADCAST,UP>"}),
@@ -157,6 +160,8 @@ class Cluster:
         if questions[:1] == ("os",):
             now = re.sub(r"(?<=begin clock\n)[0-9.]+", str(time.time()), said)
             return now.replace(ADDRESSES[NAMES[0]], ADDRESSES[name])
+        if questions == ("hosts", "template"):
+            return said.replace(END_MARKER, f"{LOCAL_SITE_ADDRESS} www.gonzalonazareno.com\n{END_MARKER}")
         if "pool" in questions:  # a node does not name itself among its peers
             said = re.sub(rf"\b{name}\b(?=</hostname>)", NAMES[0], said)
         if "privileges" in questions:

@@ -38,7 +38,7 @@ class WebConfiguration(Probe[WebNode]):
         return probe.build_script(
             {
                 "deployed": "[ -e /etc/apache2/sites-available/webha-health.conf ]",
-                "choices": f"[ ! -e {conf} ] || sed -nE 's/^# (php_handler|page_cache_seconds) = /\\1 /p' {conf}",
+                "choices": f"[ ! -e {conf} ] || sed -nE 's/^# (\\w+) = /\\1 /p' {conf}",
                 "apache runs": APACHE_RUNNING_CONDITION,
                 "switching": f"[ -e {SWITCH_MARKER} ]",
                 "stale fpm": _STALE_FPM_SCRIPT,
@@ -54,6 +54,7 @@ class WebConfiguration(Probe[WebNode]):
             is_running=answers["apache runs"].ok,
             is_switching=answers["switching"].ok,
             stale_fpm=tuple(answers["stale fpm"].lines),
+            htaccess=choices.get("htaccess"),
         )
 
 

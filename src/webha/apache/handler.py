@@ -1,4 +1,4 @@
-"""Choose between PHP-FPM and mod_php, and choose the page cache's lifetime.
+"""Choose between PHP-FPM and mod_php, the page cache's lifetime, and the .htaccess rules that apply.
 
 If a setting is unset, the cluster keeps what it already runs.
 """
@@ -25,18 +25,22 @@ class WebNode(JsonSerializable):
     is_running: bool = False  # Apache is running
     is_switching: bool = False  # a handler switch began on this node and has not finished
     stale_fpm: tuple[str, ...] = ()  # PHP versions whose FPM configuration is newer than its last start or reload
+    htaccess: str | None = None  # None if 0.4.0 or an earlier release has configured Apache
 
 
 @dataclass(frozen=True)
 class WebTier:
     """The desired PHP handler and page cache lifetime of the cluster.
 
-    ``to_switch`` names the nodes that must leave service to change their handler.
+    ``to_switch`` names the nodes that must leave service to change their handler. ``is_upgrade`` is true if a node
+    still has the rules of 0.4.0 or earlier for .htaccess files and for caching.
     """
 
     handler: str
     cache_seconds: int = 0
     to_switch: tuple[str, ...] = ()
+    htaccess: str = "all"
+    is_upgrade: bool = False
 
     @property
     def is_fpm(self) -> bool:
@@ -79,7 +83,9 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     to_switch = tuple(
         name for name, node in deployed.items() if node.is_switching or (node.is_running and node.handler != handler)
     )
-    return WebTier(handler, seconds if handler == FPM else 0, to_switch)
+    htaccess = data.htaccess or ("all" if all(node.htaccess == "all" for node in deployed.values()) else "access")
+    is_upgrade = any(node.htaccess is None for node in deployed.values())
+    return WebTier(handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade)
 
 
 def _find_fpm_obstacle(data: Settings, rules: str) -> str:

@@ -3,6 +3,13 @@
 import re
 from collections.abc import Mapping
 
+# Response headers that can exceed mod_proxy_fcgi's line length and must not gain a comma. PHP sends them in parts that
+# end in HEADER_JOINT (templates/apache/prepend.php.j2).
+LONG_HEADERS = (
+    *("X-Drupal-Cache-Tags", "Cache-Tags", "Purge-Cache-Tags", "Surrogate-Key", "xkey"),
+    *("Content-Security-Policy", "Content-Security-Policy-Report-Only", "Location"),
+)
+HEADER_JOINT = "~webha~"
 _BYTES_PER_UNIT = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
 _PHP_DEFAULTS = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if php.ini sets nothing (main/main.c)
 

@@ -7,6 +7,7 @@ from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.acme.report import REPORT_PATH
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
+from webha_node.site import writable
 
 ACME_UNIT = "webha-acme.service"
 ACME_PART = Component(
@@ -69,6 +70,7 @@ def build_apache_manifest(debian: int) -> Component:
             f"/etc/apache2/conf-available/{SERVER_CONF}.conf",
             *list_fpm_files(debian),
             PREPEND_SCRIPT_PATH,
+            str(writable.CONFIG_PATH),
             SENDMAIL_PATH,
             MAIL_PASSWORD_PATH,
             str(OVERLOAD_MARKER),

@@ -1,4 +1,4 @@
-"""Adapt the site owner's ``apache_rules`` so that they add to the built-in access rules.
+"""Adapt the site owner's ``apache_rules`` so that they add to the built-in access rules, and reach the page cache.
 
 Apache merges Location and If sections last, and a section's Require lines replace all earlier ones, including those
 from .htaccess files (httpd manual, "Configuration Sections"). Unadapted, a password for the whole site would open every
@@ -58,6 +58,18 @@ def add_auth_merging(rules: str, webroot: str, uploads: str) -> str:
         elif directive == "authmerging":
             stack[-1].has_merging = True
     return "".join(lines)
+
+
+def translate_cache_exclusions(rules: str) -> str:
+    """Replace each CacheDisable with the variable no-cache. mod_cache never sees the URL that a visitor asked for."""
+
+    def translate(match: re.Match[str]) -> str:
+        path = re.sub(r"^\w+://[^/]*", "", match[2].strip("\"'"))
+        if path.lower() == "on":
+            return f"{match[1]}SetEnvIfExpr true no-cache"
+        return f'{match[1]}SetEnvIf Request_URI "^{re.escape(path)}" no-cache'
+
+    return re.sub(r"(?im)^([ \t]*)CacheDisable[ \t]+(\S.*?)[ \t\r]*$", translate, rules)
 
 
 def _choose_extra_directive(section: _Section) -> str:

@@ -1,6 +1,6 @@
 """Render PHP's settings, the PHP-FPM pools and the script that runs before each request."""
 
-from webha.apache import limits, manifest
+from webha.apache import limits, manifest, page_cache
 from webha.apache.handler import WebTier
 from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
@@ -54,6 +54,10 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         workers=sizes.php_workers,
         wait_seconds=_FPM_WAIT_SECONDS if tier.is_fpm else _MOD_PHP_WAIT_SECONDS,
         cache_seconds=tier.cache_seconds,
+        marker=page_cache.MARKER_HEADER,
+        is_fpm=tier.is_fpm,
+        long_headers=limits.LONG_HEADERS,
+        header_joint=limits.HEADER_JOINT,
         shared=f"{get_document_root()}/{APPS[data.app].shared}",
     )
     return File(manifest.PREPEND_SCRIPT_PATH, text)

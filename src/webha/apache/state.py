@@ -12,9 +12,9 @@ PHP_VERSIONS: Mapping[int, str] = {12: "8.2", 13: "8.4"}  # by Debian release
 APACHE_UNIT = "apache2.service"
 PREFORK_MPM, THREADED_MPMS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM
 _FPM_MODULES = ("mpm_event", "proxy", "proxy_fcgi", "http2")
-_CACHE_MODULES = ("cache", "cache_socache", "socache_shmcb", "buffer", "filter", "env")
+_CACHE_MODULES = ("cache", "cache_socache", "socache_shmcb", "buffer", "filter")
 
-_ACCESS_MODULES = ("alias", "setenvif")  # enabled by default in Debian
+_ACCESS_MODULES = ("alias", "setenvif", "env")  # enabled by default in Debian
 
 RESOURCE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/apache"  # this project's resource agent, ocf:webha:apache
 

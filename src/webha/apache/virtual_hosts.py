@@ -1,21 +1,24 @@
 """Render Apache's configuration files."""
 
+import json
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
-from webha.apache import limits, manifest
+from webha.apache import folder_guards, limits, manifest, page_cache
 from webha.apache.facts import SERVER_CONF
 from webha.apache.handler import WebTier
-from webha.apache.owner_rules import add_auth_merging
+from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusions
 from webha.firewall.state import parse_networks
 from webha.ground import render
 from webha.ground.inventory import Node, get_cluster_subnet
+from webha.ground.manifest import MANAGED_HEADER
+from webha.machine.operations import File
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.monitor.page import live
-from webha_node.site import fpm
+from webha_node.site import fpm, htaccess, writable
 from webha_node.site.apps import APPS
 from webha_node.site.webroot import get_document_root
 
@@ -36,7 +39,6 @@ def render_sites(
         aliases=data.list_site_hosts(nodes),
         webroot=get_document_root(),
         volume=data.drupal_root,
-        shared=app.shared,
         app=data.app,
         title=app.title,
         site=data.cluster_name,
@@ -47,7 +49,7 @@ def render_sites(
         certificate=manifest.SITE_CERTIFICATE_PATH if data.https != "off" else None,
         redirected=list(map(re.escape, data.dns_names)) if data.https == "acme" else redirected,
         trusted_proxies=list(map(str, parse_networks(data.trusted_proxies))),
-        rules=add_auth_merging(rules, str(get_document_root()), app.uploads_url),
+        rules=add_auth_merging(translate_cache_exclusions(rules), str(get_document_root()), app.uploads_url),
         has_own_index="directoryindex" in rules.lower(),
         hsts=hsts,
         status_page=live.STATUS_PAGE_PATH if data.status_page else None,
@@ -60,6 +62,18 @@ def render_sites(
         prepend=manifest.PREPEND_SCRIPT_PATH,
         runtime=manifest.PHP_RUNTIME_DIR,
         cache_seconds=tier.cache_seconds,
+        declares_pages_public=data.page_cache_public,
+        marker=page_cache.MARKER_HEADER,
+        bypass_headers=page_cache.BYPASS_HEADERS,
+        key_headers=page_cache.KEY_HEADERS,
+        build_cache_rule=htaccess.build_cache_rule,
+        cached_scripts=htaccess.get_cached_scripts_pattern(app),
+        image_rules=htaccess.build_image_rules(app),
+        long_headers=limits.LONG_HEADERS,
+        header_joint=limits.HEADER_JOINT,
+        applies_htaccess=tier.htaccess == "all",
+        writable_pattern=_build_folder_pattern(_list_writable_folders(data)),
+        harmless_pattern=folder_guards.HARMLESS_PATTERN,
     )
     health = render.render(
         "apache/webha-health.conf.j2",
@@ -100,7 +114,30 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         "apache/webha-protection.conf.j2",
         docroots=(get_document_root(), data.drupal_root),
         app=data.app,
-        folders=APPS[data.app].top_level_dirs,
+        applies_htaccess=tier.htaccess == "all",
+        code_directives=htaccess.CODE_DIRECTIVES,
+        unread_folders=dict.fromkeys((*htaccess.UNREAD_DIRS, ".webha-*", APPS[data.app].shared)),
+        writable_folders=_list_writable_folders(data),
+        writable_pattern=_build_folder_pattern(_list_writable_folders(data)),
+        private_pattern=_build_folder_pattern(
+            folder for folder, kind in data.all_writable_folders.items() if kind not in writable.SERVED_KINDS
+        ),
         installed=data.drupal_install or data.site_source is not None,  # an imported site needs no installer either
     )
     return {SERVER_CONF: server, manifest.PROTECTION_CONF: protection}
+
+
+def render_writable_folder_list(data: Settings) -> File:
+    """Return the file from which the node programs learn the writable folders."""
+    content = {"": f"{MANAGED_HEADER} (tasks/apache.py)", "folders": data.all_writable_folders}
+    return File(str(writable.CONFIG_PATH), f"{json.dumps(content, indent=1)}\n")
+
+
+def _list_writable_folders(data: Settings) -> list[str]:
+    """Return the uploads and the other writable folders below the DocumentRoot. A "*" stands for any Drupal site."""
+    folders = [folder for folder in data.all_writable_folders if not folder.startswith("../")]
+    return [APPS[data.app].uploads_url.replace("sites/default/", "sites/*/"), *folders]
+
+
+def _build_folder_pattern(folders: Iterable[str]) -> str:
+    return "|".join(re.escape(folder).replace(r"\*", "[^/]+") for folder in folders)

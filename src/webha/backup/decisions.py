@@ -226,3 +226,12 @@ def format_age(seconds: float) -> str:
         if seconds >= 2 * size:
             return f"{seconds / size:.0f} {unit}"
     return f"{max(seconds, 0):.0f} seconds"
+
+
+def describe_other_databases(databases: Iterable[str], site_database: str) -> str:
+    """Name the databases that restore points leave out, or return an empty string."""
+    others = ", ".join(sorted(set(databases) - {site_database}))
+    return others and (
+        f"restore points hold only the database {site_database}, not {others}: "
+        "dump the others yourself, with mariadb-dump --single-transaction"
+    )

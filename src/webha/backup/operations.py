@@ -15,6 +15,7 @@ from webha.backup import decisions
 from webha.backup.facts import RestorePoints
 from webha.backup.manifest import BACKUP_SERVICE
 from webha.backup.target import is_remote_target
+from webha.galera.facts import Galera
 from webha.ground import shell
 from webha.ground.manifest import UNIT_DIR, Component
 from webha.ground.verdict import Action
@@ -164,7 +165,7 @@ def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation)
         raise shell.RefusedError(
             f"{BACKUPS_DISABLED_MESSAGE}: set it to a folder that all nodes share, in group_data/all.py"
         )
-    all_nodes = NodeRunner()
+    all_nodes, member = NodeRunner(), host.get_fact(Galera)
 
     def back_up_and_report() -> None:
         backup_state = _start_backup_and_wait(names, where, all_nodes)
@@ -176,6 +177,8 @@ def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation)
         )
         if last["why"]:
             add_final_note(f"its database and files are from different moments: {last['why']}")
+        if note := decisions.describe_other_databases(member.databases if member else (), where.database):
+            add_final_note(note)
 
     yield from run_or_refuse(back_up_and_report)
 

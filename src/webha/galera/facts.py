@@ -4,7 +4,7 @@ from shlex import join
 from typing import ClassVar
 
 from webha.galera import datadir
-from webha.galera.flow_control import ROW_SEARCH_QUERY
+from webha.galera.flow_control import ROW_SEARCH_QUERY, SCHEMA_CHANGE_QUERY
 from webha.galera.state import GaleraNodeState, parse_grants, parse_grastate, parse_status
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
@@ -15,6 +15,7 @@ from webha_node.galera.table_locks import LOCK_WAIT_QUERY
 from webha_node.system import sql
 
 GALERA_CONF_PATH = "/etc/mysql/mariadb.conf.d/99-webha-galera.cnf"
+SITE_CONF_PATH = "/etc/mysql/mariadb.conf.d/98-webha-site.cnf"  # settings that need no restart
 RUNNING_CONF_DIGEST_PATH = "/run/webha/galera.sha256"
 TLS_KEY_PAIR_PATH = "/etc/mysql/webha-node.pem"  # the node's key and certificate
 TLS_CA_PATH = "/etc/mysql/webha-ca.pem"  # the CAs that other nodes' certificates must be signed by
@@ -25,13 +26,14 @@ SQL_COMMAND = f"timeout 10 {join(sql.build_client_command(connect_timeout=5))} -
 SQL_STDIN_COMMAND = f"timeout 60 {join(sql.build_client_command())}"  # reads SQL statements from standard input
 _QUERIED_VARIABLES = (
     "wsrep_cluster_name wsrep_cluster_address wsrep_on wsrep_OSU_method innodb_flush_log_at_trx_commit log_bin "
-    "sync_binlog wsrep_provider_options"
+    "sync_binlog wsrep_provider_options log_bin_trust_function_creators"
 )
 # If root cannot log in, query as the state transfer account. Its output follows MariaDB's error message for root.
 _STATUS_SCRIPT = f"""
 systemctl is-active -q mariadb || exit 0
 ask="SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN \
-({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); {ROW_SEARCH_QUERY}; {LOCK_WAIT_QUERY}"
+({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); \
+{ROW_SEARCH_QUERY}; {LOCK_WAIT_QUERY}; {SCHEMA_CHANGE_QUERY}"
 said=$({SQL_COMMAND} "$ask" 2>&1); code=$?
 printf '%s\\n' "$said"
 ! printf '%s\\n' "$said" | grep -qE '{sql.LOGIN_DENIED_PATTERN}' || \

@@ -13,14 +13,26 @@ ROW_SEARCH_QUERY = (
     "information_schema.processlist WHERE user='system user' AND state LIKE '%rows_log_event::find_row%' HAVING "
     "MAX(info) IS NOT NULL"
 )
+# Find a schema change that has run for a second. Galera lets no write commit on any node until it ends.
+SCHEMA_CHANGE_QUERY = (
+    "SELECT 'webha_altered', CONCAT(time, ' ', LEFT(REGEXP_SUBSTR(info, '([^[:space:]]+[[:space:]]*){1,4}'), 100)) "
+    "FROM information_schema.processlist WHERE time_ms>1000 AND info RLIKE '^[[:space:]]*(ALTER|OPTIMIZE|REPAIR|"
+    "CREATE[A-Z[:space:]]+INDEX|DROP[[:space:]]+INDEX)[[:space:]]' AND state NOT LIKE 'Waiting%' LIMIT 1"
+)
 SLOW_ROW_SEARCH_MILLISECONDS = 100  # a lookup by key takes a thousandth of this
 
 
 def describe_slow_nodes(members: GaleraNodeStates) -> list[str]:
     """Describe the nodes that delay writes, or soon will, with their backlog and the slow statement."""
+    statuses = {name: member.status for name, member in sorted(members.items()) if member is not None}
+    if change := next((status["webha_altered"] for status in statuses.values() if "webha_altered" in status), ""):
+        seconds, *words = change.replace("\\n", " ").split()
+        return [
+            f'"{" ".join(words)} …" has been running for {seconds} s, and all writes wait until it ends: '
+            "let it finish (docs/single-server.md, Database)"
+        ]
     problems = []
-    for name, member in sorted(members.items()):
-        status = member.status if member is not None else {}
+    for name, status in statuses.items():
         if "webha_locked" in status:
             problems.append(f"{name}: {describe_table_lock(status['webha_locked'])}")
             continue

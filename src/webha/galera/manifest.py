@@ -11,6 +11,7 @@ from webha.galera.facts import (
     LOADED_KEYS_DIGEST_PATH,
     PURGED_MARKER_PATH,
     RUNNING_CONF_DIGEST_PATH,
+    SITE_CONF_PATH,
     TLS_CA_PATH,
     TLS_KEY_PAIR_PATH,
 )
@@ -35,6 +36,7 @@ MARIADB = Component(
     "MariaDB",
     files=(
         GALERA_CONF_PATH,
+        SITE_CONF_PATH,
         GALERA_OVERRIDE_PATH,
         TLS_KEY_PAIR_PATH,
         TLS_CA_PATH,

@@ -20,6 +20,7 @@ from webha.galera.encryption import choose_next_tls_mode
 from webha.galera.facts import (
     LOADED_KEYS_DIGEST_PATH,
     SQL_COMMAND,
+    SQL_STDIN_COMMAND,
     TLS_CA_PATH,
     TLS_KEY_PAIR_PATH,
     AccountGrants,
@@ -299,6 +300,23 @@ def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800)
     if needs_action(verdict):
         yield shell.build_command("systemctl", "restart", "mariadb.service")
         yield _build_synced_wait_command(len(members), seconds)
+
+
+@operation()
+def allow_triggers() -> Commands:
+    """Let accounts without the SUPER privilege create triggers and functions in the running MariaDB.
+
+    Galera's binary log otherwise causes error 1419. A file in /etc/mysql must keep the setting across restarts.
+
+    Example::
+
+        allow_triggers()
+    """
+    member = host.get_fact(Galera)
+    if member is not None and member.status.get("log_bin_trust_function_creators") == "OFF":
+        yield shell.build_script(SQL_STDIN_COMMAND, stdin="SET GLOBAL log_bin_trust_function_creators = ON;")
+    else:
+        host.noop("triggers are allowed, or will be when MariaDB starts")
 
 
 @operation()

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from webha.ground.inventory import Node
+from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 
 BEGIN_MARKER = "# webha: the cluster's nodes"
 END_MARKER = "# webha: end"
@@ -10,19 +11,25 @@ DISABLED_LINE_PREFIX = "# webha hides: "
 CLOUD_INIT_PLACEHOLDERS = ("{{fqdn}}", "{{hostname}}")
 
 
-def add_node_entries(text: str, nodes: Iterable[Node], own_names: Iterable[str] = ()) -> str:
+def add_node_entries(
+    text: str, nodes: Iterable[Node], own_names: Iterable[str] = (), site_names: Iterable[str] = ()
+) -> str:
     """Return the hosts file ``text`` with a block that lists every node.
 
     Debian maps a host's own name to 127.0.1.1, which would make Galera, Corosync and Gluster announce an address that
     no other node can reach. Such a loopback line is commented out if it has a node's name or one of ``own_names`` (the
     placeholders of a cloud-init template), so that :func:`remove_node_entries` can restore it. All other lines are
     unchanged.
+
+    The block maps ``site_names`` to the node itself, except for names that another line has already.
     """
     node_list = list(nodes)
     node_names = {name for node in node_list for name in (node.name, node.fqdn)} | set(own_names)
-    block = [BEGIN_MARKER, *(f"{node.address} {node.fqdn} {node.name}" for node in node_list), END_MARKER]
+    entries = [f"{node.address} {node.fqdn} {node.name}" for node in node_list]
     other_lines = [_comment_out_loopback_line(line, node_names) for line in _split_lines(remove_node_entries(text))]
-    return "\n".join([*other_lines, *block]) + "\n"
+    taken_names = {name.lower() for line in (*other_lines, *entries) for name in line.split("#", 1)[0].split()}
+    entries += [f"{LOCAL_SITE_ADDRESS} {name}" for name in site_names if name not in taken_names]
+    return "\n".join([*other_lines, BEGIN_MARKER, *entries, END_MARKER]) + "\n"
 
 
 def remove_node_entries(text: str) -> str:

@@ -1,6 +1,6 @@
 """Operations that keep the names of all nodes in each node's /etc/hosts (how-to §2.1.2)."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from pyinfra.context import host
 
@@ -25,7 +25,7 @@ CLOUD_INIT_CONFIG = File(
 
 
 @operation()
-def node_entries(nodes: Iterable[Node], present: bool = True) -> Commands:
+def node_entries(nodes: Iterable[Node], present: bool = True, site_names: Sequence[str] = ()) -> Commands:
     """Manage a block with the names of all nodes in /etc/hosts and in cloud-init's template for it.
 
     The loopback line with the node's own name is commented out. The operation fails if a file cannot be read, or if an
@@ -33,6 +33,7 @@ def node_entries(nodes: Iterable[Node], present: bool = True) -> Commands:
 
     + nodes: all nodes of the cluster
     + present: whether the block should exist; ``False`` restores the original files
+    + site_names: lower-case host names of the site that are to lead to the node itself
 
     Example::
 
@@ -54,7 +55,7 @@ def node_entries(nodes: Iterable[Node], present: bool = True) -> Commands:
         if text is None:
             continue
         placeholders = CLOUD_INIT_PLACEHOLDERS if path == CLOUD_INIT_TEMPLATE else ()
-        new_text = add_node_entries(text, node_list, placeholders) if present else remove_node_entries(text)
+        new_text = add_node_entries(text, node_list, placeholders, site_names) if present else remove_node_entries(text)
         if new_text != text:
             changes.append(File(path, new_text))
     if not changes:

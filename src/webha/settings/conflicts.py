@@ -3,6 +3,7 @@
 from ipaddress import IPv6Address
 
 from webha.settings.schema import Settings
+from webha_node.site.apps import APPS
 
 # Maps a setting to the one without which it has no effect.
 _PREREQUISITES = {
@@ -21,7 +22,8 @@ def find_setting_conflicts(settings: Settings) -> list[str]:
         for key, required in _PREREQUISITES.items()
         if getattr(settings, key) and not getattr(settings, required)
     ]
-    return [*problems, *_find_address_conflicts(settings), *_find_acme_conflicts(settings)]
+    checks = (_find_address_conflicts, _find_acme_conflicts, _find_writable_folder_conflicts)
+    return [*problems, *(problem for check in checks for problem in check(settings))]
 
 
 def _find_address_conflicts(settings: Settings) -> list[str]:
@@ -51,3 +53,21 @@ def _find_acme_conflicts(settings: Settings) -> list[str]:
     if settings.server_name == Settings.server_name or settings.server_name.lower() not in settings.dns_names:
         return [f'https is "acme", but server_name is {settings.server_name}: set it to a DNS name that you own']
     return []
+
+
+def _find_writable_folder_conflicts(settings: Settings) -> list[str]:
+    app, folders = APPS[settings.app], settings.all_writable_folders
+    code = (*app.needs, *app.added, *app.made_of, "vendor", "../vendor")
+    problems = []
+    for folder in filter(folders.__contains__, settings.writable_folders):
+        if inside := next((path for path in code if f"{path}/".startswith(f"{folder}/")), None):
+            problems.append(f"writable_folders has {folder}, but {inside} is read-only code: name a subfolder")
+        elif outer := next((path for path in (*app.links, *folders) if folder.startswith(f"{path}/")), None):
+            writable = app.uploads_url if outer in app.links else outer
+            problems.append(
+                f"writable_folders has {folder}, but {outer} is on the volume already: remove the entry, "
+                f"and let the site write below {writable}"
+            )
+        elif inner := next((path for path in app.links if f"{path}/".startswith(f"{folder}/")), None):
+            problems.append(f"writable_folders has {folder}, which covers {inner}: name a folder of its own")
+    return problems

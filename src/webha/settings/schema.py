@@ -1,5 +1,6 @@
 """The typed ``Settings`` object, and checks for unknown keys and invalid values."""
 
+import re
 from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
 from typing import Annotated, Any, Literal, NoReturn
@@ -15,6 +16,7 @@ from webha.settings.validators import (
     collect_field_validators,
     describe_oversized_value,
 )
+from webha_node.site.apps import APPS
 from webha_node.system.vip import MARKER_ADDRESS
 
 
@@ -115,6 +117,25 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         """``server_name`` and ``server_aliases`` in lower case, without duplicates and IP addresses."""
         names = dict.fromkeys(name.lower() for name in (self.server_name, *self.server_aliases))
         return [name for name in names if not name.replace(".", "").isdigit()]
+
+    @property
+    def all_writable_folders(self) -> dict[str, str]:
+        """The kind of each writable folder besides the uploads: the application's well-known ones, and the owner's."""
+        folders = {**APPS[self.app].extension_folders, **self.writable_folders}
+        return {folder: kind for folder, kind in folders.items() if kind is not None}
+
+    @property
+    def local_site_names(self) -> list[str]:
+        """The site's names that the nodes resolve to themselves.
+
+        A name that is also the host of another service, such as the mail relay, is left to DNS.
+        """
+        is_behind_tls_proxy = bool(self.trusted_proxies) and not self.has_trusted_certificate
+        if self.resolve_site_locally is False or (self.resolve_site_locally is None and is_behind_tls_proxy):
+            return []
+        services = (self.site_mail_relay, self.backup_target, self.alert_url, self.alert_alive_url, self.acme_directory)
+        hosts = {word for service in services if service for word in re.split(r"[/:@]", service.lower())}
+        return [name for name in self.dns_names if name not in hosts]
 
     @property
     def certificate_names(self) -> list[str]:

@@ -91,6 +91,15 @@ class ServiceSettings:
     # None: 5 for a new cluster, while an existing one keeps its value.
     page_cache_seconds: Annotated[int, accept_number(0, 50)] | None = None
 
+    # True: also cache the anonymous pages of a Drupal or WordPress that does not declare them public itself. None: as
+    # False, but an upgrade from 0.4.0 says that such pages are no longer cached.
+    page_cache_public: bool | None = None
+
+    # The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
+    # rules. "access": only access rules, and none at the top. None: "all" for a new cluster, while an existing one
+    # keeps its value.
+    htaccess: Literal["all", "access"] | None = None
+
     # The site's host name.
     server_name: types.HostName = "www.gonzalonazareno.com"
 
@@ -99,6 +108,10 @@ class ServiceSettings:
 
     # True: redirect visitors from server_aliases to server_name.
     redirect_aliases: bool = False
+
+    # True: on the nodes, server_name and server_aliases lead to this cluster, whatever DNS says. None: True, unless one
+    # of trusted_proxies holds the site's certificate.
+    resolve_site_locally: bool | None = None
 
     # HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
     # (secrets/ca.crt). "acme": the nodes order and renew a certificate at acme_directory, whose terms of service you

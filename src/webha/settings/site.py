@@ -53,6 +53,11 @@ class SiteSettings:
     # None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.
     site_code: Literal["volume", "local"] | None = None
 
+    # Further folders that the site may write to, such as {"wp-content/exports": "private"}. "public": served and backed
+    # up. "private": only backed up. "cache": only served. "backups": neither. Yours are merged over WordPress's
+    # well-known folders, and a value of None removes one.
+    writable_folders: types.WritableFolders = {}
+
     # The number of older releases to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
@@ -82,8 +87,9 @@ class SiteSettings:
     # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
     drupal_trusted_hosts: Sequence[types.HostPattern] = []
 
-    # The minutes between two cron runs. Cron runs on the active node.
-    drupal_cron_minutes: Annotated[int, accept_number(1, 1440)] = 15
+    # The minutes between two cron runs. Cron runs on the active node. None: 1 for a new WordPress and 15 for the other
+    # applications, while an existing site keeps its value.
+    drupal_cron_minutes: Annotated[int, accept_number(1, 1440)] | None = None
 
     # --- Restore points (tasks/backup.py, tasks/restore.py, tasks/drill.py) -------------------------------------------
 

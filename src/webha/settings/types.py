@@ -25,6 +25,7 @@ from webha.settings.validators import (
     get_type_validator,
 )
 from webha_node.site.apps import APPS
+from webha_node.site.writable import KINDS
 
 SFTP_URL_PATTERN = (
     r"sftp://[A-Za-z0-9._-]+@(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?//[^\x00-\x20\x7f'\"\\]*[^\x00-\x20\x7f'\"\\/]"
@@ -125,6 +126,11 @@ def _is_valid_fence_device(entry: tuple[Any, Any]) -> bool:
         and accept_mapping(accept_text()).fits(device)
         and accept_text(r"fence_[a-z0-9_]+").fits(device.get("agent"))
     )
+
+
+def _is_valid_writable_folder(entry: tuple[Any, Any]) -> bool:
+    folder, kind = entry
+    return accept_text(r"(\.\./)?\w[\w.-]*(/\w[\w.-]*)*").fits(folder) and folder.isascii() and kind in (*KINDS, None)
 
 
 _IPV4_VALIDATOR = accept_text(rf"{_OCTET_PATTERN}(\.{_OCTET_PATTERN}){{3}}", "an IPv4 address")
@@ -273,3 +279,11 @@ WebUrl = Annotated[
     str, accept_text(r"https?://(?![^/?#]*@)[!-~]+", "a URL of http or https, without a user's name in it")
 ]
 Identifier = Annotated[str, accept_text(r"[A-Za-z][A-Za-z0-9_-]{0,62}", "a letter, then letters, digits, - and _")]
+WritableFolders = Annotated[
+    Mapping[str, str | None],
+    Validator(
+        'a dictionary such as {"wp-content/exports": "private"}, with relative paths of letters, digits, ., - and _, '
+        f"and for each of them {', '.join(KINDS)} or None",
+        lambda value: isinstance(value, Mapping) and all(map(_is_valid_writable_folder, value.items())),
+    ),
+]

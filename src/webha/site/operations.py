@@ -34,6 +34,7 @@ from webha.site.release_decisions import (
     select_releases_to_prune,
     select_stale_local_releases,
 )
+from webha.site.served_files import SiteFiles, describe_code_files
 from webha.site.source import debian_package
 from webha.site.source.archive import (
     Release,
@@ -46,6 +47,7 @@ from webha.site.source.archive import (
 from webha.site.source.download import CACHE_DIR, download_release
 from webha.site.source.requested import RequestedRelease
 from webha.site.state import RELEASE_MARKER, SiteLocation, SiteState
+from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
 
 RELEASE_CHANGE_TIMEOUT_SECONDS = 7200  # for a release change; database updates can take very long
@@ -308,6 +310,27 @@ def prune_releases(keep: int, nodes: Iterable[str], where: SiteLocation) -> Comm
         if stale_releases:
             request = {"do": "remove", "releases": list(stale_releases)}
             yield from run_or_refuse(partial(all_nodes.call_program, name, "site", request))
+
+
+@operation()
+def report_code_files(app: str, root: str, brick: str) -> Commands:
+    """Name the site's stray top-level scripts and its ignored settings at the end of the run.
+
+    This operation never changes anything.
+
+    + app: name of the application
+    + root: mount point of the volume
+    + brick: path of the node's Gluster brick
+
+    Example::
+
+        report_code_files(app="drupal", root="/var/www/html/drupal", brick="/gluster")
+    """
+    files = host.get_fact(SiteFiles, root=root, brick=brick)
+    for note in describe_code_files(files, APPS[app]) if files else ():
+        add_final_note(note)
+    host.noop("the files were checked")
+    yield from ()
 
 
 def read_site_state(where: SiteLocation) -> SiteState | None:

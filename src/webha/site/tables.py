@@ -4,7 +4,7 @@ This module does no I/O, so that the status and the import can share it.
 
 Galera finds a changed row on the other nodes by its primary key. Without one it scans the whole table for each row, so
 one UPDATE of many rows stalls every write in the cluster. Rows of MyISAM, Aria and other engines are not replicated at
-all.
+all. MEMORY tables are not reported: an application expects to lose their rows, as it does at every restart.
 """
 
 from dataclasses import dataclass
@@ -22,7 +22,8 @@ _TABLE_CHECK_QUERY = (
     "table_name) "
     # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
     "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', "
-    "'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
+    "'SYSTEM VERSIONED') AND t.engine<>'MEMORY' GROUP BY t.table_name, t.engine "
+    "HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
 )
 
 
@@ -58,7 +59,7 @@ def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]
         if engine != "InnoDB":
             problems.append(
                 TableProblem(
-                    name, f"is {engine}, which Galera does not replicate", _build_innodb_conversion_sql(database, name)
+                    name, f"is {engine}, which Galera does not replicate", build_innodb_conversion_sql(database, name)
                 )
             )
         if has_primary_key != "1":
@@ -86,7 +87,7 @@ def _build_primary_key_sql(database: str, name: str, auto_increment_column: str)
     return f"USE {quote_identifier(database)}; ALTER TABLE {quote_identifier(name)} ADD {key or new_column};"
 
 
-def _build_innodb_conversion_sql(database: str, name: str) -> str:
+def build_innodb_conversion_sql(database: str, name: str) -> str:
     """Return the SQL that converts a table to InnoDB and replicates this node's rows to all nodes.
 
     With ALTER TABLE … ENGINE alone, each node would keep its own rows.

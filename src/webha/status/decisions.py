@@ -49,7 +49,7 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
     for name in LAYERS:
         layer = checks[name](statuses, expected)
         unknown = [f"{node}: unknown, the node was not reached" for node in expected.names if node not in statuses]
-        layers[name] = LayerStatus(layer.state, (*unknown, *layer.problems))
+        layers[name] = LayerStatus(layer.state, (*unknown, *layer.problems), layer.notes)
     lock_records = {
         name: status.recorded.runs if (status := nodes.get(name)) is not None else None for name in expected.names
     }

@@ -7,7 +7,7 @@ from shlex import quote
 from typing import Any, ClassVar
 
 from webha.alerts.manifest import WATCH_PART
-from webha.apache.facts import SHOW_APACHE_UNIT_COMMAND
+from webha.apache.facts import SHOW_APACHE_UNIT_COMMAND, WebConfiguration
 from webha.apache.manifest import SITE_CERTIFICATE_PATH
 from webha.apache.state import is_unit_managed_by_pacemaker
 from webha.backup.facts import RestorePoints
@@ -25,9 +25,10 @@ from webha.ground.manifest import build_program_command
 from webha.lock.facts import LockAndJournal
 from webha.machine.facts import UPGRADE_RECORD_FILE, Machine
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
-from webha.site import local_files, tables
+from webha.site import local_files, table_copies, tables
 from webha.site import manifest as site
 from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.served_files import SiteFiles
 from webha.status.parsers import (
     parse_apache_config_error,
     parse_brick_status,
@@ -72,6 +73,7 @@ ARPING_SCRIPT = (
 )
 CURL_NO_RESPONSE = "000 "  # curl's output if no response arrived in time
 LATENCY_QUERY = "pace"
+_NOT_ASKED = probe.Answer("", 1)
 _OVERLOAD_COMMAND = f"find {OVERLOAD_MARKER} -newermt '-{OVERLOAD_SECONDS} seconds' -printf 'overloaded\\n' 2>/dev/null"
 _VOLUME_QUERIES = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
 # The project's own units, which keep the cluster running and send alerts.
@@ -122,6 +124,7 @@ class Status(ParallelProbe[NodeStatus]):
     + interface: the interface for ``vip``, if the passive nodes cannot reach that address; otherwise None
     + active_port: port of the health URL, or None if there is none
     + acme: whether the site's certificate comes from webha-acme
+    + folders: the writable folders, as for ``SiteFiles``; None skips the searches of the site's files and tables
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
 
@@ -159,6 +162,7 @@ class Status(ParallelProbe[NodeStatus]):
         interface: str | None = None,
         active_port: int | None = None,
         acme: bool = False,
+        folders: tuple[tuple[str, str], ...] | None = None,
         only: tuple[str, ...] = (),
         seconds: int = STATUS_TIMEOUT_SECONDS,
     ) -> str:
@@ -220,6 +224,10 @@ class Status(ParallelProbe[NodeStatus]):
             "failovers": f"[ ! -e {failovers.HISTORY_PATH} ] || cat {failovers.HISTORY_PATH}",
             "upgrade": f"[ ! -e {UPGRADE_RECORD_FILE} ] || echo under way",
         }
+        if folders is not None:
+            queries["web tier"] = WebConfiguration().command()
+            queries["site files"] = SiteFiles().command(root, brick, folders)
+            queries["table copies"] = table_copies.build_table_copies_script(database)
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
@@ -288,6 +296,7 @@ class Status(ParallelProbe[NodeStatus]):
         """Parse each query's output separately and combine the results into the node's status."""
         offset = float(answers["clock"].text) - time.time()
         machine = parse_nested_fact(Machine(), answers["machine"])
+        web_tier = parse_nested_fact(WebConfiguration(), answers.get("web tier", _NOT_ASKED))
         return NodeStatus(
             machine=None if machine is None else replace(machine, clock_offset=offset),
             system=SystemStatus(
@@ -314,12 +323,15 @@ class Status(ParallelProbe[NodeStatus]):
                 acme=acme_report.parse_report(answers["acme"].text, time.time() + offset)
                 if "acme" in answers
                 else None,
+                htaccess=web_tier.htaccess or "access" if web_tier else None,
             ),
             site=SiteStatus(
                 drupal=parse_nested_fact(SiteInstallation(), answers["drupal"]),
                 releases=parse_nested_fact(SiteReleases(), answers["releases"]),
                 unfit=parse_or_none(lambda text: tables.parse_table_problems(*text.split("\n", 1)), answers["unfit"]),
                 astray=parse_or_none(local_files.parse_local_paths, answers["astray"]),
+                table_copies=parse_or_none(table_copies.parse_table_copies, answers.get("table copies", _NOT_ASKED)),
+                files=parse_nested_fact(SiteFiles(), answers.get("site files", _NOT_ASKED)),
             ),
             vip=VipStatus(
                 held=answers["holds"].text != "0" if answers["holds"].ok and answers["holds"].text.isdigit() else None,

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Mapping
 
-from webha.backup.decisions import describe_last_backup, find_backup_problems
+from webha.backup.decisions import describe_last_backup, describe_other_databases, find_backup_problems
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 
 
@@ -14,9 +14,11 @@ def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedS
         return LayerStatus("off (backup_target = None)")
     points_by_node, now = {name: status.points for name, status in statuses.items()}, time.time()
     binlog_minutes = settings.backup_log_minutes if settings.galera_binlog else 0
+    databases = [name for status in statuses.values() if status.galera for name in status.galera.databases]
     return LayerStatus(
         describe_last_backup(points_by_node, now),
         tuple(
             find_backup_problems(points_by_node, settings.backup_target, now, settings.backup_max_age, binlog_minutes)
         ),
+        tuple(filter(None, [describe_other_databases(databases, settings.drupal_db)])),
     )

@@ -2,9 +2,12 @@
 
 from collections.abc import Mapping
 
-from webha.site import local_files, release_decisions, tables
+from webha.apache import folder_guards
+from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_site_problems
+from webha.site.served_files import describe_code_files
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha_node.site.apps import APPS
 from webha_node.site.htaccess import describe_ignored_directives
 
 
@@ -20,14 +23,37 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
         if status.site.unfit is None or status.site.astray is None:
             node_problems.append(f"{name}: unknown, whether all nodes have all of the site's rows and files")
         node_problems += [f"{name}: {line}" for line in local_files.describe_changed_code(status.site.astray or ())]
-        if line := describe_ignored_directives(site.unread):
+        if status.apache.htaccess != "all" and (line := describe_ignored_directives(site.unread)):
             site_problems.append(line)
         site_problems += [
             *tables.describe_table_problems(status.site.unfit or ()),
             *local_files.describe_local_paths(status.site.astray or (), expected.data.drupal_root),
         ]
+    copies = {
+        name: status.site.table_copies
+        for name, status in statuses.items()
+        if status.site.table_copies is not None and status.galera is not None and status.galera.is_synced
+    }
+    site_problems += table_copies.describe_differing_tables(copies, expected.data.drupal_db)
+    notes = [note for status in statuses.values() for note in _describe_files(status, expected)]
+    if uncompared := [name for name, status in statuses.items() if status.site.drupal and not status.site.table_copies]:
+        notes.append(f"the tables of {', '.join(uncompared)} could not be compared in time")
     volumes = {name: seen.site.releases for name, seen in statuses.items()}
     return LayerStatus(
         release_decisions.format_active_releases(volumes.values()),
         (*node_problems, *dict.fromkeys(site_problems), *release_decisions.find_release_problems(volumes)),
+        tuple(dict.fromkeys(filter(None, notes))),
     )
+
+
+def _describe_files(status: NodeStatus, expected: ExpectedStack) -> list[str]:
+    files = status.site.files
+    if files is None:
+        return []
+    return [
+        *describe_code_files(files, APPS[expected.data.app]),
+        folder_guards.describe_closed_folders(files.writable),
+        folder_guards.describe_restricted_folders(files.writable),
+        folder_guards.describe_harmless_rules(files.writable),
+        "" if files.is_complete else "there was no time to search all folders for .htaccess files",
+    ]

@@ -16,7 +16,9 @@ from webha.machine.state import Machine
 from webha.secrets.certificates import Certificate
 from webha.settings.schema import Settings
 from webha.site.local_files import NodeLocalPath
+from webha.site.served_files import ServedFiles
 from webha.site.state import ReleaseState, SiteState
+from webha.site.table_copies import TableCopies
 from webha.site.tables import TableProblem
 from webha_node.acme.report import AcmeReport
 from webha_node.monitor.state import Failover
@@ -70,6 +72,7 @@ class ApacheStatus:
     served: tuple[Certificate, ...] | None = None  # the certificate chain that the local Apache serves
     is_overloaded: bool = False  # whether requests were rejected within the last minute
     acme: AcmeReport | None = None  # the report of webha-acme, if the site uses it
+    htaccess: str | None = None  # the value of that setting which Apache is configured for
 
 
 @dataclass(frozen=True)
@@ -80,6 +83,8 @@ class SiteStatus:
     releases: ReleaseState | None = None
     unfit: tuple[TableProblem, ...] | None = None  # tables that slow the cluster down or are not replicated
     astray: tuple[NodeLocalPath, ...] | None = None  # site directories that are not on the volume
+    table_copies: TableCopies | None = None
+    files: ServedFiles | None = None
 
 
 @dataclass(frozen=True)
@@ -135,10 +140,12 @@ class LayerStatus(JsonSerializable):
     """The result of checking one layer.
 
     ``state`` is a short summary. Each message in ``problems`` begins with the name of the node it concerns, if any.
+    ``notes`` are worth knowing, but do not affect health.
     """
 
     state: str
     problems: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
@@ -171,6 +178,7 @@ class Report(JsonSerializable):
         for name, layer in self.layers.items():
             lines.append(f"{name:8} {'healthy' if layer.healthy else 'PROBLEM'}  {layer.state}".rstrip())
             lines += [f"{'':17}  - {problem}" for problem in layer.problems]
+            lines += [f"{'':17}  note: {note}" for note in layer.notes]
         lines += [f"{'lock':8} {sentence}" for sentence in self.lock.describe_holders(now)]
         lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in self.journal]
         return "\n".join(lines)

@@ -43,6 +43,9 @@ class App:
     package: str = ""  # Debian package used if no archive is configured; its code is in /usr/share/PACKAGE
     tables: bool = True  # true if the application cannot run without a database
     made_of: tuple[str, ...] = ()  # other top-level directories of the application's code
+    entry_points: str = ""  # regular expression for the application's own top-level scripts; empty: all are the owner's
+    # Folders that well-known extensions write to, each with its kind (webha_node.site.writable).
+    extension_folders: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     @property
     def uploads_url(self) -> str:
@@ -75,6 +78,7 @@ DRUPAL = App(
     login="user/login",
     program=f"{SCRIPTS_DIR}/drupal-update.php",
     made_of=("recipes",),
+    entry_points=r"(index|update|autoload|autoload_runtime)\.php",
 )
 # The shared directory of the next two starts with a dot, so its files are served only through the symlinks.
 WORDPRESS = App(
@@ -101,6 +105,23 @@ WORDPRESS = App(
     login="wp-login.php",
     program=f"{SCRIPTS_DIR}/wordpress-update.php",
     package="wordpress",
+    entry_points=(
+        r"(index|xmlrpc|wp-(activate|blog-header|comments-post|config[^/]*|cron|links-opml|load|login|mail|settings"
+        r"|signup|trackback))\.php"
+    ),
+    extension_folders={
+        f"wp-content/{name}": kind
+        for kind, names in {
+            "public": ("gallery", "uploads-webpc", "webp-express", "ewww"),
+            "private": ("wflogs", "nfwlog"),
+            "cache": ("cache", "et-cache", "litespeed"),
+            "backups": (
+                *("updraft", "ai1wm-backups", "backups-dup-lite", "backups-dup-pro", "wpvividbackups"),
+                *("upgrade", "upgrade-temp-backup"),  # WordPress's own folders for unpacking archives
+            ),
+        }.items()
+        for name in names
+    },
 )
 PHP = App(
     name="php",

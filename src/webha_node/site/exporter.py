@@ -1,11 +1,13 @@
 """Export the site's code, database and uploads as three archives that only root can read."""
 
+import os
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
-from webha_node.site import apps, database, layout
+from webha_node.site import apps, database, layout, writable
 from webha_node.site.apps import App
 from webha_node.site.importer import UPLOADS_STAGING_DIR, detect_current_app, has_managed_header, list_uploads
 from webha_node.site.layout import ChangeError
@@ -40,13 +42,15 @@ def create_export_archives(root: Path, database_name: str) -> Path:
 def _pack_code(root: Path, path: Path) -> None:
     """Pack the current release, the owner's files in the docroot, and the shared directory.
 
-    The shared directory (Drupal's ``sites``) is packed without the uploads.
+    The shared directory (Drupal's ``sites``) is packed without the uploads. The writable folders that backups include
+    are packed in the place of their symlinks.
     """
     release, app = layout.get_current_release(root), detect_current_app(root)
     release_dir = layout.get_code_dir(root, release)
     _, served_dir = layout.detect_app_and_served_dir(release_dir)
     tar_path, served_prefix = path.with_suffix(""), str(Path("site", served_dir.relative_to(release_dir)))
-    link_excludes = [f"--exclude={served_dir.relative_to(release_dir.parent)}/{link}" for link in app.links]
+    links = (*app.links, *writable.list_linked_folders(release_dir))
+    link_excludes = [f"--exclude={os.path.relpath(served_dir / link, release_dir.parent)}" for link in links]
     release_paths = (f"{release_dir.name}/{entry}" for entry in _list_exportable_names(release_dir, app))
     _run_tar(
         "-c",
@@ -61,46 +65,32 @@ def _pack_code(root: Path, path: Path) -> None:
     if release is not None and (
         owner_names := [entry for entry in _list_exportable_names(root, app) if not (root / entry).is_symlink()]
     ):
-        owner_paths = (f"{root.name}/{entry}" for entry in owner_names)
-        _run_tar(
-            "-r",
-            "-f",
-            str(tar_path),
-            *_build_tar_rename_option(root.name, served_prefix),
-            "-C",
-            str(root.parent),
-            *owner_paths,
-        )
+        _append_to_tar(tar_path, root, served_prefix, owner_names)
     if app is apps.DRUPAL:  # Drupal's settings.php may be the owner's own file
         managed_settings = () if _is_foreign_settings_file(root / app.settings) else ("default/settings.php",)
-        sites_excludes = [
-            f"--exclude=sites/{pattern}"
-            for pattern in ("*/files", f"*/{UPLOADS_STAGING_DIR}", "*/settings.webha.php", *managed_settings)
-        ]
-        _run_tar(
-            "-r",
-            "-f",
-            str(tar_path),
-            *_build_tar_rename_option("sites", f"{served_prefix}/sites"),
-            *sites_excludes,
-            "-C",
-            str(root),
-            "sites",
-        )
-    for name in app.own:
-        if (root / app.shared / name).exists():
-            _run_tar(
-                "-r",
-                "-f",
-                str(tar_path),
-                *_build_tar_rename_option(app.shared, served_prefix),
-                "-C",
-                str(root),
-                f"{app.shared}/{name}",
-            )
+        left_out = ("*/files", f"*/{UPLOADS_STAGING_DIR}", "*/settings.webha.php", writable.BACKED_UP_DIR)
+        _append_to_tar(tar_path, root / "sites", f"{served_prefix}/sites", excluded=(*left_out, *managed_settings))
+    if own_names := [name for name in app.own if (root / app.shared / name).exists()]:
+        _append_to_tar(tar_path, root / app.shared, served_prefix, own_names)
+    for folder, kind in writable.read_folders().items():
+        source = root / writable.get_volume_path(app, folder, kind)
+        if kind in writable.BACKED_UP_KINDS and source.is_dir() and any(source.iterdir()):
+            _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{folder}"))
     process = subprocess.run(("gzip", "-1", str(tar_path)), capture_output=True, check=False, text=True)
     if process.returncode != 0:
         raise ChangeError(f"the code could not be packed: {process.stderr.strip()}")
+
+
+def _append_to_tar(
+    tar_path: Path, folder: Path, new_name: str, names: Sequence[str] = (), excluded: Sequence[str] = ()
+) -> None:
+    """Add ``folder``, or only its entries ``names``, to the archive under ``new_name``."""
+    options = (
+        *_build_tar_rename_option(folder.name, new_name),
+        *(f"--exclude={folder.name}/{path}" for path in excluded),
+    )
+    members = [f"{folder.name}/{name}" for name in names] or [folder.name]
+    _run_tar("-r", "-f", str(tar_path), *options, "-C", str(folder.parent), *members)
 
 
 def _list_exportable_names(folder: Path, app: App) -> list[str]:

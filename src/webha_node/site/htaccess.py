@@ -1,22 +1,29 @@
-"""Find the directives in a release's .htaccess files that Apache ignores on this cluster.
+"""The .htaccess files in a site's code: which of their directives Apache ignores, and the copy of the top-level file.
 
-In the owner's directories, Apache applies only access control directives. At the top of the docroot and in the
-application's own directories it does not look for .htaccess files at all, because the lookups would slow down every
-request (templates/apache/webha-protection.conf.j2). All other directives belong in the setting apache_rules.
+With ``htaccess = "all"``, Apache applies :data:`CODE_DIRECTIVES` and access rules. With ``"access"``, it applies only
+access rules, and only below the top (templates/apache/webha-protection.conf.j2).
 """
 
-import json
 import os
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from webha_node.site.apps import App
-from webha_node.site.layout import RELEASE_MARKER_FILE
+from webha_node.site.apps import PHP, WORDPRESS, App
 
 FILE_NAME = ".htaccess"
 METADATA_KEY = "unread"  # JSON key in a release's metadata
 DRUPAL_TEMPLATE = "core/assets/scaffold/files/htaccess"  # Drupal's template for the top-level .htaccess
+UNREAD_DIRS = ("core", "vendor", "wp-includes")  # Apache never looks for .htaccess files in these
+# Allowed in the site's code, besides the override classes AuthConfig, Limit and Indexes.
+CODE_DIRECTIVES = (
+    *("RewriteEngine", "RewriteBase", "RewriteCond", "RewriteRule", "RewriteOptions"),
+    *("Redirect", "RedirectMatch", "RedirectPermanent", "RedirectTemp", "ErrorDocument"),
+    *("Header", "RequestHeader", "FileETag", "CGIPassAuth", "AcceptPathInfo"),
+    *("SetEnv", "UnsetEnv", "SetEnvIf", "SetEnvIfNoCase", "SetEnvIfExpr", "BrowserMatch", "BrowserMatchNoCase"),
+    *("AddType", "AddEncoding", "AddCharset", "AddDefaultCharset", "AddLanguage", "DefaultLanguage", "ForceType"),
+    *("AddOutputFilterByType", "RemoveEncoding", "RemoveCharset", "RemoveLanguage"),
+)
 _MAX_REPORTED_FILES = 20
 # Access control directives: AllowOverride AuthConfig Limit (mod_authz_core, mod_auth_basic and similar modules).
 _ACCESS_DIRECTIVE_PATTERN = re.compile(r"auth\w*|require|satisfy|order|allow|deny|sslrequire\w*", re.IGNORECASE)
@@ -30,10 +37,106 @@ _WORDPRESS_BLOCK_PATTERN = re.compile(r"# BEGIN WordPress.*?# END WordPress", re
 _FRONT_CONTROLLER_PATTERN = re.compile(
     r"RewriteCond +%\{REQUEST_FILENAME\} +!-[fdl]|RewriteRule +\S+ +/?index\.php\b", re.IGNORECASE
 )
+# The lines that WordPress itself writes (WP_Rewrite::mod_rewrite_rules).
+_WORDPRESS_LINES = (
+    "RewriteEngine On",
+    "RewriteRule .* - [E=HTTP_AUTHORIZATION:%{HTTP:Authorization}]",
+    "RewriteBase /",
+    r"RewriteRule ^index\.php$ - [L]",
+    "RewriteCond %{REQUEST_FILENAME} !-f",
+    "RewriteCond %{REQUEST_FILENAME} !-d",
+    "RewriteRule . /index.php [L]",
+)
+# An unconditional rule that ends the rewriting of index.php. The group is what precedes it.
+_STOP_RULE_PATTERN = re.compile(
+    r"^([ \t]*Rewrite(?:Engine|Base|Rule)\b.*\n(?:[ \t\r]*(?:#.*)?\n)*)(?=[ \t]*RewriteRule \^index\\\.php\$ - \[L\])",
+    re.MULTILINE,
+)
+
+
+def get_cached_scripts_pattern(app: App) -> str:
+    """Return the rewrite pattern for the scripts whose pages may be cached."""
+    return r"^\w[\w/-]*\.php$" if app is PHP else r"^index\.php$"
+
+
+def build_cache_rule(pattern: str, script: str = "$0") -> str:
+    """Return the rewrite rule that sends an anonymous request for ``script`` to the page cache.
+
+    It does nothing unless the virtual host has given the request a key (templates/apache/page-cache.part).
+    """
+    return (
+        "RewriteCond %{REMOTE_USER}%{ENV:no-cache}%{ENV:REDIRECT_no-cache}|%{ENV:WEBHA_PAGE} ^\\|(\\w+)$\n"
+        f"RewriteRule {pattern} /webha-cache/%1 [L,E=WEBHA_CACHE_KEY:%1,E=WEBHA_SCRIPT:{script}]"
+    )
+
+
+def build_image_rules(app: App) -> str:
+    """Return the rewrite rules that serve the AVIF and WebP copies of WordPress's plugin Converter for Media.
+
+    The plugin writes the same rules into the uploads, where Apache ignores them, and refuses to work without them.
+    """
+    content = "%{DOCUMENT_ROOT}/wp-content"
+    return "".join(
+        f"RewriteCond {content}/plugins/webp-converter-for-media -d\n"
+        f"RewriteCond %{{HTTP_ACCEPT}} image/{kind}\n"
+        "RewriteCond %{QUERY_STRING} !original$\n"
+        "RewriteCond %{REQUEST_URI} ^/wp-content/(uploads/.+)\n"
+        f"RewriteCond {content}/uploads-webpc/%1.{kind} -f\n"
+        "RewriteCond %{REQUEST_FILENAME} -f\n"
+        f"RewriteRule \\.(jpe?g|png|gif|webp)$ /wp-content/uploads-webpc/%1.{kind} [NC,L]\n"
+        for kind in (("avif", "webp") if app is WORDPRESS else ())
+    )
+
+
+def adapt_top_level_file(text: str, template: str, app: App) -> str | None:
+    """Return the text that Apache gets for a site's top-level .htaccess, or None if it needs none.
+
+    The application's standard file is left out: the virtual host has the same rules, and need not parse them for each
+    request. Any other rewrite rules replace the virtual host's, so its last rules are added where they end.
+    ``template`` is the content of :data:`DRUPAL_TEMPLATE`, if the site has that file.
+    """
+    lines = _split_lines(text)
+    rules = [line for line in lines if not line.lower().startswith(("<ifmodule mod_rewrite.c>", "</ifmodule>"))]
+    if lines == _split_lines(template) or rules == [line for line in _WORDPRESS_LINES if line in rules]:
+        return None
+    if not any(line.lower().startswith("rewrite") for line in lines):
+        return text
+    index_rule = build_cache_rule(r"^index\.php$")
+    text = _STOP_RULE_PATTERN.sub(lambda match: f"{match[1]}{index_rule}\n", text)
+    cache_rule = f"RewriteCond %{{REQUEST_FILENAME}} -f\n{build_cache_rule(get_cached_scripts_pattern(app))}"
+    return f"{text}\n\n{build_image_rules(app)}{cache_rule}\n"
+
+
+def has_access_rules(text: str) -> bool:
+    """Return True if a .htaccess file denies access to anything, or asks for a password."""
+    return any(re.match(r"deny |require (?!all granted)", line, re.IGNORECASE) for line in _split_lines(text))
+
+
+def list_ignored_in_code(text: str, template: str = "") -> list[str]:
+    """Return the directives that Apache ignores even with ``htaccess = "all"``, except for those in ``template``."""
+    applied, standard_lines = {name.lower() for name in CODE_DIRECTIVES}, _parse_directive_lines(template)
+    lines = [line for line in _parse_directive_lines(text) if line not in standard_lines]
+    listings = ["Options +Indexes" for line in lines if re.match(r"options.* \+?indexes", line, re.IGNORECASE)]
+    names = [name for name in _list_other_than_access(lines) if name.lower() not in applied]
+    return [*listings[:1], *names]
+
+
+def list_ignored_in_writable(text: str) -> list[str]:
+    """Return the directives that Apache ignores in a writable folder, except for those that turn PHP off there."""
+    names = _list_other_than_access(_parse_directive_lines(text))
+    return [
+        name for name in names if not re.fullmatch(r"\w+handler|php_flag|rewrite(cond|options)", name, re.IGNORECASE)
+    ]
+
+
+def _list_other_than_access(lines: Iterable[str]) -> list[str]:
+    names = dict.fromkeys(line.split()[0] for line in lines)
+    patterns = (_HARMLESS_DIRECTIVE_PATTERN, _ACCESS_DIRECTIVE_PATTERN)
+    return [name for name in names if not any(pattern.fullmatch(name) for pattern in patterns)]
 
 
 def find_ignored_directives(served_dir: Path, app: App) -> list[str]:
-    """Return the .htaccess files with directives that Apache ignores, and the names of those.
+    """Return the .htaccess files with directives that Apache ignores with ``htaccess = "access"``, and their names.
 
     An entry looks like ``old/.htaccess (RedirectMatch)``.
     """
@@ -58,23 +161,11 @@ def find_ignored_directives(served_dir: Path, app: App) -> list[str]:
     return entries[:_MAX_REPORTED_FILES]
 
 
-def read_recorded_directives(root: Path) -> list[str]:
-    """Return the ignored directives that were recorded for the current release.
-
-    The list is empty for code that was unpacked by hand.
-    """
-    try:
-        return list(json.loads((root / RELEASE_MARKER_FILE).read_text()).get(METADATA_KEY, ()))
-    except FileNotFoundError:
-        return []
-
-
 def describe_ignored_directives(files: Iterable[str]) -> str:
     """Return a warning about the result of :func:`find_ignored_directives`, or an empty string."""
     file_list = ", ".join(files)
     return (
-        f"Apache does not follow all of {file_list}: put those lines into apache_rules, "
-        "and take them out there (docs/sites.md, .htaccess)"
+        f'Apache ignores rules in {file_list}: set htaccess = "all" and run deploy.py (docs/sites.md, .htaccess)'
         if file_list
         else ""
     )
@@ -94,6 +185,11 @@ def _find_htaccess_files(served_dir: Path, app: App) -> Iterator[Path]:
 
 def _parse_directive_lines(text: str) -> list[str]:
     """Return the directive lines, without comments, section tags and standard application rules."""
-    joined_text = _WORDPRESS_BLOCK_PATTERN.sub("", text).replace("\\\n", " ")
-    lines = (" ".join(line.split()) for line in joined_text.splitlines())
-    return [line for line in lines if line and line[0] not in "#<" and not _FRONT_CONTROLLER_PATTERN.match(line)]
+    lines = _split_lines(_WORDPRESS_BLOCK_PATTERN.sub("", text))
+    return [line for line in lines if line[0] != "<" and not _FRONT_CONTROLLER_PATTERN.match(line)]
+
+
+def _split_lines(text: str) -> list[str]:
+    """Return the lines that are not empty or comments, with continuations joined and single spaces."""
+    lines = (" ".join(line.split()) for line in re.sub(r"\\\r?\n", " ", text).split("\n"))
+    return [line for line in lines if line and line[0] != "#"]

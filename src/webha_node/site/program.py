@@ -25,13 +25,13 @@ from webha_node.site import (
     drush_runner,
     exporter,
     first_release,
-    htaccess,
     importer,
     journal,
     layout,
     local_releases,
     release_store,
     web_server,
+    writable,
 )
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
@@ -111,6 +111,7 @@ def activate_release(site: Application, release: str, before: str) -> None:
     """
     recover_interrupted_change(site)
     if layout.get_current_release(site.root) != release:
+        writable.create_folders(site.root, release)
         print_change_result(site, change.change_release(site, release, before, print))
     web_server.record_served_release(site.root)
 
@@ -133,6 +134,7 @@ def roll_back_release(site: Application, release: str, restore: bool) -> None:
     """Return to a release that is still stored; with ``restore``, restore its database as well."""
     recover_interrupted_change(site)
     if layout.get_current_release(site.root) != release:
+        writable.create_folders(site.root, release)
         entry = (
             change.roll_back_with_database(site, release)
             if restore
@@ -152,6 +154,16 @@ def activate_first_release(site: Application, release: str) -> None:
     first_release.activate_first_release(site.root, release)
     web_server.reload_with_current_release(site.root)  # after a reset, PHP may still hold the previous site's code
     web_server.record_served_release(site.root)
+
+
+def create_writable_folders(site: Application) -> None:
+    """Create the current release's writable folders on the volume. Does nothing for code that is not a release."""
+    if release := layout.get_current_release(site.root):
+        if local_releases.needs_local_copy(site.root, release):
+            local_releases.ensure_local_copy(site.root, release)
+        writable.create_folders(site.root, release)
+        if not release.endswith(layout.LOCAL_SUFFIX):
+            layout.switch_release(site.root, release)  # links the folders at the top of the docroot
 
 
 def fetch_local_release(site: Application, release: str) -> None:
@@ -176,8 +188,6 @@ def import_database_or_uploads(
         if what == "database":
             importer.import_database(site, site.database, Path(path), checksum)
             verify_imported_front_page(site)
-            if line := htaccess.describe_ignored_directives(htaccess.read_recorded_directives(site.root)):
-                print(line)
         else:
             importer.import_uploads(site.root, Path(path), checksum, files, private=what == "private")
     finally:
@@ -203,7 +213,8 @@ def export_site(site: Application) -> None:
 
 
 def rebuild_caches(site: Application) -> None:
-    """Discard all of the site's caches."""
+    """Discard all of the site's caches after a restore, which may also have removed writable folders."""
+    create_writable_folders(site)
     site.rebuild_caches(layout.get_current_release(site.root) or "")
 
 
@@ -239,4 +250,5 @@ LOCKED_ACTIONS: dict[str, Callable[..., None]] = {
     "bring": import_database_or_uploads,
     "export": export_site,
     "rebuild": rebuild_caches,
+    "writable": create_writable_folders,
 }

@@ -4,6 +4,8 @@ For a release on the local disk, it points to a directory of symlinks with one f
 those points to the local release or, for files that belong to no release (uploads, settings, the owner's icon or
 verification file), to the volume. A file of the release is therefore served without any access to the volume. For code
 on the volume, the DocumentRoot points to the docroot itself.
+
+The top-level .htaccess of a local release is linked to an adapted copy (:mod:`webha_node.site.htaccess`).
 """
 
 import fcntl
@@ -12,11 +14,13 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import layout
+from webha_node.site import htaccess, layout, writable
 from webha_node.site.layout import CURRENT_LINK, LOCAL_SUFFIX
+from webha_node.system.files import write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
 LINK_DIRS_NAME = ".www"  # next to that symlink; holds one directory of symlinks per release
+HTACCESS_COPIES_NAME = ".htaccess-copies"  # next to that symlink; holds one file per release
 
 
 def get_document_root() -> Path:
@@ -38,12 +42,15 @@ def update_document_root(root: Path) -> None:
         target = root
         if release is not None and release.endswith(LOCAL_SUFFIX):
             target = link_dirs / release
-            _sync_symlinks(target, dict(list_link_targets(root, release)))
+            with suppress(layout.LayoutError):  # a deploy or update reports this, and the site must still be served
+                writable.link_folders(root, release)
+            _sync_symlinks(target, _adapt_htaccess(root, release, dict(list_link_targets(root, release))))
         if not get_document_root().is_symlink() or get_document_root().readlink() != target:
             layout.replace_symlink(get_document_root(), str(target))
         for link_dir in link_dirs.iterdir():
             if link_dir != target:
                 _remove_link_directory(link_dir, target)
+                (layout.LOCAL_RELEASES_DIR / HTACCESS_COPIES_NAME / link_dir.name).unlink(missing_ok=True)
 
 
 def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:
@@ -58,6 +65,29 @@ def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:
         is_release_link = entry.is_symlink() and str(entry.readlink()).startswith(f"{CURRENT_LINK}/")
         if entry.name == app.shared or not (is_release_link or entry.name.startswith(".webha")):
             yield entry.name, entry
+
+
+def _adapt_htaccess(root: Path, release: str, targets: dict[str, Path]) -> dict[str, Path]:
+    """Return ``targets`` with the adapted copy of the top-level .htaccess in its place, or without it."""
+    app, served_dir = layout.detect_app_and_served_dir(layout.get_release_dir(root, release))
+    others = {name: path for name, path in targets.items() if name != htaccess.FILE_NAME}
+    original, template = _read_text(targets.get(htaccess.FILE_NAME)), _read_text(served_dir / htaccess.DRUPAL_TEMPLATE)
+    text = htaccess.adapt_top_level_file(original, template, app)
+    if text is None:
+        return others
+    copy = layout.LOCAL_RELEASES_DIR / HTACCESS_COPIES_NAME / release
+    if _read_text(copy) != text:
+        copy.parent.mkdir(exist_ok=True)
+        write_atomically(copy, text)
+    return others | {htaccess.FILE_NAME: copy}
+
+
+def _read_text(path: Path | None) -> str:
+    """Return a file's text, or an empty string if it does not exist. Other errors must not pass for an empty file."""
+    try:
+        return path.read_text(encoding="utf-8", errors="surrogateescape") if path else ""
+    except FileNotFoundError:
+        return ""
 
 
 def _sync_symlinks(folder: Path, targets: dict[str, Path]) -> None:

@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import time
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from unittest.mock import patch
@@ -43,7 +43,7 @@ needs_apache = pytest.mark.skipif(
 NOBODY = pwd.getpwnam("www-data")
 VOLUME = "/var/www/html/drupal"
 _DEBIANS_MODULES = ("authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "dir", "mime")
-_MODULES = (*_DEBIANS_MODULES, "filter", "deflate", "rewrite", "headers", "expires", "status")
+_MODULES = (*_DEBIANS_MODULES, "access_compat", "filter", "deflate", "rewrite", "headers", "expires", "status")
 _PATHS = (
     get_document_root(),
     VOLUME,
@@ -132,11 +132,20 @@ class Server:
         self.write(f"{get_document_root()}/{name}", text)
 
     def ask(
-        self, path: str, scheme: str = "https", password: str = "", source: str = "127.0.0.1", **headers: str
+        self,
+        path: str,
+        scheme: str = "https",
+        password: str = "",
+        source: str = "127.0.0.1",
+        *,
+        method: str = "GET",
+        content: Iterable[bytes] | bytes | None = None,
+        **headers: str,
     ) -> tuple[int, str, http.client.HTTPMessage]:
         """Return status, body and headers.
 
-        ``scheme`` may also be "health" or "active"; ``source`` is the client's loopback address.
+        ``scheme`` may also be "health" or "active"; ``source`` is the client's loopback address. An iterable
+        ``content`` is sent in chunks.
         """
         if password:
             headers["Authorization"] = f"Basic {b64encode(f'webha:{password}'.encode()).decode()}"
@@ -146,7 +155,7 @@ class Server:
             if scheme == "https"
             else http.client.HTTPConnection(*address, **options)
         )
-        connection.request("GET", path, headers={name.replace("_", "-"): value for name, value in headers.items()})
+        connection.request(method, path, content, {name.replace("_", "-"): value for name, value in headers.items()})
         answer = connection.getresponse()
         body = answer.read().decode(errors="replace")
         connection.close()

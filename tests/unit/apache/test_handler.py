@@ -13,7 +13,8 @@ from webha.settings.schema import Settings
 
 from ..prepared import planned
 
-NEW, OLD, FPM = WebNode(), WebNode("mod_php", is_running=True), WebNode("fpm", 9, is_running=True)
+NEW, OLD = WebNode(), WebNode("mod_php", is_running=True, htaccess="all")
+FPM = WebNode("fpm", 9, is_running=True, htaccess="all")
 
 
 def choose(*nodes, rules="", **settings):
@@ -28,13 +29,23 @@ def choose(*nodes, rules="", **settings):
         ((NEW, NEW, NEW), {"rules": "php_flag engine on"}, WebTier("mod_php")),
         ((NEW, OLD, OLD), {}, WebTier("mod_php")),
         ((FPM, NEW, FPM), {}, WebTier("fpm", 9)),
-        ((OLD, OLD, WebNode("mod_php")), {"php_handler": "fpm"}, WebTier("fpm", 0, ("a", "b"))),
+        ((OLD, OLD, WebNode("mod_php", htaccess="all")), {"php_handler": "fpm"}, WebTier("fpm", 0, ("a", "b"))),
         ((FPM, FPM, FPM), {"php_handler": "mod_php"}, WebTier("mod_php", 0, ("a", "b", "c"))),
-        ((FPM, WebNode("fpm", 9, is_switching=True), FPM), {}, WebTier("fpm", 9, ("b",))),
+        ((FPM, WebNode("fpm", 9, is_switching=True, htaccess="all"), FPM), {}, WebTier("fpm", 9, ("b",))),
     ],
 )
 def test_unset_means_what_the_cluster_runs(nodes, settings, tier):
     assert choose(*nodes, **settings) == tier
+
+
+@pytest.mark.parametrize(
+    ("configured", "settings", "htaccess", "is_upgrade"),
+    [(None, {}, "access", True), (None, {"htaccess": "all"}, "all", True), ("access", {}, "access", False)],
+)
+def test_an_existing_cluster_applies_all_htaccess_rules_only_on_request(configured, settings, htaccess, is_upgrade):
+    node = WebNode("fpm", 5, htaccess=configured)
+    tier = choose(node, NEW, node, **settings)
+    assert (tier.htaccess, tier.is_upgrade) == (htaccess, is_upgrade)
 
 
 @pytest.mark.parametrize(
@@ -75,7 +86,7 @@ def test_the_fact_reads_what_the_deploy_wrote(tmp_path):
     write("etc/apache2/conf-available/webha-server.conf", rendered["apache/webha-server.conf.j2"])
     write("etc/php/8.4/fpm/php.ini")
     write("run/php/php8.4-fpm.pid", time=4e9)
-    assert read() == WebNode("fpm", 5)
+    assert read() == WebNode("fpm", 5, htaccess="all")
     write("run/php/php8.4-fpm.pid")
     write("var/lib/webha/php-switch")
-    assert read() == WebNode("fpm", 5, is_switching=True, stale_fpm=("8.4",))
+    assert read() == WebNode("fpm", 5, is_switching=True, stale_fpm=("8.4",), htaccess="all")

@@ -32,10 +32,11 @@ def test_what_makes_the_pages_is_enabled_whatever_is_asked_for(debian, php):
         "status",
         "alias",
         "setenvif",
+        "env",
         "mpm_prefork",
         php,
     )
-    assert list_required_modules([php], debian) == (php, "alias", "setenvif", "mpm_prefork")
+    assert list_required_modules([php], debian) == (php, "alias", "setenvif", "env", "mpm_prefork")
     assert list_required_modules([php], debian, encrypted=True) == (php, "alias", "setenvif", "mpm_prefork", "ssl")
 
 
@@ -71,7 +72,7 @@ def test_threads_go_before_processes_come(tmp_path):
         assert (done.returncode, done.stderr) == (0, "")
     assert log.read_text().splitlines() == 2 * [
         "a2dismod -q -f mpm_event",
-        "a2enmod -q alias mpm_prefork php8.4 rewrite setenvif",
+        "a2enmod -q alias env mpm_prefork php8.4 rewrite setenvif",
         "a2ensite -q webha",
     ]
 

@@ -1,8 +1,10 @@
 """The page cache, with a real Apache and PHP-FPM."""
 
+import http.client
 import json
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -25,7 +27,7 @@ isset($_GET['control']) || header('Expires: Sun, 19 Nov 1978 05:00:00 GMT'); // 
 header('Date: Mon, 01 Jan 2024 00:00:00 GMT'); // as Drupal does
 isset($_GET['cookie']) && setcookie('session', 'secret');
 isset($_GET['vary']) && header("Vary: {$_GET['vary']}");
-isset($_GET['unbuffered']) && ob_end_flush();
+while (isset($_GET['unbuffered']) && ob_get_level()) { ob_end_flush(); }
 echo json_encode(['render' => uniqid('', true), 'filler' => bin2hex(random_bytes(30000))] + $_SERVER);
 isset($_GET['finish']) && fastcgi_finish_request();
 """
@@ -41,7 +43,21 @@ if (isset($_GET['early']) && (isset($_SERVER['HTTP_IF_NONE_MATCH']) || isset($_S
 }
 echo 'the page';
 """
-RULES = "<Location /staff>\nRequire ip 127.0.0.2\n</Location>\n<Files closed.php>\nRequire ip 127.0.0.2\n</Files>\n"
+RULES = """<Location /staff>
+Require ip 127.0.0.2
+</Location>
+<Files closed.php>
+Require ip 127.0.0.2
+</Files>
+CacheDisable /disabled
+SetEnvIf Request_URI ^/excluded/ no-cache
+<Location /section>
+CacheDisable on
+</Location>
+<Location /variable>
+SetEnv no-cache 1
+</Location>
+"""
 
 
 @pytest.fixture(scope="module")
@@ -120,7 +136,7 @@ def test_access_rules_run_before_the_cache(server, path):
 
 def test_a_key_cannot_be_requested_directly(server):
     page = fetch(server, "/staff/plan", source="127.0.0.2")
-    status, body, _ = server.ask(f"/index.php/webha-cache/{json.loads(page)['REDIRECT_WEBHA_CACHE_KEY']}")
+    status, body, _ = server.ask(f"/webha-cache/{json.loads(page)['REDIRECT_WEBHA_CACHE_KEY']}")
     assert (status, body == page) == (404, False)
 
 
@@ -208,3 +224,72 @@ def test_a_cached_page_is_answered_with_304_if_the_browser_has_it(server):
     server.publish("validated.php", VALIDATED_PAGE)
     fetch(server, "/validated.php?type=text/plain")
     assert server.ask("/validated.php?type=text/plain", If_None_Match='"1"')[0] == 304
+
+
+LATE_CHANGES = {
+    "DONOTCACHEPAGE": "define('DONOTCACHEPAGE', true);",
+    "no-store": "@header('Cache-Control: no-store');",
+    "cookie": "@setcookie('cart', '1');",
+    "fatal error": "missing_function();",
+    "out of memory": "ini_set('memory_limit', '4M'); str_repeat('x', 1 << 24);",
+    "fatal error at shutdown": "register_shutdown_function(fn () => missing_function());",
+}
+PUBLIC = "<?php header('Cache-Control: public, max-age=60'); echo uniqid('', true), str_repeat('.', 9000); "
+
+
+@pytest.mark.parametrize("change", LATE_CHANGES)
+def test_a_page_that_is_ruled_out_after_its_first_output_is_not_stored(server, change):
+    name = f"late{list(LATE_CHANGES).index(change)}.php"
+    server.publish(name, PUBLIC + LATE_CHANGES[change])
+    assert "HIT" not in "".join(server.ask(f"/{name}")[2].get("X-Cache", "") for _ in range(2))
+
+
+def test_half_a_page_does_not_replace_the_good_copy(short_lived):
+    short_lived.publish("index.php", PUBLIC + "is_file(__DIR__ . '/broken') && missing_function(); echo 'end';")
+    good = fetch(short_lived, "/")
+    short_lived.publish("broken", "")
+    time.sleep(3)
+    assert [fetch(short_lived, "/") for _ in range(2)] == [good, good]
+
+
+@pytest.mark.parametrize("ending", ["echo 'a'; echo ob_get_clean(), 'b';", "echo 'x'; ob_clean(); echo 'ab';"])
+def test_a_script_that_handles_the_output_buffer_itself_loses_no_output(server, ending):
+    name = f"buffer{len(ending)}.php"
+    server.publish(name, PUBLIC + ending)
+    assert fetch(server, f"/{name}").endswith("." * 9000 + "ab")
+
+
+@pytest.mark.parametrize("path", ["/disabled/a", "/excluded/a", "/section/a", "/variable/a", "/any?vary=*"])
+def test_an_excluded_page_is_not_stored(server, path):
+    assert fetch(server, path) != fetch(server, path)
+
+
+@pytest.mark.parametrize("headers", [{"X_HTTP_Method_Override": "DELETE"}, {"X_Original_URL": "/b"}, {"content": b"a"}])
+def test_a_request_that_applications_answer_differently_does_not_fill_the_cache(server, headers):
+    path = f"/override?{next(iter(headers))}"
+    assert fetch(server, path, **headers) != fetch(server, path)
+
+
+@pytest.mark.parametrize("kind", ["text/event-stream", "text/html"])
+def test_flushed_output_arrives_while_the_script_still_runs(server, kind):
+    name = f"stream{len(kind)}.php"
+    wait = f"for ($i = 0; $i < 100 && !is_file(__DIR__ . '/{name}.go'); $i++) {{ usleep(100000); clearstatcache(); }}"
+    headers = f"header('Content-Type: {kind}'); header('Cache-Control: max-age=60');"
+    server.publish(
+        name, f"<?php {headers} echo \"first\\n\"; @ob_flush(); flush(); {wait} echo $i < 100 ? 'soon' : 'late';"
+    )
+    with closing(http.client.HTTPConnection("127.0.0.1", server.ports["http"], timeout=60)) as connection:
+        connection.request("GET", f"/{name}")
+        response = connection.getresponse()
+        assert response.readline() == b"first\n"
+        server.publish(f"{name}.go", "")
+        assert response.read() == b"soon"
+
+
+@pytest.mark.parametrize(("setting", "lifetime"), [(None, None), (False, None), (True, "30")])
+def test_applications_are_told_to_declare_pages_public_only_if_the_owner_asks(setting, lifetime):
+    with run_apache(
+        app="php", page_cache_seconds=30, **({} if setting is None else {"page_cache_public": setting})
+    ) as server:
+        server.publish("index.php", PAGE)
+        assert json.loads(fetch(server, "/")).get("WEBHA_CACHE_SECONDS") == lifetime

@@ -125,3 +125,26 @@ def test_a_release_switch_reaches_fpm_and_lets_requests_finish():
 def test_a_dump_in_the_docroot_is_denied(server, name):
     server.publish(name, "rows")
     assert server.ask(f"/{name}")[0] == 403
+
+
+def test_php_gets_the_whole_of_a_chunked_body(server):
+    server.publish("length.php", "<?php echo strlen(file_get_contents('php://input'));")
+    assert server.ask("/length.php", method="POST", content=iter([b"x" * 1000] * 300))[:2] == (200, "300000")
+
+
+@pytest.mark.parametrize("cookie", ["", CACHE_BYPASS_COOKIE])
+@pytest.mark.parametrize(
+    ("name", "separator"), [("X-Drupal-Cache-Tags", " "), ("Content-Security-Policy", "; "), ("X-Own-List", ", ")]
+)
+def test_a_response_header_of_20_kb_arrives_unchanged(server, name, separator, cookie):
+    value = separator.join(f"node:{number}" for number in range(2000))
+    server.publish(f"{name}.php", f"<?php header('Cache-Control: max-age=60'); header('{name}: {value}'); echo 'page';")
+    for _ in range(2):
+        status, body, headers = server.ask(f"/{name}.php", Cookie=cookie)
+        assert (status, body, headers.get_all(name)) == (200, "page", [value])
+
+
+def test_the_applications_own_referrer_policy_is_the_only_one(server):
+    server.publish("policy.php", "<?php header('Referrer-Policy: no-referrer'); header('X-Generator: Drupal 11');")
+    headers = server.ask("/policy.php")[2]
+    assert (headers.get_all("Referrer-Policy"), headers["X-Generator"]) == (["no-referrer"], None)

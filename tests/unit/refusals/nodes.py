@@ -34,6 +34,7 @@ CONTROL = "@local"
 # A probe's questions as its script names them; those of a probe within a probe are quoted once more.
 _ASKED = re.compile(r"(?<!\")'@@webha-begin ([^']+)'")
 _ANSWERED = re.compile(r"^@@webha-begin (.+)$", re.MULTILINE)
+_NOT_CAPTURED = ("web tier", "site files", "table copies")  # optional queries of the status
 
 Questions = tuple[str, ...]
 Told = Mapping[str, Sequence[str]]  # node to what it answers otherwise
@@ -42,6 +43,7 @@ Told = Mapping[str, Sequence[str]]  # node to what it answers otherwise
 @cache
 def _captured(suite: str) -> dict[Questions, str]:
     answers = [text(suite, name) for name in FACTS]
+    answers += map(prepared.frame_answers, prepared.PLAIN_SITE)
     answers += map(prepared.frame_answers, (prepared.RESOURCES, prepared.NO_WEB_TIER, {"paths": ""}))
     return {tuple(_ANSWERED.findall(one)): one for one in answers}
 
@@ -111,7 +113,7 @@ class Nodes:
         """Answer in the place of :meth:`FakeConnector.run_shell_command`, after the other nodes were asked, too."""
         gevent.sleep(0)
         asked = command if isinstance(command, str) else command.get_raw_value()
-        questions = tuple(_ASKED.findall(asked))
+        questions = tuple(name for name in _ASKED.findall(asked) if name not in _NOT_CAPTURED)
         if asked == "sh -s":  # many questions at once; who gets no answer asks again by itself
             return True, CommandOutput([])
         if questions:

@@ -15,6 +15,7 @@ from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.render import render
 from webha.settings import failover
 from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, find_invalid_value_problems
+from webha.site.cron import DEFAULT_MINUTES
 from webha.site.decisions import build_trusted_host_patterns
 
 from ..cluster.test_cib import EMPTY, element
@@ -71,7 +72,7 @@ def fresh(data):
         "volume": data["gluster_volume"],
         "options": data["gluster_mount_options"],
         "vip": data["vip"],
-        "minutes": data["drupal_cron_minutes"],
+        "minutes": data["drupal_cron_minutes"] or DEFAULT_MINUTES,
         "database": data["drupal_db"],
         "user": data["drupal_db_user"],
         "openings": (

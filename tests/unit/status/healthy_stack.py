@@ -8,6 +8,7 @@ from webha.cluster.state import PageResponse
 from webha.lock.state import NodeLockState
 from webha.secrets.certificates import generate_ca, issue_certificate, parse_pem_certificates
 from webha.settings.schema import Settings
+from webha.site.table_copies import TableCopies
 from webha.status.decisions import build_report
 from webha.status.facts import BOOT_UNITS, OWN_UNITS
 from webha.status.hosts import DISK_FULL_PERCENT
@@ -103,6 +104,7 @@ def whole():
             drupal=SITE,
             releases=RELEASES,
             unfit=(),
+            table_copies=TableCopies("11.8", "7"),
             astray=(),
             points=POINTS,
             heal=0,

@@ -29,9 +29,10 @@ def test_the_report_is_json_with_the_layers_in_their_order():
     assert read["layers"]["galera"] == {
         "healthy": False,
         "problems": [f"{C}: {NOT_REACHED}", f"{B}: state unknown"],
+        "notes": [],
         "state": "primary component of 3",
     }
-    assert all(set(layer) == {"healthy", "problems", "state"} for layer in read["layers"].values())
+    assert all(set(layer) == {"healthy", "problems", "notes", "state"} for layer in read["layers"].values())
 
 
 def test_the_json_of_a_whole_cluster_is_healthy_in_every_layer():

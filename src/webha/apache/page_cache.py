@@ -1,0 +1,15 @@
+"""Header names that the page cache's Apache rules and PHP code share."""
+
+MARKER_HEADER = "X-Webha-Storable"  # PHP sets it on a complete, public page; visitors never see it
+# Requests with one of these headers go to PHP. Applications answer them differently, usually without a Vary header.
+BYPASS_HEADERS = (
+    *("Authorization", "X-WP-Nonce"),
+    *("If-Match", "If-Unmodified-Since", "If-Range", "Range"),
+    *("Content-Length", "Transfer-Encoding"),
+    *("X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override", "X-Original-URL", "X-Rewrite-URL"),
+)
+# Requests that differ in one of these headers never share a page.
+KEY_HEADERS = (
+    "Accept-Encoding",
+    *("Forwarded", "X-Forwarded-Host", "X-Forwarded-Port", "X-Forwarded-Prefix", "X-Forwarded-Proto"),
+)

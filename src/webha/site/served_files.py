@@ -1,0 +1,143 @@
+"""Find the files of the site that configure Apache or PHP, and the scripts at its top."""
+
+import io
+import re
+import tarfile
+from base64 import b64decode
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from posixpath import basename, dirname, normpath
+from shlex import quote
+
+from webha.ground import probe
+from webha.ground.conversions import JsonSerializable
+from webha.ground.fact import Probe
+from webha.settings.schema import Settings
+from webha_node.site import htaccess, writable
+from webha_node.site.apps import APPS, App
+from webha_node.site.webroot import get_document_root
+
+_USER_INI = ".user.ini"
+_INCOMPLETE = "incomplete"
+# Files on the volume are read from the local brick, which needs no round trip for each directory.
+_ENTER_CODE = """index=$(timeout 5 readlink -e {webroot}/index.php) || exit 0
+served=${{index%/*}}; case $served/ in {root}/*) served={brick}${{served#{root}}};; esac; cd "$served" || exit 0"""
+# Prints the files that find selects as one line: a compressed tar archive in base64.
+_PACK = """{{ timeout {seconds} find {arguments} -size -256k -print0 2>/dev/null
+[ $? != 124 ] || echo {incomplete} >&4; }} |
+head -z -n 5000 | tar --null --hard-dereference -T - -cz 2>/dev/null | base64 -w0 | sed 's/^/tar /'"""
+# Database tools and installers that are dangerous in any site.
+_TOOL_PATTERN = r"(?i)(adminer|phpminiadmin|phpinfo|info|installer).*"
+
+
+@dataclass(frozen=True)
+class ServedFiles(JsonSerializable):
+    """The site's .htaccess files by folder, its .user.ini files, and its top-level scripts.
+
+    Paths are relative to the served directory, which is ".".
+    """
+
+    code: Mapping[str, bytes] = field(default_factory=dict, repr=False)
+    writable: Mapping[str, bytes] = field(default_factory=dict, repr=False)
+    template: bytes = field(default=b"", repr=False)  # Drupal's standard .htaccess
+    user_ini_files: tuple[str, ...] = ()
+    scripts: tuple[str, ...] = ()
+    is_complete: bool = True  # False if the time for the search ran out
+
+
+class SiteFiles(Probe[ServedFiles]):
+    """The site's .htaccess and .user.ini files and its top-level scripts, as a :class:`ServedFiles`.
+
+    + root: mount point of the volume
+    + brick: path of the node's Gluster brick
+    + folders: the writable folders to search, as pairs of the served path and the path on the volume
+    + seconds: time limit for each search
+
+    Example::
+
+        host.get_fact(SiteFiles, root="/var/www/html/drupal", brick="/gluster")
+        # ServedFiles(user_ini_files=(".user.ini",), scripts=("adminer.php", "index.php"), is_complete=True)
+    """
+
+    def command(self, root: str, brick: str, folders: tuple[tuple[str, str], ...] = (), seconds: int = 3) -> str:
+        webroot = quote(str(get_document_root()))
+        skipped = " -o ".join(f"-path ./{name}" for name in (*htaccess.UNREAD_DIRS, "sites", "'.?*'"))
+        code = (
+            rf". ./{htaccess.DRUPAL_TEMPLATE} -type d \( {skipped} \) -prune -o -type f "
+            rf"\( -name {htaccess.FILE_NAME} -o -name {_USER_INI} -o -path ./{htaccess.DRUPAL_TEMPLATE} \)"
+        )
+        uploads = f"{' '.join(quote(stored) for _, stored in folders)} -type f -name {htaccess.FILE_NAME}"
+        pack_code, pack_uploads = (
+            f"exec 4>&1; {_PACK.format(arguments=arguments, seconds=seconds, incomplete=_INCOMPLETE)}"
+            for arguments in (code, uploads)
+        )
+        names = "; ".join(f"echo folder {served} {stored}" for served, stored in folders)
+        return probe.build_script(
+            {
+                "scripts": f"ls {webroot}/ 2>/dev/null | grep -E '[.]ph(p|ar|tml)$' || :",
+                "code": f"{_ENTER_CODE.format(webroot=webroot, root=quote(root), brick=quote(brick))}; {pack_code}",
+                "writable": f"cd {quote(brick)} 2>/dev/null || exit 0; {names}; {pack_uploads}" if folders else "true",
+            }
+        )
+
+    def answer(self, answers: probe.Answers) -> ServedFiles:
+        code, stored_files = _unpack_files(answers["code"]), _unpack_files(answers["writable"])
+        folders = [line.split()[1:] for line in answers["writable"].lines if line.startswith("folder ")]
+        return ServedFiles(
+            code={dirname(path) or ".": text for path, text in code.items() if basename(path) == htaccess.FILE_NAME},
+            writable={
+                dirname(served + path.removeprefix(stored)): text
+                for served, stored in folders
+                for path, text in stored_files.items()
+                if path.startswith(f"{stored}/")
+            },
+            template=code.get(htaccess.DRUPAL_TEMPLATE, b""),
+            user_ini_files=tuple(sorted(path for path in code if basename(path) == _USER_INI)),
+            scripts=tuple(answers["scripts"].lines),
+            is_complete=_INCOMPLETE not in (*answers["code"].lines, *answers["writable"].lines),
+        )
+
+
+def _unpack_files(answer: probe.Answer) -> dict[str, bytes]:
+    """Return the content of each file in the archive that :data:`_PACK` has printed. Raises ValueError."""
+    packed = next((line.removeprefix("tar ") for line in answer.lines if line.startswith("tar ")), None)
+    if packed is None:
+        return {}
+    try:
+        with tarfile.open(fileobj=io.BytesIO(b64decode(packed)), errors="replace") as archive:
+            files = {normpath(member.name): archive.extractfile(member) for member in archive}
+            return {re.sub(r"[\x00-\x1f\x7f-\x9f]", "?", name): file.read() for name, file in files.items() if file}
+    except (tarfile.TarError, EOFError) as error:
+        raise ValueError(error) from error
+
+
+def list_served_writable_folders(data: Settings) -> tuple[tuple[str, str], ...]:
+    """Return the ``folders`` argument of :class:`SiteFiles` for these settings."""
+    app = APPS[data.app]
+    others = [
+        (folder, writable.get_volume_path(app, folder, kind))
+        for folder, kind in data.all_writable_folders.items()
+        if kind in writable.SERVED_KINDS and not folder.startswith("../")
+    ]
+    return (app.uploads_url, app.uploads), *others
+
+
+def describe_code_files(files: ServedFiles, app: App) -> list[str]:
+    """Name the scripts that visitors can run besides the application's own, and the settings that have no effect."""
+    notes = []
+    if scripts := [name for name in files.scripts if _is_foreign_script(name, app)]:
+        notes.append(f"visitors can run {', '.join(scripts)} at the top of the site: remove what you do not need")
+    if files.user_ini_files:
+        notes.append(f"PHP ignores {', '.join(files.user_ini_files[:10])}: move the values to php_settings")
+    ignored = [
+        f"{normpath(f'{folder}/{htaccess.FILE_NAME}')} ({', '.join(names)})"
+        for folder, content in sorted(files.code.items())
+        if (names := htaccess.list_ignored_in_code(content.decode("latin-1"), files.template.decode("latin-1")))
+    ]
+    if ignored:
+        notes.append(f"Apache ignores rules in {', '.join(ignored[:10])}: use php_settings or apache_rules for them")
+    return notes
+
+
+def _is_foreign_script(name: str, app: App) -> bool:
+    return not re.fullmatch(app.entry_points, name) if app.entry_points else bool(re.fullmatch(_TOOL_PATTERN, name))

@@ -1,0 +1,88 @@
+"""The fact and the operation for the folders that the site writes to besides its uploads."""
+
+from collections.abc import Iterable, Mapping
+from shlex import quote
+
+from pyinfra.api.command import StringCommand
+from pyinfra.context import host
+
+from webha.ground import probe, shell
+from webha.ground.fact import Probe
+from webha.machine.operations import Commands
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha_node.site import writable
+from webha_node.site.apps import APPS
+from webha_node.site.layout import CURRENT_LINK
+
+_TIMEOUT_SECONDS = 3600  # a new folder starts with a copy of the release's files, which may be large
+# Prints each folder that the release has recorded, with its target if that exists.
+_LIST_SCRIPT = """timeout 10 ls -d {root}/. >/dev/null || exit 1
+[ -L {root}/{current} ] || {{ echo flat; exit 0; }}
+cd -P {root}/{current} 2>/dev/null || exit 0
+for record in $(ls -A {records} ../{records} 2>/dev/null | grep -v ':$'); do
+  folder=$(echo "$record" | sed 's,%2F,/,g')
+  echo "$folder $([ ! -d "$folder" ] || readlink "$folder")"
+done"""
+
+
+class WritableLinks(Probe[Mapping[str, str] | str]):
+    """The target of each writable folder's symlink in this node's current release, or "flat" if there is no release.
+
+    + root: mount point of the volume
+
+    Example::
+
+        host.get_fact(WritableLinks, root="/var/www/html/drupal")
+        # {"wp-content/cache": "/var/www/html/drupal/.webha-state/writable/wp-content/cache"}
+    """
+
+    def command(self, root: str) -> str:
+        script = _LIST_SCRIPT.format(root=quote(root), current=CURRENT_LINK, records=writable.RECORDS_DIR)
+        return probe.build_script({"links": script})
+
+    def answer(self, answers: probe.Answers) -> Mapping[str, str] | str:
+        lines = answers["links"].lines
+        return "flat" if lines == ["flat"] else dict(line.partition(" ")[::2] for line in lines)
+
+
+@operation()
+def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Iterable[str]) -> Commands:
+    """Create the site's writable folders on the volume, and link them on all nodes. Run this on one node only.
+
+    The Apache step must have protected the same folders. A folder that is no longer listed loses its link, and its
+    files stay on the volume.
+
+    + folders: the kind of each folder, by its path relative to the served directory
+    + app: name of the application
+    + root: mount point of the volume
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        writable_folders(
+            folders={"wp-content/cache": "cache"},
+            app="wordpress",
+            root="/var/www/html/drupal",
+            nodes=["web1", "web2", "web3"],
+        )
+    """
+    desired = {name: f"{root}/{writable.get_volume_path(APPS[app], name, kind)}" for name, kind in folders.items()}
+    links_by_node = get_fact_from_hosts(WritableLinks, nodes, root=root)
+    if all(links == desired or (links == "flat" and not desired) for links in links_by_node.values()):
+        host.noop("the folders are linked")
+        return
+    if "flat" in links_by_node.values():
+        raise shell.RefusedError(
+            "writable_folders needs a release, but the site was unpacked by hand: set site_source, run tasks/site.py"
+        )
+    all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS), WritableLinks()
+
+    def link_and_check() -> None:
+        all_nodes.call_program(host.name, "site", {"do": "writable"})
+        all_nodes.call_program_on_all(links_by_node, "site", {"do": "follow"})
+        for name in links_by_node:
+            if fact.parse_output(all_nodes.run(name, StringCommand(fact.command(root))).splitlines()) != desired:
+                raise ValueError(f"{name} has other writable folders than the settings: run tasks/apache.py first")
+
+    yield from run_or_refuse(link_and_check)

@@ -1,0 +1,131 @@
+"""Folders besides the uploads that the site writes to, such as ``wp-content/cache``.
+
+Each is stored on the volume, and a symlink in the release leads there. The folders are listed in a file that the Apache
+step writes together with their access rules, so a folder never becomes writable before it is protected. The symlinks
+are not part of a release's archive, because the list may change while the release runs.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import quote, unquote
+
+from webha_node.site import layout
+from webha_node.site.apps import App
+from webha_node.site.drush_runner import WEB_SERVER_USER
+from webha_node.site.layout import BUNDLED_SHARED_DIR, LayoutError
+from webha_node.site.state_folders import STATE_DIR
+
+CONFIG_PATH = Path("/etc/webha/writable-folders.json")
+KINDS = ("public", "private", "cache", "backups")
+SERVED_KINDS, BACKED_UP_KINDS = ("public", "cache"), ("public", "private")
+BACKED_UP_DIR = ".webha-writable"  # in the application's shared directory
+# In a release: one directory for each symlink. It holds the folder that the symlink has replaced, if there was one.
+RECORDS_DIR = f"{BUNDLED_SHARED_DIR}/.writable"
+_ORIGINAL = "original"
+
+
+def read_folders() -> dict[str, str]:
+    """Return the kind of each folder, by its path relative to the served directory."""
+    try:
+        return dict(json.loads(CONFIG_PATH.read_text())["folders"])
+    except FileNotFoundError:
+        return {}
+
+
+def get_volume_path(app: App, folder: str, kind: str) -> str:
+    """Return where a folder is stored, relative to the top of the volume."""
+    parent = f"{app.shared}/{BACKED_UP_DIR}" if kind in BACKED_UP_KINDS else f"{STATE_DIR}/writable"
+    return f"{parent}/{folder.replace('../', '_project/')}"
+
+
+def create_folders(root: Path, release: str) -> None:
+    """Create the missing folders on the volume, and link the release to them. Only one node may do this at a time.
+
+    A new folder starts with the files that the release has in its place. Raises LayoutError or OSError.
+    """
+    release_dir = layout.get_release_dir(root, release)
+    app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    for folder, kind in read_folders().items():
+        link, target = _locate_link(release_dir, served_dir, folder), root / get_volume_path(app, folder, kind)
+        if target.is_dir():
+            continue
+        _create_parents(target)
+        former_targets = [root / get_volume_path(app, folder, other_kind) for other_kind in KINDS]
+        if former_target := next(filter(Path.is_dir, former_targets), None):
+            former_target.rename(target)
+        else:
+            _copy_for_web_server(
+                _get_record_dir(release_dir, folder) / _ORIGINAL if link.is_symlink() else link, target
+            )
+    link_folders(root, release)
+
+
+def link_folders(root: Path, release: str) -> None:
+    """Make the release's symlinks match the list. A folder that the volume lacks so far gets none.
+
+    This accesses the volume only if something is missing. Raises LayoutError or OSError.
+    """
+    release_dir, folders = layout.get_release_dir(root, release), read_folders()
+    app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    for folder in set(list_linked_folders(release_dir)) - folders.keys():
+        link, record_dir = _locate_link(release_dir, served_dir, folder), _get_record_dir(release_dir, folder)
+        if link.is_symlink():
+            link.unlink()
+        if os.path.lexists(record_dir / _ORIGINAL):
+            (record_dir / _ORIGINAL).rename(link)
+        record_dir.rmdir()
+    for folder, kind in folders.items():
+        link, target = _locate_link(release_dir, served_dir, folder), root / get_volume_path(app, folder, kind)
+        record_dir = _get_record_dir(release_dir, folder)
+        if (record_dir.is_dir() and link.is_symlink() and link.readlink() == target) or not target.is_dir():
+            continue
+        (release_dir / BUNDLED_SHARED_DIR).mkdir(mode=0o700, exist_ok=True)
+        record_dir.mkdir(parents=True, exist_ok=True)
+        if link.is_dir() and not link.is_symlink():
+            link.rename(record_dir / _ORIGINAL)
+        _create_parents(link)
+        layout.replace_symlink(link, str(target))
+
+
+def list_linked_folders(release_dir: Path) -> Iterator[str]:
+    """Yield the folders for which the release has a symlink."""
+    return (unquote(record_dir.name) for record_dir in (release_dir / RECORDS_DIR).glob("*"))
+
+
+def _get_record_dir(release_dir: Path, folder: str) -> Path:
+    return release_dir / RECORDS_DIR / quote(folder, safe="")
+
+
+def _locate_link(release_dir: Path, served_dir: Path, folder: str) -> Path:
+    """Return the path of a folder's symlink. Raises LayoutError if the release has no place for it."""
+    link = Path(os.path.normpath(served_dir / folder))
+    is_inside = link.parent.resolve().is_relative_to(release_dir.resolve()) and not served_dir.is_relative_to(link)
+    if not is_inside or link.is_file():
+        raise LayoutError(
+            f"writable_folders has {folder}, which is {'a file' if is_inside else 'not a folder inside the project'} "
+            f"in the release {release_dir.name}: correct the setting, then run deploy.py"
+        )
+    return link
+
+
+def _create_parents(path: Path) -> None:
+    """Create the missing parents of ``path`` so that the web server can enter them, whatever the umask."""
+    for parent in reversed([parent for parent in path.parents if not parent.is_dir()]):
+        parent.mkdir()
+        parent.chmod(0o755)
+
+
+def _copy_for_web_server(source: Path, target: Path) -> None:
+    """Create ``target`` with a copy of the files in ``source``, if that exists. It appears only when it is complete."""
+    staging_dir = target.with_name(f".{target.name}.part")
+    shutil.rmtree(staging_dir, ignore_errors=True)
+    if source.is_dir():
+        shutil.copytree(source, staging_dir, symlinks=True)
+    staging_dir.mkdir(exist_ok=True)
+    subprocess.run(["chown", "-RP", f"{WEB_SERVER_USER}:", staging_dir], check=True)
+    staging_dir.chmod(0o2775)
+    staging_dir.rename(target)

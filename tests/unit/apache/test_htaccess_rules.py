@@ -1,0 +1,207 @@
+"""The .htaccess files in a site's code and in its writable folders, as a real Apache applies them."""
+
+import shutil
+
+import pytest
+
+from webha.apache.folder_guards import closes_folder
+from webha_node.site.apps import WORDPRESS
+from webha_node.site.htaccess import adapt_top_level_file
+
+from .real_server import needs_apache, run_apache
+
+pytestmark = needs_apache
+UPLOADS = "wp-content/uploads"
+PAGE = """<?php header('Cache-Control: max-age=60');
+echo $_SERVER['REQUEST_URI'], ' ', $_SERVER['QUERY_STRING'], ' ', uniqid();"""
+STANDARD_RULES = r"""# BEGIN WordPress
+<IfModule mod_rewrite.c>
+RewriteEngine On
+RewriteRule .* - [E=HTTP_AUTHORIZATION:%{HTTP:Authorization}]
+RewriteBase /
+RewriteRule ^index\.php$ - [L]
+RewriteCond %{REQUEST_FILENAME} !-f
+RewriteCond %{REQUEST_FILENAME} !-d
+RewriteRule . /index.php [L]
+</IfModule>
+# END WordPress
+"""
+OWN_RULES = r"""Redirect 301 /old /new
+RedirectMatch 301 ^/index\.php/(.*) /$1
+Header set X-Team web
+<FilesMatch "\.php$">
+    SetHandler application/x-lsphp
+</FilesMatch>
+php_value auto_prepend_file none
+RewriteEngine On
+RewriteRule ^shop/(\d+)$ index.php?product=$1 [L]
+RewriteRule ^wp-content/uploads/members/ index.php?download [L]
+RewriteCond %{REMOTE_ADDR} =127.0.0.3
+RewriteRule ^index\.php$ - [F]
+"""
+GUARDS = {
+    "forbidden": "RewriteEngine On\nRewriteRule .* - [F]",
+    "to PHP": "<IfModule mod_rewrite.c>\r\n  rewriterule ^(.*)$ /index.php?file=$1 [L]\r\n</IfModule>\r\n",
+    "to a route": "RewriteRule ^(.*)$ /download/$1 [L]\n",
+    "without a cookie": "RewriteCond %{HTTP_COOKIE} !logged_in\nRewriteRule . - [NC,R=403,L]\n",
+    "either condition": "RewriteCond %{HTTPS} on [NC,OR]\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule . - [F]",
+    "after a harmless rule": "RewriteCond %{HTTP_ACCEPT} webp\nRewriteRule (.*) $1.webp\nRewriteRule . - [G]",
+    "not only PHP": "RewriteRule \\.(php|pdf)$ - [F]\n",
+    "continued": "RewriteRule .* - \\\n [F]\n",
+    "redirect": "RedirectMatch 404 .*\n",
+    "action": "Action guard /guard.php\nAddHandler guard .pdf\n",
+    "variable": "SetEnvIf Remote_Addr . blocked\nDeny from env=blocked\n",
+    "byte order mark": "\ufeffdeny from all\n",
+}
+HARMLESS = {
+    "empty": "",
+    "WebP": (
+        "<IfModule mod_rewrite.c>\nRewriteEngine On\nRewriteCond %{QUERY_STRING} original$\nRewriteRule . - [L]\n"
+        "RewriteCond %{HTTP_ACCEPT} image/webp\nRewriteCond %{DOCUMENT_ROOT}/$1.webp -f\n"
+        "RewriteRule (.+)\\.jpg$ /wp-content/uploads-webpc/$1.jpg.webp [NC,T=image/webp,L]\n</IfModule>\n"
+    ),
+    "missing files": STANDARD_RULES,
+    "no PHP": "RewriteCond %{REQUEST_URI} \\.php$\nRewriteRule .* - [F,L,NC]\nRewriteRule \\.(php|phtml)$ - [F]\n",
+    "handlers": "SetHandler application/x-httpd-php\nAddHandler application/x-httpd-php .pdf\nphp_flag engine on\n",
+    "comment": "# RewriteRule .* - [F]\n" * 2000,
+}
+
+
+@pytest.fixture(scope="module", params=["fpm", "mod_php"])
+def server(request, tmp_path_factory):
+    rules = tmp_path_factory.mktemp("htaccess") / "rules.conf"
+    rules.write_text(f"SetEnvIf Request_URI ^/{UPLOADS}/exempt/ WEBHA_KEEP_OPEN\n")
+    settings = {"writable_folders": {"exports": "public"}, "apache_rules": str(rules)}
+    with run_apache(app="wordpress", php_handler=request.param, **settings) as server:
+        server.publish("index.php", PAGE)
+        yield server
+
+
+@pytest.fixture(params=[OWN_RULES, OWN_RULES + STANDARD_RULES], ids=["own rules", "own and standard rules"])
+def site(server, request):
+    server.publish(".htaccess", adapt_top_level_file(request.param, "", WORDPRESS))
+    yield server
+    (server.root / ".htaccess").unlink()
+
+
+def test_redirects_headers_and_rewrite_rules_at_the_top_apply(site):
+    site.publish(f"{UPLOADS}/members/a.pdf", "secret")
+    status, _, headers = site.ask("/old")
+    assert (status, headers["Location"].endswith("/new")) == (301, True)
+    assert site.ask("/shop/7")[1].startswith("/shop/7 product=7 ")
+    assert site.ask(f"/{UPLOADS}/members/a.pdf")[1].split()[1] == "download"
+    assert site.ask("/a/page")[2]["X-Team"] == "web"
+
+
+@pytest.mark.parametrize("path", ["/", "/a/page", "/shop/8"])
+def test_pages_are_cached_behind_the_owners_rules(site, path):
+    first, second = site.ask(path), site.ask(path)
+    assert (first[0], first[1].split()[0], second[2]["X-Team"]) == (200, path, "web")
+    assert (first[1] == second[1]) == site.is_fpm
+    assert site.ask(path, source="127.0.0.3")[0] == 403
+
+
+@pytest.mark.parametrize(
+    "path", [".git/config", "dump.sql", "wp-config.php", "wp-content/plugins/a/a.php", f"{UPLOADS}/a.php"]
+)
+def test_the_owners_rules_displace_no_protection(site, path):
+    site.publish("wp-content/plugins/a/.htaccess", "RewriteEngine Off\n<Files *>\nRequire all granted\n</Files>\n")
+    site.publish(path, "content")
+    assert site.ask(f"/{path}")[0] == 403
+
+
+def test_rules_in_a_plugins_folder_apply(server):
+    server.publish("wp-content/plugins/b/.htaccess", "RewriteEngine On\nRewriteRule \\.log$ - [F]\n")
+    for name in ("a.log", "a.css"):
+        server.publish(f"wp-content/plugins/b/{name}", "content")
+    assert [server.ask(f"/wp-content/plugins/b/{name}")[0] for name in ("a.log", "a.css")] == [403, 200]
+
+
+def test_an_existing_cluster_applies_only_access_rules():
+    with run_apache(app="wordpress", htaccess="access") as server:
+        server.publish(".htaccess", "Redirect 301 /old /new\n")
+        server.publish("wp-content/plugins/a/.htaccess", "deny from all\n")
+        server.publish("wp-content/plugins/a/a.log", "content")
+        assert (server.ask("/old")[0], server.ask("/wp-content/plugins/a/a.log")[0]) == (200, 403)
+
+
+@pytest.mark.parametrize("name", [*GUARDS, *HARMLESS])
+def test_only_a_guard_closes_a_writable_folder(server, name):
+    text, folder = (GUARDS | HARMLESS)[name], f"{UPLOADS}/guarded"
+    server.publish(f"{folder}/.htaccess", text)
+    for path in (f"{folder}/a.pdf", f"{folder}/deep/er/a b.pdf", f"{UPLOADS}/beside.pdf"):
+        server.publish(path, "<?php echo 6 * 7;")
+    answers = [server.ask(path)[:2] for path in (f"/{folder}/a.pdf", f"//{folder}/./deep/%65r/a%20b.pdf")]
+    if name in GUARDS:
+        assert [status for status, _ in answers] == [403, 403]
+    else:
+        assert answers == [(200, "<?php echo 6 * 7;")] * 2
+    assert server.ask(f"/{UPLOADS}/beside.pdf")[0] == 200
+    assert closes_folder(text.encode()) == (name in GUARDS), "the status agrees with Apache"
+
+
+def test_a_guard_also_covers_the_folders_index(server):
+    server.publish(f"{UPLOADS}/listing/.htaccess", GUARDS["forbidden"])
+    server.publish(f"{UPLOADS}/listing/index.html", "secret")
+    assert "secret" not in server.ask(f"/{UPLOADS}/listing/")[1]
+
+
+def test_the_owner_can_keep_a_guarded_folder_open(server):
+    server.publish(f"{UPLOADS}/exempt/.htaccess", GUARDS["forbidden"])
+    server.publish(f"{UPLOADS}/exempt/a.pdf", "content")
+    assert server.ask(f"/{UPLOADS}/exempt/a.pdf")[0] == 200
+
+
+@pytest.mark.parametrize(
+    "folder", [UPLOADS, "wp-content/cache", "exports", ".webha-site/uploads", ".webha-state/temporary"]
+)
+def test_nothing_in_a_writable_folder_is_executed(server, folder):
+    rules = (
+        "RewriteEngine On\nRewriteCond %{HTTP_ACCEPT} x\nRewriteRule a.jpg - [H=application/x-httpd-php]\n"
+        "AddType application/x-httpd-php .jpg\n"
+        "<If true>\nRequire all granted\nSetHandler application/x-httpd-php\n</If>\n"
+    )
+    server.publish(f"{folder}/run/.htaccess", rules)
+    for name in ("a.php", "a.jpg", "a.php.jpg", "a.sql"):
+        server.publish(f"{folder}/run/{name}", "<?php echo 6 * 7;")
+        status, body, _ = server.ask(f"/{folder}/run/{name}", Accept="x")
+        assert body != "42"
+        assert status == (200 if name == "a.jpg" and folder[0] != "." else 403)
+    shutil.rmtree(server.root / folder / "run")
+
+
+@pytest.mark.parametrize("path", ["wp-content/updraft/backup-db.gz", "wp-content/wflogs/geoip.mmdb"])
+def test_backups_and_private_folders_are_never_served(server, path):
+    server.publish(path, "content")
+    assert server.ask(f"/{path}")[0] == 403
+
+
+def test_wordpress_own_scripts_in_subfolders_run(server):
+    server.publish("wp-includes/js/tinymce/wp-tinymce.php", "<?php echo 6 * 7;")
+    assert server.ask("/wp-includes/js/tinymce/wp-tinymce.php")[:2] == (200, "42")
+
+
+@pytest.mark.parametrize("rules", ["", OWN_RULES + STANDARD_RULES], ids=["standard rules", "own rules"])
+def test_converted_images_are_served_unless_the_original_is_denied(server, rules):
+    server.publish("wp-content/plugins/webp-converter-for-media/readme.txt", "")
+    server.publish(f"{UPLOADS}/denied/.htaccess", "deny from all")
+    server.publish(f"{UPLOADS}/.htaccess", f"RewriteOptions Inherit\n{HARMLESS['WebP']}")
+    server.publish(".htaccess", adapt_top_level_file(rules, "", WORDPRESS) or "")
+    for name in ("a ñ.png", "denied/a.png"):
+        server.publish(f"{UPLOADS}/{name}", "original")
+        server.publish(f"wp-content/uploads-webpc/uploads/{name}.webp", "converted")
+    _, body, headers = server.ask(f"/{UPLOADS}/a%20%C3%B1.png", Accept="image/avif,image/webp")
+    assert (body, headers["Vary"]) == ("converted", "Accept")
+    assert server.ask(f"/{UPLOADS}/a%20%C3%B1.png")[1] == "original"
+    assert server.ask(f"/{UPLOADS}/denied/a.png", Accept="image/webp")[0] == 403
+    (server.root / UPLOADS / ".htaccess").unlink()
+    (server.root / ".htaccess").unlink()
+
+
+def test_a_guard_at_the_top_holds_in_a_folder_that_inherits_it(server):
+    server.publish(".htaccess", "RewriteEngine On\nRewriteCond %{REQUEST_URI} /inheriting/\nRewriteRule ^ - [F]\n")
+    server.publish(f"{UPLOADS}/inheriting/.htaccess", f"RewriteOptions Inherit\n{HARMLESS['WebP']}")
+    server.publish(f"{UPLOADS}/inheriting/a.pdf", "secret")
+    status = server.ask(f"/{UPLOADS}/inheriting/a.pdf")[0]
+    (server.root / ".htaccess").unlink()
+    assert status == 403
