@@ -259,8 +259,8 @@ page_cache_seconds = None
 page_cache_public = None
 
 # The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
-# rules. "access": only access rules, and none at the top. None: "all" for a new cluster, while an existing one
-# keeps its value.
+# rules. "access": only access rules, and none at the top. None: "all" for a new cluster, unless site_code is
+# "volume", while an existing one keeps its value.
 htaccess = None
 
 # The site's host name.

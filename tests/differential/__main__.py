@@ -9,7 +9,6 @@ import argparse
 import json
 import subprocess
 import sys
-import time
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,7 +18,7 @@ from pathlib import Path
 from lab import access, reference
 from lab.layout import NODES, VIP
 from tests.differential import catalogue
-from tests.differential.client import Client, Request
+from tests.differential.client import Client
 from tests.differential.comparison import compare_responses
 from tests.differential.documented import find_explanation
 
@@ -27,17 +26,18 @@ _SERVED_DIR = "$(sed -n 's/^[[:space:]]*DocumentRoot //p' /etc/apache2/sites-ena
 
 
 @contextmanager
-def publish_probe(visitor: Client) -> Iterator[None]:
+def publish_probe() -> Iterator[None]:
     """Put probe.php at the top of both sites, and wait until the cluster serves it."""
     places = {NODES[0]: "/var/www/html/drupal", reference.SERVER: _SERVED_DIR}
     text = Path(__file__).with_name("probe.php").read_bytes()
     for node, folder in places.items():
         subprocess.run(access.build_ssh_command(node, f"cat > {folder}{catalogue.PROBE}"), input=text, check=True)
     try:
-        for attempt in range(60):
-            if visitor.send(Request(f"{catalogue.PROBE}?case=status&code=201&{attempt}")).status == 201:
-                break
-            time.sleep(1)
+        wait = (
+            f"for i in $(seq 60); do [ ! -e /var/lib/webha/site/www{catalogue.PROBE} ] || exit 0; sleep 1; done; exit 1"
+        )
+        for node in NODES:
+            subprocess.run(access.build_ssh_command(node, wait), check=True)
         yield
     finally:
         for node, folder in places.items():
@@ -58,7 +58,7 @@ def main() -> int:
         for role in ("visitor", "editor", "api")
     }
     count, explained, unexplained = 0, Counter(), []
-    with publish_probe(clients["visitor"][0]):
+    with publish_probe():
         requests = chain(
             catalogue.list_server_requests(), catalogue.APPLICATIONS[arguments.application](clients, password)
         )

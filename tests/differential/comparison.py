@@ -51,8 +51,12 @@ def _normalize_header(response: Response, name: str) -> str:
         return "present" if value else ""
     if name == "set-cookie":
         return " ".join(re.findall(r"(?:^|, )([^ ;,=]+)=", value))
-    if name in ("vary", "cache-control", "allow"):
-        return ", ".join(sorted({word.strip() for word in value.split(",")}))
+    if name in ("vary", "cache-control", "allow"):  # mod_deflate's Vary depends on how the output is split
+        return ", ".join(
+            sorted(
+                {word.strip() for word in filter(None, value.split(",")) if word.strip().lower() != "accept-encoding"}
+            )
+        )
     return _RANDOM_TEXT.sub("…", value)
 
 

@@ -24,12 +24,10 @@ class Rule:
 
 _PROTECTED_FILES = (
     r"/\.(env|hidden)$|/(readme\.html|wp-config\.php|wp-content/|wp-includes/(version\.php)?|wp-admin/install\.php)$"
+    r"|/(install\.php|core/CHANGELOG\.txt)$"
 )
 RULES: dict[str, tuple[Rule, ...]] = {
-    "Added headers": (
-        Rule("referrer-policy|x-content-type-options|retry-after", reference=""),
-        Rule("vary", "Accept-Encoding", ""),
-    ),
+    "Added headers": (Rule("referrer-policy|x-content-type-options|retry-after", reference=""),),
     "Software names": (
         Rule("x-generator", cluster=""),
         Rule("body", "", r"<hr>\n<address>…</address>"),
@@ -41,7 +39,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
     ),
     "Cached pages": (
         Rule("cache-control", r"max-age=\d+, public", "", "^visitor GET"),
-        Rule("vary", "Accept-Encoding, Cookie", "Accept-Encoding", "^visitor GET"),
+        Rule("vary", "Cookie", "", "^visitor GET"),
     ),
     "Other anonymous pages": (
         Rule("cache-control", ".*private.*", request="^visitor GET"),
@@ -49,8 +47,9 @@ RULES: dict[str, tuple[Rule, ...]] = {
     ),
     "Analytics cookies": (Rule("body", request=r"^visitor .*\[Cookie: _ga"),),
     "Denied files": (Rule("status", "403", request=_PROTECTED_FILES),),
-    "Folder listings": (Rule("status", "40[34]", "200", "/(uploads|files)/$"),),
-    "Error pages": (Rule("(?!status).*", request=r"/(a%2Fb|%00)$"),),
+    "Drupal's .htaccess": (Rule("status", "200", "403", r"\.php/a\.php$"),),
+    "Folder listings": (Rule("status", "40[34]", "200|404", "/(uploads|files)/$"),),
+    "Error pages": (Rule("(?!status).*", request=r"/(a%2Fb|%00|favicon\.ico)$"),),
     "Ranges of PHP output": (Rule("status", "200", "206|416", r"(\.php|/)\S* \[Range"),),
     "Long headers": (Rule("x-own", request="case=long-header"),),
     "Rules in writable folders": (Rule("cache-control|vary|x-litespeed-cache-control", request=r"\{image\}"),),

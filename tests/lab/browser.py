@@ -111,7 +111,8 @@ def check_site(application: type[Drupal | WordPress]) -> None:
         title = f"News {secrets.token_hex(4)}"
         admin.publish_post(title)
         time.sleep(CACHE_SECONDS)
-        assert title in anonymous.read_page("/"), "the new post is not public after the cache's lifetime"
+        anonymous.refresh()  # Drupal lets the browser keep its own copy for a minute
+        assert title in anonymous.page_source, "the new post is not public after the cache's lifetime"
 
 
 if __name__ == "__main__":

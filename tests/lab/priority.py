@@ -29,6 +29,7 @@ MODULES = (
         "faults",
         "attack",
         "site",
+        "single_server",
     ),
     *(
         "web_tier",

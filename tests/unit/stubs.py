@@ -127,3 +127,9 @@ def fake_program(directory: Path, name: str, body: str) -> None:
     path = directory / name
     path.write_text(f"#!/bin/sh\n{body}\n")
     path.chmod(0o755)
+
+
+def run_probe(fact: Any, **arguments: Any) -> Any:
+    """Run a fact's script on this machine, and return its value."""
+    output = subprocess.run(["sh", "-c", fact.command(**arguments)], capture_output=True, text=True, check=False).stdout
+    return fact.parse_output(output.splitlines())

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.differential.documented import RULES
 from webha.settings.schema import Settings
 
 from .stubs import ROOT
@@ -132,3 +133,8 @@ def test_the_version_heads_the_changes():
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
     changes = (ROOT / "CHANGELOG.md").read_text()
     assert re.search(r"^## (.+)$", changes, re.MULTILINE)[1] == version
+
+
+def test_every_difference_that_the_comparison_accepts_has_its_row():
+    rows = re.findall(r"^\| (.+?) \| ", (ROOT / "docs/single-server.md").read_text(), re.MULTILINE)
+    assert [name for name in RULES if name not in rows] == []

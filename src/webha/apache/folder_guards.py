@@ -10,6 +10,7 @@ import re
 from collections.abc import Mapping
 
 from webha_node.site import htaccess
+from webha_node.site.apps import App
 
 _GAP, _INDENT, _REST_OF_LINE = r"[^\S\n]+", r"[^\S\n]*", r"[^\n]*\n?"
 _CONDITION, _RULE = rf"{_INDENT}RewriteCond{_GAP}", rf"{_INDENT}RewriteRule{_GAP}"
@@ -18,16 +19,18 @@ _OR_FLAG = r"[^\n]*[\[,](?:OR|ornext)[,\]]"
 _PHP_FILES = r"[^\s|!]*\\\.(?:ph[^\s|]*|\((?:\?:)?ph[^\s|]*(?:\|ph[^\s|]*)*)(?!\S)"
 # A rule with one of these conditions guards nothing: it needs a header that visitors may omit, or a missing file.
 _HARMLESS_CONDITION = (
-    rf"{_CONDITION}(?!{_OR_FLAG})\x22?%\{{(?:HTTP[_:]ACCEPT(?:.Encoding)?\}}\x22?{_GAP}\x22?[^!\s\x22]"
+    rf"{_CONDITION}(?!{_OR_FLAG})\x22?%\{{(?:HTTP[_:]ACCEPT(?:.Encoding)?\}}\x22?{_GAP}\x22?[^!\s]*?(?:webp|avif|jxl|gzip|br|zstd)"
     rf"|REQUEST_FILENAME\}}\x22?{_GAP}!-[fs]\b|REQUEST_(?:URI|FILENAME)\}}\x22?{_GAP}{_PHP_FILES})"
 )
 _HARMLESS_FLAGS = r"\[(?:(?:L|END|NC|NS|QSA|[EST]=[^,\]\s]*),?)*\]"
 # Apache refuses a file with a byte order mark, but here it would skip just the first directive.
 _GUARD = (
-    rf"{_INDENT}(?:RewriteRule|Redirect|Action|Script|\xef\xbb\xbf|(?:Deny{_GAP}from|Require{_GAP}not)[^\n]*\benv\b)"
+    rf"{_INDENT}(?:RewriteRule|Redirect|Action|Script|\xef\xbb\xbf|<RequireNone"
+    rf"|(?:Deny|Require{_GAP}not)\s[^\n]*\benv\b|Allow\s[^\n]*env=!)"
 )
 _HARMLESS_PARTS = (
-    rf"(?:{_CONDITION}(?={_OR_FLAG}){_REST_OF_LINE})+{_CONDITION}{_REST_OF_LINE}",  # alternatives prove nothing
+    # A condition that is only one of several alternatives proves nothing.
+    rf"(?:{_CONDITION}(?={_OR_FLAG})[^\n]*\n(?:(?!{_CONDITION}|{_GUARD})[^\n]*\n)*)+{_CONDITION}{_REST_OF_LINE}",
     rf"{_HARMLESS_CONDITION}{_REST_OF_LINE}(?:(?!{_GUARD})[^\n]*\n)*{_RULE}{_REST_OF_LINE}",
     rf"{_INDENT}(?:RewriteRule|RedirectMatch{_GAP}\w+){_GAP}{_PHP_FILES}{_REST_OF_LINE}",
     rf"{_RULE}\S+{_GAP}-(?:{_GAP}{_HARMLESS_FLAGS})?{_INDENT}(?:\n|\Z)",
@@ -47,6 +50,17 @@ def describe_closed_folders(files: Mapping[str, bytes]) -> str:
     """Name the writable folders that are closed, given the content of each folder's .htaccess."""
     folders = [folder for folder, content in files.items() if closes_folder(content)]
     return _format_list("closed to visitors, because their .htaccess has a guard that cannot be applied here", folders)
+
+
+def describe_open_guards(files: Mapping[str, bytes], app: App) -> str:
+    """Name the extensions' folders whose guard has no effect with ``htaccess = "access"``."""
+    folders = [folder for folder, content in select_app_folders(files, app).items() if closes_folder(content)]
+    return _format_list('open to visitors despite their .htaccess, until you set htaccess = "all" and deploy', folders)
+
+
+def select_app_folders(files: Mapping[str, bytes], app: App) -> dict[str, bytes]:
+    """Return the files in the application's own directories, which hold its extensions."""
+    return {folder: content for folder, content in files.items() if folder.partition("/")[0] in app.top_level_dirs}
 
 
 def describe_restricted_folders(files: Mapping[str, bytes]) -> str:

@@ -1,4 +1,4 @@
-"""Header names that the page cache's Apache rules and PHP code share."""
+"""The headers that the page cache's Apache rules and PHP code must agree on."""
 
 MARKER_HEADER = "X-Webha-Storable"  # PHP sets it on a complete, public page; visitors never see it
 # Requests with one of these headers go to PHP. Applications answer them differently, usually without a Vary header.
@@ -13,3 +13,5 @@ KEY_HEADERS = (
     "Accept-Encoding",
     *("Forwarded", "X-Forwarded-Host", "X-Forwarded-Port", "X-Forwarded-Prefix", "X-Forwarded-Proto"),
 )
+# Matches an Apache rule that can make a page personal after PHP has called it public.
+HEADER_RULE_PATTERN = r"(?im)^\s*Header\s.*\b(Vary|Cache-Control|Set-Cookie)\b"

@@ -55,6 +55,7 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         wait_seconds=_FPM_WAIT_SECONDS if tier.is_fpm else _MOD_PHP_WAIT_SECONDS,
         cache_seconds=tier.cache_seconds,
         marker=page_cache.MARKER_HEADER,
+        header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
         is_fpm=tier.is_fpm,
         long_headers=limits.LONG_HEADERS,
         header_joint=limits.HEADER_JOINT,

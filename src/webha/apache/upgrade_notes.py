@@ -24,8 +24,7 @@ def describe_upgrade(data: Settings, tier: WebTier, files: ServedFiles | None) -
         notes.append("Not all .htaccess files could be read. After this run, tasks/status.py names the closed folders.")
     if files is not None:
         # Earlier releases applied no access rules in the application's own directories.
-        own_dirs = APPS[data.app].top_level_dirs
-        unread = {folder: content for folder, content in files.code.items() if folder.partition("/")[0] in own_dirs}
+        unread = folder_guards.select_app_folders(files.code, APPS[data.app])
         lists = folder_guards.describe_closed_folders(files.writable), folder_guards.describe_restricted_folders(unread)
         notes += [f"After this run, these folders are {text} (docs/sites.md, .htaccess)." for text in lists if text]
     return notes

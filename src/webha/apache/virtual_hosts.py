@@ -64,6 +64,7 @@ def render_sites(
         cache_seconds=tier.cache_seconds,
         declares_pages_public=data.page_cache_public,
         marker=page_cache.MARKER_HEADER,
+        has_header_rules=re.search(page_cache.HEADER_RULE_PATTERN, rules) is not None,
         bypass_headers=page_cache.BYPASS_HEADERS,
         key_headers=page_cache.KEY_HEADERS,
         build_cache_rule=htaccess.build_cache_rule,

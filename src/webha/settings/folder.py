@@ -44,6 +44,7 @@ MANUAL_PAGES = (
     "recovery.md",
     "sites.md",
     "web-server.md",
+    "single-server.md",
     "api.md",
     "operations.md",
     "monitoring.md",

@@ -6,10 +6,11 @@ InnoDB. A later change to such a row makes Galera evict a node. This module does
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from shlex import quote
 
 from webha.galera.facts import SQL_STDIN_COMMAND
 from webha.ground.conversions import JsonSerializable
-from webha.site.tables import MAX_DETAILED_TABLES, build_innodb_conversion_sql
+from webha.site.tables import MAX_DETAILED_TABLES
 
 # These limits keep the status cheap. Larger tables differ noticeably only if one copy is below them.
 MAX_COUNTED_ROWS, MAX_CHECKSUM_BYTES = 10000, 1 << 20
@@ -81,7 +82,8 @@ def describe_differing_tables(copies: Mapping[str, TableCopies], database: str) 
         if len(set(counts.values())) > 1 or len(checksums) > 1:
             listed = ", ".join(f"{rows}{'+' * (rows == MAX_COUNTED_ROWS)} on {name}" for name, rows in counts.items())
             problems.append(
-                f"the table {table} has different rows on the nodes ({listed}). On the node with the right rows, run "
-                f"this, and then drop {table}_old: {build_innodb_conversion_sql(database, table)}"
+                f"the table {table} has different rows on the nodes ({listed}). While nobody writes to it, run this on "
+                f"the node with the right rows: (umask 077; mariadb-dump --single-transaction --skip-add-locks "
+                f"{database} {quote(table)} > table.sql) && mariadb {database} < table.sql"
             )
     return problems[:MAX_DETAILED_TABLES]

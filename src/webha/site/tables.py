@@ -59,7 +59,7 @@ def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]
         if engine != "InnoDB":
             problems.append(
                 TableProblem(
-                    name, f"is {engine}, which Galera does not replicate", build_innodb_conversion_sql(database, name)
+                    name, f"is {engine}, which Galera does not replicate", _build_innodb_conversion_sql(database, name)
                 )
             )
         if has_primary_key != "1":
@@ -87,7 +87,7 @@ def _build_primary_key_sql(database: str, name: str, auto_increment_column: str)
     return f"USE {quote_identifier(database)}; ALTER TABLE {quote_identifier(name)} ADD {key or new_column};"
 
 
-def build_innodb_conversion_sql(database: str, name: str) -> str:
+def _build_innodb_conversion_sql(database: str, name: str) -> str:
     """Return the SQL that converts a table to InnoDB and replicates this node's rows to all nodes.
 
     With ALTER TABLE … ENGINE alone, each node would keep its own rows.

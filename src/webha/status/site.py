@@ -25,6 +25,9 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
         node_problems += [f"{name}: {line}" for line in local_files.describe_changed_code(status.site.astray or ())]
         if status.apache.htaccess != "all" and (line := describe_ignored_directives(site.unread)):
             site_problems.append(line)
+        if status.apache.htaccess == "access" and status.site.files:
+            line = folder_guards.describe_open_guards(status.site.files.code, APPS[expected.data.app])
+            site_problems += filter(None, [line])
         site_problems += [
             *tables.describe_table_problems(status.site.unfit or ()),
             *local_files.describe_local_paths(status.site.astray or (), expected.data.drupal_root),
@@ -36,6 +39,9 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     }
     site_problems += table_copies.describe_differing_tables(copies, expected.data.drupal_db)
     notes = [note for status in statuses.values() for note in _describe_files(status, expected)]
+    searches = [status.site.files for status in statuses.values() if status.site.files]
+    if searches and not any(files.is_complete for files in searches):
+        notes.append("there was no time to search all folders for .htaccess files")
     if uncompared := [name for name, status in statuses.items() if status.site.drupal and not status.site.table_copies]:
         notes.append(f"the tables of {', '.join(uncompared)} could not be compared in time")
     volumes = {name: seen.site.releases for name, seen in statuses.items()}
@@ -55,5 +61,4 @@ def _describe_files(status: NodeStatus, expected: ExpectedStack) -> list[str]:
         folder_guards.describe_closed_folders(files.writable),
         folder_guards.describe_restricted_folders(files.writable),
         folder_guards.describe_harmless_rules(files.writable),
-        "" if files.is_complete else "there was no time to search all folders for .htaccess files",
     ]

@@ -59,14 +59,16 @@ def get_cached_scripts_pattern(app: App) -> str:
     return r"^\w[\w/-]*\.php$" if app is PHP else r"^index\.php$"
 
 
-def build_cache_rule(pattern: str, script: str = "$0") -> str:
-    """Return the rewrite rule that sends an anonymous request for ``script`` to the page cache.
+def build_cache_rule(pattern: str, script: str = "") -> str:
+    """Return the rewrite rule that sends an anonymous request to the page cache.
 
-    It does nothing unless the virtual host has given the request a key (templates/apache/page-cache.part).
+    The page is that of ``script``, by default of the requested script. The rule does nothing unless the virtual host
+    has given the request a key (templates/apache/page-cache.part).
     """
+    variables = f"E=WEBHA_SCRIPT:{script}" if script else "E=WEBHA_SCRIPT:$0,E=WEBHA_ACCESS_CHECKED:1"
     return (
         "RewriteCond %{REMOTE_USER}%{ENV:no-cache}%{ENV:REDIRECT_no-cache}|%{ENV:WEBHA_PAGE} ^\\|(\\w+)$\n"
-        f"RewriteRule {pattern} /webha-cache/%1 [L,E=WEBHA_CACHE_KEY:%1,E=WEBHA_SCRIPT:{script}]"
+        f"RewriteRule {pattern} /webha-cache/%1 [L,E=WEBHA_CACHE_KEY:%1,{variables}]"
     )
 
 
@@ -116,9 +118,9 @@ def list_ignored_in_code(text: str, template: str = "") -> list[str]:
     """Return the directives that Apache ignores even with ``htaccess = "all"``, except for those in ``template``."""
     applied, standard_lines = {name.lower() for name in CODE_DIRECTIVES}, _parse_directive_lines(template)
     lines = [line for line in _parse_directive_lines(text) if line not in standard_lines]
-    listings = ["Options +Indexes" for line in lines if re.match(r"options.* \+?indexes", line, re.IGNORECASE)]
     names = [name for name in _list_other_than_access(lines) if name.lower() not in applied]
-    return [*listings[:1], *names]
+    uses = {"Options +Indexes": r"options.* \+?indexes", "AddType for PHP": r"addtype \S*php"}
+    return [*(use for use, pattern in uses.items() if any(re.match(pattern, line.lower()) for line in lines)), *names]
 
 
 def list_ignored_in_writable(text: str) -> list[str]:

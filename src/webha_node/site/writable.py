@@ -23,7 +23,7 @@ CONFIG_PATH = Path("/etc/webha/writable-folders.json")
 KINDS = ("public", "private", "cache", "backups")
 SERVED_KINDS, BACKED_UP_KINDS = ("public", "cache"), ("public", "private")
 BACKED_UP_DIR = ".webha-writable"  # in the application's shared directory
-# In a release: one directory for each symlink. It holds the folder that the symlink has replaced, if there was one.
+# In a release: one directory for each symlink. It holds what the symlink has replaced, if anything.
 RECORDS_DIR = f"{BUNDLED_SHARED_DIR}/.writable"
 _ORIGINAL = "original"
 
@@ -45,22 +45,22 @@ def get_volume_path(app: App, folder: str, kind: str) -> str:
 def create_folders(root: Path, release: str) -> None:
     """Create the missing folders on the volume, and link the release to them. Only one node may do this at a time.
 
-    A new folder starts with the files that the release has in its place. Raises LayoutError or OSError.
+    A new folder starts with the files that the release has in its place. So does an empty one that is backed up,
+    when a release first brings such files. Raises LayoutError or OSError.
     """
     release_dir = layout.get_release_dir(root, release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     for folder, kind in read_folders().items():
         link, target = _locate_link(release_dir, served_dir, folder), root / get_volume_path(app, folder, kind)
-        if target.is_dir():
-            continue
-        _create_parents(target)
+        record_dir = _get_record_dir(release_dir, folder)
+        source = record_dir / _ORIGINAL if record_dir.is_dir() else link
         former_targets = [root / get_volume_path(app, folder, other_kind) for other_kind in KINDS]
-        if former_target := next(filter(Path.is_dir, former_targets), None):
+        _create_parents(target)
+        if not target.is_dir() and (former_target := next(filter(Path.is_dir, former_targets), None)):
             former_target.rename(target)
-        else:
-            _copy_for_web_server(
-                _get_record_dir(release_dir, folder) / _ORIGINAL if link.is_symlink() else link, target
-            )
+        brings_files = kind in BACKED_UP_KINDS and source == link and source.is_dir()
+        if not target.is_dir() or (brings_files and not any(target.iterdir())):
+            _copy_for_web_server(source, target)
     link_folders(root, release)
 
 
@@ -84,8 +84,9 @@ def link_folders(root: Path, release: str) -> None:
         if (record_dir.is_dir() and link.is_symlink() and link.readlink() == target) or not target.is_dir():
             continue
         (release_dir / BUNDLED_SHARED_DIR).mkdir(mode=0o700, exist_ok=True)
+        is_original = not record_dir.is_dir() if link.is_symlink() else link.is_dir()
         record_dir.mkdir(parents=True, exist_ok=True)
-        if link.is_dir() and not link.is_symlink():
+        if is_original:
             link.rename(record_dir / _ORIGINAL)
         _create_parents(link)
         layout.replace_symlink(link, str(target))

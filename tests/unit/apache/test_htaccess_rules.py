@@ -45,6 +45,11 @@ GUARDS = {
     "to a route": "RewriteRule ^(.*)$ /download/$1 [L]\n",
     "without a cookie": "RewriteCond %{HTTP_COOKIE} !logged_in\nRewriteRule . - [NC,R=403,L]\n",
     "either condition": "RewriteCond %{HTTPS} on [NC,OR]\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule . - [F]",
+    "alternative after a comment": (
+        "RewriteCond %{HTTPS} on [OR]\n# or\n\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule . - [F]"
+    ),
+    "any Accept header": "RewriteCond %{HTTP_ACCEPT} .*\nRewriteRule . - [F]",
+    "negated variable": "SetEnvIf Remote_Addr . blocked\nAllow from env=!blocked\n",
     "after a harmless rule": "RewriteCond %{HTTP_ACCEPT} webp\nRewriteRule (.*) $1.webp\nRewriteRule . - [G]",
     "not only PHP": "RewriteRule \\.(php|pdf)$ - [F]\n",
     "continued": "RewriteRule .* - \\\n [F]\n",
@@ -157,14 +162,14 @@ def test_the_owner_can_keep_a_guarded_folder_open(server):
 )
 def test_nothing_in_a_writable_folder_is_executed(server, folder):
     rules = (
-        "RewriteEngine On\nRewriteCond %{HTTP_ACCEPT} x\nRewriteRule a.jpg - [H=application/x-httpd-php]\n"
+        "RewriteEngine On\nRewriteCond %{HTTP_ACCEPT} webp\nRewriteRule a.jpg - [H=application/x-httpd-php]\n"
         "AddType application/x-httpd-php .jpg\n"
         "<If true>\nRequire all granted\nSetHandler application/x-httpd-php\n</If>\n"
     )
     server.publish(f"{folder}/run/.htaccess", rules)
     for name in ("a.php", "a.jpg", "a.php.jpg", "a.sql"):
         server.publish(f"{folder}/run/{name}", "<?php echo 6 * 7;")
-        status, body, _ = server.ask(f"/{folder}/run/{name}", Accept="x")
+        status, body, _ = server.ask(f"/{folder}/run/{name}", Accept="webp")
         assert body != "42"
         assert status == (200 if name == "a.jpg" and folder[0] != "." else 403)
     shutil.rmtree(server.root / folder / "run")
@@ -205,3 +210,12 @@ def test_a_guard_at_the_top_holds_in_a_folder_that_inherits_it(server):
     status = server.ask(f"/{UPLOADS}/inheriting/a.pdf")[0]
     (server.root / ".htaccess").unlink()
     assert status == 403
+
+
+def test_path_info_does_not_get_past_a_guard(server):
+    server.publish(".htaccess", "AcceptPathInfo On")
+    server.publish(f"{UPLOADS}/path/.htaccess", GUARDS["forbidden"])
+    server.publish(f"{UPLOADS}/path/a.pdf", "secret")
+    body = server.ask(f"/{UPLOADS}/path/a.pdf/b")[1]
+    (server.root / ".htaccess").unlink()
+    assert body != "secret"

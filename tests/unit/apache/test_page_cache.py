@@ -293,3 +293,47 @@ def test_applications_are_told_to_declare_pages_public_only_if_the_owner_asks(se
     ) as server:
         server.publish("index.php", PAGE)
         assert json.loads(fetch(server, "/")).get("WEBHA_CACHE_SECONDS") == lifetime
+
+
+@pytest.mark.parametrize(
+    "rule", ["set Cache-Control no-store", "always set Cache-Control private", "add Set-Cookie a=1", "set Vary *"]
+)
+def test_a_page_that_an_apache_rule_makes_personal_is_neither_stored_nor_shared(server, rule):
+    folder = f"rule{len(rule)}"
+    server.publish(f"{folder}/.htaccess", f"Header {rule}\n")
+    server.publish(f"{folder}/a.php", PAGE)
+    with ThreadPoolExecutor(3) as pool:
+        assert len(set(pool.map(lambda _: fetch(server, f"/{folder}/a.php?sleep=200000"), range(6)))) == 6
+
+
+def test_a_script_that_collects_all_output_buffers_is_repeated_and_loses_nothing(server):
+    server.publish("collect.php", PUBLIC + "for ($all = ''; ob_get_level(); $all .= ob_get_clean()); echo $all, 'end';")
+    status, _, headers = server.ask("/collect.php")
+    assert (status, headers["Location"]) == (307, "/collect.php")
+    assert fetch(server, "/collect.php").endswith("." * 9000 + "end")
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [
+        '<If "%{REQUEST_URI} !~ /open/">\nRequire all denied\n</If>\n',
+        "SetEnvIf Request_URI open OPEN\nOrder deny,allow\nDeny from all\nAllow from env=OPEN\n",
+    ],
+    ids=["Require", "Allow"],
+)
+def test_access_rules_judge_the_visitors_url_and_not_the_caches(server, rules):
+    folder = f"url{len(rules)}"
+    server.publish(f"{folder}/.htaccess", rules)
+    for name in ("open.php", "other.php"):
+        server.publish(f"{folder}/{name}", PAGE)
+    assert fetch(server, f"/{folder}/open.php") == fetch(server, f"/{folder}/open.php")
+    assert server.ask(f"/{folder}/other.php")[0] == 403
+
+
+def test_an_access_rule_for_index_php_covers_all_of_its_cached_pages(tmp_path):
+    (tmp_path / "rules.conf").write_text("<Files index.php>\nRequire ip 127.0.0.2\n</Files>\n")
+    with run_apache(app="drupal", apache_rules=str(tmp_path / "rules.conf")) as server:
+        server.publish("index.php", PAGE)
+        for path in ("/", "/a/page"):
+            assert fetch(server, path, source="127.0.0.2") == fetch(server, path, source="127.0.0.2")
+            assert server.ask(path)[0] == 403

@@ -10,6 +10,7 @@ from webha.hosts.decisions import (
     find_conflicting_entries,
     remove_node_entries,
 )
+from webha.settings.schema import Settings
 
 NODES = (
     Node("nodoha", "10.0.0.133", "nodoha.gonzalonazareno.com"),
@@ -164,3 +165,26 @@ def test_lines_added_after_the_block_survive():
 def test_a_block_whose_end_was_deleted_takes_no_line_of_the_administrators_along():
     text = add_node_entries(DEBIAN, NODES).replace(END_MARKER + "\n", "") + "10.9.9.9 printer\n"
     assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()
+
+
+def test_the_sites_names_lead_to_the_node_unless_another_line_has_them():
+    names = ["www.example.org", "own.example.org", NODES[0].fqdn]
+    text = add_node_entries(f"192.0.2.1 Own.example.org\n{DEBIAN}", NODES, site_names=names)
+    assert [line for line in text.splitlines() if line.startswith("127.0.80.1")] == ["127.0.80.1 www.example.org"]
+    assert remove_node_entries(text) == f"192.0.2.1 Own.example.org\n{DEBIAN}"
+
+
+@pytest.mark.parametrize(
+    ("settings", "names"),
+    [
+        ({}, ["www.example.org", "example.org"]),
+        ({"site_mail_relay": "Example.org:587"}, ["www.example.org"]),
+        ({"backup_target": "sftp://backup@example.org//srv"}, ["www.example.org"]),
+        ({"trusted_proxies": ["10.0.0.2"]}, []),
+        ({"trusted_proxies": ["10.0.0.2"], "resolve_site_locally": True}, ["www.example.org", "example.org"]),
+        ({"resolve_site_locally": False}, []),
+    ],
+)
+def test_names_that_must_reach_another_machine_are_left_to_dns(settings, names):
+    site = {"server_name": "WWW.example.org", "server_aliases": ["example.org"]}
+    assert Settings(site | settings).local_site_names == names

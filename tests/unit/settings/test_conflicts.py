@@ -17,6 +17,7 @@ PUBLIC = {"vip": "192.0.2.10", "vip_interface": "eth1"}
         {**PUBLIC, "vip_gateway": "192.0.2.1", "vip6": "2001:db8::10", "vip6_gateway": "fe80::1"},
         {"https": "acme", "server_name": "www.example.org"},
         {"active_port": 80},
+        {"app": "wordpress", "writable_folders": {"wp-content/plugins/a/tmp": "cache", "wp-content/cache": None}},
     ],
 )
 def test_consistent_settings_are_accepted(data):
@@ -35,6 +36,11 @@ def test_consistent_settings_are_accepted(data):
         ({**PUBLIC, "vip6": "fe80::10"}, "visitors cannot reach"),
         ({"https": "acme"}, "set it to a DNS name that you own"),
         ({"https": "acme", "server_name": "192.0.2.10"}, "set it to a DNS name that you own"),
+        ({"writable_folders": {"modules": "public"}}, "modules is read-only code"),
+        ({"writable_folders": {"sites/default/tmp": "private"}}, "write below sites/default/files"),
+        ({"app": "wordpress", "writable_folders": {"wp-content": "public"}}, "wp-content/plugins is read-only code"),
+        ({"app": "wordpress", "writable_folders": {"wp-content/cache/a": "public"}}, "write below wp-content/cache"),
+        ({"app": "php", "writable_folders": {"files": "private"}}, "which covers files"),
     ],
 )
 def test_a_conflict_is_explained(data, message):

@@ -13,6 +13,7 @@ CREATE TABLE keyed (a INT PRIMARY KEY);
 CREATE TABLE `unique` (a INT NOT NULL, UNIQUE (a));
 CREATE VIEW seen AS SELECT 1 AS a;
 CREATE SEQUENCE counted;
+CREATE TABLE cached_counts (a INT) ENGINE=MEMORY;
 """
 UNFIT = {
     "no key": "CREATE TABLE t (a INT, b TEXT); INSERT INTO t VALUES (1, 'x'), (1, 'x')",
@@ -35,7 +36,7 @@ def found(server):
 
 
 @PRESENT
-def test_tables_with_a_key_are_fit_and_so_are_views_and_sequences(server):
+def test_tables_with_a_key_are_fit_and_so_are_views_sequences_and_memory_tables(server):
     server.run_query(FIT)
     assert found(server) == ()
 

@@ -1,0 +1,190 @@
+"""Debian's WordPress and DokuWiki behave on the cluster as they do on a single server."""
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from shlex import quote
+
+import pytest
+
+from lab import access, reference
+from lab.layout import NODES
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    ROOT,
+    VIP,
+    converge,
+    eventually,
+    everywhere,
+    holder,
+    lab,
+    on,
+    pyinfra,
+    whole,
+)
+from webha.settings.schema import Settings
+
+pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils, pytest.mark.any_release]
+WEBROOT = "/var/lib/webha/site/www"
+WORDPRESS = ("--data", "app=wordpress")
+# Makes a project of Debian's package, which spreads DokuWiki over /usr, /var and /etc. $1 is the password's hash.
+PACK_DOKUWIKI = r"""set -e; cd "$(mktemp -d -p /var/tmp)"; apt-get -q download dokuwiki >&2; dpkg-deb -x ./*.deb .
+mv usr/share/dokuwiki site; find site etc -type l -delete; rm site/inc/preload.php
+mv var/lib/dokuwiki/lib/* site/lib; mv var/lib/dokuwiki/data site; mv etc/dokuwiki site/conf; cd site
+sed -E 's/^#(Rewrite(Engine|Cond|Rule))/\1/; /HTTPS|https:/d' .htaccess.dist > .htaccess
+for folder in conf data inc; do echo 'Require all denied' > $folder/.htaccess; done
+echo '<?php $conf = ["savedir" => "./data", "useacl" => 1, "superuser" => "admin", "userewrite" => 1, "useslash" => 1,
+  "remote" => 1, "remoteuser" => "admin", "updatecheck" => 0] + $conf;' > conf/local.php
+echo '* @ALL 1' > conf/acl.auth.php; echo "admin:$1:Admin:admin@example.org:admin" > conf/users.auth.php
+echo salt > data/meta/_htcookiesalt; tar -C .. -c site; rm -rf "$(dirname "$PWD")"
+"""
+
+
+def deploy_site(*data: str) -> None:
+    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    for step in ("apache", "drupal", "vip"):
+        converge(f"tasks/{step}.py", *data)
+    whole()
+
+
+def compare_with_reference(application: str) -> None:
+    lab("reference", timeout=900)
+    try:
+        print(lab("run", sys.executable, "-m", "tests.differential", application, Settings.server_name, timeout=900))
+    finally:
+        lab("cut", reference.SERVER.name)
+
+
+def run_in_wordpress(code: str) -> str:
+    """Run PHP code in WordPress on the active node, as a plugin would."""
+    script = f"<?php require realpath('{WEBROOT}/wp-load.php'); {code}"
+    return on(holder(), f"printf %s {quote(script)} | runuser -u www-data -- php")
+
+
+def fetch(path: str, *options: str) -> str:
+    return lab("run", "curl", "-si", "-m", "60", *options, f"http://{VIP}/{path}")
+
+
+def read_layer(tmp_path: Path, layer: str, *data: str) -> dict[str, list[str]]:
+    pyinfra("tasks/status.py", *WORDPRESS, *data, "--data", f"report={tmp_path / 'report'}")
+    return json.loads((tmp_path / "report").read_text())["layers"][layer]
+
+
+def run_sql(statements: str) -> str:
+    return on(holder(), f"mariadb -NB drupal -e {quote(statements)}")
+
+
+@pytest.fixture(scope="class")
+def _wordpress() -> Iterator[None]:
+    deploy_site(*WORDPRESS)
+    yield
+    on("nodoha", "mariadb -e 'DROP DATABASE IF EXISTS civicrm'")
+
+
+@pytest.mark.usefixtures("_wordpress")
+class TestWordPress:
+    @pytest.mark.core
+    def test_it_differs_from_the_reference_only_as_documented(self) -> None:
+        compare_with_reference("wordpress")
+
+    def test_pages_are_cached_until_the_owner_turns_that_off(self) -> None:
+        eventually(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")
+        run_in_wordpress("update_option('webha_page_cache', '0');")
+        assert "X-Cache: HIT" not in fetch("?off") + fetch("?off")
+
+    def test_a_plugins_files_reach_all_nodes_and_its_backups_are_not_served(self) -> None:
+        run_in_wordpress(
+            "foreach (['cache', 'updraft', 'wflogs'] as $to) file_put_contents(WP_CONTENT_DIR . \"/$to/a.gz\", 'x');"
+        )
+        assert set(everywhere(f"cat {WEBROOT}/wp-content/*/a.gz").values()) == {"xxx"}
+        assert [fetch(f"wp-content/{name}/a.gz").split()[1] for name in ("cache", "updraft")] == ["200", "403"]
+
+    def test_a_guarded_folder_is_closed_and_named_and_fills_no_log(self, tmp_path: Path) -> None:
+        folder = f"{WEBROOT}/wp-content/uploads/members"
+        on(holder(), f"mkdir {folder}; echo x > {folder}/a.pdf; echo 'RewriteRule .* /index.php' > {folder}/.htaccess")
+        assert fetch("wp-content/uploads/members/a.pdf").split()[1] == "403"
+        layer = read_layer(tmp_path, "drupal")
+        assert (layer["problems"], "wp-content/uploads/members" in layer["notes"][0]) == ([], True)
+        on(holder(), f"echo 'Header set A b' > {folder}/.htaccess")
+        assert fetch("wp-content/uploads/members/a.pdf").split()[1] == "200"
+        assert on(holder(), "grep -c AH02295 /var/log/apache2/error.log || :") == "0"
+
+    def test_a_request_to_the_sites_own_name_reaches_the_cluster(self) -> None:
+        response = "wp_remote_get(home_url('/'), ['timeout' => 60])"
+        assert run_in_wordpress(f"echo wp_remote_retrieve_response_code({response});") == "200"
+
+    def test_cron_runs_every_minute_and_an_existing_interval_is_kept(self) -> None:
+        interval = "sed -n 's/^OnUnitInactiveSec=//p' /etc/systemd/system/webha-cron.timer"
+        assert on("nodoha", interval) == "1min"
+        converge("tasks/drupal.py", *WORDPRESS, "--data", "drupal_cron_minutes=15")
+        assert converge("tasks/drupal.py", *WORDPRESS).converged
+
+    def test_imagick_is_installed(self) -> None:
+        assert run_in_wordpress("echo class_exists('Imagick');") == "1"
+
+    def test_a_plugin_creates_a_trigger_and_its_myisam_table_is_replicated(self) -> None:
+        statements = (
+            "CREATE TABLE wp_old (a INT PRIMARY KEY) ENGINE=MyISAM ROW_FORMAT=FIXED",
+            "CREATE TRIGGER doubled BEFORE INSERT ON wp_old FOR EACH ROW SET NEW.a = NEW.a * 2",
+            "INSERT INTO wp_old VALUES (21)",
+        )
+        assert run_in_wordpress("".join(f"$wpdb->query('{sql}'); echo $wpdb->last_error;" for sql in statements)) == ""
+        rows = everywhere("mariadb -NBe 'SET wsrep_sync_wait=1; SELECT a FROM drupal.wp_old'")
+        assert rows == dict.fromkeys(ADDRESSES, "42")
+
+    def test_a_table_that_differs_after_its_conversion_is_reported_until_it_is_repaired(self, tmp_path: Path) -> None:
+        run_sql("CREATE TABLE split (a INT PRIMARY KEY) ENGINE=MyISAM; INSERT INTO split VALUES (1), (2), (3)")
+        run_sql("ALTER TABLE split ENGINE=InnoDB; CREATE TABLE counts (a INT) ENGINE=MEMORY")
+        # A table that has just changed is compared only if nothing is written meanwhile.
+        (problem,) = next(filter(None, (read_layer(tmp_path, "drupal")["problems"] for _ in range(10))))
+        on(holder(), problem.partition("with the right rows: ")[2])
+        assert set(everywhere("mariadb -NBe 'SET wsrep_sync_wait=1; SELECT COUNT(*) FROM drupal.split'").values()) == {
+            "3"
+        }
+        assert read_layer(tmp_path, "drupal")["problems"] == []
+
+    def test_a_long_schema_change_is_named(self) -> None:
+        run_sql("CREATE TABLE wide (a INT PRIMARY KEY, b TEXT); INSERT INTO wide SELECT seq, seq FROM seq_1_to_3000")
+        slow = "ALTER TABLE wide ADD c CHAR(64) AS (SHA2(REPEAT(b, 300000), 256)) STORED"
+        with subprocess.Popen(access.build_ssh_command(NODES[0], f"mariadb drupal -e {quote(slow)}")):
+            time.sleep(2)
+            status = pyinfra("tasks/status.py", *WORDPRESS).text
+        run_sql("DROP TABLE wide")
+        assert '"ALTER TABLE wide ADD …" has been running' in status
+
+    def test_a_backup_names_a_second_database_and_a_restore_brings_a_plugins_files_back(self, tmp_path: Path) -> None:
+        target = ("--data", f"backup_target=/srv/share/points-{time.time_ns()}")
+        run_sql("CREATE DATABASE civicrm")
+        on("nodoha", f"cd {WEBROOT}/wp-content; echo old > wflogs/kept; echo old > cache/unkept")
+        assert "not civicrm" in converge("tasks/backup.py", *WORDPRESS, *target).text
+        assert "not civicrm" in read_layer(tmp_path, "backup", *target)["notes"][0]
+        on("nodoha", f"cd {WEBROOT}/wp-content; echo new > wflogs/kept; echo new > cache/unkept")
+        converge("tasks/restore.py", *WORDPRESS, *target, "--data", "part=files", "--data", "confirm=hacloud")
+        assert on(holder(), f"cd {WEBROOT}/wp-content; cat wflogs/kept cache/unkept").split() == ["old", "new"]
+        converge("tasks/backups.py", *WORDPRESS)
+
+
+@pytest.mark.core
+def test_dokuwiki_differs_from_the_reference_only_as_documented(tmp_path: Path) -> None:
+    password = (ROOT / "secrets/drupal_admin_password").read_text().strip()
+    digest = subprocess.check_output(["openssl", "passwd", "-1", "-stdin"], input=password, text=True).strip()
+    on("nodoha", "apt-get -q update")
+    with (tmp_path / "wiki.tar").open("wb") as archive:
+        command = access.build_ssh_command(NODES[0], f"sh -c {quote(PACK_DOKUWIKI)} pack {quote(digest)}")
+        subprocess.run(command, stdin=subprocess.DEVNULL, stdout=archive, check=True)
+    libraries = on(
+        "nodoha", r"apt-cache depends dokuwiki | sed -nE 's/^ *Depends: ((php|libphp|libjs)-.*)/\1/p'"
+    ).split()
+    settings = {
+        "app": "php",
+        "site_source": tmp_path / "wiki.tar",
+        "writable_folders": json.dumps({"data": "private"}),
+        "apache_packages": json.dumps([*Settings.apache_packages, *libraries]),
+    }
+    deploy_site(*(word for name, value in settings.items() for word in ("--data", f"{name}={value}")))
+    compare_with_reference("dokuwiki")
+    assert set(everywhere(f"cat {DOCROOT}/.webha-site/.webha-writable/data/pages/compared.txt").values()) == {"Año"}

@@ -1,0 +1,159 @@
+"""The folders besides the uploads that a site writes to, and the top-level .htaccess that Apache gets."""
+
+import json
+import os
+import tarfile
+
+import pytest
+
+from webha.site.writable_folders import WritableLinks
+from webha_node.site import exporter, first_release, layout, release_store, webroot, writable
+from webha_node.site.apps import DRUPAL, WORDPRESS
+from webha_node.site.htaccess import adapt_top_level_file
+from webha_node.site.layout import LayoutError
+
+from ...apache.test_htaccess_rules import STANDARD_RULES
+from ...stubs import run_probe
+from .volume import archive
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to give files to www-data")
+CODE = ("index.php", "wp-includes/version.php", "wp-content/plugins/a/a.php", "wp-content/wflogs/config.php")
+FOLDERS = {"wp-content/cache": "cache", "wp-content/wflogs": "private", "exports": "public"}
+
+
+@pytest.fixture
+def configure(tmp_path, monkeypatch):
+    monkeypatch.setattr(writable, "CONFIG_PATH", tmp_path / "folders.json")
+    return lambda folders: writable.CONFIG_PATH.write_text(json.dumps({"folders": folders}))
+
+
+@pytest.fixture(params=["-local", ""], ids=["local code", "code on the volume"])
+def root(tmp_path, request):
+    """A volume with a WordPress release that has no links yet, as 0.4.0 leaves it."""
+    path = tmp_path / "volume"
+    (path / layout.RELEASES_DIR).mkdir(parents=True)
+    add_release(path, f"1{request.param}")
+    first_release.activate_first_release(path, f"1{request.param}")
+    return path
+
+
+def add_release(root, release, names=CODE, docroot=""):
+    release_store.add_release(root, archive(root.parent / "site.tar.gz", release, names, docroot), release, {})
+
+
+def activate(root, release=None):
+    """Do what a deploy or an update does, and return the DocumentRoot."""
+    release = release or layout.get_current_release(root)
+    writable.create_folders(root, release)
+    layout.switch_release(root, release)
+    webroot.update_document_root(root)
+    return webroot.get_document_root()
+
+
+def test_a_running_release_gets_folders_on_the_volume_that_start_with_its_files(root, configure):
+    configure(FOLDERS)
+    served = activate(root)
+    targets = {name: root / writable.get_volume_path(WORDPRESS, name, kind) for name, kind in FOLDERS.items()}
+    assert {name: (served / name).resolve() for name in FOLDERS} == targets
+    assert {(served / name).owner() for name in (*FOLDERS, "wp-content/wflogs/config.php")} == {"www-data"}
+    assert run_probe(WritableLinks(), root=str(root)) == {name: str(target) for name, target in targets.items()}
+
+
+def test_only_folders_that_are_backed_up_are_in_the_shared_directory():
+    parents = {kind: writable.get_volume_path(WORDPRESS, "a", kind).split("/")[0] for kind in writable.KINDS}
+    assert parents == {
+        "public": ".webha-site",
+        "private": ".webha-site",
+        "cache": ".webha-state",
+        "backups": ".webha-state",
+    }
+
+
+def test_written_files_survive_an_update_and_a_change_of_the_kind(root, configure):
+    configure(FOLDERS)
+    (activate(root) / "wp-content/wflogs/config.php").write_text("written")
+    add_release(root, "2-local")
+    configure(FOLDERS | {"wp-content/wflogs": "backups"})
+    assert (activate(root, "2-local") / "wp-content/wflogs/config.php").read_text() == "written"
+
+
+def test_a_folder_that_is_no_longer_listed_is_code_again(root, configure):
+    configure(FOLDERS)
+    (activate(root) / "wp-content/wflogs/uploaded.php").write_text("")
+    configure({})
+    served = activate(root)
+    assert [path.name for path in (served / "wp-content/wflogs").iterdir()] == ["config.php"]
+    assert not os.path.lexists(served / "wp-content/cache")
+    assert run_probe(WritableLinks(), root=str(root)) == {}
+
+
+def test_a_project_can_have_a_folder_beside_its_docroot(root, configure):
+    add_release(root, "2-local", docroot="public")
+    configure({"../storage": "private"})
+    activate(root, "2-local")
+    assert (layout.LOCAL_RELEASES_DIR / "2-local/storage").resolve().is_relative_to(root)
+    assert list(run_probe(WritableLinks(), root=str(root))) == ["../storage"]
+
+
+@pytest.mark.parametrize("folder", ["../storage", "index.php"])
+def test_a_path_that_cannot_be_a_folder_of_the_release_is_refused(root, configure, folder):
+    configure({folder: "private"})
+    with pytest.raises(LayoutError, match=f"writable_folders has {folder}"):
+        activate(root)
+
+
+def test_an_export_has_the_files_that_are_backed_up_and_no_links(root, configure, tmp_path):
+    configure(FOLDERS)
+    served = activate(root)
+    for name in FOLDERS:
+        (served / name / "written").write_text("")
+    exporter._pack_code(root, tmp_path / "code.tar.gz")
+    with tarfile.open(tmp_path / "code.tar.gz") as code:
+        assert [member.name for member in code if member.issym()] == []
+        written = {name for name in code.getnames() if name.endswith("written")}
+    assert written == {"site/wp-content/wflogs/written", "site/exports/written"}
+
+
+def test_apache_gets_the_top_level_htaccess_only_if_it_has_rules_of_the_owner(root):
+    add_release(root, "2-local", (*CODE, ".htaccess"))
+    original = layout.LOCAL_RELEASES_DIR / "2-local/.htaccess"
+    original.write_text(STANDARD_RULES)
+    assert not os.path.lexists(activate(root, "2-local") / ".htaccess")
+    original.write_bytes(b"# a\xf1o\nRedirect 301 /a /b\n")
+    assert (activate(root) / ".htaccess").read_bytes() == original.read_bytes()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        STANDARD_RULES.replace("RewriteBase /", "RewriteBase /\nRewriteRule ^api /api.php [L]"),
+        f"<Files a>\nRequire all denied\n</Files>\n{STANDARD_RULES}",
+        "RewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule ^index\\.php$ - [L]\nHeader set A b\n",
+    ],
+)
+def test_the_adapted_htaccess_keeps_every_line_of_the_original_in_order(text):
+    lines = iter(adapt_top_level_file(text, "", WORDPRESS).splitlines())
+    assert all(line in lines for line in text.splitlines())
+
+
+def test_drupals_own_htaccess_is_recognised_despite_comments_and_line_endings():
+    template = "# Settings\nRewriteEngine on\nRewriteRule ^ index.php [L]\n"
+    assert adapt_top_level_file("RewriteEngine  on\r\n# mine\r\nRewriteRule ^ index.php [L]", template, DRUPAL) is None
+
+
+def test_an_empty_folder_takes_the_files_of_a_later_release(root, configure):
+    configure(FOLDERS)
+    activate(root)
+    add_release(root, "2-local", (*CODE, "exports/a.csv"))
+    assert (activate(root, "2-local") / "exports/a.csv").resolve().is_relative_to(root)
+    assert (webroot.get_document_root() / "exports/a.csv").is_file()
+
+
+def test_a_symlink_of_the_owner_keeps_its_files_and_comes_back(root, configure):
+    link = layout.get_release_dir(root, layout.get_current_release(root)) / "wp-content/gallery"
+    link.symlink_to("plugins/a")
+    configure({"wp-content/gallery": "public"})
+    assert (activate(root) / "wp-content/gallery/a.php").owner() == "www-data"
+    configure({})
+    activate(root)
+    assert str(link.readlink()) == "plugins/a"

@@ -1,0 +1,54 @@
+"""The comparison of the nodes' tables, with the output of a real MariaDB."""
+
+import subprocess
+from dataclasses import replace
+
+import pytest
+
+from webha.site.table_copies import build_table_copies_script, describe_differing_tables, parse_table_copies
+from webha_node.system import sql
+
+from ..node.mariadb import PRESENT, server
+
+__all__ = ["server"]
+pytestmark = PRESENT
+NAME = "`it's a ``ñ`"
+
+
+def read_copies(server, statements):
+    """Return a node's copies after ``statements``, at the cluster's position 7."""
+    server.run_query(f"SET NAMES utf8mb4; CREATE OR REPLACE TABLE {NAME} (a INT PRIMARY KEY, b INT); {statements}")
+    script = build_table_copies_script("drupal").replace("/run/mysqld/mysqld.sock", sql.SOCKET_PATH)
+    script = script.replace("SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'", "SELECT 'wsrep_last_committed', 7")
+    return parse_table_copies(
+        subprocess.check_output(["sh", "-c", script.replace("timeout 4", "timeout 60")], text=True)
+    )
+
+
+@pytest.fixture
+def copies(server):
+    return read_copies(server, f"INSERT INTO {NAME} VALUES (1, 1), (2, 2)")
+
+
+def test_equal_tables_are_no_problem(server, copies):
+    same = read_copies(server, f"INSERT INTO {NAME} VALUES (2, 2), (1, 1)")
+    assert describe_differing_tables({"a": copies, "b": same}, "drupal") == []
+
+
+@pytest.mark.parametrize(("rows", "counts"), [("(1, 1)", "2 on a, 1 on b"), ("(1, 1), (2, 3)", "2 on a, 2 on b")])
+def test_missing_and_changed_rows_are_reported(server, copies, rows, counts):
+    other = read_copies(server, f"INSERT INTO {NAME} VALUES {rows}")
+    (problem,) = describe_differing_tables({"a": copies, "b": other}, "drupal")
+    assert f"the table it's a `ñ has different rows on the nodes ({counts})" in problem
+
+
+def test_while_the_site_writes_only_quiet_tables_are_compared(server, copies):
+    later = replace(read_copies(server, "DO 0"), position="8")
+    assert describe_differing_tables({"a": copies, "b": later}, "drupal") == []
+    quiet = {name: replace(node, recently_changed=frozenset()) for name, node in {"a": copies, "b": later}.items()}
+    assert len(describe_differing_tables(quiet, "drupal")) == 1
+
+
+def test_incomplete_output_is_not_compared():
+    with pytest.raises(ValueError, match="unpack"):
+        parse_table_copies("version\t11.8\nwsrep_last_committed\t7\nrows\tusers\t1\n")
