@@ -58,6 +58,9 @@ def copy_site() -> str:
         f"mariadb -NBre 'SHOW GRANTS FOR {_DATABASE}@localhost' | sed 's/$/;/'",
         "mariadb",
     )
+    # Drupal's caches contain the paths of the cluster's code.
+    caches = _run(SERVER.name, f"mariadb -NB {_DATABASE} -e \"SHOW TABLES LIKE 'cache%'\"").split()
+    _run(SERVER.name, f"mariadb {_DATABASE} -e '{''.join(f'TRUNCATE {table}; ' for table in caches)}DO 0'")
     names = _run(source.name, r"sed -n 's/^127\.0\.80\.1 //p' /etc/hosts").split()
     _run(SERVER.name, f"echo 127.0.0.1 localhost {' '.join(names)} >> /etc/hosts")
     return target
