@@ -5,13 +5,13 @@ standard profile and the module webform. WordPress needs the plugins WooCommerce
 """
 
 import os
+import re
 import secrets
 import sys
 import tempfile
 from pathlib import Path
 from typing import Any
 
-from selenium.webdriver.common.by import By
 from selenium.webdriver.support.wait import WebDriverWait
 
 from lab.patience import scale_timeout
@@ -49,6 +49,13 @@ def click(browser: Browser, selector: str) -> None:
     browser.execute_script("arguments[0].click()", element)
 
 
+def check_assets(browser: Browser) -> None:
+    """Check that the site delivered every style sheet, script and image that its pages asked for."""
+    messages = [entry["message"] for entry in browser.get_log("browser")]
+    failed = [text for text in messages if re.search("Refused to|responded with a status", text)]
+    assert [text for text in failed if "favicon" not in text] == [], failed
+
+
 def use_drupal(password: str, image: Path) -> None:
     with Drupal() as editor, Drupal() as visitor:
         editor.log_in("admin", password)
@@ -68,6 +75,7 @@ def use_drupal(password: str, image: Path) -> None:
         wait_for_text(visitor, "Your message has been sent")
         assert image.stem in editor.read_page("/admin/structure/webform/manage/contact/results/submissions")
         print("submitted a form")
+        check_assets(visitor)
 
 
 def use_wordpress(password: str, image: Path) -> None:
@@ -77,13 +85,16 @@ def use_wordpress(password: str, image: Path) -> None:
             return editor.execute_script(_CALL_WORDPRESS, method, path, body)
 
         editor.log_in("admin", password)
+        for _ in range(3):  # each new plugin may redirect once to its welcome page
+            editor.read_page("/wp-admin/")
         editor.read_page("/wp-admin/media-new.php?browser-uploader")
         type_into(editor, {"#async-upload": str(image)})
         click(editor, "#html-upload")
         wait_for(editor, "return location.pathname.endsWith('/upload.php')")
         (media,) = call("GET", f"wp/v2/media?search={image.stem}")
         form = call("GET", "contact-form-7/v1/contact-forms")[0]
-        call("POST", f"contact-form-7/v1/contact-forms/{form['id']}", {"additional_settings": "skip_mail: on"})
+        without_mail = {"context": "save", "additional_settings": "skip_mail: on"}
+        call("POST", f"contact-form-7/v1/contact-forms/{form['id']}", without_mail)
         editor.read_page("/wp-admin/post-new.php?post_type=page")
         wait_for(editor, "return window.wp?.data?.select('core/editor')?.__unstableIsEditorReady()")
         blocks = [
@@ -107,6 +118,7 @@ def use_wordpress(password: str, image: Path) -> None:
         order = call("GET", f"wc/v3/orders?product={product['id']}")[0]
         assert (order["status"], order["total"]) == ("on-hold", "5.00"), order
         print(f"checked out order {order['id']}")
+        check_assets(visitor)
 
 
 def check_out(shopper: Browser, product_url: str) -> None:
@@ -122,7 +134,7 @@ def check_out(shopper: Browser, product_url: str) -> None:
         "postcode": "95616",
     }
     type_into(shopper, {"#email": "shopper@example.org"} | {f"#billing-{name}": text for name, text in address.items()})
-    shopper.find_element(By.TAG_NAME, "h1").click()  # leaving the field validates it
+    shopper.execute_script("document.activeElement.blur()")  # leaving the field validates it
     click(shopper, ".wc-block-components-checkout-place-order-button")
     wait_for(shopper, "return location.pathname.includes('order-received')")
 

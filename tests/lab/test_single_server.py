@@ -123,6 +123,9 @@ class TestWordPress:
         converge("tasks/drupal.py", *WORDPRESS, "--data", "drupal_cron_minutes=15")
         assert converge("tasks/drupal.py", *WORDPRESS).converged
 
+    def test_autoptimize_is_told_to_write_static_files(self) -> None:
+        assert run_in_wordpress("echo get_option('autoptimize_cache_nogzip');") == "on"
+
     def test_imagick_is_installed(self) -> None:
         assert run_in_wordpress("echo class_exists('Imagick');") == "1"
 
