@@ -30,7 +30,7 @@ from webha.run import context, summary, survey
 from webha.secrets import certificates, keys, status_page
 from webha.secrets.decisions import describe_missing_issuer
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
-from webha.site import preflight
+from webha.site import preflight, writable_folders
 from webha.upkeep import decisions as upkeep_decisions
 from webha.upkeep import operations as upkeep
 
@@ -142,6 +142,10 @@ if context.is_cluster_node():
 
     apache.webroot(name="Apache: web root", docroot=data.drupal_root)
 
+    writable_folders.unlink_removed_folders(
+        name="Apache: removed writable folders unlinked", folders=data.all_writable_folders, root=data.drupal_root
+    )
+
     configuration: dict[str, Any] = {
         "contents": virtual_hosts.render_sites(
             data,
@@ -205,7 +209,7 @@ if context.is_cluster_node():
 
     # The nodes link these folders only now that Apache protects them.
     machine.managed_files(
-        name="Apache: list of writable folders", files=[virtual_hosts.render_writable_folder_list(data)]
+        name="Apache: list of writable folders", files=[writable_folders.render_folder_list(data.all_writable_folders)]
     )
 
     if data.https == "acme":

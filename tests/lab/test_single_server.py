@@ -103,6 +103,14 @@ class TestWordPress:
         assert set(everywhere(f"cat {WEBROOT}/wp-content/*/a.gz").values()) == {"xxx"}
         assert [fetch(f"wp-content/{name}/a.gz").split()[1] for name in ("cache", "updraft")] == ["200", "403"]
 
+    def test_a_folder_that_is_no_longer_writable_is_unlinked_before_it_loses_its_protection(self) -> None:
+        run_in_wordpress("file_put_contents(WP_CONTENT_DIR . '/wflogs/secret.txt', 'x');")
+        converge("tasks/apache.py", *WORDPRESS, "--data", 'writable_folders={"wp-content/wflogs": null}')
+        assert set(everywhere(f"ls {WEBROOT}/wp-content/wflogs 2>/dev/null | wc -l").values()) == {"0"}
+        for step in ("apache", "drupal"):
+            converge(f"tasks/{step}.py", *WORDPRESS)
+        assert set(everywhere(f"cat {WEBROOT}/wp-content/wflogs/secret.txt").values()) == {"x"}
+
     def test_a_guarded_folder_is_closed_and_named_and_fills_no_log(self, tmp_path: Path) -> None:
         folder = f"{WEBROOT}/wp-content/uploads/members"
         on(holder(), f"mkdir {folder}; echo x > {folder}/a.pdf; echo 'RewriteRule .* /index.php' > {folder}/.htaccess")

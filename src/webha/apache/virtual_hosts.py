@@ -1,6 +1,5 @@
 """Render Apache's configuration files."""
 
-import json
 import re
 from collections.abc import Iterable, Sequence
 
@@ -11,8 +10,6 @@ from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusion
 from webha.firewall.state import parse_networks
 from webha.ground import render
 from webha.ground.inventory import Node, get_cluster_subnet
-from webha.ground.manifest import MANAGED_HEADER
-from webha.machine.operations import File
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
@@ -126,12 +123,6 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         installed=data.drupal_install or data.site_source is not None,  # an imported site needs no installer either
     )
     return {SERVER_CONF: server, manifest.PROTECTION_CONF: protection}
-
-
-def render_writable_folder_list(data: Settings) -> File:
-    """Return the file from which the node programs learn the writable folders."""
-    content = {"": f"{MANAGED_HEADER} (tasks/apache.py)", "folders": data.all_writable_folders}
-    return File(str(writable.CONFIG_PATH), f"{json.dumps(content, indent=1)}\n")
 
 
 def _list_writable_folders(data: Settings) -> list[str]:

@@ -1,5 +1,6 @@
-"""The fact and the operation for the folders that the site writes to besides its uploads."""
+"""The fact and the operations for the folders that the site writes to besides its uploads."""
 
+import json
 from collections.abc import Iterable, Mapping
 from shlex import quote
 
@@ -8,7 +9,8 @@ from pyinfra.context import host
 
 from webha.ground import probe, shell
 from webha.ground.fact import Probe
-from webha.machine.operations import Commands
+from webha.ground.manifest import MANAGED_HEADER
+from webha.machine.operations import Commands, File, managed_files
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha_node.site import writable
@@ -17,7 +19,7 @@ from webha_node.site.layout import CURRENT_LINK
 
 _TIMEOUT_SECONDS = 3600  # a new folder starts with a copy of the release's files, which may be large
 # Prints each folder that the release has recorded, with its target if that exists.
-_LIST_SCRIPT = """timeout 10 ls -d {root}/. >/dev/null || exit 1
+_LIST_SCRIPT = """timeout 10 ls -d {root}/. >/dev/null 2>&1 || exit {code_without_volume}
 [ -L {root}/{current} ] || {{ echo flat; exit 0; }}
 cd -P {root}/{current} 2>/dev/null || exit 0
 for record in $(ls -A {records} ../{records} 2>/dev/null | grep -v ':$'); do
@@ -30,6 +32,7 @@ class WritableLinks(Probe[Mapping[str, str] | str]):
     """The target of each writable folder's symlink in this node's current release, or "flat" if there is no release.
 
     + root: mount point of the volume
+    + needs_volume: False reports no links, instead of an error, if the volume does not answer
 
     Example::
 
@@ -37,13 +40,42 @@ class WritableLinks(Probe[Mapping[str, str] | str]):
         # {"wp-content/cache": "/var/www/html/drupal/.webha-state/writable/wp-content/cache"}
     """
 
-    def command(self, root: str) -> str:
-        script = _LIST_SCRIPT.format(root=quote(root), current=CURRENT_LINK, records=writable.RECORDS_DIR)
+    def command(self, root: str, needs_volume: bool = True) -> str:
+        script = _LIST_SCRIPT.format(
+            root=quote(root), current=CURRENT_LINK, records=writable.RECORDS_DIR, code_without_volume=int(needs_volume)
+        )
         return probe.build_script({"links": script})
 
     def answer(self, answers: probe.Answers) -> Mapping[str, str] | str:
         lines = answers["links"].lines
         return "flat" if lines == ["flat"] else dict(line.partition(" ")[::2] for line in lines)
+
+
+def render_folder_list(folders: Mapping[str, str]) -> File:
+    """Return the file from which the node programs learn the writable folders."""
+    content = {"": f"{MANAGED_HEADER} (tasks/apache.py)", "folders": folders}
+    return File(str(writable.CONFIG_PATH), f"{json.dumps(content, indent=1)}\n")
+
+
+@operation()
+def unlink_removed_folders(folders: Mapping[str, str], root: str) -> Commands:
+    """Remove this node's links to the folders that are no longer writable, before Apache stops protecting them.
+
+    + folders: the kind of each folder that stays or becomes writable
+    + root: mount point of the volume
+
+    Example::
+
+        unlink_removed_folders(folders={"wp-content/cache": "cache"}, root="/var/www/html/drupal")
+    """
+    links = host.get_fact(WritableLinks, root=root, needs_volume=False)
+    if isinstance(links, str) or links.keys() <= folders.keys():
+        host.noop("no folder was removed")
+        return
+    yield from managed_files._inner(
+        files=[render_folder_list({name: folders[name] for name in folders if name in links})]
+    )
+    yield from run_or_refuse(lambda: NodeRunner(_TIMEOUT_SECONDS).call_program(host.name, "site", {"do": "follow"}))
 
 
 @operation()
