@@ -168,7 +168,7 @@ class TestWordPress:
         assert '"ALTER TABLE wide ADD …" has been running' in status
 
     def test_a_backup_names_a_second_database_and_a_restore_brings_a_plugins_files_back(self, tmp_path: Path) -> None:
-        target = ("--data", f"backup_target=/srv/share/points-{time.time_ns()}")
+        target = ("--data", f"backup_target={on('nodoha', 'mktemp -d -p /srv/share')}")
         run_sql("CREATE DATABASE civicrm")
         on("nodoha", f"cd {WEBROOT}/wp-content; echo old > wflogs/kept; echo old > cache/unkept")
         assert "not civicrm" in converge("tasks/backup.py", *WORDPRESS, *target).text
@@ -193,7 +193,7 @@ def test_dokuwiki_differs_from_the_reference_only_as_documented(tmp_path: Path) 
     settings = {
         "app": "php",
         "site_source": tmp_path / "wiki.tar",
-        "writable_folders": json.dumps({"data": "private"}),
+        "writable_folders": json.dumps({"data": "private", "conf": "private"}),
         "apache_packages": json.dumps([*Settings.apache_packages, *libraries]),
     }
     deploy_site(*(word for name, value in settings.items() for word in ("--data", f"{name}={value}")))
