@@ -4,7 +4,6 @@ The how-to has no fencing. Every device is checked before fencing is enabled. Se
 """
 
 from dataclasses import replace
-from shlex import quote
 
 from webha.cluster import operations as cluster
 from webha.cluster.facts import Cluster
@@ -38,11 +37,9 @@ if context.is_cluster_node():
         if devices:
             machine.packages(name="Fencing: agents", names=list_agent_packages(devices, context.get_debian_release()))
 
-        passwords = [
-            machine.File(device.script_path, render("fencing/password.sh.j2", password=quote(device.password)), "700")
-            for device in devices
-            if device.password
-        ]
+        fencing.check_devices(name="Fencing: every node reaches the others' devices", devices=devices)
+
+        passwords = [fencing.render_password_script(device) for device in devices if device.password]
         join_check = render(
             "fencing/corosync.service.conf.j2", program=build_program_command("join-check"), try_again=EXIT_TRY_AGAIN
         )
@@ -51,8 +48,6 @@ if context.is_cluster_node():
             name="Fencing: passwords and loop protection",
             files=[*passwords, *build_program_files(nodes), machine.File(JOIN_CHECK_DROP_IN, join_check)],
         )
-
-        fencing.check_devices(name="Fencing: every node reaches the others' devices", devices=devices)
 
         if data.sbd_nodes:
             fencing.require_sbd(name="Fencing: SBD runs", nodes=data.sbd_nodes, timeout=data.sbd_timeout)

@@ -107,6 +107,14 @@ def test_a_node_that_fails_with_its_device_blocks_the_failover_until_it_is_confi
     nodes.whole(240)
 
 
+def test_a_wrong_password_does_not_replace_the_one_that_works() -> None:
+    read_scripts = "cd /etc/webha/fencing; sha256sum $(ls -A)"
+    before = nodes.everywhere(read_scripts)
+    assert "cannot be used from this node" in nodes.refused("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
+    assert nodes.everywhere(read_scripts) == before
+    assert nodes.converge("tasks/fencing.py").converged
+
+
 def test_fencing_can_be_turned_off_and_stays_off_with_a_wrong_password() -> None:
     nodes.converge("tasks/fencing.py", "--data", "fencing={}")
     assert nodes.on("nodoha", f"{IS_ENABLED}; cibadmin -Q -o resources | grep -c webha-fence || :") == "false\n0"

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from webha.cluster.cib import Ban, DesiredCib, FencingLevel, Operation, Primitive
 from webha.cluster.state import ClusterNodeState
-from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX, WATCHDOG_RESOURCE
+from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX, TRIAL_SCRIPT_PATH, WATCHDOG_RESOURCE
 from webha.secrets import credentials
 
 PASSWORD_NAME = "fence_password"
@@ -24,6 +24,7 @@ class FenceDevice:
     agent: str
     options: Mapping[str, str]
     password: str = field(default="", repr=False)
+    is_trial: bool = field(default=False, repr=False)  # if True, the password is in a script that Pacemaker ignores
 
     @property
     def id(self) -> str:
@@ -32,7 +33,7 @@ class FenceDevice:
     @property
     def script_path(self) -> str:
         """The script on each node that holds the password, which therefore stays out of the CIB."""
-        return f"{PASSWORD_DIR}/{self.node}"
+        return TRIAL_SCRIPT_PATH if self.is_trial else f"{PASSWORD_DIR}/{self.node}"
 
     @property
     def parameters(self) -> dict[str, str]:

@@ -1,7 +1,9 @@
 """Operations that check and use the fence devices, wait until Pacemaker runs them, and start or stop SBD."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from hashlib import sha256
+from shlex import quote
 
 from pyinfra.api.command import StringCommand
 from pyinfra.context import host
@@ -9,17 +11,20 @@ from pyinfra.context import host
 from webha.cluster.facts import Cluster
 from webha.cluster.online import build_online_wait_command
 from webha.fencing.devices import FenceDevice
-from webha.fencing.manifest import CHECK_MARKER_PATH
+from webha.fencing.manifest import CHECK_MARKER_PATH, TRIAL_SCRIPT_PATH
 from webha.fencing.sbd import Sbd, render_sbd_config
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
+from webha.ground.render import render
 from webha.machine.facts import Files
-from webha.machine.operations import Commands, File, managed_files
+from webha.machine.operations import Commands, File, build_write_command, managed_files
 from webha.run.fact_cache import operation, read_or_refuse
 
-# $1 is the agent and $2 the node. The agent reads its parameters from standard input, as it does under Pacemaker. It
-# exits with 2 if the machine is off, and only warns about a parameter that it does not know.
+# $1 is the agent, $2 the node, and $3 the script with the password on trial. The agent reads its parameters from
+# standard input, as it does under Pacemaker. It exits with 2 if the machine is off, and only warns about a parameter
+# that it does not know.
 _CHECK_SCRIPT = """
+trap 'rm -f "$3"' EXIT
 status=0; output=$(timeout 60 "/usr/sbin/$1" 2>&1) || status=$?
 case $status:$output in
   *"Ignoring unknown option"*) problem="has a parameter that $1 does not know" ;;
@@ -51,15 +56,19 @@ exit 1
 
 def _build_agent_command(script: str, device: FenceDevice, action: str) -> StringCommand:
     lines = [f"{key}={value}" for key, value in device.parameters.items() if not key.startswith("pcmk_")]
-    return shell.build_script(script, device.agent, device.node, stdin=[*lines, f"action={action}"])
+    return shell.build_script(script, device.agent, device.node, TRIAL_SCRIPT_PATH, stdin=[*lines, f"action={action}"])
+
+
+def render_password_script(device: FenceDevice) -> File:
+    return File(device.script_path, render("fencing/password.sh.j2", password=quote(device.password)), "700")
 
 
 @operation()
 def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     """Check that this node reaches the devices of all other nodes, and that they report their machines as on.
 
-    It switches nothing. Does nothing if this node has already checked the same parameters and passwords, unless
-    Pacemaker reports a failing device.
+    It switches nothing, and leaves the passwords that Pacemaker uses in place. Does nothing if this node has already
+    checked the same parameters and passwords, unless Pacemaker reports a failing device.
 
     + devices: the devices of all nodes
 
@@ -75,9 +84,10 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     if not marker.needs_update(stored) and not any(device.id in failing for device in devices):
         host.noop("this node has reached all fence devices")
         return
-    for device in devices:
-        if device.node != host.name:
-            yield _build_agent_command(_CHECK_SCRIPT, device, "status")
+    for device in (replace(device, is_trial=True) for device in devices if device.node != host.name):
+        if device.password:
+            yield build_write_command(render_password_script(device))
+        yield _build_agent_command(_CHECK_SCRIPT, device, "status")
     yield from managed_files._inner(files=[marker])
 
 
