@@ -21,6 +21,7 @@ from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
+from webha.run.folder import task
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation
 from webha.site.state import SiteLocation
@@ -67,8 +68,10 @@ if context.is_cluster_node():
     )
 
 if is_full_restore:
-    for step in ("drupal", "watch", "vip"):
-        local.include(f"tasks/{step}.py")
+    local.include("tasks/drupal.py")
+    local.include("tasks/watch.py")
+    task("metrics")  # not local.include: a folder from an earlier `webha init` has no file for this step
+    local.include("tasks/vip.py")
 
 if context.is_cluster_node():
     operations.clear_site_caches(
