@@ -16,6 +16,7 @@ from pyinfra.api.state import State, StateStage
 import webha
 from webha.cli.terminal import StatusLine
 from webha.run import changes, failure, progress, pyinfra_patches
+from webha.run.command_line import describe_failed_logins
 
 _HOST_PREFIX_PATTERN = re.compile(r"\[([^\]]+)\] +(.*)", re.DOTALL)
 _HOST_COUNT_MESSAGE_PATTERN = re.compile(r"No hosts remaining!|Over \d+% of hosts failed.*")
@@ -85,22 +86,15 @@ def list_planned_changes(state: State) -> dict[str, tuple[str, ...]]:
     return changes.find_planned_operations(state, _list_all_host_operations(state))
 
 
-def print_error(state: State | None, message: str, is_refusal: bool) -> None:
+def print_error(message: str, is_refusal: bool) -> None:
     """Print why the run ended. A line that several nodes share appears once."""
     operation, lines = failure.get_failed_operation()
     is_about_host_count = _HOST_COUNT_MESSAGE_PATTERN.fullmatch(message) is not None
-    if state is not None and state.current_stage == StateStage.Connect and is_about_host_count:
-        message, is_about_host_count = _describe_failed_hosts(state), False
     heading = "Refused" if is_refusal else "Failed"
     place = f" in {operation.split(' | ')[-1]}" if operation else ""
     details = [*(_merge_host_lines(lines) if operation else []), *([] if is_about_host_count else [message])]
     click.secho(f"{heading}{place}:", fg="red", bold=True, nl=False, err=True)
     click.echo(("\n    " if operation else " ") + "\n    ".join(details or ["see the messages above"]), err=True)
-
-
-def _describe_failed_hosts(state: State) -> str:
-    names = ", ".join(sorted(host.name for host in state.failed_hosts))
-    return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py."
 
 
 def _merge_host_lines(lines: Iterable[str]) -> list[str]:
@@ -148,7 +142,7 @@ def _print_plan(state: State) -> None:
 
 def _print_results(state: State) -> None:
     if state.failed_hosts:
-        print_error(state, _describe_failed_hosts(state), is_refusal=False)
+        print_error(describe_failed_logins(state), is_refusal=False)
         return
     count = len(changes.find_changed_operations(state, _list_all_host_operations(state)))
     outcome = f"{count} of {len(state.op_meta)} operations changed something" if count else "nothing changed"

@@ -40,7 +40,7 @@ class Run:
             is_refusal = self._is_refusal(error)
             if self.is_compact and _is_expected(error):
                 summary.end_failed_run()
-                display.print_error(self.state, error.message, is_refusal)
+                display.print_error(error.message, is_refusal)
             else:
                 error.show()
             sys.exit(exit_codes.REFUSED if is_refusal else exit_codes.FAILED)

@@ -39,15 +39,16 @@ def _replace_attribute(owner: Any, name: str, value: Any) -> None:
 
 
 def _wrap_function(owner: Any, name: str, wrapper: Wrapper) -> None:
-    """Route calls of ``owner.<name>`` through ``wrapper``, unless it is already wrapped."""
+    """Route calls of ``owner.<name>`` through ``wrapper``, unless they already go through it."""
     original = _get_attribute(owner, name)
-    if getattr(original, "is_webha_wrapper", False):
+    installed = getattr(original, "webha_wrappers", ())
+    if wrapper.__qualname__ in installed:
         return
 
     def call_wrapper(*arguments: Any, **kwargs: Any) -> Any:  # a plain function, so it also works as a method
         return wrapper(original, *arguments, **kwargs)
 
-    call_wrapper.is_webha_wrapper = True  # type: ignore[attr-defined]
+    call_wrapper.webha_wrappers = (*installed, wrapper.__qualname__)  # type: ignore[attr-defined]
     _replace_attribute(owner, name, call_wrapper)
 
 
@@ -101,6 +102,11 @@ def replace_output(set_up_logging: Wrapper, print_plan: Wrapper, print_results: 
 def wrap_connect(wrapper: Wrapper) -> None:
     """Wrap the function that connects to all hosts at the start of a run."""
     _wrap_function("pyinfra_cli.cli", "connect_all", wrapper)
+
+
+def wrap_prompt(wrapper: Wrapper) -> None:
+    """Wrap the function that asks the command line's questions."""
+    _wrap_function("pyinfra_cli.cli", "_do_confirm", wrapper)
 
 
 def wrap_change_reports(wrapper: Wrapper) -> None:
