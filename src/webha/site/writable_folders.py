@@ -69,7 +69,7 @@ def unlink_removed_folders(folders: Mapping[str, str], root: str) -> Commands:
         unlink_removed_folders(folders={"wp-content/cache": "cache"}, root="/var/www/html/drupal")
     """
     links = host.get_fact(WritableLinks, root=root, needs_volume=False)
-    if isinstance(links, str) or links.keys() <= folders.keys():
+    if not isinstance(links, Mapping) or links.keys() <= folders.keys():
         host.noop("no folder was removed")
         return
     yield from managed_files._inner(
