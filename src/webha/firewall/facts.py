@@ -73,6 +73,7 @@ class FirewallState(Probe[Firewall]):
         has_rules_file = answers["text"].status == FILE_EXISTS_STATUS
         loaded = answers["installed"].ok and answers["loaded"].ok
         sockets = answers["sockets"].lines
+        listeners = _parse_listeners(sockets)  # an error names the query that was read last
         in_force = {0: True, 1: False}.get(answers["in force"].status) if loaded and has_rules_file else None
         unit = dict(line.split("=", 1) for line in answers["unit"].lines if "=" in line)
         ufw = "Status: active" in answers["ufw"].text
@@ -87,7 +88,7 @@ class FirewallState(Probe[Firewall]):
                 for name, is_active in (("ufw", ufw), ("firewalld", answers["firewalld"].text.strip() == "active"))
                 if is_active
             ),
-            listeners=_parse_listeners(sockets),
+            listeners=listeners,
         )
 
 
