@@ -4,7 +4,9 @@ import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
+from functools import partial
 from ipaddress import IPv4Address
+from itertools import combinations
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +19,7 @@ from webha.settings import folder, folder_refresh
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import Settings
 
-_NODE_FORMAT = "NAME=ADDRESS[,SSH_HOST]"
+_NODE_FORMAT = "NAME=ADDRESS[,SSH_HOST[:PORT]]"
 _NO_VIP = "none"
 _INIT_EXAMPLE = """\b
 Example:  webha init mycluster --vip 192.0.2.10 --server-name www.example.org \\
@@ -28,14 +30,45 @@ def _parse_node(text: str) -> InventoryEntry:
     match = re.fullmatch(r"([^=\s]+)=([^,\s]+)(?:,([\w.:-]+))?", text.strip(), re.ASCII)
     if not match:
         raise click.BadParameter(f"{text!r} is not {_NODE_FORMAT}, such as web1=192.0.2.11")
+    with_port = re.fullmatch(r"([\w.-]+):(\d{1,5})", match[3] or "")
+    ssh_host, ssh_port = (with_port[1], int(with_port[2])) if with_port else (match[3], None)
     try:
-        return InventoryEntry(match[1], str(IPv4Address(match[2])), match[3])
+        return InventoryEntry(match[1], str(IPv4Address(match[2])), ssh_host, ssh_port)
     except ValueError:
         raise click.BadParameter(f"{match[2]!r} is not an IPv4 address") from None
 
 
+def _parse_further_node(others: Sequence[InventoryEntry], text: str) -> InventoryEntry:
+    node = _parse_node(text)
+    if problems := _find_duplicates([*others, node]):
+        raise click.BadParameter(problems[0])
+    return node
+
+
+def _find_duplicates(nodes: Sequence[InventoryEntry]) -> list[str]:
+    pairs = list(combinations(nodes, 2))
+    return [
+        *(f"{a.name} and {b.name} count as the same name" for a, b in pairs if a.name.lower() == b.name.lower()),
+        *(f"{a.name} and {b.name} have the same address {a.address}" for a, b in pairs if a.address == b.address),
+    ]
+
+
 def _parse_vip(text: str) -> str:
+    text = text.strip()
     return _NO_VIP if text.lower() in (_NO_VIP, "null") else str(options.validate_value("vip", text))
+
+
+def _parse_free_vip(nodes: Sequence[InventoryEntry], settings: dict[str, Any], text: str) -> str:
+    vip = _parse_vip(text)
+    if vip != _NO_VIP and (problems := _find_node_problems(nodes, settings | {"vip": vip})):
+        raise click.BadParameter("; ".join(problems))
+    return vip
+
+
+def _parse_server_name(text: str) -> str:
+    """Return the host name, which may have been pasted as the URL of the site's front page."""
+    url = re.fullmatch(r"https?://([^/]+)/?", text.strip())
+    return str(options.validate_value("server_name", url[1] if url else text.strip()))
 
 
 def _parse_ssh_user(text: str) -> str:
@@ -72,7 +105,9 @@ def _make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, clic
             help=f"The virtual IP: a free address in the nodes' subnet, or '{_NO_VIP}' behind a load balancer.",
         ),
         options.build_setting_option("vip_netmask", "LENGTH"),
-        options.build_setting_option("server_name", "NAME"),
+        click.Option(
+            ["--server-name"], metavar="NAME", callback=_make_callback(_parse_server_name), help="The site's host name."
+        ),
         options.build_setting_option("cluster_name", "NAME"),
         options.build_setting_option("app", "APP"),
         click.Option(
@@ -95,7 +130,7 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
         if sys.stdin is not None and sys.stdin.isatty():
             if not nodes and (nodes := _ask_for_nodes()) and ssh_user is None:
                 ssh_user = click.prompt("SSH user (root, or one with sudo)", "root", value_proc=_parse_ssh_user)
-            settings |= _ask_for_settings(settings)
+            settings |= _ask_for_settings(nodes, settings)
         placeholders = [
             *([] if nodes else ["the nodes in inventory.py"]),
             *(f"{key} in group_data/all.py" for key in ("vip", "server_name") if key not in settings),
@@ -104,7 +139,8 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
             settings["vip_netmask"] = int(settings["vip_netmask"])
         if settings.get("vip") == _NO_VIP:
             settings["vip"] = None
-        _validate_nodes(nodes, settings)
+        if problems := _find_node_problems(nodes, settings):
+            raise click.UsageError("\n    ".join(["nothing was written:", *problems]))
         folder.create_project_folder(directory, nodes, ssh_user, settings)
     except OSError as error:
         raise click.ClickException(str(error)) from error
@@ -125,7 +161,7 @@ def _ask_for_nodes() -> list[InventoryEntry]:
     click.echo("Enter each machine as NAME=ADDRESS, such as web1=192.0.2.11. Press Enter to leave placeholders.")
     nodes: list[InventoryEntry] = []
     while len(nodes) < MIN_CLUSTER_NODES:
-        node = _ask(f"Node {len(nodes) + 1}", _parse_node)
+        node = _ask(f"Node {len(nodes) + 1}", partial(_parse_further_node, nodes))
         if node is not None:
             nodes.append(node)
         elif not nodes:
@@ -133,10 +169,11 @@ def _ask_for_nodes() -> list[InventoryEntry]:
     return nodes
 
 
-def _ask_for_settings(given: dict[str, Any]) -> dict[str, Any]:
+def _ask_for_settings(nodes: Sequence[InventoryEntry], given: dict[str, Any]) -> dict[str, Any]:
+    parse_vip = partial(_parse_free_vip, nodes, given)
     questions: dict[str, tuple[str, Callable[[str], Any]]] = {
-        "vip": (f"Virtual IP (a free address in the nodes' subnet, or '{_NO_VIP}')", _parse_vip),
-        "server_name": ("The site's host name", lambda text: options.validate_value("server_name", text)),
+        "vip": (f"Virtual IP (a free address in the nodes' subnet, or '{_NO_VIP}')", parse_vip),
+        "server_name": ("The site's host name", _parse_server_name),
     }
     answers = {key: _ask(*question) for key, question in questions.items() if key not in given}
     return {key: answer for key, answer in answers.items() if answer is not None}
@@ -144,22 +181,22 @@ def _ask_for_settings(given: dict[str, Any]) -> dict[str, Any]:
 
 def _ask(question: str, parse: Callable[[str], Any]) -> Any:
     """Ask until ``parse`` accepts the answer; return None for an empty answer."""
-    return click.prompt(question, "", show_default=False, value_proc=lambda text: parse(text.strip()) if text else None)
+    return click.prompt(question, "", show_default=False, value_proc=lambda text: parse(text) if text.strip() else None)
 
 
-def _validate_nodes(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> None:
+def _find_node_problems(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> list[str]:
     if not entries:
-        return
+        return []
     nodes = tuple(Node(entry.name, entry.address, entry.name) for entry in entries)
-    problems = find_inventory_problems(nodes, settings.get("vip"), settings.get("vip_netmask", Settings.vip_netmask))
+    netmask = int(settings.get("vip_netmask", Settings.vip_netmask))
+    problems = find_inventory_problems(nodes, settings.get("vip"), netmask)
     if len(nodes) < MIN_CLUSTER_NODES:
         problems = [f"a cluster needs {MIN_CLUSTER_NODES} nodes or more: give --node for each"]
-    elif len({node.name for node in nodes}) < len(nodes):
-        problems = ["two nodes have the same name"]
+    elif duplicates := _find_duplicates(entries):
+        problems = duplicates
     elif any("is outside" in problem for problem in problems):
         problems.append("For a larger subnet, give --vip-netmask. For another network, leave out --vip")
-    if problems:
-        raise click.UsageError("\n    ".join(["nothing was written:", *problems]))
+    return problems
 
 
 @click.command(short_help="Update a folder after upgrading this package.", epilog="Example:  webha refresh")
@@ -179,7 +216,7 @@ def refresh(directory: Path) -> None:
     except OSError as error:
         raise click.ClickException(f"{error}. Fix that, and run 'webha refresh' again.") from error
     click.echo(f"{len(result.written)} files updated, {len(result.removed)} removed.")
-    for name in result.edited:
-        click.echo(f"{name} has your changes and was kept. Compare it with {name}.new.")
+    for name, new_name in result.edited.items():
+        click.echo(f"{name} has your changes and was kept. Compare it with {new_name}.")
     if result.written:
         click.echo("'webha deploy' shows what this version changes on the cluster.")

@@ -72,6 +72,7 @@ class InventoryEntry:
     name: str
     address: str
     ssh_host: str | None = None
+    ssh_port: int | None = None
 
 
 def build_package_files() -> dict[str, str]:
@@ -107,7 +108,9 @@ def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> 
         return text
     lines = []
     for node in nodes:
-        fields = {"ssh_hostname": node.ssh_host or node.address} | ({"address": node.address} if node.ssh_host else {})
+        fields: dict[str, Any] = {"ssh_hostname": node.ssh_host or node.address}
+        fields |= {"ssh_port": node.ssh_port} if node.ssh_port else {}
+        fields |= {"address": node.address} if node.ssh_host else {}
         lines.append(f"    ({_format_python_literal(node.name)}, {json.dumps(fields)[:-1]}, **_login}}),\n")
     return _NODE_LINES_PATTERN.sub(lambda _: "".join(lines), text)
 

@@ -19,7 +19,7 @@ class RefreshResult:
 
     written: list[str] = field(default_factory=list)
     removed: list[str] = field(default_factory=list)
-    edited: list[str] = field(default_factory=list)
+    edited: dict[str, str] = field(default_factory=dict)  # each with the file that has the new version
 
 
 def refresh_project_folder(directory: Path) -> RefreshResult:
@@ -40,8 +40,11 @@ def refresh_project_folder(directory: Path) -> RefreshResult:
             _replace_file(path, text)
             result.written.append(name)
         elif (checksum, name) not in recorded:  # the package's version has changed too
-            _replace_file(path.with_name(f"{path.name}.new"), text)
-            result.edited.append(name)
+            new_name = f"{name}.new"  # an earlier one is kept, because the user may be merging in it
+            while (directory / new_name).exists() and (directory / new_name).read_bytes() != text.encode():
+                new_name += ".new"
+            _replace_file(directory / new_name, text)
+            result.edited[name] = new_name
     for folder in _PACKAGE_DIRECTORIES:
         for path in sorted((directory / folder).iterdir()):
             if (name := f"{folder}/{path.name}") not in files and is_unedited(name):

@@ -59,6 +59,20 @@ def test_a_node_can_have_another_address_for_ssh(tmp_path: Path, monkeypatch: py
     assert (node["address"], node["ssh_hostname"], node["ssh_user"]) == ("192.0.2.13", "203.0.113.5", "debian")
 
 
+def test_a_port_for_ssh_gets_its_own_field(tmp_path: Path) -> None:
+    run_init(tmp_path, *NODES[:4], "--node", "web3=192.0.2.13,gate.example.org:2222")
+    node = read_nodes(tmp_path)["web3"]
+    assert (node["ssh_hostname"], node["ssh_port"]) == ("gate.example.org", 2222)
+
+
+def test_a_pasted_url_and_stray_spaces_are_accepted(tmp_path: Path) -> None:
+    run_init(tmp_path, "--server-name", "https://shop.example.org/ ", "--vip", "192.0.2.10 ")
+    assert (read_settings(tmp_path)["server_name"], read_settings(tmp_path)["vip"]) == (
+        "shop.example.org",
+        "192.0.2.10",
+    )
+
+
 def test_without_options_it_names_the_placeholders(tmp_path: Path) -> None:
     assert "placeholders: the nodes in inventory.py, vip in group_data/all.py" in run_init(tmp_path).output
 
@@ -79,7 +93,8 @@ def test_a_cluster_behind_a_load_balancer_has_no_virtual_ip(tmp_path: Path) -> N
         ([*NODES, "--vip", "192.0.2.11"], "192.0.2.11"),
         ([*NODES, "--vip", "198.51.100.1"], "--vip-netmask"),
         (["--vip-netmask", "many"], "vip_netmask"),
-        (["--server-name", "https://example.org/"], "server_name"),
+        ([*NODES, "--node", "WEB1=192.0.2.14"], "same name"),
+        (["--server-name", "https://example.org/shop"], "server_name"),
         (["--app", "joomla"], "wordpress"),
         (["--ssh-user", 'a"b'], "not a user name"),
     ],
@@ -92,8 +107,8 @@ def test_bad_input_is_explained_and_nothing_is_written(tmp_path: Path, arguments
 
 
 def test_on_a_terminal_it_asks_and_repeats_a_question_after_a_bad_answer(tmp_path: Path) -> None:
-    nodes = ["web1=192.0.2.11", "web2", "web2=192.0.2.12", "web3=192.0.2.13"]
-    result = answer_init(tmp_path, *nodes, "", "nowhere", "192.0.2.10", "www.example.com")
+    nodes = ["web1=192.0.2.11", "web2", "web2=192.0.2.11", "WEB1=192.0.2.12", "web2=192.0.2.12", "web3=192.0.2.13"]
+    result = answer_init(tmp_path, *nodes, "", "nowhere", "192.0.2.11", "198.51.100.1", "192.0.2.10", "www.example.com")
     assert result.returncode == 0, result.stdout + result.stderr
     assert list(read_nodes(tmp_path)) == ["web1", "web2", "web3"]
     settings = read_settings(tmp_path)

@@ -70,6 +70,14 @@ def test_an_edited_file_is_kept_and_the_new_version_is_written_beside_it(project
     assert "your changes" not in run_refresh(project).output, "the package's version has not changed since"
 
 
+def test_an_earlier_new_file_is_not_overwritten(project: Path) -> None:
+    (project / "deploy.py").write_text("edited")
+    (project / "deploy.py.new").write_text("half merged")
+    (project / folder.CHECKSUMS_FILE).unlink(missing_ok=True)
+    assert "Compare it with deploy.py.new.new" in run_refresh(project).output
+    assert (project / "deploy.py.new").read_text() == "half merged"
+
+
 def test_windows_line_endings_do_not_count_as_an_edit(project: Path) -> None:
     (project / "deploy.py").write_bytes((project / "deploy.py").read_bytes().replace(b"\n", b"\r\n"))
     assert "your changes" not in run_refresh(project).output
