@@ -24,7 +24,7 @@ def find_file_problems(cloud: str, paths: Iterable[str]) -> list[str]:
     """Return a message for each clouds.yaml file that cannot be read or parsed.
 
     ``paths`` is in openstacksdk's search order, and the search stops at the first valid file. If that file defines
-    ``cloud``, no problems are returned.
+    ``cloud``, the earlier files' problems are not returned.
     """
     problems: list[str] = []
     if cloud == ENVIRONMENT_CLOUD:
@@ -42,6 +42,8 @@ def find_file_problems(cloud: str, paths: Iterable[str]) -> list[str]:
         except (ValueError, yaml.YAMLError) as error:
             problems.append(f"{path}: {' '.join(str(error).split())}")
         else:
+            if not isinstance(clouds.get(cloud, {}), Mapping):
+                return [f"{path} has nothing below {cloud}: indent auth and the other lines further than that name"]
             return [] if cloud in clouds else problems
     return problems
 

@@ -1,11 +1,14 @@
 """Encoding and syntax checks for the user's Python files: inventory.py and group_data."""
 
 import ast
+import builtins
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+from symtable import symtable
 
 GROUP_DATA_DIR = "group_data"
 _UTF8_BOM = b"\xef\xbb\xbf"
+_VALUE_TYPES = (ast.Constant, ast.List, ast.Tuple, ast.Dict, ast.JoinedStr)
 _CONSTANT_SPELLINGS = {
     **dict.fromkeys(("true", "yes"), "True"),
     **dict.fromkeys(("false", "no"), "False"),
@@ -57,16 +60,30 @@ def describe_file_problem(path: Path) -> str:
         compile(text, str(path), "exec")
     except SyntaxError as error:
         return f"{path}, line {error.lineno}: {error.msg}"
-    return _describe_misspelt_constant(path, ast.parse(text))
+    tree = ast.parse(text)
+    return _describe_colon(path, tree) or _describe_unknown_name(path, tree)
 
 
-def _describe_misspelt_constant(path: Path, tree: ast.Module) -> str:
-    """Return a hint if the file uses YAML's or JSON's spelling of True, False or None, else an empty string."""
-    nodes = list(ast.walk(tree))
-    defined = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
-    defined |= {node.asname or node.name for node in nodes if isinstance(node, ast.alias)}
-    defined |= {node.arg for node in nodes if isinstance(node, ast.arg)}
-    for node in nodes:
-        if isinstance(node, ast.Name) and node.id not in defined and (hint := _CONSTANT_SPELLINGS.get(node.id.lower())):
-            return f"{path}, line {node.lineno}: Python does not know {node.id}: write {hint}"
+def _describe_colon(path: Path, tree: ast.Module) -> str:
+    """Return a hint if the file has ``name: value``, which is valid Python but sets nothing, else an empty string."""
+    for node in tree.body:
+        if isinstance(node, ast.AnnAssign) and node.value is None and isinstance(node.annotation, _VALUE_TYPES):
+            return f"{path}, line {node.lineno}: a colon sets nothing in Python: write {ast.unparse(node.target)} = …"
+    return ""
+
+
+def _describe_unknown_name(path: Path, tree: ast.Module) -> str:
+    """Return a hint if the file has text without quotes, or YAML's or JSON's spelling of True, False or None."""
+    # The symbol table knows every way to bind a name, except for a star import and exec().
+    symbols = symtable(ast.unparse(tree), str(path), "exec").get_symbols()
+    unknown = {symbol.get_name() for symbol in symbols if not (symbol.is_local() or symbol.is_declared_global())}
+    has_star_import = any(isinstance(node, ast.alias) and node.name == "*" for node in ast.walk(tree))
+    if has_star_import or unknown & {"exec", "globals", "locals", "vars"}:
+        return ""
+    unknown -= {*dir(builtins), "__file__"}
+    for statement in (node for node in tree.body if isinstance(node, (ast.Assign, ast.AnnAssign))):
+        for node in (node for node in ast.walk(statement) if isinstance(node, ast.Name) and node.id in unknown):
+            if hint := _CONSTANT_SPELLINGS.get(node.id.lower()):
+                return f"{path}, line {node.lineno}: Python does not know {node.id}: write {hint}"
+            return f'{path}, line {node.lineno}: Python does not know a word in this line: put text in "quotes"'
     return ""

@@ -114,3 +114,9 @@ def test_an_entry_that_cannot_log_in_is_explained(tmp_path, cloud, auth, secure,
         command = (sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", cloud)
         result = subprocess.run(command, cwd=tmp_path, env=clean, capture_output=True, text=True, check=True)
     assert words in json.loads(result.stdout)["problem"]
+
+
+def test_an_entry_whose_lines_are_not_indented_is_named(tmp_path):
+    (tmp_path / "clouds.yaml").write_text("clouds:\n  lab:\n  auth:\n    username: demo\n")
+    (problem,) = find_file_problems("lab", [str(tmp_path / "clouds.yaml")])
+    assert "has nothing below lab: indent auth" in problem

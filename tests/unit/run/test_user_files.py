@@ -54,8 +54,15 @@ def test_whichever_file_it_is_the_run_ends_without_a_traceback(tmp_path, file):
         ("a = {1: TRUE}", "write True"),
         ("a = null", "write None"),
         ("no = 1; a = no", ""),
+        ('backup_target: "/srv/backup"', "write backup_target = …"),
+        ("a: int\nb: str = 'x'", ""),
+        ("failover = fast", 'put text in "quotes"'),
+        ("server_name = www.example.org", 'put text in "quotes"'),
+        ("import os.path\na = [os.path.basename(part) for part in str(__file__)]", ""),
+        ("def f():\n    global b\n    b = 1\nf()\na = b", ""),
+        ("from os import *\na = sep", ""),
     ],
 )
-def test_a_constant_of_another_language_gets_a_hint(tmp_path, text, hint):
+def test_the_syntax_of_another_language_gets_a_hint(tmp_path, text, hint):
     (tmp_path / "all.py").write_text(text)
     assert describe_file_problem(tmp_path / "all.py").rpartition(": ")[2] == hint
