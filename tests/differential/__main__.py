@@ -52,7 +52,7 @@ def main() -> int:
     password = Path("secrets/drupal_admin_password").read_text().strip()
     clients = {
         role: [
-            Client(address, arguments.server_name, role != "visitor", {} if role == "editor" else None)
+            Client(address, arguments.server_name, role != "visitor", {"a": "1"} if role == "editor" else None)
             for address in (VIP, reference.SERVER.address)
         ]
         for role in ("visitor", "editor", "api")

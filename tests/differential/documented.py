@@ -44,8 +44,11 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "Other anonymous pages": (
         Rule("cache-control", ".*private.*", request="^visitor GET"),
         Rule("status", "200", "304", r"^visitor GET .*\[If-(None-Match|Modified-Since)"),
+        Rule("body", "", '"HTTP_IF_(NONE_MATCH|MODIFIED_SINCE)".*', "^visitor GET"),
     ),
-    "Analytics cookies": (Rule("body", request=r"^visitor .*\[Cookie: _ga"),),
+    "A page's first 503": (Rule("status", "307", "503", "^visitor GET"),),
+    "Reserved path": (Rule("status", "404", request="/webha-cache/"),),
+    "Analytics cookies": (Rule("body|cache-control", request=r"\[Cookie: _ga"),),
     "Denied files": (Rule("status", "403", request=_PROTECTED_FILES),),
     "Drupal's .htaccess": (Rule("status", "200", "403", r"\.php/a\.php$"),),
     "Folder listings": (Rule("status", "40[34]", "200|404", "/(uploads|files)/$"),),

@@ -37,6 +37,7 @@ def rendered():
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:
             if template.startswith(prefix):
                 found.setdefault(template, {}).setdefault(node, []).append(text)
+    found["fencing/password.sh.j2"] = {name: [render("fencing/password.sh.j2", password="x")] for name in NAMES}
     found["fencing/sbd.j2"] = {name: [render_sbd_config(5)] for name in NAMES}
     for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2"):  # only a surviving node has these
         found[template] = {name: [render(template)] for name in NAMES}

@@ -14,7 +14,7 @@ from pyinfra.connectors.ssh_util import raise_connect_error
 from pyinfra.context import config
 
 from webha.ground.package_data import TASKS_DIR
-from webha.run import pyinfra_patches, user_files
+from webha.run import failure, pyinfra_patches, user_files
 from webha.run.pyinfra_patches import get_cli_parameter
 
 STATUS_TASK_FILE = "status.py"
@@ -64,6 +64,7 @@ def configure() -> None:
     elif _needs_nodes():
         pyinfra_patches.wrap_connect(_connect_or_stop)
     pyinfra_patches.wrap_prompt(_ask_or_stop)
+    pyinfra_patches.wrap_error_display(failure.show_error)
 
 
 def _needs_nodes() -> bool:

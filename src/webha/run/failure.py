@@ -56,7 +56,7 @@ def install_error_recorder(state: State) -> None:
     # A failed fact raises in its host's greenlet. pyinfra reports that error, but gevent would first print a traceback.
     hub = gevent.get_hub()
     hub.NOT_ERROR = tuple({*hub.NOT_ERROR, PyinfraError})
-    pyinfra_patches.wrap_error_display(_show_error)
+    pyinfra_patches.wrap_error_display(show_error)
 
 
 def get_failed_operation() -> tuple[str, list[str]]:
@@ -64,7 +64,8 @@ def get_failed_operation() -> tuple[str, list[str]]:
     return _recorder.operation, _recorder.lines
 
 
-def _show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
+def show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
+    """Print the run's notes, and then the error that ends it."""
     summary.end_failed_run()
     show(error, *arguments)
     if cause := _recorder.describe_failure():
