@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from webha.cluster.cib import Cib, merge_desired_objects
-from webha.fencing.devices import build_fencing_cib, list_agent_packages, read_devices
+from webha.fencing.devices import FenceDevice, build_fencing_cib, list_agent_packages, read_devices
 from webha.fencing.operations import render_password_script
 from webha.secrets import credentials
 
@@ -47,7 +47,7 @@ def test_a_nodes_own_password_wins_and_none_reaches_the_cib(tmp_path):
 
 
 def test_the_script_prints_the_password_unchanged():
-    script = render_password_script(read_devices(IPMI, NAMES)[0]).raw.decode()
+    script = render_password_script(FenceDevice("a", "fence_pve", {}, SECRETS["WEBHA_FENCE_PASSWORD"])).raw.decode()
     output = subprocess.run(["sh"], input=script, capture_output=True, text=True, check=True).stdout
     assert output == SECRETS["WEBHA_FENCE_PASSWORD"] + "\n"
 
