@@ -26,6 +26,7 @@ from tests.lab.nodes import (
     pyinfra,
     whole,
 )
+from tests.lab.states import Machines
 from webha.settings.schema import Settings
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils, pytest.mark.any_release]
@@ -76,6 +77,13 @@ def read_layer(tmp_path: Path, layer: str, *data: str) -> dict[str, list[str]]:
 
 def run_sql(statements: str) -> str:
     return on(holder(), f"mariadb -NB drupal -e {quote(statements)}")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _discard_cluster(machines: Machines) -> Iterator[None]:
+    """Keep later tests from reusing these nodes, whose extra PHP packages a reset with other settings leaves alone."""
+    yield
+    machines.now = None
 
 
 @pytest.fixture(scope="class")
