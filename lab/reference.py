@@ -26,7 +26,7 @@ grep -qs 'BEGIN WordPress' .htaccess || printf '%s\n' '# BEGIN WordPress' 'Rewri
   'RewriteRule .* - [E=HTTP_AUTHORIZATION:%{HTTP:Authorization}]' 'RewriteBase /' 'RewriteRule ^index\.php$ - [L]' \
   'RewriteCond %{REQUEST_FILENAME} !-f' 'RewriteCond %{REQUEST_FILENAME} !-d' 'RewriteRule . /index.php [L]' \
   '# END WordPress' >> .htaccess
-"""  # noqa: E501
+"""  # noqa: E501 (a line of PHP inside a shell command)
 _DRUPAL_SETTINGS = r"""
 cd sites/default
 { echo '<?php'

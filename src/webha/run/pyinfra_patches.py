@@ -48,7 +48,7 @@ def _wrap_function(owner: Any, name: str, wrapper: Wrapper) -> None:
     def call_wrapper(*arguments: Any, **kwargs: Any) -> Any:  # a plain function, so it also works as a method
         return wrapper(original, *arguments, **kwargs)
 
-    call_wrapper.webha_wrappers = (*installed, wrapper.__qualname__)  # type: ignore[attr-defined]
+    call_wrapper.webha_wrappers = (*installed, wrapper.__qualname__)  # type: ignore[attr-defined]  # our marker
     _replace_attribute(owner, name, call_wrapper)
 
 

@@ -37,7 +37,8 @@ def test_what_makes_the_pages_is_enabled_whatever_is_asked_for(debian, php):
         php,
     )
     assert list_required_modules([php], debian) == (php, "alias", "setenvif", "env", "mpm_prefork")
-    assert list_required_modules([php], debian, encrypted=True) == (*list_required_modules([php], debian), "ssl")
+    encrypted = list_required_modules([php], debian, encrypted=True)
+    assert encrypted == (php, "alias", "setenvif", "env", "mpm_prefork", "ssl")
 
 
 @pytest.mark.parametrize(
