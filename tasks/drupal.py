@@ -81,21 +81,25 @@ if context.is_cluster_node():
         if warning := describe_exposed_installer(site_state, data.drupal_install or data.site_source is not None):
             summary.add_final_note(warning)
 
-    galera.account(name="Drupal: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
+    galera.account(name=f"{app.title}: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
 
     installation.database(
-        name="Drupal: database and user",
+        name=f"{app.title}: database and user",
         **account,
         password=password,
         _if=context.is_first_node,
     )
 
     releases.unpack_release(
-        name="Drupal: release unpacked", wanted=first_release, where=location, first=True, _if=context.is_first_node
+        name=f"{app.title}: release unpacked",
+        wanted=first_release,
+        where=location,
+        first=True,
+        _if=context.is_first_node,
     )
 
     releases.activate_first_release(
-        name="Drupal: release active on the first node",
+        name=f"{app.title}: release active on the first node",
         wanted=first_release,
         nodes=names,
         where=location,
@@ -106,15 +110,17 @@ if context.is_cluster_node():
     )
 
     installation.writable_directories(
-        name="Drupal: writable folders",
+        name=f"{app.title}: writable folders",
         paths=tuple(f"{root}/{folder}" for folder in app.writable),
         _if=context.is_first_node,
     )
 
-    create_state_folders(name="Drupal: folders for sessions and temporary files", root=root, _if=context.is_first_node)
+    create_state_folders(
+        name=f"{app.title}: folders for sessions and temporary files", root=root, _if=context.is_first_node
+    )
 
     machine.managed_files(
-        name="Drupal: scripts and cron",
+        name=f"{app.title}: scripts and cron",
         files=settings_files.render_app_scripts(
             app,
             root,
@@ -125,10 +131,10 @@ if context.is_cluster_node():
     )
 
     if app is DRUPAL:
-        installation.template_cache(name="Drupal: local template cache", path=TWIG_CACHE)
+        installation.template_cache(name=f"{app.title}: local template cache", path=TWIG_CACHE)
 
     installation.site(
-        name="Drupal: site settings and installation",
+        name=f"{app.title}: site settings and installation",
         **account,
         settings=settings_files.render_site_settings(app, root, settings),
         closed_settings=settings_files.render_site_settings(app, root, settings, closed=True),
@@ -152,13 +158,13 @@ if context.is_cluster_node():
     )
 
     releases.sync_release(
-        name="Drupal: release active on all nodes", wanted=first_release, nodes=names, _if=context.is_first_node
+        name=f"{app.title}: release active on all nodes", wanted=first_release, nodes=names, _if=context.is_first_node
     )
 
-    machine.managed_files(name="Drupal: programs on the nodes", files=build_program_files(nodes))
+    machine.managed_files(name=f"{app.title}: programs on the nodes", files=build_program_files(nodes))
 
     writable_folders(
-        name="Drupal: extensions' writable folders",
+        name=f"{app.title}: extensions' writable folders",
         folders=data.all_writable_folders,
         app=app.name,
         root=root,
@@ -167,7 +173,7 @@ if context.is_cluster_node():
     )
 
     releases.report_code_files(
-        name="Drupal: scripts and settings among the code",
+        name=f"{app.title}: scripts and settings among the code",
         app=app.name,
         root=root,
         brick=data.gluster_brick,
@@ -175,10 +181,10 @@ if context.is_cluster_node():
     )
 
     installation.revoke_old_passwords(
-        name="Drupal: old database password revoked",
+        name=f"{app.title}: old database password revoked",
         **account,
         password=password,
         _if=context.is_first_node,
     )
 
-    machine.unit(name="Drupal: cron timer", unit=CRON_TIMER, starts=(CRON_SERVICE,))
+    machine.unit(name=f"{app.title}: cron timer", unit=CRON_TIMER, starts=(CRON_SERVICE,))

@@ -45,6 +45,18 @@ def test_the_deploy_follows_the_document(plan):
     assert layers == LAYERS
 
 
+def test_a_full_restore_runs_every_operation_of_a_deploy(plan):
+    restore = planned("tasks/restore.py").operations
+    assert sorted(name for name in restore if not name.startswith("Restore: ")) == sorted(plan.operations)
+
+
+@pytest.mark.parametrize(("app", "title"), [("wordpress", "WordPress"), ("php", "PHP")])
+def test_the_sites_steps_are_named_after_its_application(tmp_path, app, title):
+    (tmp_path / "index.php").write_text("<?php")
+    source = {"site_source": str(tmp_path)} if app == "php" else {}
+    assert {name.split(":")[0] for name in prepare("tasks/drupal.py", app=app, **source).operations} == {title}
+
+
 def test_the_document_of_a_converged_run_shows_every_operation(plan):
     shown = re.findall(r"^    tasks/\w+\.py \| (.+?)  +3 ", (ROOT / "docs/converged-run.md").read_text(), re.MULTILINE)
     assert shown == plan.operations
