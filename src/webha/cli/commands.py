@@ -4,7 +4,7 @@ import textwrap
 
 import click
 
-from webha.cli import catalog, project, tasks
+from webha.cli import catalog, hints, project, tasks
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import VALIDATORS, Settings
 
@@ -49,11 +49,12 @@ def settings(word: str) -> None:
         raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
     for key in keys:
         click.echo(f"{key} = {getattr(Settings, key)!r}")
-        click.echo(textwrap.fill(read_descriptions()[key], 100, initial_indent="    ", subsequent_indent="    "))
+        description = hints.translate_hints(read_descriptions()[key])
+        click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
 
 
 cli.add_command(project.init)
 cli.add_command(project.refresh)
 for _commands in catalog.SECTIONS.values():
     for _task in _commands:
-        cli.add_command(tasks.build_command(_task))
+        cli.add_command(tasks.build_command(_task, hints.translate_hints))

@@ -15,6 +15,7 @@ from webha.settings.schema import VALIDATORS, find_invalid_value_problems
 _OPTION_LINE_PATTERN = re.compile(r"^    --data (\w+)=(\S+)  +(.+)$", re.MULTILINE)
 _OPTIONS_BLOCK_PATTERN = re.compile(r"^Options:\n(    --data .+\n?)+", re.MULTILINE)
 _REQUIRED_SUFFIX = " (required)"
+FLAG_PLACEHOLDERS = ("True", "False")
 _PATH_PLACEHOLDERS = ("ARCHIVE", "DUMP", "FILE", "FOLDER")
 
 
@@ -42,10 +43,10 @@ def build_task_option(option: TaskOption) -> click.Option:
     """Return the command-line option for a task's option. Its value is None unless it is given."""
     description = option.description.removesuffix(_REQUIRED_SUFFIX)
     description = f"{description[0].upper()}{description[1:]}."
-    if option.placeholder in ("True", "False"):
+    if option.placeholder in FLAG_PLACEHOLDERS:
         value = option.placeholder == "True"
         return click.Option(
-            [format_flag(option.key if value else f"no_{option.key}"), option.key],
+            [format_switch(option.key, option.placeholder), option.key],
             is_flag=True,
             callback=lambda _context, _parameter, is_given: value if is_given else None,
             help=description,
@@ -86,6 +87,11 @@ def build_data_option() -> click.Option:
 
 def format_flag(key: str) -> str:
     return f"--{key.replace('_', '-')}"
+
+
+def format_switch(key: str, value: str) -> str:
+    """Return the option that sets ``key`` to ``value``, which is "True" or "False"."""
+    return format_flag(key if value == "True" else f"no_{key}")
 
 
 def validate_value(key: str, value: Any) -> Any:

@@ -151,7 +151,7 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
         click.echo("Put the load balancer's addresses into web_sources in group_data/all.py (docs/going-live.md).")
     click.echo("" if directory == Path() else f"\n    cd {shlex.quote(str(directory))}")
     click.echo(
-        "    pyinfra inventory.py deploy.py    # or: webha deploy. Shows the changes and asks\n"
+        "    webha deploy    # shows the changes and asks\n"
         "    webha status\n\n"
         "The manual starts at docs/install.md. If you have a site already, read docs/sites.md before you deploy."
     )

@@ -1,4 +1,4 @@
-"""Run pyinfra's command line for ``webha``: ``python -m webha.cli.runner compact|full ARGUMENT...``."""
+"""Run pyinfra's command line for ``webha``: ``python -m webha.cli.runner compact|full INVENTORY FILE OPTION...``."""
 
 # ruff: noqa: E402
 from gevent import monkey
@@ -15,7 +15,7 @@ import click
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import State, StateStage
 
-from webha.cli import display, exit_codes
+from webha.cli import display, exit_codes, hints
 from webha.run import changes, failure, pyinfra_patches, summary
 from webha.status.screen import UnhealthyError
 
@@ -93,6 +93,7 @@ def _is_expected(error: click.ClickException) -> bool:
 def main() -> None:
     """Run pyinfra with this process's arguments, except the first, which selects the output."""
     run = Run(is_compact=sys.argv.pop(1) == "compact")
+    hints.translate_output(current_file=sys.argv[2], inventory=sys.argv[1])
     if run.is_compact:
         os.environ["PYINFRA_PROGRESS"] = "off"
     pyinfra_patches.run_command_line(run.execute)

@@ -5,6 +5,7 @@ import os
 import re
 import shlex
 import sys
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,8 +15,9 @@ import click
 from webha.cli import exit_codes, options
 from webha.cli.catalog import TaskCommand
 from webha.ground.package_data import DATA_ROOT
+from webha.settings.descriptions import read_descriptions
 
-_DEPLOY_FILE = "deploy.py"
+DEPLOY_FILE, DEFAULT_INVENTORY = "deploy.py", "inventory.py"
 _NESTED_STEPS = ("fencing", "cloud")  # tasks/vip.py includes them
 _COMMAND_LINE_OPTION = "run"  # takes all remaining words
 
@@ -26,15 +28,17 @@ class FolderError(click.ClickException):
     exit_code = exit_codes.REFUSED
 
 
-def build_command(task: TaskCommand) -> click.Command:
-    """Return the click command for a task."""
+def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.Command:
+    """Return the click command for a task. ``translate`` rewrites the hints in the descriptions of its settings."""
     description, task_options = options.read_task_usage(task.file)
     parameters: list[click.Parameter] = [
         _build_argument(option.key) if option.key == task.argument else options.build_task_option(option)
         for option in task_options
     ]
-    parameters += map(options.build_setting_option, task.settings)
-    if task.file == _DEPLOY_FILE:
+    parameters += (
+        options.build_setting_option(key, description=translate(read_descriptions()[key])) for key in task.settings
+    )
+    if task.file == DEPLOY_FILE:
         steps = list_steps()
         step_help = f"Run only this step: {', '.join(steps)}."
         parameters.append(click.Option(["--step"], type=click.Choice(steps), metavar="STEP", help=step_help))
@@ -45,7 +49,7 @@ def build_command(task: TaskCommand) -> click.Command:
         click.Option(["-v", "--verbose"], count=True, help="Show pyinfra's full output; repeat for more detail."),
         options.build_data_option(),
         click.Option(
-            ["--inventory"], type=click.Path(), default="inventory.py", help="Use this file instead of inventory.py."
+            ["--inventory"], type=click.Path(), default=DEFAULT_INVENTORY, help="Use this file instead of inventory.py."
         ),
     ]
     return click.Command(
@@ -61,7 +65,7 @@ def build_command(task: TaskCommand) -> click.Command:
 
 def list_steps() -> list[str]:
     """Return the steps of a deploy that can run alone, in order."""
-    return [*re.findall(r"tasks/(\w+)\.py\"", (DATA_ROOT / _DEPLOY_FILE).read_text(encoding="utf-8")), *_NESTED_STEPS]
+    return [*re.findall(r"tasks/(\w+)\.py\"", (DATA_ROOT / DEPLOY_FILE).read_text(encoding="utf-8")), *_NESTED_STEPS]
 
 
 def _build_argument(key: str) -> click.Argument:

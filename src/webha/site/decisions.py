@@ -157,7 +157,8 @@ def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str) -> list
     }
     return [
         f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be "
-        "converted: restore app, or erase the site and its database (tasks/reset.py --data layer=vip,drupal)"
+        "converted: restore app, or erase the site and its database "
+        "(tasks/reset.py --data confirm=CLUSTER --data layer=vip,drupal)"
         for other_app in sorted(other_apps)
     ]
 
@@ -213,7 +214,7 @@ def describe_unmanaged_site(name: str, site: SiteState | None, database: str, ro
     elif site.mounted and site.settings == "foreign":
         messages.append(
             f"{name}: {root}/{APPS[site.app or 'drupal'].settings} is not from pyinfra-webha: "
-            "save the site with tasks/export_site.py, then move that file to another folder"
+            "save the site (tasks/export_site.py --data to=FOLDER), then move that file to another folder"
         )
     if site.database and site.tables and not (site.made or is_managed):
         messages.append(

@@ -135,8 +135,8 @@ def stop_database_cleanly() -> None:
             except UpkeepError as error:
                 raise UpkeepError(
                     f"{error}. If it cannot recover, finish the packages (dpkg --configure -a; apt-get --fix-broken "
-                    "install), move the contents of /var/lib/mysql away, and let tasks/replace.py copy the database "
-                    "from another node"
+                    "install), move the contents of /var/lib/mysql away, and let "
+                    "tasks/replace.py --data node=NAME copy the database from another node"
                 ) from error
         stop_units(DATABASE_UNIT)
         if _read_unit_property(DATABASE_UNIT, "Result") == "success":

@@ -85,7 +85,7 @@ def test_the_command_makes_a_folder_once_and_says_what_to_do(tmp_path):
     words = ["init", str(tmp_path / "x")]
     first = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
     assert first.returncode == 0
-    assert "pyinfra inventory.py deploy.py" in first.stdout
+    assert "webha deploy" in first.stdout
     second = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
     assert second.returncode == 1
     assert "nothing was written" in second.stderr
