@@ -70,6 +70,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "root": root,
         "unit": get_mount_unit_name(root),
         "site": settings.server_name,
+        "hosts": " ".join((settings.server_name, *settings.server_aliases)),
         "https": int(settings.https != "off"),
         "page": int(settings.status_page),
         "health_port": int(settings.health_port),

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from webha_node.site import apps, database, drush_runner, layout, web_server
+from webha_node.site import apps, database, drush_runner, front_page, layout, web_server
 from webha_node.site.layout import ChangeError
 from webha_node.system import files
 from webha_node.system.commands import run
@@ -18,8 +18,7 @@ from webha_node.system.commands import run
 # Holds the PID of the process that is restoring the database. Pages on this node answer 503 while it runs.
 RESTORE_PID_FILE = Path("/run/webha/site.restoring")
 UPDATE_TIMEOUT_SECONDS = 3600.0  # for database updates
-PAGE_TIMEOUT_SECONDS = 30.0  # for the first page with empty caches
-FIRST_SERVER_ERROR_STATUS = 500
+PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
 
 
 @contextmanager
@@ -58,6 +57,7 @@ class Application:
     host: str  # address under which the site is requested
     database: str  # database name; an application without an update script (App.program) never has updates
     account: str = ""  # the site's MariaDB account
+    other_hosts: Sequence[str] = ()  # the site's names, to which the front page may redirect
 
     def check_database(self, release: str) -> DatabaseCheck:
         """Ask a release's code which database updates are pending and what prevents them."""
@@ -116,23 +116,12 @@ class Application:
         """
         deadline = time.monotonic() + PAGE_TIMEOUT_SECONDS
         while True:
-            status, body = self._request_front_page()
-            if 0 < status < FIRST_SERVER_ERROR_STATUS or (closed and status == http.client.SERVICE_UNAVAILABLE):
+            page = front_page.fetch_front_page((self.host, *self.other_hosts))
+            if page.is_served or (closed and page.status == http.client.SERVICE_UNAVAILABLE):
                 return
             if time.monotonic() > deadline:
-                raise ChangeError(f"this node's page answers {status or 'nothing'}: {body}")
+                raise ChangeError(f"this node's page answers {page.status or 'nothing'}: {page.text}")
             time.sleep(0.5)
-
-    def _request_front_page(self) -> tuple[int, str]:
-        connection = http.client.HTTPConnection("127.0.0.1", 80, timeout=PAGE_TIMEOUT_SECONDS)
-        try:
-            connection.request("GET", "/", headers={"Host": self.host, "Cookie": web_server.CACHE_BYPASS_COOKIE})
-            response = connection.getresponse()
-            return response.status, response.read(300).decode("utf-8", "replace").strip()
-        except (OSError, http.client.HTTPException) as error:
-            return 0, str(error)
-        finally:
-            connection.close()
 
     def _run_update_script(self, release: str, action: str) -> dict[str, Any]:
         app, served_dir = layout.detect_app_and_served_dir(layout.get_code_dir(self.root, release))

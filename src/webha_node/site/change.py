@@ -62,7 +62,7 @@ def change_release(site: Application, new: str, before: str, report: Callable[[s
             entry = _record_phase(root, entry, "updating")
             site.run_database_updates(new)
         site.rebuild_caches(new)
-        site.wait_for_front_page(changes_schema)
+        site.wait_for_front_page(changes_schema or check.closed)
     except CHANGE_ERRORS as error:
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here

@@ -46,19 +46,21 @@ class Values:
     """The program's configuration.
 
     ``root`` is the docroot, where the volume is mounted, and ``vip`` is the virtual IP under which the site is
-    requested. ``database`` and ``user`` are the site's database and its MariaDB account.
+    requested. ``database`` and ``user`` are the site's database and its MariaDB account. ``hosts`` are the site's
+    names, separated by spaces.
     """
 
     root: str
     vip: str
     database: str
     user: str
+    hosts: str
 
 
 def main(values: Values) -> None:
     """Run the action that the JSON request on standard input names."""
     request = json.load(sys.stdin)
-    site = Application(Path(values.root), values.vip, values.database, values.user)
+    site = Application(Path(values.root), values.vip, values.database, values.user, values.hosts.split())
     try:
         if request["do"] in PER_NODE_ACTIONS:
             PER_NODE_ACTIONS[request.pop("do")](site, **request)

@@ -15,8 +15,7 @@ class Values:
     root: str
     unit: str  # systemd mount unit of the docroot
     health_port: int  # port of Apache's server-status page
-    site: str  # the site's public host name
-    https: int  # 1 if the site is served over TLS
+    hosts: str  # the site's names, separated by spaces
     vip6: str | None = None
     active_port: int = 0  # port of the health URL; 0 if the nodes reach the virtual IP
 

@@ -92,7 +92,7 @@ class Server:
         with ExitStack() as stack:
             self.ports = {
                 name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-                for name in ("http", "https", "health", "active")
+                for name in ("http", "https", "health", "active", "unused")
             }
         self.semaphores = 0x50000000 + (self.ports["http"] << 8)  # servers that run side by side must not share them
         ports = {"health_port": self.ports["health"], "active_port": self.ports["active"]}
@@ -163,7 +163,7 @@ class Server:
 
 
 @contextmanager
-def run_apache(**settings: object) -> Iterator[Server]:
+def run_apache(*, has_acme_certificate: bool = False, **settings: object) -> Iterator[Server]:
     """Run Apache and PHP with the configuration that tasks/apache.py renders from these settings."""
     with ExitStack() as stack:
         # Not pytest's folder, which www-data cannot enter. No character of this name needs quoting in a regular
@@ -172,6 +172,8 @@ def run_apache(**settings: object) -> Iterator[Server]:
         folder.chmod(0o755)
         server = Server(folder, **{"php_workers": 4, **settings})
         _write_files(server)
+        if has_acme_certificate:
+            server.write(str(LOCAL_BUNDLE_PATH), Path(f"{folder}{SITE_CERTIFICATE_PATH}").read_text())
         workers = int(str(settings.get("php_workers", 4)))
         removal = ["ipcrm", "-S", str(server.semaphores), "-S", str(server.semaphores + workers)]
         stack.callback(subprocess.run, removal, check=False, capture_output=True)

@@ -57,8 +57,9 @@ def test_without_updates_the_site_is_not_closed(root):
     runs(root, NEW)
 
 
-def test_a_site_that_somebody_closed_stays_closed(root):
-    site = Site(root)
+@pytest.mark.parametrize("updates", [0, 1])
+def test_a_site_that_somebody_closed_stays_closed(root, updates):
+    site = Site(root, updates=updates)
     site.closed = True
     assert changed(site).phase == "done"
     assert site.closed

@@ -15,7 +15,7 @@ from webha_node.site.layout import ChangeError
 from ...stubs import fake_program
 from .volume import NEW, OLD, archive, volume
 
-VALUES = {"vip": "10.0.0.250", "database": "drupal", "user": "web"}
+VALUES = {"vip": "10.0.0.250", "database": "drupal", "user": "web", "hosts": "www.example.org"}
 # The application's program, in a line: what it is asked for is noted, and it says what the files beside it say.
 PHP = """
 case " $* " in *" updatedb "*) echo "$*" >> {notes}/drush; . {notes}/updatedb ;; esac

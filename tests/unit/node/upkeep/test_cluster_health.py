@@ -21,7 +21,6 @@ VALUES = Values(
     "srv-site.mount",
     8081,
     "www.example.org",
-    0,
 )
 READY = dict.fromkeys(NAMES, "1000")
 

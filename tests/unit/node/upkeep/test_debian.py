@@ -8,7 +8,7 @@ from webha_node.upkeep import debian
 from webha_node.upkeep.values import UpkeepError, Values
 
 VALUES = Values(
-    "a", {"a": "10.0.0.1"}, "10.0.0.250", "fs_ha", "/gluster", "/srv/site", "srv-site.mount", 8081, "www.example.org", 0
+    "a", {"a": "10.0.0.1"}, "10.0.0.250", "fs_ha", "/gluster", "/srv/site", "srv-site.mount", 8081, "www.example.org"
 )
 BOOT = "0c6e5a4d-1111"
 

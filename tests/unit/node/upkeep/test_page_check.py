@@ -2,6 +2,7 @@
 
 import pytest
 
+from webha_node.site.front_page import Page
 from webha_node.upkeep import page_check
 
 from .test_debian import VALUES
@@ -21,7 +22,7 @@ from .test_debian import VALUES
 )
 def test_only_a_failure_of_this_node_alone_keeps_it_out(monkeypatch, here, there, held, stays):
     monkeypatch.setattr(page_check, "PAGE_TIMEOUT_SECONDS", 0)
-    monkeypatch.setattr(page_check, "fetch_front_page_status", lambda _, where: here if where == "127.0.0.1" else there)
+    monkeypatch.setattr(page_check, "fetch_front_page", lambda _, address=None: Page(there if address else here))
     monkeypatch.setattr(page_check.vip, "is_vip_local", lambda _: held)
     said = page_check.describe_local_page_failure(VALUES)
     assert bool(said) is stays

@@ -1,0 +1,53 @@
+"""Request the site's front page from one node, whatever DNS says."""
+
+import http.client
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.system.commands import run
+
+PORTS = {"http": 80, "https": 443}
+REQUEST_TIMEOUT_SECONDS = 30  # for the first page with empty caches
+MAX_REDIRECTS = 5
+_CURL_CONNECTION_REFUSED = 7
+
+
+@dataclass(frozen=True)
+class Page:
+    """A response with the beginning of its body. If nothing answered, ``status`` is 0 and ``text`` says why."""
+
+    status: int
+    text: str = ""
+
+    @property
+    def is_served(self) -> bool:
+        """True if the status is below 500."""
+        return 0 < self.status < http.client.INTERNAL_SERVER_ERROR
+
+
+def fetch_front_page(hosts: Sequence[str], address: str = "127.0.0.1") -> Page:
+    """Request the front page of the first of the site's ``hosts`` from the node at ``address``.
+
+    A redirect proves little, because it is sent before the page is rendered, so those among ``hosts`` are followed on
+    the same node. One that leads elsewhere, in a circle or to a closed port is returned: a proxy may be its target.
+    """
+    site_url = re.compile(rf"https?://({'|'.join(map(re.escape, hosts))})(:80|:443)?([/?]|$)", re.IGNORECASE)
+    page, url = Page(0), f"http://{hosts[0]}/"
+    for _attempt in range(MAX_REDIRECTS + 1):
+        result = run(
+            *("curl", "-q", "--noproxy", "*", "-sSkg", "-m", str(REQUEST_TIMEOUT_SECONDS), "-b", CACHE_BYPASS_COOKIE),
+            *("--connect-to", f"::{address}:{PORTS[url.partition(':')[0].lower()]}"),
+            *("-w", "\n%{http_code} %{redirect_url}", url),
+            seconds=REQUEST_TIMEOUT_SECONDS + 5,
+        )
+        if result.returncode:
+            is_port_closed = result.returncode == _CURL_CONNECTION_REFUSED
+            return page if page.status and is_port_closed else Page(0, result.stderr.strip())
+        body, _, last_line = result.stdout.rpartition("\n")
+        status, _, url = last_line.partition(" ")
+        page = Page(int(status), body[:300].strip())
+        if not site_url.match(url):
+            break
+    return page

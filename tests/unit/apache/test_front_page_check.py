@@ -1,0 +1,59 @@
+"""The check of the front page after a release change, against a real Apache that redirects to HTTPS."""
+
+from pathlib import Path
+
+import pytest
+
+from webha_node.site import application, front_page
+from webha_node.site.layout import ChangeError
+
+from .real_server import needs_apache, run_apache
+
+pytestmark = needs_apache
+NAME = "www.example.org"
+UNCACHED_INDEX = "<?php eval('?>' . file_get_contents(__DIR__ . '/code.txt'));"  # a change takes effect at once
+BROKEN = "<?php http_response_code(500); echo 'broken';"
+
+
+@pytest.fixture(scope="module")
+def running_server():
+    settings = {"https": "acme", "server_name": NAME, "vip": None, "web_sources": ["192.0.2.2"]}
+    with run_apache(app="php", has_acme_certificate=True, **settings) as server:
+        server.publish("index.php", UNCACHED_INDEX)
+        server.publish("broken.php", BROKEN)
+        yield server
+
+
+@pytest.fixture
+def server(running_server, monkeypatch):
+    monkeypatch.setattr(front_page, "PORTS", dict(running_server.ports))
+    monkeypatch.setattr(application, "PAGE_TIMEOUT_SECONDS", 0)
+    monkeypatch.setenv("https_proxy", "http://127.0.0.1:9")
+    return running_server
+
+
+def test_a_broken_release_is_noticed_behind_the_redirect_to_https(server):
+    site = application.Application(Path("/srv/site"), NAME, "drupal")
+    server.publish("code.txt", "the site")
+    assert server.ask("/", "http", Host=NAME)[0] == 301
+    site.wait_for_front_page(closed=False)
+    server.publish("code.txt", BROKEN)
+    with pytest.raises(ChangeError, match="answers 500: broken"):
+        site.wait_for_front_page(closed=False)
+
+
+@pytest.mark.parametrize(
+    ("location", "status"),
+    [("/broken.php", 500), (f"https://{NAME}/broken.php", 500), ("/", 302), (f"https://{NAME}.test/broken.php", 302)],
+    ids=["other-page", "other-name-of-the-site", "circle", "other-site"],
+)
+def test_the_applications_redirects_are_followed_within_the_site(server, location, status):
+    server.publish("code.txt", f"<?php header('Location: {location}');")
+    assert front_page.fetch_front_page(["192.0.2.250", NAME]).status == status
+
+
+def test_a_redirect_to_https_counts_as_served_if_only_a_proxy_offers_https(server):
+    front_page.PORTS["https"] = server.ports["unused"]
+    assert front_page.fetch_front_page([NAME]).status == 301
+    front_page.PORTS["http"] = server.ports["unused"]
+    assert not front_page.fetch_front_page([NAME]).is_served
