@@ -14,7 +14,7 @@ import click
 
 from webha.cli import options
 from webha.cli.tasks import FolderError
-from webha.ground.inventory import MIN_CLUSTER_NODES, Node, find_inventory_problems
+from webha.ground.inventory import MIN_CLUSTER_NODES, Node, find_identity_problems, find_inventory_problems
 from webha.settings import folder, folder_refresh
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import Settings
@@ -40,17 +40,19 @@ def _parse_node(text: str) -> InventoryEntry:
 
 def _parse_further_node(others: Sequence[InventoryEntry], text: str) -> InventoryEntry:
     node = _parse_node(text)
-    if problems := _find_duplicates([*others, node]):
+    nodes = _build_nodes([*others, node])
+    if problems := _find_similar_names(nodes) + find_identity_problems(nodes):
         raise click.BadParameter(problems[0])
     return node
 
 
-def _find_duplicates(nodes: Sequence[InventoryEntry]) -> list[str]:
-    pairs = list(combinations(nodes, 2))
-    return [
-        *(f"{a.name} and {b.name} count as the same name" for a, b in pairs if a.name.lower() == b.name.lower()),
-        *(f"{a.name} and {b.name} have the same address {a.address}" for a, b in pairs if a.address == b.address),
-    ]
+def _build_nodes(entries: Sequence[InventoryEntry]) -> tuple[Node, ...]:
+    return tuple(Node(entry.name, entry.address, entry.name) for entry in entries)
+
+
+def _find_similar_names(nodes: Sequence[Node]) -> list[str]:
+    pairs = combinations((node.name for node in nodes), 2)
+    return [f"{a} and {b} count as the same name" for a, b in pairs if a.lower() == b.lower()]
 
 
 def _parse_vip(text: str) -> str:
@@ -127,6 +129,7 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
     settings: dict[str, Any] = {key: value for key, value in given.items() if value is not None}
     try:
         folder.require_no_project(directory)
+        _require_valid_nodes(nodes, settings | {"vip": None})  # no answer below could correct the options
         if sys.stdin is not None and sys.stdin.isatty():
             if not nodes and (nodes := _ask_for_nodes()) and ssh_user is None:
                 ssh_user = click.prompt("SSH user (root, or one with sudo)", "root", value_proc=_parse_ssh_user)
@@ -139,8 +142,7 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
             settings["vip_netmask"] = int(settings["vip_netmask"])
         if settings.get("vip") == _NO_VIP:
             settings["vip"] = None
-        if problems := _find_node_problems(nodes, settings):
-            raise click.UsageError("\n    ".join(["nothing was written:", *problems]))
+        _require_valid_nodes(nodes, settings)
         folder.create_project_folder(directory, nodes, ssh_user, settings)
     except OSError as error:
         raise click.ClickException(str(error)) from error
@@ -184,16 +186,19 @@ def _ask(question: str, parse: Callable[[str], Any]) -> Any:
     return click.prompt(question, "", show_default=False, value_proc=lambda text: parse(text) if text.strip() else None)
 
 
+def _require_valid_nodes(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> None:
+    if problems := _find_node_problems(entries, settings):
+        raise click.UsageError("\n    ".join(["nothing was written:", *problems]))
+
+
 def _find_node_problems(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> list[str]:
     if not entries:
         return []
-    nodes = tuple(Node(entry.name, entry.address, entry.name) for entry in entries)
+    nodes = _build_nodes(entries)
     netmask = int(settings.get("vip_netmask", Settings.vip_netmask))
-    problems = find_inventory_problems(nodes, settings.get("vip"), netmask)
+    problems = _find_similar_names(nodes) + find_inventory_problems(nodes, settings.get("vip"), netmask)
     if len(nodes) < MIN_CLUSTER_NODES:
         problems = [f"a cluster needs {MIN_CLUSTER_NODES} nodes or more: give --node for each"]
-    elif duplicates := _find_duplicates(entries):
-        problems = duplicates
     elif any("is outside" in problem for problem in problems):
         problems.append("For a larger subnet, give --vip-netmask. For another network, leave out --vip")
     return problems

@@ -53,14 +53,7 @@ def find_inventory_problems(
             f"{len(nodes)} node(s) in the inventory's group 'nodes', but {MIN_CLUSTER_NODES} are needed to keep a "
             "majority when one fails: add machines to inventory.py"
         )
-    errors += [
-        f"{node.name!r} cannot be a node's name: use letters, digits, ., - and _, 63 at most"
-        for node in nodes
-        if not _NODE_NAME_PATTERN.fullmatch(node.name)
-    ]
-    for first, second in combinations(nodes, 2):
-        if first.address == second.address:
-            errors.append(f"{first.name} and {second.name} have the same address {first.address}: give each its own")
+    errors += find_identity_problems(nodes)
     if not 1 <= netmask <= MAX_PREFIX_LENGTH:
         errors.append(f"vip_netmask {netmask} is not a prefix length: for 255.255.255.0 it is 24")
     errors += [f"{node.name}: {node.address!r} is not an IPv4 address" for node in nodes if not _is_ipv4(node.address)]
@@ -75,6 +68,19 @@ def find_inventory_problems(
     ]
     if not errors and interface is None:
         errors += _find_vip_problems(nodes, vip, netmask)
+    return errors
+
+
+def find_identity_problems(nodes: Sequence[Node]) -> list[str]:
+    """Return a message for each invalid node name and each address that two nodes share."""
+    errors = [
+        f"{node.name!r} cannot be a node's name: use letters, digits, ., - and _, 63 at most"
+        for node in nodes
+        if not _NODE_NAME_PATTERN.fullmatch(node.name)
+    ]
+    for first, second in combinations(nodes, 2):
+        if first.address == second.address:
+            errors.append(f"{first.name} and {second.name} have the same address {first.address}: give each its own")
     return errors
 
 

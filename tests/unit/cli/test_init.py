@@ -5,6 +5,7 @@ import pty
 import runpy
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -22,12 +23,12 @@ def run_init(directory: Path, *arguments: str) -> Result:
     return CliRunner().invoke(cli, ["init", str(directory), *arguments])
 
 
-def answer_init(directory: Path, *answers: str) -> subprocess.CompletedProcess[str]:
+def answer_init(directory: Path, *answers: str, options: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
     """Run ``webha init`` on a terminal, and type one answer per line."""
     keyboard, terminal = pty.openpty()
     try:
         os.write(keyboard, "".join(f"{answer}\n" for answer in answers).encode())
-        command = [sys.executable, "-P", "-m", "webha", "init", str(directory)]
+        command = [sys.executable, "-P", "-m", "webha", "init", str(directory), *options]
         return subprocess.run(command, stdin=terminal, capture_output=True, text=True, timeout=120, check=False)
     finally:
         os.close(keyboard)
@@ -117,3 +118,17 @@ def test_on_a_terminal_it_asks_and_repeats_a_question_after_a_bad_answer(tmp_pat
 
 def test_empty_answers_leave_placeholders(tmp_path: Path) -> None:
     assert "Replace the placeholders: the nodes" in answer_init(tmp_path, "", "", "").stdout
+
+
+def test_wrong_node_options_are_refused_before_the_first_question(tmp_path: Path) -> None:
+    options = [*NODES[:4], "--node", "web3=192.0.2.11"]
+    result = answer_init(tmp_path / "new", "192.0.2.10", "", "", options=options)
+    assert result.returncode == 2
+    assert "Virtual IP" not in result.stdout
+    assert (result.stdout + result.stderr).count("have the same address") == 1
+
+
+def test_an_invalid_node_name_is_asked_for_again(tmp_path: Path) -> None:
+    result = answer_init(tmp_path, "web/1=192.0.2.11", *NODES[1::2], "", "192.0.2.10", "", "", "")
+    assert "cannot be a node's name" in result.stdout + result.stderr
+    assert list(read_nodes(tmp_path)) == ["web1", "web2", "web3"]
