@@ -4,6 +4,7 @@ The format is detected from the file's content, not from its name.
 """
 
 import lzma
+import re
 import stat
 import tarfile
 import zipfile
@@ -18,6 +19,7 @@ from typing import IO, Any, Literal
 
 from webha.formats.compression import ZIP_MAGIC, ZSTD_MAGIC, open_decompressed
 from webha.formats.errors import ReleaseError
+from webha.formats.unsupported_sites import PLUGIN_FORMATS
 from webha_node.site.dump import DumpError
 
 CHUNK_BYTES = 1 << 20
@@ -35,6 +37,7 @@ _HEAD_BYTES = 1024  # enough to identify the file type
 # Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
 MAGIC_UNSUPPORTED_ON_NODES = (ZIP_MAGIC, ZSTD_MAGIC)
 _ZIP_UTF8_FLAG = 0x800  # marks a file name as UTF-8: APPNOTE.TXT, 4.4.4, bit 11
+_ZIP_METHOD_NAMES = {9: "Deflate64", 93: "Zstandard", 95: "XZ", 98: "PPMd"}  # APPNOTE.TXT, 4.4.5
 # Files that users supply instead of a supported archive: signature, description and remedy.
 _OTHER_FILE_TYPES = {
     b"7z\xbc\xaf\x27\x1c": ("a 7z archive", "unpack it (7z x FILE) and pack the folder with tar -czf"),
@@ -141,6 +144,9 @@ def _iter_tar_or_reject(path: Path, file: BufferedReader) -> Generator[tuple[Arc
 
 
 def _raise_unsupported_format(path: Path, head: bytes) -> None:
+    for signature, description, remedy in PLUGIN_FORMATS:
+        if re.match(signature, head, re.DOTALL):
+            raise ReleaseError(f"{path} is {description}: {remedy}")
     text = head.removeprefix(b"\xef\xbb\xbf").lstrip()
     for magic, (description, remedy) in _OTHER_FILE_TYPES.items():
         if text.startswith(magic):
@@ -167,6 +173,7 @@ def _iter_zip_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener
         infos = archive.infolist()
         if any(info.flag_bits & 1 for info in infos):
             raise ReleaseError(f"{path} has a password: unpack it and pack the folder with tar -czf")
+        _require_known_methods(path, archive)
         names = {info: _decode_zip_name(path, info) for info in infos}
         # PowerShell before version 7 writes backslashes, contrary to the standard (APPNOTE.TXT, 4.4.17).
         uses_backslashes = not any("/" in name for name in names.values())
@@ -185,6 +192,19 @@ def _iter_zip_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener
                     ArchiveMember(member_name, "file", info.file_size, bool(mode & 0o100)),
                     partial(archive.open, info),
                 )
+
+
+def _require_known_methods(path: Path, archive: zipfile.ZipFile) -> None:
+    """Raise ReleaseError for a compression method that Python lacks. Windows uses Deflate64 for large folders."""
+    for info in {info.compress_type: info for info in archive.infolist()}.values():
+        try:
+            archive.open(info).close()
+        except NotImplementedError:
+            method = _ZIP_METHOD_NAMES.get(info.compress_type, f"method {info.compress_type}")
+            raise ReleaseError(
+                f"{path} is compressed with {method}, which is not supported: unpack it (7z x {path.name}) and pack "
+                "the folder with tar -czf"
+            ) from None
 
 
 def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:

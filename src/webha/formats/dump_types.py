@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from webha.formats import sql_dialects
+from webha.formats.unsupported_sites import PLUGIN_FORMATS
 from webha_node.site.dump import HARMLESS_MESSAGE_PATTERN
 
 DUMP_COMMAND = "mysqldump --single-transaction --routines DATABASE | gzip > site.sql.gz"
@@ -19,6 +20,7 @@ _MIGRATE_HINT = (
 )
 # Signatures of other file types, each with a description and a remedy.
 _OTHER_FILE_TYPES = (
+    *PLUGIN_FORMATS,
     (rb"SQLite format 3\0", "a database of SQLite", _MIGRATE_HINT),
     (rb"PGDMP", "a dump of PostgreSQL", _MIGRATE_HINT),
     (rb"TAPE\0", "a backup of SQL Server", _MIGRATE_HINT),
@@ -80,6 +82,12 @@ _HEADER_FOOTER_PAIRS = (
     (rb"^-- Adminer ", rb"^-- \d{4}-\d\d-\d\d \d\d:\d\d:\d\d.*\s*\Z"),
     (rb"Navicat(?s:.)*^SET FOREIGN_KEY_CHECKS = 0;", rb"^SET FOREIGN_KEY_CHECKS = 1;"),
     (rb"^START TRANSACTION;", rb"^COMMIT;"),
+    (rb"^/\* DUPLICATOR-\w+ .* MYSQL SCRIPT CREATED ON", rb"DUPLICATOR_\w*MYSQLDUMP_EOF"),
+    # WP Migrate translates its first line, and writes any number of foreign keys after its last comment (Table.php).
+    (
+        rb"^# WordPress MySQL database migration|^# Table Prefix: .*\n# Post Types: ",
+        rb"^# Add constraints back in|^ALTER TABLE ",
+    ),
 )
 _STATEMENT_END = re.compile(rb"(;|\*/|//|\$\$)\s*\Z")
 _COMMENT = re.compile(rb"^(--|#).*$", re.MULTILINE)
@@ -89,6 +97,8 @@ _CODE_PAGE_LETTER = re.compile(rb"[A-Za-z][\xc0-\xff][a-z]")
 _UTF8_MULTIBYTE = re.compile(rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}")
 # Some real text, such as "Íñigo", also decodes that way. Only box-drawing characters and broken punctuation are proof.
 _GARBLING_SIGN = re.compile("[\u2500-\u259f]|^[ÔΓ]Ç")
+# The console's code page in Western, Cyrillic, Central European, Turkish, Greek, Baltic, Hebrew and Arabic Windows.
+_CONSOLE_CODE_PAGES = ("cp850", "cp437", "cp866", "cp852", "cp857", "cp737", "cp775", "cp862", "cp720")
 _BINARY_DATA = re.compile(rb"_binary '|[\x01-\x08\x0e-\x1f]")
 
 
@@ -206,7 +216,7 @@ def _find_console_garbling(line: bytes) -> tuple[str, str] | None:
 
     Windows-1252 does not count, because many old databases really store such text.
     """
-    for code_page in ("cp850", "cp437"):
+    for code_page in _CONSOLE_CODE_PAGES:
         with suppress(UnicodeError):
             line.decode().encode(code_page).decode()
             example = re.findall(r"[^\x00-\x7f]+", line.decode())[0]

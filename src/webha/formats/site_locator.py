@@ -32,7 +32,7 @@ class Site:
     docroot: str
 
     def __str__(self) -> str:
-        return f"{self.app.title} in {self.root or '.'}"
+        return f"{self.app.title} in {self.root}" if self.root else self.app.title
 
 
 @dataclass(frozen=True)

@@ -105,7 +105,7 @@ def test_a_docroot_of_ones_own_begins_with_a_page_that_says_so(tmp_path, monkeyp
         choose_release(replace(WISH, app=PHP), 13, None, None)
 
 
-def test_a_project_goes_without_its_uploads_and_needs_vendor_only_where_composer_builds_it(tmp_path):
+def test_a_wordpress_folder_is_packed_without_uploads_and_needs_no_vendor(tmp_path):
     own = ("wp-config.php", "wp-config.local.php", "wp-content/uploads/2026/a.png", "wp-content/themes/x/style.css")
     for name in (*WORDPRESS_FILES, *own):
         (tmp_path / "project" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -115,7 +115,7 @@ def test_a_project_goes_without_its_uploads_and_needs_vendor_only_where_composer
         names = archive.getnames()
     assert "project/wp-content/themes/x/style.css" in names
     assert [name for name in names if "uploads" in name or "config" in name] == ["project/wp-config.local.php"]
-    with pytest.raises(ReleaseError, match="composer install"):
+    with pytest.raises(ReleaseError, match="project is WordPress, but the setting app is 'drupal'"):
         pack_project(tmp_path / "project", tmp_path / "cache")
 
 

@@ -8,12 +8,13 @@ from hashlib import file_digest, sha256
 from pathlib import Path
 from urllib.parse import urlparse
 
-from webha.formats import normalized_tar
+from webha.formats import normalized_tar, unsupported_sites
 from webha.formats.archive_listing import print_selection
 from webha.formats.errors import ReleaseError
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.conversions import JsonSerializable
+from webha.site.source.installers import omit_installer
 from webha_node.site import apps
 from webha_node.site.apps import App
 
@@ -142,7 +143,7 @@ def find_application_root(path: Path, app: App = apps.DRUPAL) -> ArchiveContents
             f"{path}: {name} is a link that leads out of the site, to {target}: put what it leads to in its place, "
             "or pack with tar -h"
         )
-    return app_root
+    return omit_installer(app_root) if app is apps.WORDPRESS else app_root
 
 
 @lru_cache(maxsize=4)
@@ -161,11 +162,8 @@ def _locate_application(contents: ArchiveContents, app: App) -> ArchiveContents:
             f"{contents.path} is from drush archive:dump, which leaves out what Composer installs: unpack it, run "
             "composer install --no-dev in code/, and give that folder as site_source"
         )
+    unsupported_sites.require_supported_site(contents.path, contents.names, parts.sites, app)
     for site in parts.sites:
-        if site.app is not app and site.app is not apps.PHP:
-            raise ReleaseError(
-                f"{contents.path} is {site}, but the setting app is {app.name!r}: set it to {site.app.name!r}"
-            )
         if _is_complete_application(root := contents.descend_into(site.root), app):
             print_selection(
                 describe_selection(

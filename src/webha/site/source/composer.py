@@ -6,6 +6,7 @@ import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from webha.formats import unsupported_sites
 from webha.formats.archive_listing import print_selection
 from webha.formats.normalized_tar import is_escaping_link
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
@@ -26,7 +27,7 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
     The archive includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
     built.
     """
-    folder = _find_project_folder(folder)
+    folder = _find_project_folder(folder, app)
     if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
         raise ReleaseError(f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first")
     unnamed_archive = cache / f"project-{os.getpid()}.tar"
@@ -57,13 +58,14 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
         raise ReleaseError(f"{folder} could not be packed: {error}") from error
 
 
-def _find_project_folder(folder: Path) -> Path:
+def _find_project_folder(folder: Path, app: App) -> Path:
     """Return ``folder`` if it is a project, and otherwise the only site below it, as in an unpacked backup."""
-    if detect_app_in_directory(folder) is not None:
+    if (detected := detect_app_in_directory(folder)) is not None and detected[0] is app:
         return folder
-    names = [str(Path(top, name).relative_to(folder)) for top, _, files in os.walk(folder) for name in files]
+    names = {str(Path(top, name).relative_to(folder)) for top, _, files in os.walk(folder) for name in files}
     sites = locate_site_parts(names).sites
     require_single_candidate(folder, sites, "sites", "give one site's folder as site_source")
+    unsupported_sites.require_supported_site(folder, names, sites, app)
     if not sites:
         return folder
     print_selection(describe_selection(folder, names, sites[0].root, "becomes the site's code"))

@@ -22,6 +22,7 @@ from webha.formats.archive_listing import iter_with_progress, print_selection
 from webha.formats.archive_reader import iter_members, read_magic_bytes, translate_archive_errors
 from webha.formats.compression import READ_CHUNK_BYTES, ZIP_MAGIC, open_decompressed
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
+from webha.formats.unsupported_sites import reject_updraft_part
 from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer.inputs import ImportFile
@@ -80,6 +81,7 @@ def _extract_dump(path: Path, target: IO[bytes]) -> str:
     dumps = locate_site_parts(contents.iter_names()).dumps
     require_single_candidate(path, dumps, "dumps", "unpack the site's own, and give that as database")
     if not dumps:
+        reject_updraft_part(path, contents.iter_names())
         raise ReleaseError(f"{path} is an archive without a .sql file: make a dump, {dump_types.DUMP_COMMAND}")
     print_selection(describe_selection(path, contents.iter_names(), dumps[0], "becomes the site's database"))
     with translate_archive_errors(path):

@@ -11,14 +11,20 @@ from webha.formats import normalized_tar
 from webha.formats.archive_listing import print_selection
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
+from webha.formats.unsupported_sites import reject_updraft_part
 from webha.site.source.archive import ReleaseError, compute_file_checksum, compute_text_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
 
 UPLOAD_DIR_NAMES = ("files", "uploads")  # Drupal's and WordPress's
-_PACK_HINT = "pack it with: tar -C sites/default -czf files.tar.gz files"
-_DEREFERENCE_HINT = "pack it with -h, which packs what links lead to: tar -C sites/default -hczf files.tar.gz files"
+_PACK_COMMAND = (
+    "tar -C sites/default -hczf files.tar.gz files (WordPress: tar -C wp-content -hczf files.tar.gz uploads)"
+)
+_PACK_HINT = f"pack it with: {_PACK_COMMAND}"
+_DEREFERENCE_HINT = f"pack it with -h, which packs what links lead to: {_PACK_COMMAND}"
 
+_PANTHEON_DIR = re.compile(r"files_[a-z0-9-]+")  # named after the environment, such as files_live
+_DATED_PATH = re.compile(r"(19|20)\d\d(-\d\d)?/")  # both applications sort their uploads by date
 _UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/files|wp-content/uploads)")
 # Only a site has these files. A bare index.php does not count, because WordPress plugins put one into their upload
 # directories.
@@ -82,6 +88,7 @@ def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
     except ReleaseError:
         parts = locate_site_parts(archive.iter_names())
         if not (folders := parts.uploads):
+            reject_updraft_part(archive.path, archive.iter_names())
             if parts.sites and parts.sites[0].app is not PHP:
                 raise ReleaseError(
                     f"{archive.path} contains a site, not only uploads (it has {parts.sites[0]}), and that site has no "
@@ -109,7 +116,11 @@ def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
 def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
     """Return the contents of the archive's uploads directory."""
     top_level_names = {name.partition("/")[0] for name in contents.iter_names()}
-    if contents.dotted and not top_level_names & set(UPLOAD_DIR_NAMES):
+    if len(top_level_names) == 1 and _PANTHEON_DIR.fullmatch(top := next(contents.iter_enclosing_dirs(), "")):
+        return _require_guarded_private_files(contents.descend_into(top))
+    if contents.dotted and (
+        top_level_names.isdisjoint(UPLOAD_DIR_NAMES) or any(map(_DATED_PATH.match, contents.iter_names()))
+    ):
         nested = next(filter(_UPLOADS_PATH.fullmatch, contents.iter_enclosing_dirs()), None)
         return contents.descend_into(nested or "")
     if len(top_level_names) != 1:
@@ -126,8 +137,22 @@ def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
         None,
     )
     if folder is None:
-        raise ReleaseError(f"{contents.path} has the uploads below {min(contents.iter_names())}: {_PACK_HINT}")
+        raise ReleaseError(
+            f"{contents.path} has no folder named files or uploads, only {min(top_level_names)}: unpack it, and pack "
+            "the content of the folder with the uploads: tar -C FOLDER -czf files.tar.gz ."
+        )
     return contents.descend_into(folder)
+
+
+def _require_guarded_private_files(contents: ArchiveContents) -> ArchiveContents:
+    """Return Pantheon's uploads, unless their folder private relies on Pantheon's web server to deny access."""
+    has_private_files = any(name.startswith("private/") for name in contents.iter_names())
+    if has_private_files and "private/.htaccess" not in contents.iter_names():
+        raise ReleaseError(
+            f"{contents.path} has {contents.top}private, which Pantheon never serves, but every upload is public here: "
+            "unpack it, put a .htaccess with 'Require all denied' into that folder, and pack it again"
+        )
+    return contents
 
 
 def _reject_site_files(contents: ArchiveContents) -> None:
