@@ -16,6 +16,7 @@ from webha.cluster.facts import (
 )
 from webha.cluster.manifest import (
     COROSYNC_DROP_IN,
+    COROSYNC_OVERRIDE_PATH,
     LOG_DIRECTORIES,
     PACEMAKER_DROP_IN,
     SELF_ISOLATION_UNIT,
@@ -123,15 +124,18 @@ if context.is_cluster_node():
 
     machine.unit(name="Cluster: Pacemaker is running", unit="pacemaker.service")
 
-    if context.can_change_membership():
-        machine.remove_managed_files(name="Cluster: recovery is over", paths=(RECOVERY_MARKER_PATH,))
-
     election.record_cluster_step()
 
     def must_wait_for_election() -> bool:
         return not election.can_skip_election_wait(cluster_states.values())
 
     cluster.wait_for_nodes_online(name="Cluster: all nodes online", nodes=names, _if=must_wait_for_election)
+
+    if context.can_change_membership():
+        machine.remove_managed_files(
+            name="Cluster: a recovered node no longer starts alone",
+            paths=(COROSYNC_OVERRIDE_PATH, RECOVERY_MARKER_PATH),
+        )
 
     machine.managed_files(
         name="Cluster: self-isolation files",

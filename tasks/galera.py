@@ -18,7 +18,7 @@ from webha.galera.facts import (
     Galera,
 )
 from webha.galera.key_files import build_galera_key_files
-from webha.galera.manifest import MARIADB_DROP_IN, TRANSFER_ACCOUNT
+from webha.galera.manifest import GALERA_OVERRIDE_PATH, MARIADB_DROP_IN, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
 from webha.ground.render import render
 from webha.machine import operations as machine
@@ -149,6 +149,11 @@ if context.is_cluster_node():
             nodes=names,
             vip=data.active_address,
             _if=is_here,
+        )
+
+    if context.can_change_membership():
+        machine.remove_managed_files(
+            name="Galera: a recovered node no longer starts alone", paths=(GALERA_OVERRIDE_PATH,)
         )
 
     for node_name, is_here in context.iterate_node_turns(names):

@@ -5,6 +5,8 @@ The nodes form one trusted pool. Each mounts the volume at its document root thr
 
 from typing import Any
 
+from pyinfra.context import host
+
 from webha.gluster import decisions, encryption, identity, replacement
 from webha.gluster import operations as gluster
 from webha.gluster.facts import (
@@ -34,6 +36,7 @@ from webha.programs.values import build_program_files
 from webha.run import context, survey
 from webha.secrets import keys
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
+from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -53,7 +56,7 @@ if context.is_cluster_node():
     )
     debian = context.get_debian_release()
     options = {
-        # This is Gluster's default, which tasks/recover.py turns off until new machines join.
+        # This is Gluster's default, which tasks/recover.py turns off until the new machines' bricks are filled.
         **({"cluster.quorum-type": "auto"} if context.can_change_membership() else {}),
         **context.call_or_abort(encryption.reject_tls_options, context.get_failover_timers().gluster_options),
         **encryption.build_tls_options(keys.list_node_common_names(nodes), tls=tls),
@@ -80,6 +83,13 @@ if context.is_cluster_node():
         brick=brick,
         root=root,
     )
+
+    only_copies = identity.find_only_copies(
+        data.gluster_volume,
+        survey.query_all_nodes(Gluster(), brick=brick, root=root),
+        is_changing_nodes=context.can_change_membership(),
+    )
+    only_copy_drop_in = ONLY_COPY_DROP_IN.format(unit=mount)
 
     hosts.assert_node_entries(name="Gluster: node names resolve", nodes=nodes)
 
@@ -110,6 +120,15 @@ if context.is_cluster_node():
         )
 
     gluster.management_tls(name="Gluster: TLS between the daemons", nodes=names, brick=brick, root=root, tls=tls)
+
+    if only_copies:
+        machine.managed_files(
+            name="Gluster: mounted only with the filled brick",
+            files=[
+                machine.File(only_copy_drop_in, render("recover/docroot.mount.conf.j2", volume=data.gluster_volume))
+            ],
+            _if=lambda name=host.name: name in only_copies,
+        )
 
     if context.can_change_membership():
         replacement.adopt_peer_uuid(
@@ -161,6 +180,18 @@ if context.is_cluster_node():
                 root=root,
                 _if=is_here,
             )
+
+    if only_copies:
+        # Before the quorum rules return and before the new machines mount the volume, so that they cannot serve it.
+        replacement.wait_for_heal(
+            name="Gluster: new bricks are filled",
+            volume=data.gluster_volume,
+            nodes=names,
+            brick=brick,
+            _if=context.is_first_node,
+        )
+
+        machine.remove_managed_files(name="Gluster: mounted with any brick", paths=(only_copy_drop_in,))
 
     gluster.brick_directory(name="Gluster: brick directory", brick=brick, root=root)
 

@@ -8,11 +8,8 @@ from pyinfra import local
 
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
-from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH
-from webha.galera.manifest import GALERA_OVERRIDE_PATH
 from webha.gluster import identity, replacement
 from webha.gluster.facts import Gluster
-from webha.machine import operations as machine
 from webha.replace import operations
 from webha.run import context, survey
 
@@ -22,10 +19,6 @@ if context.is_cluster_node():
     gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))
-
-    machine.remove_managed_files(
-        name="Nodes: a recovered node no longer starts alone", paths=(GALERA_OVERRIDE_PATH, COROSYNC_OVERRIDE_PATH)
-    )
 
     if data.manages_fencing and context.get_new_node_names():
         # Pacemaker would fence a node that it knows but has not seen yet. tasks/fencing.py enables fencing again.

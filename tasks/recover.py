@@ -5,6 +5,7 @@ Without options, it only shows how current that node's data are.
 Options:
     --data confirm=CLUSTER    the cluster's name, to confirm the recovery
     --data off=NAME,NAME      the lost nodes, which you have made sure are off; not needed for those that can be fenced
+    --data accept_missing_files=True    go on although this node's copy of the files is unverified
 
 See docs/recovery.md.
 """
@@ -104,6 +105,11 @@ if context.is_cluster_node():
         at_risk=f"{host.name} runs alone, without redundancy. {' and '.join(lost)} must stay off.",
         next="save secrets/, set up new machines, then: pyinfra inventory.py tasks/nodes.py",
     )
+
+    if data.backup_target and data.accept_missing_files:
+        summary.add_final_note(
+            "Files may be missing. The last restore point from before the recovery is kept: see docs/recovery.md."
+        )
 
     if data.backup_target:
         create_backup(

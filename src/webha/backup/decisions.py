@@ -9,7 +9,7 @@ from webha.backup.state import BackupState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS
-from webha_node.backup.repository import INCONSISTENT_TAG
+from webha_node.backup.repository import INCONSISTENT_TAG, UNVERIFIED_TAG
 from webha_node.backup.restore import BEFORE_RESTORE_TAG
 
 DISK_FULL_PERCENT = 90
@@ -18,6 +18,7 @@ MAX_DRILL_AGE_SECONDS = 8 * 86400.0  # the drill is weekly; allow one extra day
 TAG_DESCRIPTIONS = {
     BEFORE_RESTORE_TAG: "saved before a restore",
     INCONSISTENT_TAG: "database and files from different moments",
+    UNVERIFIED_TAG: "made after a recovery, and may lack files",
 }
 _HOUR_SECONDS, _MINUTE_SECONDS = 3600.0, 60.0
 MAX_MISSED_BINLOG_BACKUPS = 4  # binary log backups that may be missed before it is reported

@@ -10,7 +10,7 @@ from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.machine.state import parse_active_states
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
 from webha.site.state import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
-from webha_node.gluster import docroot
+from webha_node.gluster import docroot, verification
 from webha_node.site.apps import APPS
 
 _LSATTR_FLAGS_PATTERN = re.compile(r"[-A-Za-z]{15,}")  # the flags column of lsattr
@@ -28,6 +28,7 @@ PLAINTEXT_BRICKS_PATH = (
 )
 GLUSTERD_INFO_PATH = "/var/lib/glusterd/glusterd.info"  # glusterd's own file, with UUID= and operating-version=
 REPLACING_MARKER_PATH = str(docroot.REPLACEMENT_MARKER_PATH)
+UNFILLED_MARKER_PATH = str(verification.UNFILLED_MARKER_PATH)
 # List the Gluster processes that were started before the newest TLS file was written, with one second of tolerance.
 _FIND_STALE_PROCESSES_SCRIPT = """
 [ -e {key} ] || exit 0
@@ -133,7 +134,7 @@ class Gluster(Probe[state.GlusterNodeState]):
                 # Read from files, because glusterd may be stopped. A volume's id never changes.
                 "known": (
                     "grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info "
-                    f"{GLUSTERD_INFO_PATH}; ls {REPLACING_MARKER_PATH} 2>/dev/null || :"
+                    f"{GLUSTERD_INFO_PATH}; ls {REPLACING_MARKER_PATH} {UNFILLED_MARKER_PATH} 2>/dev/null || :"
                 ),
                 "management": f"[ ! -e {RUNNING_MANAGEMENT_TLS_PATH} ] || cat {RUNNING_MANAGEMENT_TLS_PATH}",
                 "secure": f"[ ! -e {SECURE_ACCESS_PATH} ] || echo yes",
@@ -195,6 +196,7 @@ class Gluster(Probe[state.GlusterNodeState]):
             uuid=glusterd_info.get("UUID"),
             operating=glusterd_info.get("operating-version"),
             replacing=REPLACING_MARKER_PATH in info_lines,
+            unfilled=UNFILLED_MARKER_PATH in info_lines,
             sealed="i" in sealed.text if _LSATTR_FLAGS_PATTERN.fullmatch(sealed.text.strip()) else None,
         )
 

@@ -45,6 +45,22 @@ def find_nodes_to_add(volume: str, states: GlusterNodeStates) -> list[str]:
     return [name for name, state in known_states.items() if state.replacing or volume not in state.known]
 
 
+def find_only_copies(volume: str, states: GlusterNodeStates, *, is_changing_nodes: bool) -> list[str]:
+    """Return the nodes with a filled brick if they are a minority while new bricks are filled; otherwise [].
+
+    The new bricks then have quorum by themselves, and would serve a volume that lacks files.
+    """
+    brick_nodes = find_brick_nodes(volume, states)
+    known_states = {name: state for name, state in states.items() if state is not None}
+    filled = [
+        name
+        for name, state in known_states.items()
+        if name in brick_nodes and state.brick == "used" and not state.replacing and not state.unfilled
+    ]
+    is_filling = is_changing_nodes or any(state.unfilled for state in known_states.values())
+    return filled if is_filling and 2 * len(filled) <= len(brick_nodes) else []
+
+
 def plan_brick_moves(volume: Volume, names: Iterable[str], brick: str) -> dict[str, str]:
     """Map each brick whose node is not in ``names`` to the brick that replaces it.
 

@@ -14,10 +14,12 @@ from webha.gluster.facts import (
     TLS_CA_PATH,
     TLS_CERTIFICATE_PATH,
     TLS_KEY_PATH,
+    UNFILLED_MARKER_PATH,
     VOLFILE_FILTER_PATH,
 )
 from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_in_path
 from webha_node.gluster.docroot import TIMER_UNIT
+from webha_node.gluster.verification import HEAL_REPORT_PATH
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.site.local_releases import PROGRESS_FILE
@@ -33,7 +35,10 @@ DOCROOT_MOUNT = Component(
     "the mount",
     # As long as it runs, the docroot keeper copies releases to this node's disk and records that. It is therefore
     # removed together with those files.
-    files=(f"{RUNTIME_DIR}/gluster-clients", str(LOCAL_RELEASES_DIR), str(SERVED_RELEASE_FILE), str(PROGRESS_FILE)),
+    files=(
+        f"{RUNTIME_DIR}/gluster-clients",
+        *map(str, (HEAL_REPORT_PATH, LOCAL_RELEASES_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
+    ),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),
     stop=f"systemctl stop {KEEPER_SERVICE} || :; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
@@ -54,6 +59,7 @@ GLUSTERD = Component(
         VOLFILE_FILTER_PATH,
         RUNNING_MANAGEMENT_TLS_PATH,
         REPLACING_MARKER_PATH,
+        UNFILLED_MARKER_PATH,
     ),
     stop="systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha",
     folders=(GLUSTERD_DROP_IN.rpartition("/")[0],),

@@ -14,6 +14,7 @@ from webha.gluster.facts import (
     GLUSTER_CLI,
     GLUSTERD_INFO_PATH,
     REPLACING_MARKER_PATH,
+    UNFILLED_MARKER_PATH,
     Gluster,
     build_peers_connected_condition,
 )
@@ -48,6 +49,8 @@ mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$2"; : > {REPLACING_MARKER_
 {shell.build_wait_loop(f'{GLUSTER_CLI} volume info "$1" >/dev/null 2>&1', 60, "glusterd to learn of the volume from the others")}
 systemctl restart glusterd.service
 """  # noqa: E501
+# The brick is marked for healing, and the docroot keeper removes the new marker when that has finished.
+_RECORD_JOINED_BRICK_SCRIPT = f"touch {UNFILLED_MARKER_PATH}; sync; rm {REPLACING_MARKER_PATH}"
 # Before reset-brick starts this brick, it records on the other bricks that this one needs a full heal
 # (glusterd-replace-brick.c). Without that record, clients would trust an empty brick. The docroot keeper is stopped,
 # because it would start the brick too early. A commit that fails has already given the directory the volume's id, so
@@ -64,7 +67,7 @@ reset_brick() {{
     timeout 120 gluster --mode=script volume reset-brick "$1" "$2:$3" "$2:$3" commit force >&2
 }}
 {shell.build_wait_loop('reset_brick "$@"', 180, "Gluster to reset this brick")}
-sync; rm {REPLACING_MARKER_PATH}
+{_RECORD_JOINED_BRICK_SCRIPT}
 # Start healing now instead of at the next scan of the self-heal daemon (cluster.heal-timeout).
 change_gluster volume heal "$1" || :
 """
@@ -143,7 +146,7 @@ class _PoolEditor:
             self.run_script(new_node, _WAIT_FOR_VOLUME_SCRIPT, self.volume)
             Progress.detail = f"waiting for {new_node} to start its brick"
             if "committed" in self.run_script(self.own, _MOVE_BRICK_SCRIPT, self.volume, old_brick, new_brick).split():
-                self.run_script(new_node, f"rm {REPLACING_MARKER_PATH}")
+                self.run_script(new_node, _RECORD_JOINED_BRICK_SCRIPT)
             else:
                 all_marked = False
         return all_marked

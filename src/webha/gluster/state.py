@@ -72,6 +72,7 @@ class GlusterNodeState(JsonSerializable):
     uuid: str | None = None  # the node's UUID in the pool; None if it has none yet
     operating: str | None = None  # glusterd's operating-version, the version of the pool's protocol
     replacing: bool = False  # the node is in the middle of replacing a lost machine
+    unfilled: bool = False  # the brick is new, and the other nodes have not yet reported it as filled
 
     def get_volume(self, name: str) -> Volume | None:
         return next((volume for volume in self.volumes or () if volume.name == name), None)

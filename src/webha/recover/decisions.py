@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from webha.ground.conversions import JsonSerializable
 from webha.replace.decisions import AddressByNode, Membership
 from webha.settings.schema import Settings
+from webha_node.gluster import verification
 
 
 @dataclass(frozen=True)
@@ -19,6 +20,7 @@ class SurvivorState(JsonSerializable):
     heartbeats: Mapping[str, str] = field(default_factory=dict)  # when each node last wrote to this node's brick
     left_galera_at: str = ""  # when MariaDB lost the primary component; empty if its journal does not say
     now: str = ""
+    reports: tuple[verification.Heartbeat, ...] = ()  # what the other nodes last said about this node's brick
 
     @property
     def is_recovered(self) -> bool:
@@ -54,17 +56,33 @@ def find_recovery_problems(survivors: Mapping[str, SurvivorState | None], lost: 
     return problems
 
 
+def describe_copy_problem(name: str, state: SurvivorState) -> str:
+    """Return why the survivor's copy of the files is unverified, or "" if it is verified."""
+    if state.membership.gluster is not None and state.membership.gluster.unfilled:
+        return "its brick is new, and was still being filled"
+    return verification.describe_copy_problem(name, state.reports)
+
+
 def parse_node_list(text: str | None) -> set[str]:
     return {name.strip() for name in (text or "").split(",")} - {""}
 
 
-def find_missing_confirmation(lost: Collection[str], settings: Settings) -> str:
-    """Return how to confirm the recovery, or "" if it is confirmed. Fence devices can stand in for ``off``."""
+def find_missing_confirmation(lost: Collection[str], settings: Settings, *, is_verified: bool = True) -> str:
+    """Return how to confirm the recovery, or "" if it is confirmed. Fence devices can stand in for ``off``.
+
+    The command for an unverified copy is only shown after the first confirmation, so that nobody pastes both at once.
+    """
     off = parse_node_list(settings.off)
     without_device = [name for name in lost if name not in settings.fencing]
-    if settings.confirm == settings.cluster_name and set(without_device) <= off <= set(lost):
-        return ""
     command = f"pyinfra inventory.py tasks/recover.py --data confirm={settings.cluster_name}"
+    if settings.confirm == settings.cluster_name and set(without_device) <= off <= set(lost):
+        if is_verified or settings.accept_missing_files:
+            return ""
+        off_option = f" --data off={','.join(sorted(off))}" if off else ""
+        return (
+            f"Files may be missing: if you can, switch {' or '.join(lost)} on again, or restore a backup "
+            f"(docs/recovery.md). To go on with this copy: {command}{off_option} --data accept_missing_files=True"
+        )
     if not without_device:
         return f"To switch {' and '.join(lost)} off with their fence devices and go on: {command}"
     return f"Make sure that {' and '.join(lost)} are off and stay off, then: {command} --data off={','.join(lost)}"
@@ -78,11 +96,15 @@ def describe_recovery(name: str, state: SurvivorState, lost: Collection[str], se
         f"in sync until {state.left_galera_at}" if state.left_galera_at else "in sync until a time that is not logged"
     )
     heartbeats = ", ".join(f"{node} at {state.heartbeats[node]}" for node in lost if node in state.heartbeats)
+    problem = describe_copy_problem(name, state)
     lines = [
         f"{name} is the only node that answers. Its clock says {state.now}.",
         f"  database: {database_age}" + (f", last transaction {position}" if position else ""),
         f"  files:    last change received from {heartbeats or 'no other node'} (a working node writes every 5 s)",
-        f"Whatever {others} accepted after these times is lost, and so are files that {name} was still healing.",
+        f"            UNVERIFIED: {problem}. Older files may be missing too."
+        if problem
+        else "            verified: the other nodes had no file left to send",
+        f"Whatever {others} accepted after these times is lost.",
         f"Unreachable is not dead: {others} together are a majority and could still claim the site's address.",
     ]
     if settings.is_fencing_enabled:

@@ -12,6 +12,7 @@ from webha.ground.fact import ParallelProbe, parse_nested_fact
 from webha.recover.decisions import SurvivorState
 from webha.replace.decisions import Membership
 from webha.replace.facts import QUERY_TIMEOUT_SECONDS, ClusterMembership
+from webha_node.gluster.verification import HEARTBEAT_PREFIX, parse_heartbeat
 
 # The ports of SSH, Galera and glusterd. A refusal also comes from a running machine. ARP is not used, because some
 # clouds answer it for machines that are off.
@@ -19,6 +20,12 @@ _LIST_ANSWERING_SCRIPT = """
 for address in {addresses}; do for port in 22 4567 24007; do
   timeout 4 bash -c "exec 3<>/dev/tcp/$address/$port && echo refused" 2>&1 | grep -q refused && echo $address &
 done; done; wait
+"""
+# One line per heartbeat: the node, the time in two forms, and the heal report.
+_LIST_HEARTBEATS_SCRIPT = """
+for file in {brick}/{prefix}*; do
+  [ ! -f "$file" ] || echo "${{file##*/{prefix}}} $(date -r "$file" '+%s %F %T') $(sed -n 2p "$file")"
+done
 """
 _TIME_LENGTH = len("2026-01-01 00:00:00")
 
@@ -51,7 +58,7 @@ class Survivor(ParallelProbe[SurvivorState]):
                 "marker": f"test -e {RECOVERY_MARKER_PATH}",
                 "overrides": f"test -e {GALERA_OVERRIDE_PATH} -a -e {COROSYNC_OVERRIDE_PATH}",
                 "answering": _LIST_ANSWERING_SCRIPT.format(addresses=" ".join(map(quote, addresses))),
-                "heartbeats": f"find {quote(brick)} -maxdepth 1 -name '.webha-ready.*' -printf '%f %TF %TT\\n' || :",
+                "heartbeats": _LIST_HEARTBEATS_SCRIPT.format(brick=quote(brick), prefix=HEARTBEAT_PREFIX),
                 "shift": "journalctl -u mariadb -o short-iso -r -n 1 -q -g 'Shifting (SYNCED ->|.* -> SYNCED)' || :",
                 "now": "date '+%F %T %Z'",
             },
@@ -59,14 +66,15 @@ class Survivor(ParallelProbe[SurvivorState]):
         )
 
     def answer(self, answers: probe.Answers) -> SurvivorState:
-        heartbeats = (line.removeprefix(".webha-ready.").partition(" ") for line in answers["heartbeats"].lines)
+        heartbeats = [f"{line} ".split(" ", 4) for line in answers["heartbeats"].lines]
         shift = answers["shift"].text.strip()
         return SurvivorState(
             membership=parse_nested_fact(ClusterMembership(), answers["membership"]) or Membership(),
             is_marked=answers["marker"].ok,
             has_overrides=answers["overrides"].ok,
             answering=tuple(sorted(set(answers["answering"].lines))),
-            heartbeats={name: time[:_TIME_LENGTH] for name, _, time in heartbeats},
+            heartbeats={name: f"{day} {time}" for name, _, day, time, _ in heartbeats},
+            reports=tuple(parse_heartbeat(name, float(seconds), report) for name, seconds, _, _, report in heartbeats),
             left_galera_at=shift[:_TIME_LENGTH].replace("T", " ") if "Shifting SYNCED ->" in shift else "",
             now=answers["now"].text.strip(),
         )

@@ -7,12 +7,15 @@ from pyinfra.api.command import StringCommand
 
 from webha.cluster.facts import AUTHKEY_PATH, RUNNING_KEY_DIGEST_PATH
 from webha.galera.datadir import DATADIR
-from webha.gluster.facts import CHANGE_GLUSTER_FUNCTION, GLUSTER_CLI
+from webha.gluster.facts import CHANGE_GLUSTER_FUNCTION, GLUSTER_CLI, UNFILLED_MARKER_PATH
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.ground import shell
 from webha.ground.manifest import RUNTIME_DIR
 from webha.machine.operations import Commands
+from webha.run import context
 from webha.run.fact_cache import operation
+from webha_node.backup.consistency import CONTROL_DIR_NAME
+from webha_node.backup.record import UNVERIFIED_FILE_NAME
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 
 # A mariadbd that waits for the others ignores SIGTERM. Without grastate.dat, Galera begins a new history, so an old
@@ -36,6 +39,11 @@ change_gluster volume set "$1" cluster.server-quorum-type none
 change_gluster volume set "$1" cluster.quorum-type none
 change_gluster volume start "$1" force
 {shell.build_wait_loop('systemctl start "$2"', 120, "the volume to be mounted")}
+"""
+# $1 is the docroot. The next backup finds the flag, on whichever node it runs.
+_RECORD_UNVERIFIED_SCRIPT = f"""
+mkdir -p -m 700 "$1/{CONTROL_DIR_NAME}"; touch "$1/{CONTROL_DIR_NAME}/{UNVERIFIED_FILE_NAME}"
+sync; rm -f {UNFILLED_MARKER_PATH}
 """
 # With quorum and fencing, Pacemaker would reboot the lost nodes, which switches them on.
 _QUORUM_SCRIPT = f"""
@@ -71,6 +79,8 @@ def start_database_alone() -> Commands:
 def start_volume_alone(volume: str, unit: str, root: str) -> Commands:
     """Restart all Gluster processes on this node, turn the volume's quorum off, and mount it.
 
+    With ``accept_missing_files``, the next restore point is marked as unverified.
+
     + volume: name of the volume
     + unit: name of the docroot's systemd mount unit
     + root: path of the docroot
@@ -80,6 +90,8 @@ def start_volume_alone(volume: str, unit: str, root: str) -> Commands:
         start_volume_alone(volume="fs_ha", unit="var-www-html-drupal.mount", root="/var/www/html/drupal")
     """
     yield _build_exclusive_script(_VOLUME_SCRIPT, volume, unit, root)
+    if context.get_settings().accept_missing_files:
+        yield shell.build_script(_RECORD_UNVERIFIED_SCRIPT, root)
 
 
 @operation()

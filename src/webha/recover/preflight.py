@@ -30,6 +30,7 @@ def check_survivor() -> decisions.SurvivorState:
     name, survivor = next((name, survivor) for name, survivor in survivors.items() if survivor is not None)
     if not survivor.is_recovered:
         print("\n".join(["", *decisions.describe_recovery(name, survivor, lost, settings), ""]), file=sys.stderr)
-        if advice := decisions.find_missing_confirmation(lost, settings):
+        is_verified = not decisions.describe_copy_problem(name, survivor)
+        if advice := decisions.find_missing_confirmation(lost, settings, is_verified=is_verified):
             raise PyinfraError(f"nothing was changed. {advice}")
     return survivor

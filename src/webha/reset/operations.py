@@ -28,6 +28,7 @@ from webha.run.remote import get_fact_from_hosts
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.facts import SiteInstallation
 from webha.site.state import RELEASE_MARKER
+from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
 # Apt decides which packages are unneeded: the managed packages are marked as automatic, and only what becomes
 # autoremovable through that is purged. Packages installed by others keep their dependencies, and packages that were
@@ -114,7 +115,8 @@ def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
 _UNMOUNT_SCRIPT = """
 unit=$1 root=$2 what=$3
 if grep -qs '^# {header}' "/etc/systemd/system/$unit"; then
-  systemctl -q disable --now "$unit" || :; rm -f "/etc/systemd/system/$unit"; systemctl daemon-reload
+  systemctl -q disable --now "$unit" || :; rm -f "/etc/systemd/system/$unit" "{drop_in}"; systemctl daemon-reload
+  rmdir "/etc/systemd/system/$unit.d" 2>/dev/null || :
 fi
 while [ "$(findmnt -n -o SOURCE --mountpoint "$root" | tail -n 1)" = "$what" ]; do umount -l "$root"; done
 # Brick and self-heal processes outlive glusterd (KillMode=process), but systemd still tracks them in its unit.
@@ -123,7 +125,7 @@ systemctl stop glusterd.service 2>/dev/null || :
 if [ -d "$root" ] && ! mountpoint -q "$root"; then
   case $(lsattr -d "$root" 2>/dev/null) in *i*" $root") chattr -i "$root"; rmdir "$root";; esac
 fi
-""".replace("{header}", MANAGED_HEADER)
+""".format(header=MANAGED_HEADER, drop_in=ONLY_COPY_DROP_IN.format(unit="$unit"))
 
 
 @operation()

@@ -55,6 +55,7 @@ class TaskOptions:
     reboot: bool | Literal["needed"] = "needed"
     dry: bool = False
     off: Annotated[str | None, accept_text()] = None  # tasks/recover.py: the lost nodes that are known to be off
+    accept_missing_files: bool = False  # tasks/recover.py: go on with an unverified copy of the files
 
 
 class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):

@@ -17,6 +17,7 @@ from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +30,7 @@ SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh c
 CACHE_DIR = Path("/var/lib/webha/backup/cache")
 RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
+UNVERIFIED_TAG = "unverified"  # marks the first restore point after a recovery that may lack files
 KEEP_ALL_WITHIN = (
     "2d"  # all restore points this recent are kept, including manual ones and those saved before a restore
 )
@@ -226,13 +228,22 @@ def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0) ->
     """Remove expired restore points and binary log snapshots, and free their space.
 
     A restore point stays if a rule in ``keep`` retains it or if it is from the last two days. Binary log snapshots are
-    removed once they are ``log_days`` older than the newest one; 0 leaves them alone.
+    removed once they are ``log_days`` older than the newest one; 0 leaves them alone. An unverified restore point
+    and the one before it stay too, because only that one may have the files that the recovery lacked.
     """
     rules = [word for period, number in keep.items() for word in (f"--keep-{period}", number)]
     removed = [_forget_snapshots(cluster, BINLOG_TAG, f"{log_days}d") if log_days else False]
-    removed += [_forget_snapshots(cluster, RESTORE_POINT_TAG, KEEP_ALL_WITHIN, *rules)] if rules else []
+    if rules:
+        rules += [word for tag in _list_protected_tags(list_restore_points(cluster)) for word in ("--keep-tag", tag)]
+        removed.append(_forget_snapshots(cluster, RESTORE_POINT_TAG, KEEP_ALL_WITHIN, *rules))
     if any(removed):  # "forget --prune" frees space only if that same call removed something (cmd/restic/cmd_forget.go)
         run_restic("prune")
+
+
+def _list_protected_tags(points: list[RestorePoint]) -> list[str]:
+    """Return the tags that identify the unverified restore points and the one before each."""
+    before_unverified = [older for older, newer in pairwise(points) if UNVERIFIED_TAG in newer.tags]
+    return [UNVERIFIED_TAG, *(tag for point in before_unverified for tag in point.tags if tag.startswith("at="))]
 
 
 def _forget_snapshots(cluster: str, tag: str, within: str, *rules: str) -> bool:

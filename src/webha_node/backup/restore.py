@@ -51,9 +51,10 @@ def select_restore_point(points: list[RestorePoint], point_id: str, before: floa
     points = [point for point in points if point.timestamp <= before]
     if not points:
         raise BackupError(f"the repository has no restore point from before {repository.format_local_time(before)}")
-    if point_id == "latest":  # skip backups of the damaged state before a restore, and those dated in the future
+    if point_id == "latest":  # skip backups of a damaged or incomplete site, and those dated in the future
         until_now = [point for point in points if point.timestamp < time.time() + MAX_CLOCK_SKEW_SECONDS]
-        return next((point for point in reversed(until_now) if BEFORE_RESTORE_TAG not in point.tags), points[-1])
+        skipped_tags = {BEFORE_RESTORE_TAG, repository.UNVERIFIED_TAG}
+        return next((point for point in reversed(until_now) if skipped_tags.isdisjoint(point.tags)), points[-1])
     matches = [point for point in points if point.id.startswith(point_id) or point_id.startswith(point.id)]
     if len(matches) != 1:
         available = ", ".join(f"{point.id} ({point.time[:16]})" for point in points[-10:])

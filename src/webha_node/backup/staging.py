@@ -20,6 +20,7 @@ from typing import Any
 from webha_node.backup import healing, record
 from webha_node.backup.listing import compare_listings, scan_tree
 from webha_node.backup.repository import BackupError, LocalBackupError, require_free_space
+from webha_node.gluster.verification import UNFILLED_MARKER_PATH
 from webha_node.site import apps, journal, layout, state_folders
 from webha_node.site.database import build_dump_command
 from webha_node.system import files
@@ -208,7 +209,13 @@ class StagingArea:
 
     def wait_for_heals(self) -> None:
         """Wait until no connected brick has heals pending. Raises BackupError on timeout."""
-        healing.wait_until_healed(self.volume, f"{self.node}:{self.brick}", self._describe_missing_directory)
+        healing.wait_until_healed(self.volume, f"{self.node}:{self.brick}", self._describe_incomplete_brick)
+
+    def _describe_incomplete_brick(self) -> str:
+        """Return why the brick lacks files although no connected brick has heals pending, or ""."""
+        if UNFILLED_MARKER_PATH.exists():
+            return "this node's brick is new, and no other node has reported it as filled"
+        return self._describe_missing_directory()
 
     def _describe_missing_directory(self) -> str:
         """Name a writable directory that is on the volume but not on the local brick, or return ""."""

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 
 from webha_node.failover.public_link import describe_link_problem
+from webha_node.gluster import verification
 from webha_node.site import layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
@@ -132,13 +133,15 @@ class ReadinessChecks:
             return  # There is no site yet. Write nothing, because the file would be mistaken for foreign content.
         _check_current_release(f"{root}/.webha-current")
         if time.monotonic() - self.last_write_at >= WRITE_TEST_INTERVAL_SECONDS:
-            with open(f"{root}/.webha-ready.{self.values.name}", "w") as file:  # noqa: PTH123
-                file.write(f"{time.time():.0f}\n")
-                file.flush()
+            heartbeat = f"{root}/{verification.HEARTBEAT_PREFIX}{self.values.name}"
+            # Truncate last, so that a node that dies here leaves a heartbeat behind.
+            with open(heartbeat, "r+" if os.path.exists(heartbeat) else "w") as file:  # noqa: PTH110, PTH123
+                file.write(verification.format_heartbeat(time.time()))
+                file.truncate()
                 os.fsync(file.fileno())
             self.last_write_at = time.monotonic()
             if not os.path.exists(f"{root}/.webha-release"):  # noqa: PTH110 (a reset has just erased the site)
-                os.unlink(f"{root}/.webha-ready.{self.values.name}")  # noqa: PTH108 (few system calls)
+                os.unlink(heartbeat)  # noqa: PTH108 (few system calls)
 
     def check_database(self) -> None:
         """Check that MariaDB is a synced member of the primary component.

@@ -18,6 +18,8 @@ webha-docroot.timer runs this program, which does the following:
   visitors must not see an empty docroot.
 - It fetches the current release if this node's disk lacks it, and reloads Apache if an interrupted release switch did
   not.
+- It keeps the docroot unmounted while this node's brick is down and the other bricks are still being filled.
+- It counts the files that the other bricks lack (:mod:`webha_node.gluster.heal_report`).
 """
 
 import os
@@ -25,10 +27,12 @@ import random
 import re
 import subprocess
 import sys
+import threading
 import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from webha_node.gluster import heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
 from webha_node.site import fetch, layout, local_releases, web_server
 from webha_node.system import commands, maintenance, vip
@@ -52,13 +56,15 @@ STATE_DIR = Path("/run/webha/gluster-clients")
 # that, Gluster would trust its contents.
 REPLACEMENT_MARKER_PATH = Path("/var/lib/webha/gluster-replacing")
 GLUSTERD_VOLUMES_DIR = Path("/var/lib/glusterd/vols")
+# This drop-in of the mount unit exists while most bricks are still being filled from this node's.
+ONLY_COPY_DROP_IN = "/etc/systemd/system/{unit}.d/webha-only-copy.conf"
 
 
 @dataclass(frozen=True)
 class Values:
     """Settings of the docroot keeper.
 
-    ``unit`` is the systemd unit of the mount, and ``nodes`` maps node names to addresses.
+    ``unit`` is the systemd unit of the mount, ``nodes`` maps node names to addresses, and ``name`` is this node's.
     """
 
     volume: str
@@ -67,6 +73,7 @@ class Values:
     unit: str
     vip: str
     nodes: dict[str, str]
+    name: str
 
 
 class DocrootKeeper:
@@ -125,11 +132,14 @@ class DocrootKeeper:
             return False
         return True
 
-    def remount_docroot(self, reason: str) -> None:
-        print(f"the docroot is mounted again: {reason}")
+    def unmount_docroot(self) -> None:
         while self.is_mounted():
             if self.run_command("umount", "-l", self.values.root).returncode != 0:
                 break
+
+    def remount_docroot(self, reason: str) -> None:
+        print(f"the docroot is mounted again: {reason}")
+        self.unmount_docroot()
         self.run_command("systemctl", "reset-failed", self.values.unit)
         sys.stderr.write(self.run_command("systemctl", "start", self.values.unit, seconds=80).stderr)
 
@@ -256,11 +266,14 @@ class DocrootKeeper:
             self.remount_docroot("its client has died")
         if self.run_command("systemctl", "is-active", "-q", "glusterd").returncode != 0:
             return
-        if not self.is_mounted():
-            self.remount_docroot("it was not")
         # The pattern is anchored, because a shell that searches for the brick has the same text in its own command
         # line.
         brick_pids = self.find_pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)}( |$)")
+        if not brick_pids and Path(ONLY_COPY_DROP_IN.format(unit=self.values.unit)).exists():
+            print("the docroot stays unmounted until this node's brick runs, because the other bricks lack files")
+            self.unmount_docroot()
+        elif not self.is_mounted():
+            self.remount_docroot("it was not")
         has_id = self.has_volume_id()
         if brick_pids and not has_id:
             self.run_command("kill", *brick_pids)
@@ -321,6 +334,11 @@ def _read_deploy_mtimes() -> list[int]:
     return [path.stat().st_mtime_ns for path in (Path(sys.argv[0]), NODE_CONFIG_PATH) if path.exists()]
 
 
+def start_heal_reports(values: Values) -> None:
+    arguments = values.name, Path(values.brick), GLUSTERD_VOLUMES_DIR / values.volume
+    threading.Thread(target=heal_report.report_forever, args=arguments, daemon=True).start()
+
+
 def main(values: Values) -> None:
     """Run a check every ten seconds, while the timer is active and nothing new has been deployed.
 
@@ -328,6 +346,7 @@ def main(values: Values) -> None:
     or stopped something on purpose.
     """
     keeper, initial_mtimes = DocrootKeeper(values), _read_deploy_mtimes()
+    start_heal_reports(values)
     for iteration in range(CHECKS_PER_PROCESS):
         if iteration:
             time.sleep(CHECK_INTERVAL_SECONDS)

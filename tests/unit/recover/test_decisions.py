@@ -5,11 +5,13 @@ from dataclasses import replace
 import pytest
 
 from webha.galera.state import GaleraNodeState
-from webha.gluster.state import GlusterNodeState
+from webha.gluster.identity import find_only_copies
+from webha.gluster.state import GlusterNodeState, Volume
 from webha.recover.decisions import SurvivorState, describe_recovery, find_missing_confirmation, find_recovery_problems
 from webha.replace.decisions import Membership, find_absence_problems
 from webha.settings.schema import Settings
 from webha_node.galera.grastate import Grastate
+from webha_node.gluster.verification import Heartbeat
 
 LOST = {"web1": "192.0.2.11", "web2": "192.0.2.12"}
 DATABASE = GaleraNodeState(True, "failed", grastate=Grastate("6c1e0b3a-0000-0000-0000-000000000001", 42, False))
@@ -87,3 +89,54 @@ def test_two_nodes_need_quorum_in_every_layer_to_act_without_the_third() -> None
     assert {tuple(problem.split()[:2]) for problem in problems} == {
         (f"{node}:", layer) for node in ("web2", "web3") for layer in ("Corosync", "Galera", "Gluster")
     }
+
+
+def build_report(lacking: int) -> tuple[Heartbeat, ...]:
+    return (Heartbeat("web1", 1000.0, 999.0, {"web3": lacking}),)
+
+
+@pytest.mark.parametrize(
+    ("survivor", "line"),
+    [
+        (replace(SURVIVOR, reports=build_report(0)), "verified: the other nodes had no file left to send"),
+        (
+            replace(SURVIVOR, reports=build_report(1500)),
+            "UNVERIFIED: it was still catching up",
+        ),
+        (SURVIVOR, "UNVERIFIED: no other node has confirmed"),
+        (
+            replace(build_survivor(gluster=replace(BRICK, unfilled=True)), reports=build_report(0)),
+            "UNVERIFIED: its brick is new",
+        ),
+    ],
+)
+def test_the_report_says_whether_the_copy_of_the_files_is_verified(survivor: SurvivorState, line: str) -> None:
+    assert line in "\n".join(describe_recovery("web3", survivor, LOST, Settings({})))
+
+
+def test_an_unverified_copy_needs_a_second_confirmation() -> None:
+    def find(**data: object) -> str:
+        return find_missing_confirmation(LOST, Settings(data), is_verified=False)
+
+    assert "accept_missing_files" not in find()
+    assert "Make sure that" in find(accept_missing_files=True)
+    assert find(confirm="hacloud", off="web1,web2").endswith("--data off=web1,web2 --data accept_missing_files=True")
+    assert find(confirm="hacloud", off="web1,web2", accept_missing_files=True) == ""
+
+
+@pytest.mark.parametrize(
+    ("new", "is_changing_nodes", "only_copies"),
+    [
+        (GlusterNodeState(False, "inactive"), True, ["web3"]),
+        (replace(BRICK, unfilled=True), False, ["web3"]),
+        (GlusterNodeState(False, "inactive"), False, []),
+        (BRICK, True, []),
+    ],
+)
+def test_new_bricks_that_would_have_quorum_are_filled_before_they_are_mounted(
+    new: GlusterNodeState, is_changing_nodes: bool, only_copies: list[str]
+) -> None:
+    volume = Volume("fs_ha", "Started", 3, ("web1:/gluster", "web2:/gluster", "web3:/gluster"))
+    states = {"web1": new, "web2": new, "web3": replace(BRICK, volumes=(volume,))}
+    assert find_only_copies("fs_ha", states, is_changing_nodes=is_changing_nodes) == only_copies
+    assert find_only_copies("fs_ha", states | {"web2": BRICK}, is_changing_nodes=is_changing_nodes) == []

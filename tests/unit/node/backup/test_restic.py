@@ -85,3 +85,18 @@ def test_progress_is_not_gathered(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     fake_program(programs, "restic", 'echo "$RESTIC_PROGRESS_FPS"')
     assert 0 < float(repository.run_restic("backup")) < 0.1
+
+
+@PRESENT
+@pytest.mark.usefixtures("made")
+def test_the_last_restore_point_before_an_unverified_recovery_outlives_pruning(tmp_path):
+    folder = tmp_path / "point"
+    folder.mkdir()
+    (folder / "file").touch()
+    day = 19_000 * DAY
+    for hours, tags in ((1, ()), (3, ()), (12, (repository.UNVERIFIED_TAG,)), (20, ()), (240, ())):
+        repository.save_snapshot(folder, "ha", (repository.RESTORE_POINT_TAG, *tags), day + hours * 3600, 0)
+    repository.prune_snapshots("ha", {"daily": "1"})
+    points = repository.list_restore_points("ha")
+    assert [(point.timestamp - day) / 3600 for point in points] == [3, 12, 240]
+    assert restore.select_restore_point(points[:2], "latest") == points[0]

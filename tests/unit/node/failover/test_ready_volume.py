@@ -48,7 +48,7 @@ def test_a_mounted_volume_with_a_site_is_read_and_written(mounted):
     (root / ".webha-release").write_text("sha256:x\n")
     script.check_volume()
     written = root / f".webha-ready.{socket.gethostname()}"
-    assert abs(int(written.read_text()) - time.time()) < 5
+    assert abs(int(written.read_text().split()[0]) - time.time()) < 5
     assert {one.name for one in root.iterdir()} == {".webha-release", written.name}
 
 

@@ -11,7 +11,7 @@ from webha_node.system import vip
 A, B, C = "10.0.0.133", "10.0.0.134", "10.0.0.135"
 NODES = {"nodoha": A, "nodoha2": B, "nodoha3": C}
 ROOT, VIP = "/var/www/html/drupal", "10.0.0.250"
-VALUES = docroot.Values("fs_ha", "/gluster", ROOT, "drupal.mount", VIP, NODES)
+VALUES = docroot.Values("fs_ha", "/gluster", ROOT, "drupal.mount", VIP, NODES, next(iter(NODES)))
 SHD, MOUNT, BRICK = "310", "9532", "9383"
 
 
@@ -91,6 +91,14 @@ def node(tmp_path, monkeypatch):
 
 def test_where_all_is_well_nothing_is_done(node):
     assert node.look(10) == []
+
+
+def test_the_docroot_is_not_served_from_unfilled_bricks_while_the_only_filled_one_is_down(node, tmp_path, monkeypatch):
+    monkeypatch.setattr(docroot, "ONLY_COPY_DROP_IN", str(tmp_path))
+    node.processes["brick"] = []
+    assert node.look(2) == [f"umount -l {ROOT}", "gluster volume start fs_ha force"]
+    node.processes["brick"] = [BRICK]
+    assert node.look()[-1] == "systemctl start drupal.mount"
 
 
 def test_a_dead_client_is_replaced(node):

@@ -10,6 +10,11 @@ from webha_node.gluster import docroot
 from .test_docroot import VALUES
 
 
+@pytest.fixture(autouse=True)
+def _skip_heal_reports(monkeypatch):
+    monkeypatch.setattr(docroot, "start_heal_reports", lambda _: None)
+
+
 @pytest.mark.parametrize("on", [True, False])
 def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
     looked = []

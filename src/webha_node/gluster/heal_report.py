@@ -1,0 +1,77 @@
+"""The docroot keeper's count of the files that the other bricks lack; see :mod:`webha_node.gluster.verification`."""
+
+import os
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from webha_node.gluster import verification
+from webha_node.system import files
+
+INTERVAL_SECONDS = 2.0
+_PAUSE_FACTOR = 10  # a long list of pending heals may take a tenth of one CPU
+_MAX_INDEX_PASSES = 3
+_CLOCK_SKEW_SECONDS = 10.0
+
+
+def read_brick_nodes(volume_dir: Path) -> dict[str, str]:
+    """Return the node of each brick ID, such as ``fs_ha-client-0``, from glusterd's files. Raises OSError."""
+    bricks = [
+        dict(line.partition("=")[::2] for line in path.read_text(encoding="utf-8").splitlines())
+        for path in (volume_dir / "bricks").iterdir()
+    ]
+    return {brick["brick-id"]: brick["hostname"] for brick in bricks if {"brick-id", "hostname"} <= brick.keys()}
+
+
+def count_pending_heals(brick: Path, node_by_brick_id: dict[str, str]) -> dict[str, int]:
+    """Return how many of the local brick's files each node lacks. Raises OSError.
+
+    The index and the attributes are described in ``webha.gluster.pending_heals``. Healing a directory adds its entries
+    to the index before it clears the directory, so the index is listed again until it has no new entry.
+    """
+    counts, seen = dict.fromkeys(node_by_brick_id.values(), 0), set[str]()
+    for _ in range(_MAX_INDEX_PASSES):
+        listed = {path.name for path in (brick / ".glusterfs/indices/xattrop").iterdir()}
+        gfids = {name for name in listed - seen if not name.startswith("xattrop-")}
+        if not gfids:
+            break
+        seen |= gfids
+        for gfid in gfids:
+            path = brick / ".glusterfs" / gfid[:2] / gfid[2:4] / gfid
+            with suppress(FileNotFoundError):  # deleted since
+                for attribute in os.listxattr(path):
+                    node = node_by_brick_id.get(attribute.removeprefix("trusted.afr."))
+                    if node is not None and any(os.getxattr(path, attribute)):
+                        counts[node] += 1
+    return counts
+
+
+def publish_heal_report(brick: Path, volume_dir: Path) -> None:
+    """Write the heal report for the next heartbeat. A node without a readable brick has none."""
+    counted_at = time.time()
+    try:
+        pending = count_pending_heals(brick, read_brick_nodes(volume_dir))
+    except OSError:
+        verification.HEAL_REPORT_PATH.unlink(missing_ok=True)
+    else:
+        files.write_atomically(verification.HEAL_REPORT_PATH, verification.format_heal_report(counted_at, pending))
+
+
+def record_filled_brick(name: str, brick: Path) -> None:
+    """Remove the marker of a new brick once the other nodes report that it lacks nothing. Raises OSError."""
+    marker = verification.UNFILLED_MARKER_PATH
+    if marker.exists():
+        joined_at = marker.stat().st_mtime + _CLOCK_SKEW_SECONDS
+        if not verification.describe_copy_problem(name, verification.read_heartbeats(brick), joined_at):
+            marker.unlink()
+            print("the new brick is filled")
+
+
+def report_forever(name: str, brick: Path, volume_dir: Path) -> None:
+    """Keep the heal report current. It has its own thread, because the keeper's checks stall when a node is lost."""
+    while True:
+        started_at = time.monotonic()
+        with suppress(OSError):  # an old report is recognised by its time
+            publish_heal_report(brick, volume_dir)
+            record_filled_brick(name, brick)
+        time.sleep(max(INTERVAL_SECONDS, _PAUSE_FACTOR * (time.monotonic() - started_at)))

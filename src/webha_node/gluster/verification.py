@@ -1,0 +1,76 @@
+"""The record on a node's brick that tells whether its copy of the files is complete.
+
+Gluster notes a missed write only on the bricks that received it, so a brick cannot tell by itself that it lacks files.
+Every node therefore adds to its heartbeat on the volume how many files each other node still lacks. The write that
+makes a returning node's brick look current then also says that the brick is behind (decision 0036).
+"""
+
+import json
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+
+HEARTBEAT_PREFIX = ".webha-ready."  # followed by the node's name; the file has the time, then the heal report
+HEAL_REPORT_PATH = Path("/run/webha/pending-heals.json")  # written by the docroot keeper
+# Exists from the moment that an empty brick joins the volume until the other nodes report that it is filled.
+UNFILLED_MARKER_PATH = Path("/var/lib/webha/gluster-unfilled")
+MAX_REPORT_AGE_SECONDS = 60.0  # measured against the newest heartbeat
+
+
+@dataclass(frozen=True)
+class Heartbeat:
+    """Another node's last heartbeat on this node's brick. Times are seconds since the epoch."""
+
+    node: str
+    written_at: float
+    counted_at: float = 0.0  # 0 if the heartbeat has no heal report, as before version 0.5
+    pending: Mapping[str, int] = field(default_factory=dict)  # the files that each brick lacks, by its node
+
+
+def format_heal_report(counted_at: float, pending: Mapping[str, int]) -> str:
+    return json.dumps({"at": round(counted_at, 1), "pending": dict(pending)})
+
+
+def format_heartbeat(now: float) -> str:
+    """Return this node's heartbeat, with its heal report if it has one."""
+    report = ""
+    with suppress(OSError):
+        report = HEAL_REPORT_PATH.read_text(encoding="utf-8")
+    return f"{now:.0f}\n{report}\n"
+
+
+def parse_heartbeat(node: str, written_at: float, report: str) -> Heartbeat:
+    """Return the heartbeat with the heal report ``report``; an unreadable report counts as none."""
+    try:
+        fields = json.loads(report)
+        pending = {str(name): int(count) for name, count in fields["pending"].items()}
+        return Heartbeat(node, written_at, float(fields["at"]), pending)
+    except (ValueError, KeyError, TypeError, AttributeError):
+        return Heartbeat(node, written_at)
+
+
+def read_heartbeats(brick: Path) -> list[Heartbeat]:
+    """Return the heartbeats that have reached a local brick. Raises OSError."""
+    return [
+        parse_heartbeat(
+            path.name.removeprefix(HEARTBEAT_PREFIX),
+            path.stat().st_mtime,
+            "".join(path.read_text(encoding="utf-8", errors="replace").splitlines()[1:2]),
+        )
+        for path in brick.glob(f"{HEARTBEAT_PREFIX}*")
+    ]
+
+
+def describe_copy_problem(name: str, heartbeats: Iterable[Heartbeat], since: float = 0.0) -> str:
+    """Return why node ``name``'s copy is not known to be complete as of the last heartbeat, or "" if it is.
+
+    Heal reports from before ``since`` are ignored.
+    """
+    others = [heartbeat for heartbeat in heartbeats if heartbeat.node != name]
+    newest = max((heartbeat.written_at for heartbeat in others), default=0.0)
+    oldest_valid = max(since, newest - MAX_REPORT_AGE_SECONDS)
+    counts = [other.pending[name] for other in others if other.counted_at > oldest_valid and name in other.pending]
+    if not counts:
+        return "no other node has confirmed that its copy is complete"
+    return f"it was still catching up, and lacks at least {max(counts)} files or folders" if any(counts) else ""
