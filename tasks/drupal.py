@@ -17,6 +17,7 @@ from webha.run import context, summary, survey
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation, settings_files
 from webha.site import operations as releases
+from webha.site.changed_code import repair_code
 from webha.site.cron import choose_cron_minutes
 from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer, find_data_conflicts
 from webha.site.facts import AptCandidate, SiteInstallation
@@ -162,6 +163,8 @@ if context.is_cluster_node():
     )
 
     machine.managed_files(name=f"{app.title}: programs on the nodes", files=build_program_files(nodes))
+
+    repair_code(name=f"{app.title}: each node's code matches the release", root=root)
 
     writable_folders(
         name=f"{app.title}: extensions' writable folders",

@@ -127,7 +127,7 @@ if context.is_cluster_node():
             files=[
                 machine.File(only_copy_drop_in, render("recover/docroot.mount.conf.j2", volume=data.gluster_volume))
             ],
-            _if=lambda name=host.name: name in only_copies,
+            _if=lambda: host.name in only_copies,
         )
 
     if context.can_change_membership():

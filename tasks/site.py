@@ -10,6 +10,7 @@ from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site import operations, preflight
+from webha.site.changed_code import repair_code
 from webha.site.facts import AptCandidate, SiteReleases
 from webha.site.settings_files import render_update_script
 from webha.site.source import download, requested
@@ -29,6 +30,8 @@ if context.is_cluster_node():
     machine.managed_files(
         name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(app)]
     )
+
+    repair_code(name="Site: each node's code matches the release", root=data.drupal_root)
 
     if context.is_first_node():
         package_candidate = (

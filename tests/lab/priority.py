@@ -39,6 +39,8 @@ MODULES = (
         "fencing",
         "node_down",
         "recover",
+        "recover_unverified",
+        "advice",
         "replace",
         "admin_actions",
         "keys",

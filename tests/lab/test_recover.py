@@ -51,6 +51,31 @@ def wait_until_serving(name: str) -> float:
     return nodes.eventually(lambda: nodes.on(name, check, check=False) == "ready", 180, f"{name} serves")
 
 
+def read_status_screen(*options: str) -> list[str]:
+    """Return the lines of an unhealthy status from its cause on, which must fit on one screen."""
+    output = nodes.lab("run", "pyinfra", "inventory.py", "tasks/status.py", *options, check=False)
+    print(output)
+    lines = output[output.index("cause ") :].splitlines()
+    assert len(lines) <= 20
+    return lines
+
+
+def kill_run_at(step: str, *arguments: str) -> None:
+    """Start a run, and kill it just after it has begun the operation ``step``."""
+    process = nodes.start(*arguments, "--data", "takeover=True", "-y")
+    assert process.stderr is not None
+    seen = []
+    for line in process.stderr:
+        seen.append(line)
+        if "Starting operation: " in line and step in line:
+            break
+    else:
+        pytest.fail("".join(seen[-60:]))
+    time.sleep(0.3)
+    process.kill()
+    assert process.wait() == -signal.SIGKILL
+
+
 def test_it_refuses_while_other_nodes_run() -> None:
     assert "this task is for a single surviving node" in nodes.refused(*RECOVER, *CONFIRM)
     assert "run this without --limit" in nodes.refused(*RECOVER, *CONFIRM, "--limit", "nodoha3")
@@ -69,6 +94,7 @@ def test_one_command_brings_the_site_back_with_every_acknowledged_write(site: Si
         print(report[-1100:])
         assert "database: in sync until 20" in report
         assert "last change received from nodoha at 20" in report
+        assert "verified: the other nodes had no file left to send" in report
         assert "--data off=nodoha,nodoha2" in report
         begun = time.monotonic()
         run = nodes.converge(*RECOVER, *confirmation)
@@ -78,7 +104,9 @@ def test_one_command_brings_the_site_back_with_every_acknowledged_write(site: Si
     print(f"writes worked after {first_write - begun:.0f} s, and the run took {ended - begun:.0f} s")
     assert "restore point " in run.text
     assert find_missing_writes("nodoha3", site) == set()
-    assert "nodoha3: runs alone after a recovery, so there is no redundancy" in nodes.pyinfra("tasks/status.py").text
+    cause, step, *_ = read_status_screen()
+    assert cause.endswith("nodoha3 runs alone after a recovery, so there is no redundancy")
+    assert step.endswith("run tasks/nodes.py")
     assert nodes.converge("tasks/recover.py").converged
 
 
@@ -103,13 +131,45 @@ def test_the_old_nodes_cannot_join(site: Site) -> None:
     assert "nothing was changed" in nodes.refused("tasks/nodes.py", *WITH)
 
 
-def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
+def test_the_survivor_serves_after_a_power_cut_at_any_step_of_adding_machines(site: Site) -> None:
     for name in ("nodoha", "nodoha2"):
         nodes.lab("renew", name)
     wait_until_serving("nodoha3")
+    for step in (
+        "Galera: MariaDB enabled at boot",
+        "Galera: a recovered node no longer",
+        "Cluster: self-isolation files",
+    ):
+        kill_run_at(step, "tasks/nodes.py")
+        nodes.lab("cut", "nodoha3")
+        nodes.lab("boot", "nodoha3")
+        print(f"after '{step}' it served again within {wait_until_serving('nodoha3'):.0f} s")
+        assert read_status_screen()[1].endswith("run tasks/nodes.py")
+    assert find_missing_writes("nodoha3", site) == set()
+
+
+def test_unfilled_bricks_do_not_serve_while_the_survivor_is_down(site: Site) -> None:
+    nodes.on("nodoha3", "gluster volume set fs_ha cluster.self-heal-daemon off")  # stands for a long heal
+    kill_run_at("Gluster: new bricks are filled", "tasks/nodes.py")
+    nodes.lab("cut", "nodoha3")
+    time.sleep(30)
+    for name in ("nodoha", "nodoha2"):
+        assert nodes.on(name, "findmnt -n -t fuse.glusterfs", check=False) == ""
+        assert nodes.on(name, "curl -s -o /dev/null -m 5 -w '%{http_code}' http://localhost/", check=False) in (
+            "000",
+            "503",
+        )
+    nodes.lab("boot", "nodoha3")
+    wait_until_serving("nodoha3")
+    assert find_missing_writes("nodoha3", site) == set()
+    assert read_status_screen()[1].endswith("run tasks/nodes.py")
+    nodes.on("nodoha3", "gluster volume reset fs_ha cluster.self-heal-daemon")
+
+
+def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
     with site.client() as requests:
         begun = time.monotonic()
-        nodes.converge("tasks/nodes.py")
+        nodes.converge("tasks/nodes.py", "--data", "takeover=True")
         ended = time.monotonic()
     print(f"three nodes after {ended - begun:.0f} s: {measure.summary(requests, begun, ended)}")
     nodes.whole()
@@ -117,18 +177,15 @@ def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
     assert nodes.on("nodoha3", "find /etc /var/lib/webha -xdev -name '*recovered*'") == ""
     assert "Expected votes: 3" in " ".join(nodes.on("nodoha3", "corosync-quorumtool -s").split())
     assert nodes.converge("deploy.py").converged
+    leftovers = "find /etc /var/lib/webha -xdev -name gluster-unfilled -o -name webha-only-copy.conf"
+    nodes.eventually(lambda: not any(nodes.everywhere(leftovers).values()), 60, "the new bricks count as filled")
 
 
 def test_a_killed_recovery_is_finished_by_the_next(site: Site) -> None:
     with site.client():
         command = ("tasks/recover.py", *destroy_all_but_one("nodoha"), "--data", "takeover=True")
         for step in ("new TLS keys", "database runs", "volume is mounted", "new Corosync key"):
-            process = nodes.start(*command, "-y")
-            assert process.stderr is not None
-            assert any(f"Starting operation: Recover: {step}" in line for line in process.stderr)
-            time.sleep(0.3)
-            process.kill()
-            assert process.wait() == -signal.SIGKILL
+            kill_run_at(f"Recover: {step}", *command)
         nodes.converge(*command)
         time.sleep(3)
     assert find_missing_writes("nodoha", site) == set()

@@ -154,7 +154,7 @@ def test_a_node_without_power_is_unknown_and_the_others_are_judged(look: Look) -
             assert code == 1
             for layer in report["layers"].values():
                 assert "nodoha3: unknown, the node was not reached" in layer["problems"]
-        assert "nodoha3 is not online" in screen  # the first look may come before the others know
+        assert "nodoha3 does not answer" in screen  # the first look may come before the others know
     finally:
         lab("boot", "nodoha3")
         whole(180)

@@ -57,7 +57,7 @@ def frame_answers(answers: dict[str, str | tuple[str, int]]) -> str:
 RESOURCES = {"total memory": "2014208", "cores": "2", "database sizes": ""}
 NO_WEB_TIER = {"deployed": ("", 1), "choices": "", "apache runs": ("", 1), "switching": ("", 1), "stale fpm": ""}
 # The answers of SiteFiles, WritableLinks and CronMinutes for a site that has nothing of the kind.
-PLAIN_SITE = ({"scripts": "", "code": "", "writable": ""}, {"links": ""}, {"cron": ""})
+PLAIN_SITE = ({"scripts": "", "code": "", "writable": ""}, {"links": ""}, {"cron": ""}, {"first": ""})
 RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@webha-end journal 0\n"
 
 

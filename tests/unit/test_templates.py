@@ -39,8 +39,8 @@ def rendered():
                 found.setdefault(template, {}).setdefault(node, []).append(text)
     found["fencing/password.sh.j2"] = {name: [render("fencing/password.sh.j2", password="x")] for name in NAMES}
     found["fencing/sbd.j2"] = {name: [render_sbd_config(5)] for name in NAMES}
-    for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2"):  # only a surviving node has these
-        found[template] = {name: [render(template)] for name in NAMES}
+    for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2", "recover/docroot.mount.conf.j2"):
+        found[template] = {name: [render(template, volume="fs_ha")] for name in NAMES}  # only a survivor has these
     for app in APPS:
         known = set(found)
         for node, template, _, text in prepare("tasks/drupal.py", app=app).rendered:

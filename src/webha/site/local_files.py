@@ -7,16 +7,14 @@ from dataclasses import dataclass
 from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
-from webha_node.site import layout
 from webha_node.site.apps import APPS
-from webha_node.site.webroot import LINK_DIRS_NAME, get_document_root
+from webha_node.site.code_repair import build_changed_files_script
+from webha_node.site.webroot import get_document_root
 
 # Drupal's settings for upload directories. Their values are relative to the served directory.
 UPLOAD_PATH_SETTINGS = "file_private_path file_public_path"
 # File systems that all nodes may share at the same path: network shares and the volume itself.
 _SHARED_FILESYSTEMS = "nfs|nfs4|cifs|smb3|ceph|fuse.*|ocfs2|gfs2|lustre|glusterfs|9p|virtiofs"
-# A file of the release counts as changed if its ctime is later than that of the release's metadata. Copying the disk
-# file by file renews every ctime. The metadata's ctime is then far later than its mtime, so mtimes are compared.
 _LOCAL_PATHS_SCRIPT = r"""
 root={root}; cd "$root" || exit 1
 say() {{
@@ -33,14 +31,7 @@ for file in "$root"/sites/*/settings*.php; do
     [ -z "$path" ] || say "$name" "$file" "$path"
   done
 done
-release=$(readlink "$root/{current}" | sed -n 's#^\({local}/[^/]*\).*#\1#p')
-{{
-  find {local}/{folders} -mindepth 2 -maxdepth 2 ! -type l
-  if [ -e "$release.json" ]; then
-    [ $(($(stat -c '%Z - %Y' "$release.json"))) -gt 60 ] && newer=-newer || newer=-cnewer
-    find "$release" -mindepth 1 ! -type d ! -type l $newer "$release.json"
-  fi
-}} 2>/dev/null | tr '\t' ' ' | head -n 1 | sed 's/^/code\t\t/'
+{first_changed_file} | sed 's/^/code\t\t/'
 """  # noqa: E501
 
 
@@ -69,10 +60,13 @@ def build_local_paths_script(root: str, served: str = str(get_document_root())) 
         uploads=uploads,
         served=quote(served),
         settings=UPLOAD_PATH_SETTINGS,
-        current=layout.CURRENT_LINK,
-        local=layout.LOCAL_RELEASES_DIR,
-        folders=LINK_DIRS_NAME,
+        first_changed_file=build_first_changed_file_script(root),
     )
+
+
+def build_first_changed_file_script(root: str) -> str:
+    """Return a shell script that prints one changed or added file of this node's code, if there is any."""
+    return build_changed_files_script(root) + r" | tr '\t\n\0' '  \n' | head -n 1"
 
 
 def parse_local_paths(output: str) -> tuple[NodeLocalPath, ...]:
@@ -108,7 +102,7 @@ def describe_changed_code(paths: tuple[NodeLocalPath, ...]) -> list[str]:
     """Return a warning if a file was added to or changed in this node's copy of the release."""
     return [
         f"its code differs from the release, so the other nodes serve something else ({entry.leads}): "
-        "put the change into site_source and run tasks/site.py (docs/sites.md, Modules and drush)"
+        "to set the changed files aside, run tasks/drupal.py"
         for entry in paths
         if entry.kind == "code"
     ]

@@ -5,6 +5,7 @@ An unknown state is reported as a problem: a layer is healthy only if every node
 
 import time
 from collections.abc import Mapping
+from dataclasses import replace
 
 from webha.apache.state import APACHE_UNIT
 from webha.cluster.admin_overrides import describe_overrides
@@ -15,10 +16,11 @@ from webha.galera.decisions import decide_bootstrap, describe_root_lockout, find
 from webha.galera.durability import find_durability_problems
 from webha.galera.flow_control import describe_slow_nodes
 from webha.gluster import decisions as gluster
+from webha.gluster.state import Volume
 from webha.ground.verdict import Action
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
 from webha.machine.decisions import describe_boot_problem, is_masked
-from webha.status import active_node, hosts, keys, restore_points, site
+from webha.status import active_node, diagnosis, hosts, keys, restore_points, site
 from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha.vip import manifest as vip
 from webha_node.monitor.fencing import find_fencing_faults
@@ -34,6 +36,27 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
     ``nodes`` maps each node name to its status, or to None if the node was unreachable.
     """
     statuses = {name: status for name, status in nodes.items() if status is not None}
+    layers, names = _check_layers(statuses, expected), expected.names
+    if cause := diagnosis.diagnose_membership(statuses, expected):
+        members = {name: status for name, status in statuses.items() if name not in cause.absent}
+        member_layers = _check_layers(members, expected)
+        shown = {name: diagnosis.drop_consequences(layer.problems, cause) for name, layer in member_layers.items()}
+    else:
+        cause = diagnosis.diagnose_problems(layers, names)
+        shown = {name: layer.problems for name, layer in layers.items()}
+    if cause and (failure := diagnosis.find_fencing_failure(layers, names)):
+        cause = replace(cause, cause=failure[0], step=failure[1])
+    lock_records = {name: statuses[name].recorded.runs if name in statuses else None for name in names}
+    return Report(
+        layers,
+        summarize_lock_status(lock_records),
+        merge_recent_entries(lock_records, JOURNAL_LINES),
+        cause,
+        {name: diagnosis.merge_node_problems(shown[name], names) for name in LAYERS if statuses},
+    )
+
+
+def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> dict[str, LayerStatus]:
     checks = {
         "hosts": hosts.check_hosts,
         "firewall": _check_firewall,
@@ -50,10 +73,7 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
         layer = checks[name](statuses, expected)
         unknown = [f"{node}: unknown, the node was not reached" for node in expected.names if node not in statuses]
         layers[name] = LayerStatus(layer.state, (*unknown, *layer.problems), layer.notes)
-    lock_records = {
-        name: status.recorded.runs if (status := nodes.get(name)) is not None else None for name in expected.names
-    }
-    return Report(layers, summarize_lock_status(lock_records), merge_recent_entries(lock_records, JOURNAL_LINES))
+    return layers
 
 
 def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
@@ -254,10 +274,7 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
     volumes = [
         volume for status in statuses.values() if status.gluster and (volume := status.gluster.get_volume(volume_name))
     ]
-    options = expected.data.gluster_options
-    problems += list(
-        dict.fromkeys(line for volume in volumes for line in gluster.describe_unsafe_options(volume, options))
-    )
+    problems += _find_quorum_problems(volumes, expected)
     brick_count = len(volumes[0].bricks) if volumes else len(expected.names)
     heal_counts = [status.copies.heal for status in statuses.values() if status.copies.heal is not None]
     problems += [
@@ -275,6 +292,13 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
         problems.append(f"{max(heal_counts)} files need healing: gluster volume heal {volume_name} info")
     state = f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else ""
     return LayerStatus(state, tuple(problems))
+
+
+def _find_quorum_problems(volumes: list[Volume], expected: ExpectedStack) -> list[str]:
+    if any(diagnosis.is_volume_quorum_off(volume, expected) for volume in volumes):
+        return [f"a single brick of {expected.data.gluster_volume} may write after a recovery: run tasks/nodes.py"]
+    options = expected.data.gluster_options
+    return list(dict.fromkeys(line for volume in volumes for line in gluster.describe_unsafe_options(volume, options)))
 
 
 def _find_lost_brick_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:

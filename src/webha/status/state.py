@@ -154,18 +154,34 @@ class LayerStatus(JsonSerializable):
 
 
 @dataclass(frozen=True)
+class Diagnosis(JsonSerializable):
+    """The most likely cause of the problems, and the next step.
+
+    ``absent`` are the nodes that are down or not yet members. Their problems need no line of their own.
+    """
+
+    cause: str
+    step: str
+    absent: tuple[str, ...] = ()
+    is_recovering: bool = field(default=False, repr=False)
+
+
+@dataclass(frozen=True)
 class Report(JsonSerializable):
     """The status report: the result for each layer, the cluster lock and the latest journal entries.
 
     The lock and the journal are informational and do not affect health.
 
     As JSON: ``{"healthy": …, "layers": {"galera": {"healthy": …, "problems": […], "state": …}, …}, "lock": {"held":
-    […], "unknown": […]}, "journal": […]}``.
+    […], "unknown": […]}, "journal": […], "diagnosis": {"cause": …, "step": …, "absent": […]}}``. The diagnosis is null
+    if all is healthy. ``shown`` has each layer's problems as the screen lists them; it is empty if no node answers.
     """
 
     layers: Mapping[str, LayerStatus]
     lock: ClusterLockStatus = field(default_factory=ClusterLockStatus)
     journal: tuple[JournalEntry, ...] = ()
+    diagnosis: Diagnosis | None = None
+    shown: Mapping[str, tuple[str, ...]] | None = field(default=None, repr=False)
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
@@ -174,11 +190,16 @@ class Report(JsonSerializable):
 
     def format_text(self, now: float) -> str:
         """Format the report as text for the terminal."""
-        lines = []
-        for name, layer in self.layers.items():
-            lines.append(f"{name:8} {'healthy' if layer.healthy else 'PROBLEM'}  {layer.state}".rstrip())
-            lines += [f"{'':17}  - {problem}" for problem in layer.problems]
+        diagnosis = self.diagnosis
+        lines = [f"{'cause':8} {diagnosis.cause}", f"{'next':8} {diagnosis.step}", ""] if diagnosis else []
+        shown = {name: layer.problems for name, layer in self.layers.items()} if self.shown is None else self.shown
+        for name, problems in shown.items():
+            layer = self.layers[name]
+            verdict = "healthy" if layer.healthy else "PROBLEM" if problems else "partial"
+            lines.append(f"{name:8} {verdict}  {layer.state}".rstrip())
+            lines += [f"{'':17}  - {problem}" for problem in problems]
             lines += [f"{'':17}  note: {note}" for note in layer.notes]
-        lines += [f"{'lock':8} {sentence}" for sentence in self.lock.describe_holders(now)]
+        if self.lock.held or not (diagnosis and diagnosis.absent):
+            lines += [f"{'lock':8} {sentence}" for sentence in self.lock.describe_holders(now)]
         lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in self.journal]
         return "\n".join(lines)

@@ -22,6 +22,7 @@ from typing import Any
 
 from webha_node.site import (
     change,
+    code_repair,
     drush_runner,
     exporter,
     first_release,
@@ -179,6 +180,11 @@ def serve_current_release(site: Application) -> None:
     web_server.empty_page_cache()
 
 
+def repair_code(site: Application) -> None:
+    """Undo changes to this node's copy of the release, and print where the changed files were moved, if anywhere."""
+    print(code_repair.repair_current_release(site.root) or "")
+
+
 def import_database_or_uploads(
     site: Application, what: str, path: str, checksum: str, files: int | None = None
 ) -> None:
@@ -241,6 +247,7 @@ PER_NODE_ACTIONS: dict[str, Callable[..., None]] = {
     "follow": serve_current_release,
     "spread": fetch_local_release,
     "drush": run_drush,
+    "repair": repair_code,
 }
 LOCKED_ACTIONS: dict[str, Callable[..., None]] = {
     "place": add_release,

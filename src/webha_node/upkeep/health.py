@@ -91,7 +91,7 @@ def find_volume_problems(values: Values, without: Collection[str]) -> list[str]:
     writes.
     """
     keeper = docroot.DocrootKeeper(
-        docroot.Values(values.volume, values.brick, values.root, values.unit, values.vip, values.nodes)
+        docroot.Values(values.volume, values.brick, values.root, values.unit, values.vip, values.nodes, values.name)
     )
     if not keeper.is_mounted() or keeper.stat_docroot().returncode != 0:
         return [f"the volume is not mounted on {values.name}, or does not answer"]

@@ -2,8 +2,6 @@
 
 import json
 
-import pytest
-
 from webha.cluster.state import PageResponse
 from webha.lock.state import NodeLockState
 from webha.status.decisions import LAYERS, build_report
@@ -23,7 +21,7 @@ def test_the_report_is_json_with_the_layers_in_their_order():
     judged = build_report(in_trouble(), EXPECTED)
     read = json.loads(json.dumps(judged.to_json()))
     assert read == judged.to_json()
-    assert set(read) == {"healthy", "layers", "lock", "journal"}
+    assert set(read) == {"healthy", "diagnosis", "layers", "lock", "journal"}
     assert list(read["layers"]) == list(LAYERS)
     assert read["healthy"] is False
     assert read["layers"]["galera"] == {
@@ -46,18 +44,16 @@ def test_the_screen_has_one_line_for_each_healthy_layer():
     assert lines[2].endswith("primary component of 3")
 
 
-@pytest.mark.parametrize("nodes", [in_trouble(), dict.fromkeys(NAMES), with_(health=None, failed=("a", "b"))])
-def test_the_screen_has_a_line_of_its_own_for_every_problem(nodes):
-    judged = build_report(nodes, EXPECTED)
-    lines = judged.format_text(NOW).splitlines()
-    assert len(lines) == len(LAYERS) + sum(len(layer.problems) for layer in judged.layers.values()) + max(
-        1, len(judged.lock.unknown)
-    )
-    for name, layer in judged.layers.items():
-        start = next(index for index, line in enumerate(lines) if line.startswith(name))
-        assert lines[start].split()[1] == ("healthy" if layer.healthy else "PROBLEM")
-        shown = [line.strip() for line in lines[start + 1 : start + 1 + len(layer.problems)]]
-        assert shown == [f"- {problem}" for problem in layer.problems]
+def test_the_screen_has_one_line_for_a_problem_that_several_nodes_have():
+    lines = build_report(with_(health=None, failed=("a", "b")), EXPECTED).format_text(NOW).splitlines()
+    assert [line.strip() for line in lines if line.startswith(" ")] == [
+        f"- {', '.join(NAMES)}: {problem}"
+        for problem in (
+            "a has failed: journalctl -u a",
+            "b has failed: journalctl -u b",
+            "the health page does not answer",
+        )
+    ]
 
 
 def test_a_lock_that_is_held_is_said_and_no_problem():

@@ -1,0 +1,91 @@
+"""Repair of this node's copy of the current release after files were changed or added by hand."""
+
+import fcntl
+import os
+import shutil
+import subprocess
+import tarfile
+import time
+from pathlib import Path
+from shlex import quote
+
+from webha_node.site import layout, local_releases, web_server
+from webha_node.site.webroot import LINK_DIRS_NAME
+
+SET_ASIDE_DIR = Path("/var/lib/webha/changed-code")
+# A file of the release counts as changed if its ctime is later than that of the release's metadata. Copying the disk
+# file by file renews every ctime. The metadata's ctime is then far later than its mtime, so mtimes are compared.
+_LIST_CHANGED_FILES_SCRIPT = r"""
+release=$(readlink {root}/{current} | sed -n 's#^\({local}/[^/]*\).*#\1#p')
+{{
+  find {local}/{folders} -mindepth 2 -maxdepth 2 ! -type l -print0
+  if [ -e "$release.json" ]; then
+    [ $(($(stat -c '%Z - %Y' "$release.json"))) -gt 60 ] && newer=-newer || newer=-cnewer
+    find "$release" -mindepth 1 ! -type d ! -type l $newer "$release.json" -print0
+  fi
+}} 2>/dev/null"""
+
+
+def build_changed_files_script(root: str) -> str:
+    """Return a shell script that prints each changed or added path, followed by a zero byte."""
+    return _LIST_CHANGED_FILES_SCRIPT.format(
+        root=quote(root), current=layout.CURRENT_LINK, local=layout.LOCAL_RELEASES_DIR, folders=LINK_DIRS_NAME
+    )
+
+
+def repair_current_release(root: Path) -> Path | None:
+    """Put the release's own files back, and return the folder with what was found instead, if anything was.
+
+    The site keeps running: each file is replaced by a rename. Raises LayoutError, TarError or OSError.
+    """
+    release = layout.get_current_release(root) or ""
+    set_aside_dir = SET_ASIDE_DIR / time.strftime("%Y%m%d-%H%M%S")
+    with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        script = build_changed_files_script(str(root))
+        listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
+        changed = {Path(os.fsdecode(path)) for path in listing.split(b"\0") if path}
+        in_release = {path for path in changed if path.is_relative_to(layout.LOCAL_RELEASES_DIR / release)}
+        restored = _restore_files(root, release, in_release, set_aside_dir) if release and in_release else set()
+        for path in changed - restored:
+            shutil.move(path, _prepare_set_aside_path(path, set_aside_dir))
+        if release and in_release:
+            (layout.LOCAL_RELEASES_DIR / f"{release}.json").touch()
+    web_server.reload_with_current_release(root)
+    return set_aside_dir if set_aside_dir.exists() else None
+
+
+def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Path) -> set[Path]:
+    """Replace those of ``paths`` that are in the release's archive, and return them."""
+    archive_path, restored = local_releases.get_archive_path(root, release), set()
+    if not archive_path.exists():
+        raise layout.LayoutError(f"{archive_path} is missing, so the code cannot be repaired: restore a backup")
+    with tarfile.open(archive_path, "r:gz") as archive:
+        for member in archive:
+            path = layout.LOCAL_RELEASES_DIR / member.name
+            if path not in paths or not (member.isfile() or member.islnk()):
+                continue
+            original = content.read() if (content := archive.extractfile(member)) else b""
+            if path.is_file() and path.read_bytes() != original:
+                shutil.copy2(path, _prepare_set_aside_path(path, set_aside_dir))
+            _replace_file(path, original, member)
+            restored.add(path)
+    return restored
+
+
+def _replace_file(path: Path, content: bytes, member: tarfile.TarInfo) -> None:
+    temporary = path.with_name(".webha-repair")
+    with temporary.open("wb") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
+    temporary.chmod(member.mode)
+    os.utime(temporary, (member.mtime, member.mtime))
+    temporary.replace(path)
+
+
+def _prepare_set_aside_path(path: Path, set_aside_dir: Path) -> Path:
+    SET_ASIDE_DIR.mkdir(mode=0o700, parents=True, exist_ok=True)
+    target = set_aside_dir / path.relative_to(layout.LOCAL_RELEASES_DIR)
+    target.parent.mkdir(parents=True, exist_ok=True)
+    return target

@@ -1,0 +1,117 @@
+"""The status begins with the cause and one next step, and does not repeat a lost node under every layer."""
+
+from dataclasses import replace
+
+import pytest
+
+from webha.status.decisions import build_report
+from webha.status.state import NodeStatus
+
+from .healthy_stack import BRICKS, EXPECTED, PEER, STORE, A, B, C, changed, member, peer, whole, with_
+
+SCREEN_LINES = 20
+
+
+def build_view(*lost: str, quorate: bool = True) -> dict[str, NodeStatus | None]:
+    """Return what the nodes report once the ``lost`` ones are off."""
+    view = peer(
+        nodes=tuple(replace(node, online=node.name not in lost) for node in PEER.status.nodes),
+        resources=tuple(resource for resource in PEER.status.resources if not set(resource.nodes) & set(lost)),
+        quorate=quorate,
+    )
+    bricks = {brick: True for brick in BRICKS if brick.partition(":")[0] not in lost}
+    nodes = with_(cluster=view, galera=member(cluster_size=str(3 - len(lost))), bricks=bricks, heal=7)
+    return {name: None if name in lost else status for name, status in nodes.items()}
+
+
+def build_recovered_volume():
+    options = {"cluster.quorum-type": "none", "cluster.server-quorum-type": "none"}
+    return replace(STORE, volumes=tuple(replace(volume, options=volume.options | options) for volume in STORE.volumes))
+
+
+def format_screen(nodes: dict[str, NodeStatus | None]) -> list[str]:
+    return [" ".join(line.split()) for line in build_report(nodes, EXPECTED).format_text(0).splitlines()]
+
+
+def list_problem_lines(screen: list[str]) -> list[str]:
+    return [line for line in screen if line.startswith("- ")]
+
+
+def test_a_node_that_is_off_is_named_once_with_the_way_to_replace_it():
+    screen = format_screen(build_view(C))
+    assert screen[0] == f"cause {C} does not answer"
+    assert screen[1].endswith(f"tasks/replace.py --data node={C}")
+    assert list_problem_lines(screen) == []
+    assert len(screen) < SCREEN_LINES
+
+
+def test_the_json_still_lists_the_lost_node_under_every_layer():
+    report = build_report(build_view(C), EXPECTED).to_json()
+    assert all(layer["problems"][0].startswith(C) for layer in report["layers"].values())
+    assert report["diagnosis"]["absent"] == [C]
+
+
+def test_another_problem_stays_visible_while_a_node_is_off():
+    nodes = build_view(C)
+    nodes[B] = changed(nodes[B], failed=("x.service",))
+    assert list_problem_lines(format_screen(nodes)) == [f"- {B}: x.service has failed: journalctl -u x.service"]
+
+
+def test_a_running_node_without_a_login_is_not_called_lost():
+    screen = format_screen(whole() | {C: None})
+    assert screen[0] == f"cause this machine cannot log in to {C}, which the other nodes still see"
+    assert "replace" not in "".join(screen)
+
+
+def test_the_last_node_without_quorum_is_sent_to_the_recovery():
+    assert format_screen(build_view(B, C, quorate=False))[1].endswith("if lost for good, run tasks/recover.py")
+
+
+@pytest.mark.parametrize("new_machine", [None, NodeStatus()])
+def test_after_a_recovery_the_only_advice_is_to_add_nodes(new_machine):
+    nodes = build_view(B, C) | {B: new_machine}
+    nodes[A] = changed(nodes[A], gluster=build_recovered_volume())
+    screen = format_screen(nodes)
+    assert screen[0] == f"cause {A} runs alone after a recovery, so there is no redundancy"
+    assert screen[1].endswith("run tasks/nodes.py")
+    assert list_problem_lines(screen) == []
+
+
+def test_an_interrupted_return_to_three_nodes_is_not_healthy():
+    screen = format_screen(with_(gluster=build_recovered_volume()))
+    assert screen[:2] == [
+        "cause the new machines have not finished joining after a recovery",
+        "next run tasks/nodes.py",
+    ]
+
+
+def test_a_failed_fencing_comes_before_the_lost_node():
+    nodes = build_view(C)
+    status = nodes[A].cluster.status
+    status = replace(status, fencing_state=replace(status.fencing_state, unfenced_nodes=(C,)))
+    nodes[A] = changed(nodes[A], cluster=replace(PEER, status=status))
+    assert format_screen(nodes)[1] == f"next stonith_admin --confirm {C}"
+
+
+@pytest.mark.parametrize(
+    ("changes", "cause", "step"),
+    [
+        ({"failed": ("x.service",)}, f"{B}: x.service has failed", "journalctl -u x.service"),
+        ({"handed": False}, f"{B}: apache2.service is not managed by Pacemaker", "run tasks/apache.py"),
+        (
+            {"galera": member(local_state_comment="Initialized"), "health": "galera"},
+            f"{B}: not Synced",
+            "run deploy.py",
+        ),
+    ],
+)
+def test_the_most_basic_problem_comes_first(changes, cause, step):
+    screen = format_screen(with_(B, **changes))
+    assert screen[0].startswith(f"cause {cause}")
+    assert screen[1].startswith(f"next {step}")
+
+
+def test_no_answer_at_all_is_one_problem():
+    screen = format_screen(dict.fromkeys((A, B, C)))
+    assert screen[0] == "cause no node answers"
+    assert len(screen) == 2
