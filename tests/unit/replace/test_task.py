@@ -9,9 +9,9 @@ from webha.replace import preflight
 from ..prepared import planned, prepare
 
 OWN = [  # the steps that only a change of the nodes has among a deploy's
-    "Nodes: a recovered node no longer starts alone",
+    "Galera: a recovered node no longer starts alone",
     "Cluster: nodes that left are forgotten",
-    "Cluster: recovery is over",
+    "Cluster: a recovered node no longer starts alone",
     "Gluster: new machine has the lost one's identity",
     "Gluster: nodes that left are out of the pool",
     *["Gluster: new machine's brick belongs to the volume"] * 3,  # one node at a time
@@ -26,3 +26,6 @@ def test_a_new_machine_gets_all_that_a_deploy_does_and_is_waited_for(monkeypatch
     assert [one for one in operations if one in OWN] == OWN
     assert [one for one in operations[:-2] if one not in OWN] == planned("deploy.py").operations
     assert operations[-2:] == END
+    for layer, joined in (("Galera", "nodes join one by one"), ("Cluster", "all nodes online")):
+        before_removal = operations[operations.index(f"{layer}: a recovered node no longer starts alone") - 1]
+        assert before_removal == f"{layer}: {joined}"
