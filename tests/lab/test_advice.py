@@ -24,6 +24,7 @@ _NODE_COMMAND_PATTERN = re.compile(
     r"(?:systemctl (?:start|enable|unmask)|crm (?:configure|node|resource)|crm_ticket|gluster volume start)[^,']*"
 )
 _RELEASE = f"$(readlink {DOCROOT}/.webha-current)"
+_STOP_KEEPER = "systemctl stop webha-docroot.timer webha-docroot.service"
 _SET = "mariadb -e 'SET GLOBAL {}'".format
 
 
@@ -105,6 +106,15 @@ GROUPS = {
             "webha-watch.service is not there",
         ),
     ),
+    "releases": (
+        Fault("nodoha2", f"{_STOP_KEEPER}; echo old > /run/webha/site.release", "serves the release old"),
+        Fault("nodoha3", f"{_STOP_KEEPER}; rm {_RELEASE}.json", "is not on its disk"),
+        Fault("nodoha2", "true", "nodoha2: webha-docroot.timer does not run"),
+        Fault("nodoha3", "true", "nodoha3: webha-docroot.timer does not run"),
+    ),
+    "writable code": (Fault("nodoha", f"chown www-data {DOCROOT}", "code in the docroot is writable"),),
+    "networkd": (Fault("nodoha2", "rm /etc/systemd/network/*.network.d/webha.conf", "systemd-networkd takes"),),
+    "replication off": (Fault("nodoha3", _SET("wsrep_on=OFF"), "wsrep_on is OFF"),),
     "emptied brick": (
         Fault("nodoha3", "pkill -x glusterfsd; mv /gluster /gluster.old; mkdir /gluster", "is not the brick it was"),
     ),
@@ -128,14 +138,14 @@ def list_problems(file: Path, *options: str) -> list[str]:
 
 
 def follow_advice(problem: str, node: str, done: set[str], *options: str) -> None:
-    """Run the commands that a problem names: those for a node, or else the task unless it is ``done``."""
+    """Run the commands that a problem names: those for a node, and the task unless it is ``done``."""
     commands = _NODE_COMMAND_PATTERN.findall(problem.partition(", or ")[0]) or _NODE_COMMAND_PATTERN.findall(problem)
     tasks = _TASK_PATTERN.findall(problem)[:1]
     assert commands or tasks, f"no command in: {problem}"
     print(f"{problem}\n    -> {commands or tasks}")
     for command in commands:
         nodes.on(node, command)
-    if not commands and tasks[0] not in done:
+    if (not commands or ", then run" in problem) and tasks[0] not in done:
         nodes.converge(*shlex.split(tasks[0]), *options)
         done.add(tasks[0])
 
@@ -167,6 +177,21 @@ def test_the_next_step_starts_a_stopped_daemon(daemon: str, tmp_path: Path) -> N
     diagnosis = read_report(file)["diagnosis"]
     assert fault.words in diagnosis["cause"]
     follow_advice(diagnosis["step"], fault.node, set())
+    wait_until_healthy(file)
+
+
+@pytest.mark.parametrize("setting", ["firewall=False", "galera_tls=False", "gluster_tls=False"])
+def test_the_next_step_applies_a_changed_setting_and_its_reversal(setting: str, tmp_path: Path) -> None:
+    file = tmp_path / "report.json"
+    for options in (("--data", setting), ()):
+        follow_advice(read_report(file, *options)["diagnosis"]["step"], "nodoha", set(), *options)
+        wait_until_healthy(file, *options)
+
+
+def test_the_next_step_returns_a_node_from_planned_work(tmp_path: Path) -> None:
+    file = tmp_path / "report.json"
+    nodes.converge("tasks/maintenance.py", "--data", "node=nodoha2")
+    follow_advice(read_report(file)["diagnosis"]["step"], "nodoha2", set())
     wait_until_healthy(file)
 
 
