@@ -121,6 +121,7 @@ if context.is_cluster_node():
                     keys=TLS_KEY_PAIR_PATH,
                     authorities=TLS_CA_PATH,
                     keys_taken=LOADED_KEYS_DIGEST_PATH,
+                    start_alone=GALERA_OVERRIDE_PATH,
                 ),
             ),
         ],

@@ -12,6 +12,7 @@ from webha.gluster import operations as gluster
 from webha.gluster.facts import (
     RUNNING_MANAGEMENT_TLS_PATH,
     SECURE_ACCESS_PATH,
+    UNFILLED_MARKER_PATH,
     Gluster,
 )
 from webha.gluster.key_files import build_gluster_key_files, list_key_paths
@@ -192,6 +193,8 @@ if context.is_cluster_node():
         )
 
         machine.remove_managed_files(name="Gluster: mounted with any brick", paths=(only_copy_drop_in,))
+
+        machine.remove_managed_files(name="Gluster: new bricks count as filled", paths=(UNFILLED_MARKER_PATH,))
 
     gluster.brick_directory(name="Gluster: brick directory", brick=brick, root=root)
 

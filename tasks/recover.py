@@ -80,6 +80,7 @@ if context.is_cluster_node():
             volume=data.gluster_volume,
             unit=get_mount_unit_name(data.drupal_root),
             root=data.drupal_root,
+            is_unverified=data.accept_missing_files,
         )
 
         recover.take_quorum_alone(name="Recover: new Corosync key and quorum", node=host.name)

@@ -31,8 +31,6 @@ if context.is_cluster_node():
         name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(app)]
     )
 
-    repair_code(name="Site: each node's code matches the release", root=data.drupal_root)
-
     if context.is_first_node():
         package_candidate = (
             host.get_fact(AptCandidate, package=app.package) if app.package and not data.site_source else None
@@ -75,3 +73,5 @@ if context.is_cluster_node():
             brick=data.gluster_brick,
             _if=context.is_first_node,
         )
+
+    repair_code(name="Site: each node's code matches the release", root=data.drupal_root)

@@ -112,7 +112,9 @@ GROUPS = {
         Fault("nodoha2", "true", "nodoha2: webha-docroot.timer does not run"),
         Fault("nodoha3", "true", "nodoha3: webha-docroot.timer does not run"),
     ),
-    "writable code": (Fault("nodoha", f"chown www-data {DOCROOT}", "code in the docroot is writable"),),
+    "writable code": (
+        Fault("nodoha", f"chown www-data {DOCROOT}/sites/default/settings.php", "code in the docroot is writable"),
+    ),
     "networkd": (Fault("nodoha2", "rm /etc/systemd/network/*.network.d/webha.conf", "systemd-networkd takes"),),
     "replication off": (Fault("nodoha3", _SET("wsrep_on=OFF"), "wsrep_on is OFF"),),
     "emptied brick": (

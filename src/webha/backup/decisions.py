@@ -9,8 +9,7 @@ from webha.backup.state import BackupState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS
-from webha_node.backup.repository import INCONSISTENT_TAG, UNVERIFIED_TAG
-from webha_node.backup.restore import BEFORE_RESTORE_TAG
+from webha_node.backup.repository import BEFORE_RESTORE_TAG, INCONSISTENT_TAG, UNVERIFIED_TAG
 
 DISK_FULL_PERCENT = 90
 USABLE_TARGET_STATES = ("repository", "remote")

@@ -28,7 +28,7 @@ from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import ReleaseState, SiteLocation
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
-from webha_node.backup.restore import BEFORE_RESTORE_TAG
+from webha_node.backup.repository import BEFORE_RESTORE_TAG
 
 BACKUP_TIMEOUT_SECONDS = 24 * 3600
 # Retry, because a file server's clients may cache for half a minute that a file does not exist.

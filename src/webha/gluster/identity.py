@@ -61,6 +61,12 @@ def find_only_copies(volume: str, states: GlusterNodeStates, *, is_changing_node
     return filled if is_filling and 2 * len(filled) <= len(brick_nodes) else []
 
 
+def has_only_unfilled_bricks(volume: str, states: GlusterNodeStates) -> bool:
+    """Return True if these nodes have bricks, and all of them were still being filled."""
+    brick_states = [states[name] for name in find_brick_nodes(volume, states) if name in states]
+    return bool(brick_states) and all(state is not None and state.unfilled for state in brick_states)
+
+
 def plan_brick_moves(volume: Volume, names: Iterable[str], brick: str) -> dict[str, str]:
     """Map each brick whose node is not in ``names`` to the brick that replaces it.
 

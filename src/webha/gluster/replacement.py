@@ -23,6 +23,7 @@ from webha.gluster.pending_heals import PendingHeals
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.progress import Progress
@@ -50,7 +51,7 @@ mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$2"; : > {REPLACING_MARKER_
 systemctl restart glusterd.service
 """  # noqa: E501
 # The brick is marked for healing, and the docroot keeper removes the new marker when that has finished.
-_RECORD_JOINED_BRICK_SCRIPT = f"touch {UNFILLED_MARKER_PATH}; sync; rm {REPLACING_MARKER_PATH}"
+_RECORD_JOINED_BRICK_SCRIPT = f"echo '# {MANAGED_HEADER}' > {UNFILLED_MARKER_PATH}; sync; rm {REPLACING_MARKER_PATH}"
 # Before reset-brick starts this brick, it records on the other bricks that this one needs a full heal
 # (glusterd-replace-brick.c). Without that record, clients would trust an empty brick. The docroot keeper is stopped,
 # because it would start the brick too early. A commit that fails has already given the directory the volume's id, so

@@ -12,10 +12,10 @@ from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.ground import shell
 from webha.ground.manifest import RUNTIME_DIR
 from webha.machine.operations import Commands
-from webha.run import context
 from webha.run.fact_cache import operation
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import UNVERIFIED_FILE_NAME
+from webha_node.backup.staging import BACKUP_WORK_DIR
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 
 # A mariadbd that waits for the others ignores SIGTERM. Without grastate.dat, Galera begins a new history, so an old
@@ -40,11 +40,8 @@ change_gluster volume set "$1" cluster.quorum-type none
 change_gluster volume start "$1" force
 {shell.build_wait_loop('systemctl start "$2"', 120, "the volume to be mounted")}
 """
-# $1 is the docroot. The next backup finds the flag, on whichever node it runs.
-_RECORD_UNVERIFIED_SCRIPT = f"""
-mkdir -p -m 700 "$1/{CONTROL_DIR_NAME}"; touch "$1/{CONTROL_DIR_NAME}/{UNVERIFIED_FILE_NAME}"
-sync; rm -f {UNFILLED_MARKER_PATH}
-"""
+# $1 is a directory in which the next backup looks for the flag.
+_FLAG_UNVERIFIED_SCRIPT = f'mkdir -p -m 700 "$1"; touch "$1/{UNVERIFIED_FILE_NAME}"; sync'
 # With quorum and fencing, Pacemaker would reboot the lost nodes, which switches them on.
 _QUORUM_SCRIPT = f"""
 systemctl start corosync.service pacemaker.service
@@ -76,22 +73,24 @@ def start_database_alone() -> Commands:
 
 
 @operation()
-def start_volume_alone(volume: str, unit: str, root: str) -> Commands:
+def start_volume_alone(volume: str, unit: str, root: str, is_unverified: bool = False) -> Commands:
     """Restart all Gluster processes on this node, turn the volume's quorum off, and mount it.
-
-    With ``accept_missing_files``, the next restore point is marked as unverified.
 
     + volume: name of the volume
     + unit: name of the docroot's systemd mount unit
     + root: path of the docroot
+    + is_unverified: whether the brick may lack files, so that the next restore point is marked as unverified
 
     Example::
 
         start_volume_alone(volume="fs_ha", unit="var-www-html-drupal.mount", root="/var/www/html/drupal")
     """
+    if is_unverified:  # before a backup can run
+        yield shell.build_script(_FLAG_UNVERIFIED_SCRIPT, str(BACKUP_WORK_DIR))
     yield _build_exclusive_script(_VOLUME_SCRIPT, volume, unit, root)
-    if context.get_settings().accept_missing_files:
-        yield shell.build_script(_RECORD_UNVERIFIED_SCRIPT, root)
+    if is_unverified:  # in case another node makes the next backup
+        yield shell.build_script(_FLAG_UNVERIFIED_SCRIPT, f"{root}/{CONTROL_DIR_NAME}")
+        yield shell.build_command("rm", "-f", UNFILLED_MARKER_PATH)
 
 
 @operation()

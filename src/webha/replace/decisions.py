@@ -66,6 +66,11 @@ def find_node_change_problems(
             problems.append(_describe_renamed_member(current_name, nodes[current_name], name, address))
         elif name not in new_nodes:
             problems += _find_old_machine_problems(name, address, None, others)
+    if identity.has_only_unfilled_bricks(volume, {node: view.gluster for node, view in others.items()}):
+        return [
+            "the only complete copy of the files was on a node that is gone: bring that node back, "
+            "or restore a backup on freshly installed machines (docs/backup.md)"
+        ]
     return problems + _find_remaining_node_problems(others, volume) + _find_majority_problems(nodes, others)
 
 

@@ -296,7 +296,7 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
 
 def _find_quorum_problems(volumes: list[Volume], expected: ExpectedStack) -> list[str]:
     if any(diagnosis.is_volume_quorum_off(volume, expected) for volume in volumes):
-        return [f"a single brick of {expected.data.gluster_volume} may write after a recovery: run tasks/nodes.py"]
+        return [f"cluster.quorum-type of {volumes[0].name} is none, as after a recovery: run tasks/nodes.py"]
     options = expected.data.gluster_options
     return list(dict.fromkeys(line for volume in volumes for line in gluster.describe_unsafe_options(volume, options)))
 

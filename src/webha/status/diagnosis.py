@@ -29,10 +29,17 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     if recovery := _diagnose_recovery(statuses, expected):
         return recovery
     gluster_states = {name: status.gluster for name, status in statuses.items()}
-    if new := tuple(name for name in statuses if identity.is_replacement_machine(name, gluster_states)):
-        cause = f"the machine of {' and '.join(new)} is new, and has not joined the cluster"
-        return Diagnosis(cause, "run tasks/nodes.py", (*unreachable, *new))
-    return _diagnose_unreachable_nodes(statuses, unreachable) if unreachable else None
+    new = tuple(name for name in statuses if identity.is_replacement_machine(name, gluster_states))
+    absent, old_states = (*unreachable, *new), {name: gluster_states[name] for name in statuses if name not in new}
+    if absent and identity.has_only_unfilled_bricks(expected.data.gluster_volume, old_states):
+        cause = f"the only complete copy of the files is on the old machine of {' and '.join(absent)}"
+        return Diagnosis(cause, "switch it on; if lost for good, restore a backup (docs/backup.md)", absent)
+    if not new:
+        return _diagnose_unreachable_nodes(statuses, unreachable) if unreachable else None
+    cause = f"the machine of {' and '.join(new)} is new, and has not joined the cluster"
+    if len(old_states) == 1:
+        return Diagnosis(cause, "switch the new machines off, then run tasks/recover.py", absent)
+    return Diagnosis(cause, "run tasks/nodes.py", absent)
 
 
 def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
@@ -48,14 +55,14 @@ def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
     if len(statuses) < len(expected.names) or volume is None or not is_volume_quorum_off(volume, expected):
         return None
     joining = tuple(name for name, state in gluster_states.items() if not (state and state.mounted))
-    cause = "the new machines have not finished joining after a recovery"
+    cause = "the volume has no quorum rule, as when new machines have not finished joining after a recovery"
     return Diagnosis(cause, "run tasks/nodes.py", joining if len(joining) < len(statuses) else (), is_recovering=True)
 
 
 def is_volume_quorum_off(volume: Volume, expected: ExpectedStack) -> bool:
     """Return True if the volume still has the quorum rule that a recovery sets, and the settings do not ask for it."""
     option = "cluster.quorum-type"
-    return volume.options.get(option) == "none" and option not in expected.data.gluster_options
+    return volume.options.get(option) == "none" and expected.data.gluster_options.get(option) != "none"
 
 
 def _diagnose_unreachable_nodes(statuses: Mapping[str, NodeStatus], unreachable: tuple[str, ...]) -> Diagnosis:

@@ -226,20 +226,21 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             staging_area.discard_dump()
     else:
         raise BackupError("the site's release kept changing while its files were copied")
-    unverified_flag = folder / record.UNVERIFIED_FILE_NAME
-    is_unverified = unverified_flag.exists()
+    unverified_flags = [
+        flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
+    ]
     all_tags = (
         repository.RESTORE_POINT_TAG,
         *tags,
         f"size={backup_record.size}",
         *((repository.INCONSISTENT_TAG,) if inconsistency else ()),
-        *((repository.UNVERIFIED_TAG,) if is_unverified else ()),
+        *((repository.UNVERIFIED_TAG,) if unverified_flags else ()),
     )
     restic_summary = repository.save_snapshot(
         staging.STAGING_DIR, values.cluster, all_tags, backup_record.when, values.limit
     )
-    if is_unverified:
-        unverified_flag.unlink()
+    for flag in unverified_flags:
+        flag.unlink()
     summary = {
         "at": time.time(),
         "point": repository.find_restore_point_id(restic_summary, values.cluster),

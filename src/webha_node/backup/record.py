@@ -10,7 +10,7 @@ from typing import Any
 
 from webha_node.system.files import compute_sha256, write_atomically
 
-UNVERIFIED_FILE_NAME = "unverified"  # in the control directory, from a recovery that may lack files to the next backup
+UNVERIFIED_FILE_NAME = "unverified"  # a flag from a recovery that may lack files to the next backup
 STATE_FILE_NAME, REQUEST_FILE_NAME = "state.json", "asked"  # in the control directory on the volume
 RECORD_FILE_NAME, DUMP_FILE_NAME, FILES_DIR_NAME, CHECKSUMS_FILE_NAME, MACHINE_DIR_NAME = (
     "record.json",

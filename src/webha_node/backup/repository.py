@@ -30,6 +30,7 @@ SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh c
 CACHE_DIR = Path("/var/lib/webha/backup/cache")
 RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
+BEFORE_RESTORE_TAG = "before-restore"  # marks the backup that is made before a restore
 UNVERIFIED_TAG = "unverified"  # marks the first restore point after a recovery that may lack files
 KEEP_ALL_WITHIN = (
     "2d"  # all restore points this recent are kept, including manual ones and those saved before a restore
@@ -241,8 +242,9 @@ def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0) ->
 
 
 def _list_protected_tags(points: list[RestorePoint]) -> list[str]:
-    """Return the tags that identify the unverified restore points and the one before each."""
-    before_unverified = [older for older, newer in pairwise(points) if UNVERIFIED_TAG in newer.tags]
+    """Return the tags that identify the unverified restore points and the last good one before each."""
+    candidates = [point for point in points if BEFORE_RESTORE_TAG not in point.tags or UNVERIFIED_TAG in point.tags]
+    before_unverified = [older for older, newer in pairwise(candidates) if UNVERIFIED_TAG in newer.tags]
     return [UNVERIFIED_TAG, *(tag for point in before_unverified for tag in point.tags if tag.startswith("at="))]
 
 

@@ -262,17 +262,18 @@ class DocrootKeeper:
     def check_and_repair(self) -> None:
         """Check the mount, the brick and the clients once, and repair any that are broken."""
         brick, self._healthy_clients = self.values.brick, {}
-        if self.is_mounted() and self.is_mount_disconnected() and not self.is_client_without_quorum():
-            self.remount_docroot("its client has died")
-        if self.run_command("systemctl", "is-active", "-q", "glusterd").returncode != 0:
-            return
         # The pattern is anchored, because a shell that searches for the brick has the same text in its own command
         # line.
         brick_pids = self.find_pids(f"^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)}( |$)")
-        if not brick_pids and Path(ONLY_COPY_DROP_IN.format(unit=self.values.unit)).exists():
+        is_only_copy_down = not brick_pids and Path(ONLY_COPY_DROP_IN.format(unit=self.values.unit)).exists()
+        if is_only_copy_down:
             print("the docroot stays unmounted until this node's brick runs, because the other bricks lack files")
             self.unmount_docroot()
-        elif not self.is_mounted():
+        elif self.is_mounted() and self.is_mount_disconnected() and not self.is_client_without_quorum():
+            self.remount_docroot("its client has died")
+        if self.run_command("systemctl", "is-active", "-q", "glusterd").returncode != 0:
+            return
+        if not is_only_copy_down and not self.is_mounted():
             self.remount_docroot("it was not")
         has_id = self.has_volume_id()
         if brick_pids and not has_id:

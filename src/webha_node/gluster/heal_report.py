@@ -47,11 +47,12 @@ def count_pending_heals(brick: Path, node_by_brick_id: dict[str, str]) -> dict[s
 
 
 def publish_heal_report(brick: Path, volume_dir: Path) -> None:
-    """Write the heal report for the next heartbeat. A node without a readable brick has none."""
-    counted_at = time.time()
-    try:
-        pending = count_pending_heals(brick, read_brick_nodes(volume_dir))
-    except OSError:
+    """Write the heal report for the next heartbeat. A node without a readable, filled brick has none."""
+    counted_at, pending = time.time(), None
+    if not verification.UNFILLED_MARKER_PATH.exists():
+        with suppress(OSError):
+            pending = count_pending_heals(brick, read_brick_nodes(volume_dir))
+    if pending is None:
         verification.HEAL_REPORT_PATH.unlink(missing_ok=True)
     else:
         files.write_atomically(verification.HEAL_REPORT_PATH, verification.format_heal_report(counted_at, pending))

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import tarfile
+import tempfile
 import time
 from pathlib import Path
 from shlex import quote
@@ -46,9 +47,13 @@ def repair_current_release(root: Path) -> Path | None:
         listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
         changed = {Path(os.fsdecode(path)) for path in listing.split(b"\0") if path}
         in_release = {path for path in changed if path.is_relative_to(layout.LOCAL_RELEASES_DIR / release)}
-        restored = _restore_files(root, release, in_release, set_aside_dir) if release and in_release else set()
-        for path in changed - restored:
+        known = _restore_files(root, release, in_release, set_aside_dir) if release and in_release else set()
+        for path in changed - known:
             shutil.move(path, _prepare_set_aside_path(path, set_aside_dir))
+            for folder in path.parents if path in in_release else ():
+                if folder in known or any(folder.iterdir()):
+                    break
+                folder.rmdir()
         if release and in_release:
             (layout.LOCAL_RELEASES_DIR / f"{release}.json").touch()
     web_server.reload_with_current_release(root)
@@ -56,32 +61,42 @@ def repair_current_release(root: Path) -> Path | None:
 
 
 def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Path) -> set[Path]:
-    """Replace those of ``paths`` that are in the release's archive, and return them."""
-    archive_path, restored = local_releases.get_archive_path(root, release), set()
+    """Replace ``paths`` and any missing file from the release's archive, and return all paths of the archive."""
+    archive_path, known = local_releases.get_archive_path(root, release), set()
     if not archive_path.exists():
-        raise layout.LayoutError(f"{archive_path} is missing, so the code cannot be repaired: restore a backup")
+        raise layout.LayoutError(f"{archive_path} is missing, so the code cannot be repaired: run tasks/site.py")
     with tarfile.open(archive_path, "r:gz") as archive:
         for member in archive:
             path = layout.LOCAL_RELEASES_DIR / member.name
-            if path not in paths or not (member.isfile() or member.islnk()):
+            known.add(path)
+            if path not in paths and not _is_missing(path):
                 continue
-            original = content.read() if (content := archive.extractfile(member)) else b""
-            if path.is_file() and path.read_bytes() != original:
-                shutil.copy2(path, _prepare_set_aside_path(path, set_aside_dir))
-            _replace_file(path, original, member)
-            restored.add(path)
-    return restored
+            if member.isdir() and not path.exists():
+                path.mkdir()
+                path.chmod(member.mode)
+            elif (member.isfile() or member.islnk()) and (content := archive.extractfile(member)):
+                original = content.read()
+                if path.exists() and path.read_bytes() != original:
+                    shutil.copy2(path, _prepare_set_aside_path(path, set_aside_dir))
+                _replace_file(path, original, member)
+    return known
+
+
+def _is_missing(path: Path) -> bool:
+    """Return True if the path is gone, unless it is behind a symlink, as in a writable folder on the volume."""
+    inner_folders = (folder for folder in path.parents if layout.LOCAL_RELEASES_DIR in folder.parents)
+    return not os.path.lexists(path) and not any(folder.is_symlink() for folder in inner_folders)
 
 
 def _replace_file(path: Path, content: bytes, member: tarfile.TarInfo) -> None:
-    temporary = path.with_name(".webha-repair")
-    with temporary.open("wb") as file:
+    descriptor, temporary = tempfile.mkstemp(prefix=".webha-", dir=path.parent)
+    with os.fdopen(descriptor, "wb") as file:
         file.write(content)
         file.flush()
-        os.fsync(file.fileno())
-    temporary.chmod(member.mode)
-    os.utime(temporary, (member.mtime, member.mtime))
-    temporary.replace(path)
+        os.fchmod(descriptor, member.mode)
+        os.utime(descriptor, (member.mtime, member.mtime))
+        os.fsync(descriptor)
+    Path(temporary).replace(path)
 
 
 def _prepare_set_aside_path(path: Path, set_aside_dir: Path) -> Path:

@@ -8,10 +8,12 @@ from webha.galera.state import GaleraNodeState
 from webha.gluster.identity import find_only_copies
 from webha.gluster.state import GlusterNodeState, Volume
 from webha.recover.decisions import SurvivorState, describe_recovery, find_missing_confirmation, find_recovery_problems
-from webha.replace.decisions import Membership, find_absence_problems
+from webha.replace.decisions import Membership, find_absence_problems, find_node_change_problems
 from webha.settings.schema import Settings
 from webha_node.galera.grastate import Grastate
 from webha_node.gluster.verification import Heartbeat
+
+from ..status.healthy_stack import PEER
 
 LOST = {"web1": "192.0.2.11", "web2": "192.0.2.12"}
 DATABASE = GaleraNodeState(True, "failed", grastate=Grastate("6c1e0b3a-0000-0000-0000-000000000001", 42, False))
@@ -140,3 +142,11 @@ def test_new_bricks_that_would_have_quorum_are_filled_before_they_are_mounted(
     states = {"web1": new, "web2": new, "web3": replace(BRICK, volumes=(volume,))}
     assert find_only_copies("fs_ha", states, is_changing_nodes=is_changing_nodes) == only_copies
     assert find_only_copies("fs_ha", states | {"web2": BRICK}, is_changing_nodes=is_changing_nodes) == []
+
+
+def test_the_node_with_the_only_filled_brick_cannot_be_replaced() -> None:
+    volume = Volume("fs_ha", "Started", 3, ("web1:/gluster", "web2:/gluster", "web3:/gluster"))
+    unfilled = Membership(DATABASE, PEER, replace(BRICK, volumes=(volume,), unfilled=True))
+    memberships = {"web1": unfilled, "web2": unfilled, "web3": replace(unfilled, gluster=GlusterNodeState(False, ""))}
+    (problem,) = find_node_change_problems(["web3"], LOST | {"web3": "192.0.2.13"}, memberships, "fs_ha")
+    assert "the only complete copy of the files was on a node that is gone" in problem

@@ -4,10 +4,12 @@ from dataclasses import replace
 
 import pytest
 
+from webha.gluster.state import GlusterNodeState
+from webha.settings.schema import Settings
 from webha.status.decisions import build_report
 from webha.status.state import NodeStatus
 
-from .healthy_stack import BRICKS, EXPECTED, PEER, STORE, A, B, C, changed, member, peer, whole, with_
+from .healthy_stack import BRICKS, EXPECTED, PEER, STORE, A, B, C, changed, expecting, member, peer, whole, with_
 
 SCREEN_LINES = 20
 
@@ -30,7 +32,8 @@ def build_recovered_volume():
 
 
 def format_screen(nodes: dict[str, NodeStatus | None]) -> list[str]:
-    return [" ".join(line.split()) for line in build_report(nodes, EXPECTED).format_text(0).splitlines()]
+    expected = expecting(gluster_options=Settings({}).gluster_options)
+    return [" ".join(line.split()) for line in build_report(nodes, expected).format_text(0).splitlines()]
 
 
 def list_problem_lines(screen: list[str]) -> list[str]:
@@ -79,10 +82,23 @@ def test_after_a_recovery_the_only_advice_is_to_add_nodes(new_machine):
 
 def test_an_interrupted_return_to_three_nodes_is_not_healthy():
     screen = format_screen(with_(gluster=build_recovered_volume()))
-    assert screen[:2] == [
-        "cause the new machines have not finished joining after a recovery",
-        "next run tasks/nodes.py",
-    ]
+    assert "not finished joining after a recovery" in screen[0]
+    assert screen[1] == "next run tasks/nodes.py"
+
+
+@pytest.mark.parametrize(("new", "step"), [((C,), "run tasks/nodes.py"), ((B, C), "run tasks/recover.py")])
+def test_new_machines_can_join_only_a_majority(new, step):
+    nodes = build_view(*new, quorate=len(new) == 1)
+    pool = tuple(replace(member, hostnames=(name,)) for member, name in zip(STORE.pool, (B, C), strict=True))
+    nodes[A] = changed(nodes[A], gluster=replace(STORE, pool=pool))
+    nodes |= dict.fromkeys(new, NodeStatus(gluster=GlusterNodeState(False, "inactive")))
+    assert format_screen(nodes)[1].endswith(step)
+
+
+def test_the_node_with_the_only_filled_brick_is_not_to_be_replaced():
+    unfilled = replace(build_recovered_volume(), unfilled=True)
+    nodes = {name: status and changed(status, gluster=unfilled) for name, status in build_view(C).items()}
+    assert format_screen(nodes)[1] == "next switch it on; if lost for good, restore a backup (docs/backup.md)"
 
 
 def test_a_failed_fencing_comes_before_the_lost_node():

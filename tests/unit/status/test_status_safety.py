@@ -64,7 +64,7 @@ def test_a_fencing_device_is_known_by_its_agent():
     ("options", "words"),
     [
         ({"cluster.quorum-type": "none"}, (
-"cluster.quorum-type of fs_ha is none, but the settings say auto (whether a minority"
+"cluster.quorum-type of fs_ha is none, as after a recovery: run tasks/nodes.py"
 )),
         ({"cluster.server-quorum-type": None}, (
 "cluster.server-quorum-type of fs_ha is not set, but the settings say server"

@@ -94,7 +94,14 @@ def test_the_last_restore_point_before_an_unverified_recovery_outlives_pruning(t
     folder.mkdir()
     (folder / "file").touch()
     day = 19_000 * DAY
-    for hours, tags in ((1, ()), (3, ()), (12, (repository.UNVERIFIED_TAG,)), (20, ()), (240, ())):
+    for hours, tags in (
+        (1, ()),
+        (3, ()),
+        (5, (repository.BEFORE_RESTORE_TAG,)),
+        (12, (repository.UNVERIFIED_TAG,)),
+        (20, ()),
+        (240, ()),
+    ):
         repository.save_snapshot(folder, "ha", (repository.RESTORE_POINT_TAG, *tags), day + hours * 3600, 0)
     repository.prune_snapshots("ha", {"daily": "1"})
     points = repository.list_restore_points("ha")

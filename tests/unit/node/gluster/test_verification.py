@@ -101,18 +101,18 @@ def test_a_node_whose_brick_is_gone_withdraws_its_report(brick: Path) -> None:
     assert send_heartbeat(brick)[0].pending == {}
 
 
-def test_a_new_brick_counts_as_filled_only_after_a_later_report_without_heals(brick: Path) -> None:
-    marker = verification.UNFILLED_MARKER_PATH
-    send_heartbeat(brick)
+def test_an_unfilled_brick_does_not_vouch_for_others(brick: Path) -> None:
+    verification.UNFILLED_MARKER_PATH.touch()
+    assert send_heartbeat(brick)[0].pending == {}
+
+
+@pytest.mark.parametrize(("age", "lacking", "is_filled"), [(0, 0, True), (0, 1, False), (40, 0, False)])
+def test_a_new_brick_counts_as_filled_only_after_a_later_report_without_heals(
+    brick: Path, age: int, lacking: int, is_filled: bool
+) -> None:
+    marker, now = verification.UNFILLED_MARKER_PATH, time.time()
     marker.touch()
+    os.utime(marker, (0, now - 30))
+    (brick / ".webha-ready.web1").write_text(f"1\n{verification.format_heal_report(now - age, {'web3': lacking})}\n")
     heal_report.record_filled_brick("web3", brick)
-    assert marker.exists(), "the report is about the old brick"
-    os.utime(marker, (0, time.time() - 30))
-    add_pending_heal(brick, "aabb01", web3=1)
-    send_heartbeat(brick)
-    heal_report.record_filled_brick("web3", brick)
-    assert marker.exists()
-    add_pending_heal(brick, "aabb01", web3=0)
-    send_heartbeat(brick)
-    heal_report.record_filled_brick("web3", brick)
-    assert not marker.exists()
+    assert marker.exists() is not is_filled

@@ -1,6 +1,7 @@
 """A node whose copy of the release was changed by hand gets the release's files back, and loses nothing."""
 
 import os
+import shutil
 import subprocess
 import time
 from pathlib import Path
@@ -52,6 +53,18 @@ def test_edited_and_added_files_are_set_aside_and_the_release_is_served_again(ro
     assert {name: (served / name).read_bytes() for name in originals} == originals
     assert not list_changed_files(root)
     assert local_releases.is_on_local_disk(root, LOCAL)
+
+
+def test_a_renamed_file_comes_back_and_an_added_module_leaves_no_folder(root: Path) -> None:
+    release_dir = layout.get_release_dir(root, LOCAL)
+    before = sorted(release_dir.rglob("*"))
+    (release_dir / "core/lib/Drupal.php").rename(release_dir / "core/Drupal.php.bak")
+    shutil.rmtree(release_dir / "core/lib")
+    (release_dir / "modules/mine/src").mkdir(parents=True)
+    (release_dir / "modules/mine/src/Mine.php").touch()
+    code_repair.repair_current_release(root)
+    assert sorted(release_dir.rglob("*")) == before
+    assert not list_changed_files(root)
 
 
 def test_nothing_is_moved_if_the_archive_is_missing(root: Path) -> None:
