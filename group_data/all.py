@@ -475,8 +475,8 @@ drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 # refused until drupal_archive names a release.
 drupal_releases = None
 
-# The application: "drupal", "wordpress", or "php" for your own code. The drupal_… settings for the title,
-# administrator, database and cron apply to all three.
+# The application: "drupal", "wordpress", "bedrock", or "php" for your own code. The drupal_… settings for the
+# title, administrator, database and cron apply to all.
 app = "drupal"
 
 # Your own site, to deploy instead of a plain release: a folder or an archive on the control machine. A Drupal

@@ -23,6 +23,7 @@ from webha.site.settings_files import render_update_script
 from webha.site.source.download import CACHE_DIR
 from webha.site.state import SiteLocation
 from webha.site.transfer import dumps, inputs, operations
+from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_archive
 from webha_node.site.apps import APPS
 
@@ -40,6 +41,10 @@ if context.is_cluster_node():
         )
 
     preflight.require_same_application(data)
+
+    dump = context.call_or_abort(dumps.prepare_dump, dump_path, CACHE_DIR) if dump_path else None
+    if dump_path and dump:
+        require_usable_tables(dump_path, dump.tables, APPS[data.app], data.drupal_root)
 
     machine.managed_files(
         name="Site: programs on the nodes",
@@ -67,7 +72,7 @@ if context.is_cluster_node():
     operations.import_data(
         name="Site: import database",
         what="database",
-        path=context.call_or_abort(dumps.prepare_dump, dump_path, CACHE_DIR) if dump_path else None,
+        path=dump,
         nodes=[member.name for member in nodes],
         where=location,
         _if=context.is_first_node,

@@ -41,7 +41,7 @@ def rendered():
     found["fencing/sbd.j2"] = {name: [render_sbd_config(5)] for name in NAMES}
     for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2", "recover/docroot.mount.conf.j2"):
         found[template] = {name: [render(template, volume="fs_ha")] for name in NAMES}  # only a survivor has these
-    for app in APPS:
+    for app in {app.family for app in APPS.values()}:
         known = set(found)
         for node, template, _, text in prepare("tasks/drupal.py", app=app).rendered:
             if template not in known:

@@ -67,6 +67,7 @@ def render_sites(
         build_cache_rule=htaccess.build_cache_rule,
         cached_scripts=htaccess.get_cached_scripts_pattern(app),
         image_rules=htaccess.build_image_rules(app),
+        uploads=app.uploads_url,
         long_headers=limits.LONG_HEADERS,
         header_joint=limits.HEADER_JOINT,
         applies_htaccess=tier.htaccess == "all",
@@ -111,7 +112,8 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
     protection = render.render(
         "apache/webha-protection.conf.j2",
         docroots=(get_document_root(), data.drupal_root),
-        app=data.app,
+        app=APPS[data.app].family,
+        core=APPS[data.app].core_dir,
         applies_htaccess=tier.htaccess == "all",
         code_directives=htaccess.CODE_DIRECTIVES,
         unread_folders=dict.fromkeys((*htaccess.UNREAD_DIRS, ".webha-*", APPS[data.app].shared)),

@@ -129,7 +129,9 @@ def _scan_archive(path: Path, _mtime_ns: int, _size: int) -> ArchiveContents:
 
 def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> Iterator[ArchiveMember]:
     """Yield the archive's members, and record in ``versions`` the application versions they declare."""
-    version_files = [(f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version]
+    version_files = [
+        (f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version and not app.variant_of
+    ]
     total_bytes = 0
     with translate_archive_errors(path):
         is_zip = read_magic_bytes(path) == ZIP_MAGIC

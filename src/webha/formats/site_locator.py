@@ -6,17 +6,19 @@ from dataclasses import dataclass
 from posixpath import basename, dirname, join
 
 from webha.formats.errors import ReleaseError
-from webha_node.site.apps import DRUPAL, PHP, WORDPRESS, App
+from webha_node.site.apps import BEDROCK, DRUPAL, PHP, WORDPRESS, App
 
 _MARKER_FILES = (
     "/index.php",
     f"/{DRUPAL.sign}",
     f"/{WORDPRESS.sign}",
+    "/wp-config.php",
+    "/config/application.php",
     "/composer.json",
     "/autoload.php",
     "/MANIFEST.yml",
 )
-_UPLOADS_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/files|wp-content/uploads)(?=/)")
+_UPLOADS_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/files|(?:wp-content|web/app)/uploads)(?=/)")
 _PRIVATE_DIR = re.compile(r"(?:.*?/)??(?:sites/[^/]+/)?private(?=/)")
 _DUMP_FILE = re.compile(r"\.(my)?sql(\.(gz|bz2|xz|zst|zip))?$", re.IGNORECASE)
 _WEBMAIL_DUMP = re.compile(r"(^|/)mysql/(horde|roundcube)\.sql$")  # in cPanel's backups
@@ -125,14 +127,24 @@ def _is_drush_dump(name: str, markers: set[str]) -> bool:
 
 
 def _find_sites(markers: set[str]) -> tuple[Site, ...]:
-    """Return each Drupal and WordPress. Without either, return the outermost directories that have an index.php."""
+    """Return each Drupal, WordPress and Bedrock. Without any, return the outermost directories with an index.php."""
     docroots = sorted(dirname(name) for name in markers if basename(name) == "index.php")
     found = [(app, folder) for folder in docroots for app in (DRUPAL, WORDPRESS) if join(folder, app.sign) in markers]
+    found += [(BEDROCK, folder) for folder in docroots if _is_bedrock_docroot(folder, markers)]
     if not found:
         unique = set(docroots)
         found = [(PHP, folder) for folder in docroots if not _has_parent_in(folder, unique)]
     sites = tuple(Site(app, _find_project_root(app, docroot, markers), docroot) for app, docroot in found)
     return tuple(site for site in sites if not _is_part_of_code(site.docroot, sites))
+
+
+def _is_bedrock_docroot(folder: str, markers: set[str]) -> bool:
+    """Return True for Bedrock's served directory, also before Composer has put WordPress into it."""
+    return (
+        join(dirname(folder), "config/application.php") in markers
+        and join(folder, WORDPRESS.sign) not in markers
+        and not markers.isdisjoint({join(folder, BEDROCK.sign), join(folder, "wp-config.php")})
+    )
 
 
 def _has_parent_in(folder: str, folders: set[str]) -> bool:

@@ -41,8 +41,8 @@ class SiteSettings:
     # refused until drupal_archive names a release.
     drupal_releases: types.FallbackReleases | None = None
 
-    # The application: "drupal", "wordpress", or "php" for your own code. The drupal_… settings for the title,
-    # administrator, database and cron apply to all three.
+    # The application: "drupal", "wordpress", "bedrock", or "php" for your own code. The drupal_… settings for the
+    # title, administrator, database and cron apply to all.
     app: types.Application = "drupal"
 
     # Your own site, to deploy instead of a plain release: a folder or an archive on the control machine. A Drupal

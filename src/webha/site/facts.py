@@ -61,7 +61,7 @@ then echo ours; else echo foreign; fi
 [ -z "$app" ] || echo "app $app"
 [ -e {root}/{marker} ] || ! ls {root}/.webha-ready.* >/dev/null 2>&1 || echo unmarked
 cd {root} 2>/dev/null || exit 0
-find -H index.php core wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user www-data -o -group www-data -perm \
+find -H index.php core wp wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user www-data -o -group www-data -perm \
 -g+w -o -perm -o+w ')' \
   -printf 'writable %p\n' 2>/dev/null | sed "s,{root}/,," || :
 """

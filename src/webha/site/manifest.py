@@ -18,19 +18,19 @@ HEALTH_ACCOUNT: dict[str, Any] = {"account_name": "www-data", "grants": "USAGE"}
 
 def get_installer_path(app: App) -> str:
     """Return the path of the script that installs the application."""
-    return f"{PROGRAM_DIR}/{app.name}-install.php"
+    return f"{PROGRAM_DIR}/{app.family}-install.php"
 
 
 def get_cron_script_path(app: App) -> str:
     """Return the path of the script that runs the application's cron once."""
-    return f"{PROGRAM_DIR}/{app.name}-cron.php"
+    return f"{PROGRAM_DIR}/{app.family}-cron.php"
 
 
 # The scripts of all applications, because the cluster may have run a different one before.
 APP_SCRIPT_PATHS = tuple(
     path
     for app in APPS.values()
-    if app.program
+    if app.program and not app.variant_of
     for path in (get_installer_path(app), get_cron_script_path(app), app.program)
 )
 SCRIPTS = Component(

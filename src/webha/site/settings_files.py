@@ -26,7 +26,7 @@ _SETTINGS_TEMPLATES = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "w
 
 def render_update_script(app: App) -> list[File]:
     """Return the script that updates the database to match the code, if the application has one."""
-    return [File(app.program, render.render(f"{app.name}/update.php.j2"))] if app.program else []
+    return [File(app.program, render.render(f"{app.family}/update.php.j2", core=app.core_dir))] if app.program else []
 
 
 def build_site_url(server_name: str, https: str) -> str:
@@ -44,9 +44,12 @@ def render_app_scripts(app: App, root: str, vip: str, minutes: int, url: str) ->
     files = []
     if app.program:
         files += [
-            File(get_installer_path(app), render.render(f"{app.name}/install.php.j2")),
+            File(get_installer_path(app), render.render(f"{app.family}/install.php.j2", core=app.core_dir)),
             *render_update_script(app),
-            File(get_cron_script_path(app), render.render(f"{app.name}/cron.php.j2", root=root, url=url)),
+            File(
+                get_cron_script_path(app),
+                render.render(f"{app.family}/cron.php.j2", root=root, url=url, core=app.core_dir),
+            ),
         ]
     if app is DRUPAL:
         files.append(File(TMPFILES, render.render("drupal/tmpfiles.conf.j2", twig_cache=TWIG_CACHE)))
@@ -67,10 +70,10 @@ def render_site_settings(app: App, root: str, variables: Mapping[str, Any], clos
 
     With ``closed``, return the variant that answers every request with 503 during the installation.
     """
-    template = _SETTINGS_TEMPLATES.get(app.name, "php/webha.php.j2")
+    template = _SETTINGS_TEMPLATES.get(app.family, "php/webha.php.j2")
     return _build_secret_file(
         f"{root}/{app.settings}",
-        render.render(template, closed=closed, restoring=RESTORING_MARKER, gates=GATE_PATHS, **variables),
+        render.render(template, app=app.name, closed=closed, restoring=RESTORING_MARKER, gates=GATE_PATHS, **variables),
     )
 
 

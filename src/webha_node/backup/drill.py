@@ -4,6 +4,7 @@ The restore point is restored into a scratch database and directory and compared
 """
 
 import os
+import re
 import shutil
 import time
 from collections.abc import Iterable
@@ -15,6 +16,7 @@ from webha_node.backup.record import BackupRecord
 from webha_node.backup.repository import BackupError
 from webha_node.backup.scratch_database import ScratchDatabase
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
+from webha_node.site.apps import APPS
 from webha_node.system import sql
 from webha_node.system.commands import run
 
@@ -22,8 +24,8 @@ DRILL_DIR = BACKUP_WORK_DIR / "drill"
 MAX_FULL_CHECK_BYTES = 4 << 30  # a smaller repository is verified in full
 DEFAULT_MAX_WRITE_SET_BYTES = (1 << 31) - 1  # Galera's own limit, used if the local MariaDB does not report one
 CHECK_SUBSET_COUNT = 4  # a larger repository is verified one subset per week, so all of it within a month
-# For each application: a table, and a query for the files that its rows refer to, as paths below the docroot. The query
-# runs only if the table exists.
+# For each application: a pattern for table names, and a query for the files that such a table's rows refer to, as
+# paths below the docroot.
 REFERENCED_FILES_QUERIES = {
     "drupal": (
         "file_managed",
@@ -33,8 +35,8 @@ REFERENCED_FILES_QUERIES = {
         ),
     ),
     "wordpress": (
-        "wp_postmeta",
-        "SELECT CONCAT('.webha-site/uploads/', meta_value) FROM wp_postmeta WHERE meta_key='_wp_attached_file'",
+        r"\w*_postmeta",
+        "SELECT CONCAT('.webha-site/uploads/', meta_value) FROM `{table}` WHERE meta_key='_wp_attached_file'",
     ),
 }
 _MAX_ITEMS_SHOWN = 5
@@ -128,10 +130,10 @@ def _find_missing_file_problems(
     server: ScratchDatabase, files: Path, tables: list[str], backup_record: BackupRecord, root: Path
 ) -> Iterable[str]:
     """Yield a message if the restore point lacks files that its database refers to and the site has."""
-    table, statement = REFERENCED_FILES_QUERIES.get(backup_record.app, ("", ""))
-    if table not in tables:
-        return
-    names = [name for name in server.run_query(statement).splitlines() if name and ".." not in name]
+    app = APPS.get(backup_record.app)
+    pattern, statement = REFERENCED_FILES_QUERIES.get(app.family if app else "", ("", ""))
+    outputs = [server.run_query(statement.format(table=table)) for table in tables if re.fullmatch(pattern, table)]
+    names = [name for output in outputs for name in output.splitlines() if name and ".." not in name]
     missing = [name for name in names if not os.path.lexists(files / name)]
     lost = [name for name in missing if os.path.lexists(root / name)]
     if lost:

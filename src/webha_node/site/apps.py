@@ -1,11 +1,10 @@
 """The supported applications, and where each keeps its code, settings and uploads.
 
-The cluster needs to know nothing else about an application. A release's application is detected from its files, so it
-never has to be specified.
+The cluster needs to know nothing else about an application. A release's application is detected from its files.
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 SCRIPTS_DIR = "/usr/local/lib/webha"
@@ -37,7 +36,7 @@ class App:
     added: tuple[str, ...] = ()  # code directories where administrators add extensions
     core: str = ""  # regular expression for the names in the "added" directories that belong to core
     bare: str = ""  # regular expression for the names of archives that contain only core
-    own: tuple[str, ...] = ()  # the owner's own settings files in the shared directory
+    own: tuple[str, ...] = ()  # the links to the owner's own settings files in the shared directory
     # Script that updates the database and toggles maintenance mode (JSON on standard input); empty if there is none.
     program: str = ""
     package: str = ""  # Debian package used if no archive is configured; its code is in /usr/share/PACKAGE
@@ -46,6 +45,15 @@ class App:
     entry_points: str = ""  # regular expression for the application's own top-level scripts; empty: all are the owner's
     # Folders that well-known extensions write to, each with its kind (webha_node.site.writable).
     extension_folders: Mapping[str, str] = field(default_factory=dict, hash=False)
+    variant_of: str = ""  # the application whose scripts and Apache rules this layout uses
+    core_dir: str = ""  # where a variant keeps that application's code, with a trailing slash
+    # An empty file at the top of each release, for a layout that may also be deployed as plain PHP.
+    marker: str = ""
+
+    @property
+    def family(self) -> str:
+        """The name of the application, whatever its layout."""
+        return self.variant_of or self.name
 
     @property
     def uploads_url(self) -> str:
@@ -123,6 +131,34 @@ WORDPRESS = App(
         for name in names
     },
 )
+# WordPress as a Composer project (roots.io/bedrock).
+BEDROCK = replace(
+    WORDPRESS,
+    name="bedrock",
+    title="Bedrock",
+    variant_of=WORDPRESS.name,
+    core_dir="wp/",
+    marker=".webha-bedrock",
+    sign=f"wp/{WORDPRESS.sign}",
+    links={
+        "wp-config.php": "bedrock-config.php",
+        "wp-config.local.php": "wp-config.local.php",
+        "../.env": ".env",
+        "../.env.local": ".env.local",
+        "app/uploads": "uploads",
+    },
+    own=("wp-config.local.php", "../.env", "../.env.local"),
+    settings=".webha-site/bedrock-config.php",
+    docroots=("web",),
+    needs=("wp",),
+    beside=("vendor", "config/application.php"),
+    left=("wp-config.php", "wp/wp-config.php"),
+    added=tuple(path.replace("wp-content", "app") for path in WORDPRESS.added),
+    bare=r"(?!)",  # every release is a complete project
+    login=f"wp/{WORDPRESS.login}",
+    package="",
+    extension_folders={path.replace("wp-content", "app"): kind for path, kind in WORDPRESS.extension_folders.items()},
+)
 PHP = App(
     name="php",
     title="PHP",
@@ -137,31 +173,34 @@ PHP = App(
     left=("webha.php",),
     tables=False,
 )
-APPS: Mapping[str, App] = {app.name: app for app in (DRUPAL, WORDPRESS, PHP)}
+APPS: Mapping[str, App] = {app.name: app for app in (DRUPAL, WORDPRESS, BEDROCK, PHP)}
 
 
-def detect_app_from_paths(paths: Iterable[str]) -> tuple[App, str] | None:
+def detect_app_from_paths(paths: Iterable[str], expected: App | None = None) -> tuple[App, str] | None:
     """Detect the application and its served directory from the file paths of a project.
 
+    An application with a marker is detected only if the project has that file, or if it is the ``expected`` one.
     Return None if there is no index.php.
     """
     existing_paths = frozenset(paths)
     for app in APPS.values():
+        if app.marker and app.marker not in existing_paths and app is not expected:
+            continue
         for docroot in app.docroots:
             if {join_docroot_path(docroot, "index.php"), join_docroot_path(docroot, app.sign)} <= existing_paths:
                 return app, docroot
     return None
 
 
-def detect_app_in_directory(directory: Path) -> tuple[App, str] | None:
+def detect_app_in_directory(directory: Path, expected: App | None = None) -> tuple[App, str] | None:
     """Detect the application in a directory; return it with its served subdirectory, or None."""
     marker_paths = {
         join_docroot_path(docroot, name)
         for app in APPS.values()
         for docroot in app.docroots
         for name in ("index.php", app.sign)
-    }
-    return detect_app_from_paths(name for name in marker_paths if (directory / name).is_file())
+    } | {app.marker for app in APPS.values() if app.marker}
+    return detect_app_from_paths((name for name in marker_paths if (directory / name).is_file()), expected)
 
 
 def join_docroot_path(docroot: str, name: str) -> str:

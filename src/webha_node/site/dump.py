@@ -73,8 +73,9 @@ _USE_DATABASE_PATTERN = re.compile(
     re.IGNORECASE,
 )
 # A dot inside quotes is part of the name.
-_TABLE_NAME_PATTERN = re.compile(
-    rb"CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:`([^`]+)`|\"([^\"]+)\"|([^`\"\s;.(]+))(\s*\.)?", re.IGNORECASE
+TABLE_NAME_PATTERN = re.compile(
+    rb"CREATE\s+(?:OR\s+REPLACE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:`([^`]+)`|\"([^\"]+)\"|([^`\"\s;.(]+))(\s*\.)?",
+    re.IGNORECASE,
 )
 # How most programs name the database in a comment: "-- Host: localhost    Database: shop".
 _DATABASE_COMMENT_PATTERN = re.compile(rb".*\b(?:Database|Schema)\s*[:-]\s*%s" % _NAME_REGEX, re.IGNORECASE)
@@ -248,7 +249,7 @@ class _DumpRewriter:
             return "dropped"
         if self.in_system_database:
             return "dropped"
-        if (match := _TABLE_NAME_PATTERN.match(text)) is not None:
+        if (match := TABLE_NAME_PATTERN.match(text)) is not None:
             name = (match[1] or match[2] or match[3]).lower()
             if match[4]:
                 self._record_database_name(name)

@@ -70,8 +70,9 @@ def _pack_code(root: Path, path: Path) -> None:
         managed_settings = () if _is_foreign_settings_file(root / app.settings) else ("default/settings.php",)
         left_out = ("*/files", f"*/{UPLOADS_STAGING_DIR}", "*/settings.webha.php", writable.BACKED_UP_DIR)
         _append_to_tar(tar_path, root / "sites", f"{served_prefix}/sites", excluded=(*left_out, *managed_settings))
-    if own_names := [name for name in app.own if (root / app.shared / name).exists()]:
-        _append_to_tar(tar_path, root / app.shared, served_prefix, own_names)
+    for link in app.own:
+        if (source := root / app.shared / app.links[link]).exists():
+            _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{link}"))
     for folder, kind in writable.read_folders().items():
         source = root / writable.get_volume_path(app, folder, kind)
         if kind in writable.BACKED_UP_KINDS and source.is_dir() and any(source.iterdir()):
@@ -84,7 +85,7 @@ def _pack_code(root: Path, path: Path) -> None:
 def _append_to_tar(
     tar_path: Path, folder: Path, new_name: str, names: Sequence[str] = (), excluded: Sequence[str] = ()
 ) -> None:
-    """Add ``folder``, or only its entries ``names``, to the archive under ``new_name``."""
+    """Add ``folder``, which may be a file, or only its entries ``names``, to the archive under ``new_name``."""
     options = (
         *_build_tar_rename_option(folder.name, new_name),
         *(f"--exclude={folder.name}/{path}" for path in excluded),

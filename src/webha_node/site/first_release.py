@@ -45,8 +45,8 @@ def activate_first_release(root: Path, release: str) -> None:
         _grant_web_server_access(
             [*partial_dir.glob("*/settings*.php")]
             if app is DRUPAL
-            else [partial_dir / file_name for file_name in app.own],
-            [*partial_dir.glob(UPLOAD_GLOBS[app.name])],
+            else [partial_dir / app.links[link] for link in app.own],
+            [*partial_dir.glob(UPLOAD_GLOBS[app.family])],
         )
         partial_dir.chmod(0o755)
         partial_dir.rename(shared_dir)

@@ -8,6 +8,7 @@ import os
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+from posixpath import dirname
 
 from webha_node.site.apps import PHP, WORDPRESS, App
 
@@ -77,16 +78,17 @@ def build_image_rules(app: App) -> str:
 
     The plugin writes the same rules into the uploads, where Apache ignores them, and refuses to work without them.
     """
-    content = "%{DOCUMENT_ROOT}/wp-content"
+    folder = dirname(app.uploads_url)
+    content = f"%{{DOCUMENT_ROOT}}/{folder}"
     return "".join(
         f"RewriteCond {content}/plugins/webp-converter-for-media -d\n"
         f"RewriteCond %{{HTTP_ACCEPT}} image/{kind}\n"
         "RewriteCond %{QUERY_STRING} !original$\n"
-        "RewriteCond %{REQUEST_URI} ^/wp-content/(uploads/.+)\n"
+        f"RewriteCond %{{REQUEST_URI}} ^/{folder}/(uploads/.+)\n"
         f"RewriteCond {content}/uploads-webpc/%1.{kind} -f\n"
         "RewriteCond %{REQUEST_FILENAME} -f\n"
-        f"RewriteRule \\.(jpe?g|png|gif|webp)$ /wp-content/uploads-webpc/%1.{kind} [NC,L]\n"
-        for kind in (("avif", "webp") if app is WORDPRESS else ())
+        f"RewriteRule \\.(jpe?g|png|gif|webp)$ /{folder}/uploads-webpc/%1.{kind} [NC,L]\n"
+        for kind in (("avif", "webp") if app.family == WORDPRESS.name else ())
     )
 
 

@@ -15,7 +15,17 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from webha_node.site import apps, database, import_checks, layout, progress, release_store, sequences, system_versioning
+from webha_node.site import (
+    apps,
+    database,
+    import_checks,
+    layout,
+    progress,
+    release_store,
+    sequences,
+    system_versioning,
+    table_prefix,
+)
 from webha_node.site.application import Application
 from webha_node.site.apps import App
 from webha_node.site.collations import make_collation_mapper
@@ -93,6 +103,9 @@ def import_database(site: Application, database_name: str, path: Path, checksum:
             *import_checks.find_view_and_trigger_problems(database_name, login),
         ]
     _add_settings_include(site.root)
+    if (app := detect_current_app(site.root)).family == apps.WORDPRESS.name:
+        tables = database.run_sql(f"SHOW TABLES FROM `{database_name}`").splitlines()
+        messages += table_prefix.adopt_prefix(site.root, app, tables)
     release = layout.get_current_release(site.root) or ""
     check = site.check_database(release)
     if check.wrong:

@@ -13,7 +13,7 @@ from pathlib import Path, PurePosixPath
 from typing import IO, Any
 
 from webha_node.site import htaccess, layout, local_releases, native_tar, progress
-from webha_node.site.apps import App
+from webha_node.site.apps import APPS, App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
 from webha_node.system.files import create_files_as
 
@@ -44,6 +44,8 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     except OSError as error:
         shutil.rmtree(partial_dir, ignore_errors=True)
         raise LayoutError(f"the release could not be unpacked in {release_dir.parent}: {error.strerror}") from error
+    if (named_app := APPS.get(metadata.get("app", ""))) is not None and named_app.marker:
+        (partial_dir / named_app.marker).touch()
     _move_bundled_shared_files_aside(partial_dir)
     shutil.rmtree(release_dir, ignore_errors=True)
     partial_dir.rename(release_dir)

@@ -18,6 +18,7 @@ TOOLS = '<LocationMatch "^/tools/[^/]+\\.php$">\nRequire all granted\n</Location
 ALWAYS_DENIED = {
     "drupal": ("sites/default/files/private/a.txt", "sites/default/files/a.php", "composer.json", ".git/config"),
     "wordpress": ("wp-content/uploads/a.php", "wp-config.php", "vendor/a.txt"),
+    "bedrock": ("app/uploads/a.php", "wp-config.php", ".webha-site/.env"),
     "php": ("files/a.php", "webha.php", "dump.sql"),
 }
 GENERAL_RULES = {

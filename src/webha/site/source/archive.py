@@ -183,7 +183,7 @@ def _is_hosting_account(names: frozenset[str]) -> bool:
 
 
 def _is_complete_application(root: ArchiveContents, app: App) -> bool:
-    return _detect_app(root.names) is app and not _find_missing_paths(root.names, app)
+    return _detect_app(root.names, app) is app and not _find_missing_paths(root.names, app)
 
 
 def find_upload_links(app_root: ArchiveContents, app: App) -> list[str]:
@@ -208,8 +208,8 @@ def _list_candidate_roots(contents: ArchiveContents) -> Sequence[ArchiveContents
     return (*map(contents.descend_into, contents.iter_enclosing_dirs()), contents)
 
 
-def _detect_app(names: frozenset[str]) -> App | None:
-    detected = apps.detect_app_from_paths(names)
+def _detect_app(names: frozenset[str], expected: App) -> App | None:
+    detected = apps.detect_app_from_paths(names, expected)
     return detected[0] if detected is not None else None
 
 
@@ -225,10 +225,10 @@ def _describe_invalid_release(contents: ArchiveContents, roots: Sequence[Archive
         return f"{contents.path} does not unpack into one folder: not a {app.title} release"
     names = roots[0].names
     if missing := _find_missing_paths(names, app):
-        project = ", nor a project that composer has built" if app.beside else ""
+        project = ", nor a project that composer has built (composer install --no-dev)" if app.beside else ""
         top = next(contents.iter_enclosing_dirs())
         missing_list = ", ".join(f"{top}/{path}" for path in missing)
         return f"{contents.path} has no {missing_list}: not a complete {app.title} release{project}"
-    detected = _detect_app(names)
+    detected = _detect_app(names, app)
     actual_app = f"not {app.title}" if detected is None else detected.title
     return f"{contents.path} is {actual_app}, but the setting app is {app.name!r}"

@@ -60,7 +60,7 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
 
 def _find_project_folder(folder: Path, app: App) -> Path:
     """Return ``folder`` if it is a project, and otherwise the only site below it, as in an unpacked backup."""
-    if (detected := detect_app_in_directory(folder)) is not None and detected[0] is app:
+    if (detected := detect_app_in_directory(folder, app)) is not None and detected[0] is app:
         return folder
     names = {str(Path(top, name).relative_to(folder)) for top, _, files in os.walk(folder) for name in files}
     sites = locate_site_parts(names).sites
@@ -91,7 +91,7 @@ def _find_shared_paths(folder: Path, app: App) -> set[Path]:
         return {site / "files" for site in sites} | {
             site / "private" for site in sites if (site / "private").is_symlink()
         }
-    detected = detect_app_in_directory(folder)
+    detected = detect_app_in_directory(folder, app)
     return (
         set()
         if detected is None

@@ -60,6 +60,8 @@ def choose_release(
         return None
     if request.app.package:
         return _choose_debian_release(request, packaged)
+    if request.app.variant_of:
+        raise ReleaseError(f"{request.app.title} has no default release: set site_source to your project's folder")
     if not request.app.version:
         if has_release is None:
             raise ReleaseError("your own application has no default release: name yours (site_source)")

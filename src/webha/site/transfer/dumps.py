@@ -9,7 +9,7 @@ import tarfile
 import threading
 import zipfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache
 from itertools import chain
@@ -27,7 +27,14 @@ from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.site.database import MAX_PACKET_BYTES
-from webha_node.site.dump import CREATE_TABLE_PATTERN, DATA_PATTERN, DELIMITER_PATTERN, DumpError, rewrite_dump
+from webha_node.site.dump import (
+    CREATE_TABLE_PATTERN,
+    DATA_PATTERN,
+    DELIMITER_PATTERN,
+    TABLE_NAME_PATTERN,
+    DumpError,
+    rewrite_dump,
+)
 
 MAX_LINE_BYTES = MAX_PACKET_BYTES  # a longer line could not be loaded
 _INLINE_DATA = re.compile(rb"(;|\*/)\s*(INSERT|REPLACE)\s", re.IGNORECASE)  # after another statement or a comment
@@ -96,6 +103,7 @@ def _convert_sql_file(file: Path, path: Path, folder: Path) -> ImportFile:
     """Convert the dump in ``file``. Messages call it ``path``."""
     checksum = compute_file_checksum(file)
     output_path = folder / f"dump-{checksum[-16:]}.sql.gz"
+    tables: set[str] = set()
     try:
         with (
             open_decompressed(file) as source,
@@ -103,14 +111,27 @@ def _convert_sql_file(file: Path, path: Path, folder: Path) -> ImportFile:
             gzip.open(temporary_path, "wb", compresslevel=1) as target,
             io.BufferedWriter(target, 1 << 20) as writer,
         ):
-            writer.writelines(rewrite_dump(_iter_validated_lines(path, source)))
+            writer.writelines(_record_tables(rewrite_dump(_iter_validated_lines(path, source)), tables))
             writer.flush()
             size = target.tell()
     except DumpError as error:
         raise ReleaseError(f"{path} cannot be imported: {error}") from error
     except _READ_ERRORS as error:
         raise ReleaseError(f"{path} is damaged ({error}): dump the site's database again") from error
-    return ImportFile(output_path, checksum, unpacked=size)
+    return ImportFile(output_path, checksum, unpacked=size, tables=frozenset(tables))
+
+
+def _record_tables(lines: Iterable[bytes], tables: set[str]) -> Iterator[bytes]:
+    """Yield the lines, and add the name of each table that they create to ``tables``."""
+    statement = b""  # the start of a CREATE TABLE whose name is still to come
+    for line in lines:
+        if statement or CREATE_TABLE_PATTERN.match(line):
+            statement += line
+            if match := TABLE_NAME_PATTERN.search(statement):
+                tables.add((match[1] or match[2] or match[3]).decode(errors="replace"))
+            if match or b"(" in line:
+                statement = b""
+        yield line
 
 
 def _iter_validated_lines(path: Path, source: io.BufferedReader) -> Iterator[bytes]:

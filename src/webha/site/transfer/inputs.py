@@ -10,12 +10,14 @@ from webha.site.source.archive import ReleaseError
 class ImportFile:
     """A user-supplied file that is ready to be sent to a node.
 
-    ``checksum`` is that of the original file. ``unpacked`` is the number of bytes of SQL that it contains.
+    ``checksum`` is that of the original file. ``unpacked`` is the number of bytes of SQL that it contains, and
+    ``tables`` has the names of the tables that it creates.
     """
 
     path: Path
     checksum: str
     unpacked: int = field(default=0, kw_only=True)
+    tables: frozenset[str] = field(default=frozenset(), kw_only=True, repr=False)
 
 
 def parse_import_paths(*paths: str | None) -> tuple[Path | None, ...]:

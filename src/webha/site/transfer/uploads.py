@@ -25,7 +25,7 @@ _DEREFERENCE_HINT = f"pack it with -h, which packs what links lead to: {_PACK_CO
 
 _PANTHEON_DIR = re.compile(r"files_[a-z0-9-]+")  # named after the environment, such as files_live
 _DATED_PATH = re.compile(r"(19|20)\d\d(-\d\d)?/")  # both applications sort their uploads by date
-_UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/files|wp-content/uploads)")
+_UPLOADS_PATH = re.compile(r"files|uploads|(?:.*/)?(?:sites/[^/]+/files|default/files|(?:wp-content|web/app)/uploads)")
 # Only a site has these files. A bare index.php does not count, because WordPress plugins put one into their upload
 # directories.
 _SITE_FILE = re.compile(
@@ -33,6 +33,7 @@ _SITE_FILE = re.compile(
     r"|^(?:settings\.php|composer\.json|vendor/autoload\.php)$"
     r"|(?:^|/)(?:public_html|htdocs|httpdocs)/index\.php$|^(?:www|web|html|docroot)/index\.php$|(?:^|/)\.ssh/"
     r"|^(?:(?:web|docroot|public|public_html)/)?(?:sites/[^/]+/files|wp-content/(?:uploads|plugins|themes))/"
+    r"|^(?:web/app|app/mu-plugins)/"
 )
 
 
