@@ -1,22 +1,25 @@
 """Replace keys, certificates or the database password while the site stays online.
 
 The parts are the certificates of the nodes and the site, the cluster's CA with all those certificates, Corosync's key,
-and the site's database password.
+the site's database password, and the certificate that the nodes order with ``https = "acme"``.
 
 Options:
-    --data part=certificates|ca|corosync|database    the part to replace (required)
+    --data part=certificates|ca|corosync|database|acme    the part to replace (required)
 
 See docs/security.md.
 """
 
 from pyinfra import local
 
+from webha.apache.acme import renew_certificate
 from webha.cluster import operations as cluster
-from webha.run import context
+from webha.machine import operations as machine
+from webha.programs.values import build_program_files
+from webha.run import context, summary
 from webha.secrets import rotation
 
 data = context.get_settings()
-part = context.call_or_abort(rotation.validate_rotation_part, data.part)
+part = context.call_or_abort(rotation.validate_rotation_part, data.part, data.https)
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -25,7 +28,19 @@ if context.is_cluster_node():
         cluster.rotate_authkey(
             name="Rotate: new Corosync key on all nodes", nodes=[node.name for node in nodes], _if=context.is_first_node
         )
+    elif part == "acme":
+        machine.managed_files(name="Rotate: programs on the nodes", files=build_program_files(nodes))
+
+        renew_certificate(
+            name="Rotate: new certificate from the CA", nodes=[node.name for node in nodes], _if=context.is_first_node
+        )
     else:
+        if part != "database" and data.https == "acme":
+            summary.add_final_note(
+                "The certificate that visitors get is not part of this rotation. To replace it, run "
+                "pyinfra inventory.py tasks/rotate.py --data part=acme"
+            )
+
         for stage in context.call_or_abort(rotation.prepare_stages, part, nodes, data):
             with rotation.use_stage_directory(stage.folder):
                 for step in stage.steps:

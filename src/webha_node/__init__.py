@@ -8,6 +8,7 @@ it needs at startup and nothing later, because a deploy may replace the archive 
 # Maps each program's name, as used on the command line and for its section in node.json, to its module.
 PROGRAMS = {
     "acme": "webha_node.acme.program",
+    "acme-renewal": "webha_node.acme.renewal",
     "alert": "webha_node.monitor.alerts.delivery_check",
     "aside": "webha_node.failover.self_isolation",
     "join-check": "webha_node.failover.join_check",

@@ -18,6 +18,7 @@ WITHOUT_A_UNIT = {
     "release",
     "site",
     "alert",
+    "acme-renewal",
     "upkeep",
     "departure",
     "upgrades",

@@ -27,7 +27,8 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
     all_values = _collect_program_values({node.name: node.address for node in nodes})
     settings = context.get_settings()
-    is_enabled = {"backup": settings.backup_target is not None, "acme": settings.https == "acme"}
+    has_acme = settings.https == "acme"
+    is_enabled = {"backup": settings.backup_target is not None, "acme": has_acme, "acme-renewal": has_acme}
     for program, module in PROGRAMS.items():
         if is_enabled.get(program, True):
             values_class = import_module(module).Values

@@ -22,7 +22,7 @@ from webha.run.remote import run_or_refuse
 from webha.secrets import certificates, credentials, keys
 from webha.settings.schema import Settings
 
-ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database")
+ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database", "acme")
 REVOKE_CA = "revoke-ca"  # only for tasks/recover.py
 _STAGES_SUBDIRECTORY = "rotation"
 _stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
@@ -37,13 +37,21 @@ class Stage:
     steps: tuple[str, ...]
 
 
-def validate_rotation_part(part: str | None) -> str:
+def validate_rotation_part(part: str | None, https: str | None = None) -> str:
     """Validate and return ``part``, the kind of secret to rotate.
 
-    Raise ValueError if it is missing or unknown, or if that secret comes from an environment variable.
+    Raise ValueError if it is missing or unknown, if that secret comes from an environment variable, or if it does not
+    exist with this value of the setting ``https``.
     """
     if part not in ROTATABLE_PARTS:
         raise ValueError(f"say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}")
+    if part == "acme" and https is None:  # the tasks/rotate.py of a folder from 0.4.0 or earlier does not pass it
+        raise ValueError("this folder's tasks/rotate.py is too old for part=acme: run webha refresh")
+    if part == "acme" and https != "acme":
+        raise ValueError(
+            f'https is "{https}", so the nodes order no certificate: use --data part=certificates for a self-signed '
+            "one, or run tasks/apache.py with a new one of your own"
+        )
     if part == "database" and credentials.get_secret_from_env("drupal_db_password"):
         raise ValueError(
             "the site's database password comes from WEBHA_DRUPAL_DB_PASSWORD: set a new one there and run "

@@ -30,7 +30,7 @@ class TaskOptions:
     takeover: bool = False
     # The first values are for tasks/rotate.py, the last for tasks/restore.py. Both accept "database".
     part: Annotated[
-        str | None, accept_choices("certificates", "ca", "corosync", "database", "all", "files", "settings")
+        str | None, accept_choices("certificates", "ca", "acme", "corosync", "database", "all", "files", "settings")
     ] = None
     release: Any = None
     database: Any = None

@@ -1,5 +1,6 @@
 """A bundle: the site's key and certificate chain in one PEM file, with a header that says where it came from."""
 
+import hashlib
 import re
 import ssl
 from dataclasses import dataclass, field
@@ -36,6 +37,11 @@ class Bundle:
     def der(self) -> bytes:
         """The site's certificate in DER form."""
         return ssl.PEM_cert_to_DER_cert(_CERTIFICATE_PATTERN.findall(self.text)[0])
+
+    @property
+    def fingerprint(self) -> str:
+        """The SHA-256 of the site's certificate."""
+        return hashlib.sha256(self.der).hexdigest()
 
 
 def format_bundle(key: str, chain: str, directory: str, ordered_at: float) -> str:

@@ -25,6 +25,10 @@ _DETAIL_PATTERN = re.compile(r'"detail"(?::|\])\s*"(.+)"')
 class OrderError(Exception):
     """An order failed; the message gives the CA's reason."""
 
+    def __init__(self, message: str, output: str = "") -> None:
+        super().__init__(message)
+        self.output = output  # of dehydrated
+
 
 def describe_ca_problem(directory: str) -> str:
     """Return why the CA cannot be reached, or an empty string. This request counts against no limit on orders."""
@@ -54,8 +58,8 @@ def order_certificate(
         (work_dir / "config").write_text(config)
         try:
             _run_client(work_dir, ("--cron", "--alias", "site", "--domain", " ".join(names)), may_continue)
-        except OrderError:
-            if any(error in (work_dir / "log").read_text(errors="replace") for error in _ACCOUNT_ERRORS):
+        except OrderError as error:
+            if any(text in error.output for text in _ACCOUNT_ERRORS):
                 shutil.rmtree(accounts_dir, ignore_errors=True)  # The next order registers again.
             raise
         return (work_dir / "certs/site/privkey.pem").read_text(), (work_dir / "certs/site/fullchain.pem").read_text()
@@ -79,10 +83,23 @@ def _run_client(work_dir: Path, arguments: Sequence[str], may_continue: Callable
     if client.returncode != 0:
         output = (work_dir / "log").read_text(errors="replace")
         print(output, flush=True)
-        raise OrderError(summarize_failure(output))
+        raise OrderError(summarize_failure(output), output)
 
 
 def summarize_failure(output: str) -> str:
     """Return the CA's explanation from the client's output, or else the client's own last error."""
     lines = _DETAIL_PATTERN.findall(output) or re.findall(r"ERROR: (.+)", output) or ["dehydrated failed"]
     return str(lines[-1])[:MAX_ERROR_LENGTH]
+
+
+def list_refused_names(output: str, names: Sequence[str]) -> list[str]:
+    """Return the ``names`` that the CA refused, according to the client's output.
+
+    The client stops at the first challenge that fails (dehydrated, sign_csr). If the CA refuses the order itself, by
+    policy or for a CAA record, its explanation has the name.
+    """
+    if "Challenge is invalid" in output:
+        mentioned = re.findall(r"Responding to challenge for (\S+)", output)[-1:]
+    else:
+        mentioned = re.findall(r"[\w-]+(?:\.[\w-]+)+", " ".join(_DETAIL_PATTERN.findall(output)))
+    return [name for name in names if name in mentioned]

@@ -5,13 +5,15 @@ writable only with quorum and is part of every restore point. Each node keeps a 
 starts without the volume. The newer of the two copies replaces the other.
 """
 
+import fcntl
 import json
 import time
-from contextlib import suppress
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
-from webha_node.acme import dehydrated, dns_check, report, schedule
+from webha_node.acme import dehydrated, dns_check, missing_names, report, schedule
 from webha_node.acme.bundle import Bundle, format_bundle, parse_bundle, read_bundle
 from webha_node.acme.schedule import OrderState
 from webha_node.site import web_server
@@ -47,17 +49,36 @@ class CertificateManager:
     def run_once(self) -> report.AcmeReport:
         """Exchange the certificate with the volume, order one if needed, and make Apache serve it."""
         try:
-            state = self._update_from_volume()
+            with _lock_certificate():
+                state = self._update_from_volume()
         except OSError as error:
             state = OrderState(waiting=f"the volume is not available: {error}")
         current = read_bundle(LOCAL_BUNDLE_PATH)
         if current is not None:
             self._reload_apache_if_outdated(current)
-        return report.build_report(current, state, time.time())
+        overdue = missing_names.list_overdue_names(
+            LOCAL_BUNDLE_PATH.with_name("names.json"), self.names, current.names if current else (), time.time()
+        )
+        return report.build_report(current, state, time.time(), overdue)
+
+    def renew_now(self) -> Bundle:
+        """Order a certificate whatever the schedule says, and return it. Raises OrderError or OSError."""
+        if not self._has_site():
+            raise dehydrated.OrderError("the site's volume is not available: run tasks/status.py")
+        with _lock_certificate():
+            previous = self._exchange_bundles()
+            state = self._order_if_possible(previous, replace(self._read_state(), error=""), force=True)
+            current = read_bundle(LOCAL_BUNDLE_PATH)
+        if current is None or current == previous:
+            raise dehydrated.OrderError(state.reason)
+        return current
+
+    def _has_site(self) -> bool:
+        # Without a site, the directory would be mistaken for foreign content, or would land below the mount point.
+        return Path(self.values.root, ".webha-release").exists()
 
     def _update_from_volume(self) -> OrderState:
-        # Without a site, the directory would be mistaken for foreign content, or would land below the mount point.
-        if not Path(self.values.root, ".webha-release").exists():
+        if not self._has_site():
             return OrderState(waiting="waiting for the site's volume")
         current, state = self._exchange_bundles(), self._read_state()
         if not vip.is_vip_local(self.values.vip):
@@ -80,26 +101,39 @@ class CertificateManager:
                 print(f"stored the certificate for {', '.join(sorted(newest.names))} in {path}", flush=True)
         return newest
 
-    def _order_if_possible(self, current: Bundle | None, state: OrderState) -> OrderState:
+    def _order_if_possible(self, current: Bundle | None, state: OrderState, *, force: bool = False) -> OrderState:
         directory, own_addresses = self.values.directory, self._list_own_addresses()
         problems = {name: dns_check.describe_name_problem(name, own_addresses) for name in self.names}
         reachable = [name for name, problem in problems.items() if not problem]
-        names = schedule.choose_names(current, self.names, reachable, directory, time.time())
+        names = schedule.choose_names(current, self.names, reachable, directory, time.time(), force=force)
         ca_problem = dehydrated.describe_ca_problem(directory) if names else ""
         state = replace(state, waiting="; ".join(filter(None, (*problems.values(), ca_problem))))
         request = " ".join((directory, *names))
-        if not names or ca_problem or not state.can_order(request, time.time()):
+        if not names or ca_problem or not (force or state.can_order(request, time.time())):
             return self._write_state(state)
         # Record a failure first, so that the next active node also waits if this one loses power.
         failures = state.failures if request == state.request else 0
         started = OrderState(request, time.time(), failures, state.error, state.waiting)
         self._write_state(replace(started, failures=failures + 1))
-        print(f"ordering a certificate for {', '.join(names)}", flush=True)
-        try:
-            self._order(names)
-        except (dehydrated.OrderError, ValueError, OSError) as error:
-            return self._write_state(replace(started, failures=failures + 1, error=f"the last order failed: {error}"))
-        return self._write_state(replace(started, failures=0, error=""))
+        errors = self._order_usable_names(current, names, force=force)
+        return self._write_state(replace(started, failures=failures + 1 if errors else 0, error="; ".join(errors)))
+
+    def _order_usable_names(self, current: Bundle | None, names: list[str], *, force: bool) -> list[str]:
+        """Order ``names``, and again without those that the CA refuses. Return a message for each failed order."""
+        errors: list[str] = []
+        while names:
+            print(f"ordering a certificate for {', '.join(names)}", flush=True)
+            try:
+                self._order(names)
+                break
+            except (dehydrated.OrderError, ValueError, OSError) as error:
+                output = error.output if isinstance(error, dehydrated.OrderError) else ""
+                if not (refused := dehydrated.list_refused_names(output, names)):
+                    return [*errors, f"the last order failed: {error}"]
+                errors.append(f"the CA refused {', '.join(refused)}: {error}")
+            usable = set(names).difference(refused)
+            names = schedule.choose_names(current, self.names, usable, self.values.directory, time.time(), force=force)
+        return errors
 
     def _order(self, names: list[str]) -> None:
         key, chain = dehydrated.order_certificate(
@@ -139,6 +173,17 @@ class CertificateManager:
                 return  # A reload would stop Apache. The status reports the broken configuration.
             web_server.reload_apache()
         self._reloaded_for = current
+
+
+@contextmanager
+def _lock_certificate() -> Generator[None]:
+    """Keep the service and a forced renewal on this node from ordering at the same time."""
+    path = LOCAL_BUNDLE_PATH.with_name("lock")
+    path.parent.mkdir(mode=0o700, exist_ok=True)
+    path.touch(0o600)
+    with path.open() as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 def _write_private_file(path: Path, text: str) -> None:

@@ -2,6 +2,7 @@
 
 import json
 import time
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -24,9 +25,12 @@ class AcmeReport:
     lifetime: float = 0.0  # In seconds; 0 without a certificate.
 
 
-def build_report(current: Bundle | None, state: OrderState, now: float) -> AcmeReport:
-    reason = "; ".join(filter(None, (state.waiting, state.error)))
+def build_report(current: Bundle | None, state: OrderState, now: float, overdue: Sequence[str] = ()) -> AcmeReport:
+    """Describe the certificate. ``overdue`` are the names that it should cover by now and does not."""
+    reason = state.reason
     problem = f"{state.failures} orders failed: {reason}" if state.failures >= ALERT_AFTER_FAILURES else ""
+    if overdue:
+        problem = f"no certificate for {', '.join(overdue)}: {reason or 'the order is pending'}"
     if current is None:
         return AcmeReport(f"self-signed certificate for now: {reason or 'the first order is pending'}", problem)
     end = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(current.expires_at))

@@ -20,6 +20,11 @@ class OrderState:
     error: str = ""  # Why the last order failed.
     waiting: str = ""  # Why no order, or none for all names, can be placed now.
 
+    @property
+    def reason(self) -> str:
+        """Everything that stands in the way of a complete certificate, or an empty string."""
+        return "; ".join(filter(None, (self.waiting, self.error)))
+
     def can_order(self, request: str, now: float) -> bool:
         """Return True if enough time has passed since the last order. Changed settings get the shortest delay."""
         failures = self.failures if request == self.request else 0
@@ -31,16 +36,25 @@ def is_renewal_due(current: Bundle | None, directory: str, now: float) -> bool:
 
 
 def choose_names(
-    current: Bundle | None, names: Sequence[str], reachable: Collection[str], directory: str, now: float
+    current: Bundle | None,
+    names: Sequence[str],
+    usable: Collection[str],
+    directory: str,
+    now: float,
+    *,
+    force: bool = False,
 ) -> list[str]:
-    """Return the names to order now, or an empty list.
+    """Return the names to order now, or an empty list. With ``force``, the renewal counts as due.
 
-    A name whose DNS does not point here is left out. If the current certificate covers it, the order waits until a
-    sixth of the lifetime is left, so that a passing DNS failure does not cost a name.
+    A name that is not ``usable`` is left out. If the current certificate covers it, the order waits until a sixth of
+    the lifetime is left, so that a passing failure does not cost a name. A new name or CA waits only for the first of
+    ``names``, which is the site's main name.
     """
-    chosen = [name for name in names if name in reachable]
+    chosen = [name for name in names if name in usable]
     if current is None:
         return chosen
-    if current.names.intersection(names).difference(chosen) and now < current.expires_at - current.lifetime / 6:
+    lost = current.names.intersection(names).difference(chosen)
+    is_urgent = current.directory != directory or not current.names.issuperset(chosen)
+    if lost and now < current.expires_at - current.lifetime / 6 and (names[0] in lost or not is_urgent):
         return []
-    return chosen if is_renewal_due(current, directory, now) or not current.names.issuperset(chosen) else []
+    return chosen if force or is_urgent or is_renewal_due(current, directory, now) else []

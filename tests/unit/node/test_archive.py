@@ -180,6 +180,7 @@ def test_a_change_of_shared_code_is_one_of_all_that_use_it(node, before):
     node.changes["webha_node/system/vip.py"] = "# more\n"
     assert changed(node, before) == {
         "acme",
+        "acme-renewal",
         "backup",
         "departure",
         "docroot-keeper",

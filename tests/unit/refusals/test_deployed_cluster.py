@@ -63,6 +63,10 @@ def test_a_rotation_of_nothing():
     assert "say what to rotate with --data part=" in deployed("tasks/rotate.py")
 
 
+def test_a_rotation_of_the_acme_certificate_is_refused_without_acme():
+    assert "so the nodes order no certificate" in deployed("tasks/rotate.py", part="acme")
+
+
 def test_a_replacement_of_no_node_or_of_one_that_is_none():
     assert "say which node's machine is new with --data node=NAME" in deployed("tasks/replace.py")
     assert "node is 'other', but must be one of nodoha, nodoha2, nodoha3" in deployed("tasks/replace.py", node="other")

@@ -9,6 +9,7 @@ import pytest
 from webha.ground.inventory import Node
 from webha.secrets import certificates, credentials, keys, rotation
 from webha.secrets.decisions import find_foreign_ca_problems
+from webha.settings.schema import find_invalid_value_problems
 
 NODES = tuple(Node(name, f"10.0.0.{number}", f"{name}.example.org") for number, name in enumerate(("a", "b", "c"), 1))
 DATA = SimpleNamespace(
@@ -150,3 +151,8 @@ def test_nodes_of_another_authority_are_not_given_ours(folder: Path) -> None:
     assert said.startswith("a: the nodes trust another authority")
     assert "galera_tls=False" in said
     assert folder.exists()
+
+
+@pytest.mark.parametrize("part", rotation.ROTATABLE_PARTS)
+def test_every_part_is_accepted_on_the_command_line(part):
+    assert find_invalid_value_problems({"part": part}) == []

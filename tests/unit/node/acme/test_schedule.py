@@ -6,7 +6,7 @@ import pytest
 
 from webha_node.acme import report
 from webha_node.acme.bundle import Bundle
-from webha_node.acme.dehydrated import summarize_failure
+from webha_node.acme.dehydrated import list_refused_names, summarize_failure
 from webha_node.acme.schedule import OrderState, choose_names
 
 DAY, CA = 86400, "https://ca.example.org/dir"
@@ -34,6 +34,15 @@ def test_names_to_order(current, reachable, day, expected):
     assert choose_names(current, ["a", "b"], reachable, CA, day * DAY) == expected
 
 
+@pytest.mark.parametrize(("usable", "expected"), [(["a", "c"], ["a", "c"]), (["b", "c"], [])], ids=["alias", "main"])
+def test_a_new_name_waits_for_a_failing_main_name_but_not_for_a_failing_alias(usable, expected):
+    assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], usable, CA, DAY) == expected
+
+
+def test_a_failing_alias_does_not_block_the_change_to_another_ca():
+    assert choose_names(build_bundle("a", "b"), ["a", "b"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
+
+
 def test_a_certificate_of_another_ca_is_replaced_at_once():
     assert choose_names(build_bundle("a"), ["a"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
 
@@ -55,7 +64,7 @@ def test_a_late_renewal_is_a_problem_long_before_the_certificate_ends(days, quie
     assert "was not renewed: the CA is not reachable" in report.build_report(current, state, alert_day * DAY).problem
 
 
-def test_waiting_for_dns_is_no_problem_but_repeated_failures_are():
+def test_waiting_for_dns_is_no_problem_at_first_but_repeated_failures_are():
     assert report.build_report(None, OrderState(waiting="waiting for DNS"), DAY).problem == ""
     assert report.build_report(None, OrderState(failures=3, error="refused"), DAY).problem == "3 orders failed: refused"
 
@@ -68,3 +77,16 @@ def test_a_missing_damaged_or_old_report_is_a_problem(text):
 def test_the_cas_explanation_is_preferred_to_the_clients():
     assert summarize_failure('ERROR: Challenge is invalid!\n["error","detail"]\t"404 at a"\n') == "404 at a"
     assert summarize_failure("ERROR: Problem connecting to server\n") == "Problem connecting to server"
+
+
+@pytest.mark.parametrize(
+    ("detail", "refused"),
+    [
+        (r"Error finalizing order :: Rechecking CAA for \"www.example.org\" failed.", ["www.example.org"]),
+        ("CAA record for example.org.", ["example.org"]),
+        ("The service is down for maintenance. See https://status.example.org", []),
+    ],
+)
+def test_only_a_name_in_the_cas_explanation_counts_as_refused(detail, refused):
+    output = f'Processing example.org with alternative names: www.example.org\n  "detail": "{detail}",\n'
+    assert list_refused_names(output, ["example.org", "www.example.org"]) == refused
