@@ -215,7 +215,7 @@ def a_clock_that_was_ahead() -> dict[str, Any]:
     )
     made = refusal(backup())
     drill = pyinfra("tasks/drill.py", *WITH, "-y")
-    found = re.search(r"the restore point ([0-9a-f]{8,}) works|refused: (.*)", drill.text)
+    found = re.search(r"the restore point ([0-9a-f]{8,}) works|(?:refused|failed): (.*)", drill.text)
     on(
         "nodoha",
         (

@@ -16,10 +16,9 @@ from pyinfra.api.state import State, StateStage
 import webha
 from webha.cli.terminal import StatusLine
 from webha.run import changes, failure, progress, pyinfra_patches
-from webha.run.command_line import describe_failed_logins
 
 _HOST_PREFIX_PATTERN = re.compile(r"\[([^\]]+)\] +(.*)", re.DOTALL)
-_HOST_COUNT_MESSAGE_PATTERN = re.compile(r"No hosts remaining!|Over \d+% of hosts failed.*")
+_KIND_PREFIX_PATTERN = re.compile("^(refused|failed): ")
 
 
 class StepDisplay(progress.Progress):
@@ -89,20 +88,26 @@ def list_planned_changes(state: State) -> dict[str, tuple[str, ...]]:
 def print_error(message: str, is_refusal: bool) -> None:
     """Print why the run ended. A line that several nodes share appears once."""
     operation, lines = failure.get_failed_operation()
-    is_about_host_count = _HOST_COUNT_MESSAGE_PATTERN.fullmatch(message) is not None
+    is_about_host_count = failure.is_about_host_count(message)
     heading = "Refused" if is_refusal else "Failed"
     place = f" in {operation.split(' | ')[-1]}" if operation else ""
-    details = [*(_merge_host_lines(lines) if operation else []), *([] if is_about_host_count else [message])]
+    details = [
+        *(_merge_host_lines(lines) if operation or is_about_host_count else []),
+        *([] if is_about_host_count else [message]),
+    ]
     click.secho(f"{heading}{place}:", fg="red", bold=True, nl=False, err=True)
     click.echo(("\n    " if operation else " ") + "\n    ".join(details or ["see the messages above"]), err=True)
 
 
 def _merge_host_lines(lines: Iterable[str]) -> list[str]:
+    names = {host.name for host in _handler.state.inventory} if _handler.state else set()
     lines_by_host: dict[str, list[str]] = {}
     for line in lines:
         match = _HOST_PREFIX_PATTERN.fullmatch(line)
         host, text = match.groups() if match else ("", line)
-        lines_by_host.setdefault(host, []).append(text.removeprefix("refused: "))
+        text = _KIND_PREFIX_PATTERN.sub("", text)
+        # An operation that works on other nodes names them itself. Its own host would be misleading.
+        lines_by_host.setdefault("" if re.split("[:,]", text)[0] in names else host, []).append(text)
     hosts_by_output: dict[tuple[str, ...], list[str]] = {}
     for host, output in sorted(lines_by_host.items()):
         hosts_by_output.setdefault(tuple(output), []).append(host)
@@ -141,8 +146,8 @@ def _print_plan(state: State) -> None:
 
 
 def _print_results(state: State) -> None:
-    if state.failed_hosts:
-        print_error(describe_failed_logins(state), is_refusal=False)
+    if state.failed_hosts:  # only with a config.py of the user's own, which lets the run go on
+        print_error(f"the run did not finish on {', '.join(sorted(map(str, state.failed_hosts)))}", is_refusal=False)
         return
     count = len(changes.find_changed_operations(state, _list_all_host_operations(state)))
     outcome = f"{count} of {len(state.op_meta)} operations changed something" if count else "nothing changed"

@@ -6,17 +6,16 @@ from gevent import monkey
 monkey.patch_all()  # before any other import, as pyinfra's own command does
 
 import os
-import signal
 import sys
 from collections.abc import Callable
 from typing import Any
 
 import click
 from pyinfra.api.exceptions import PyinfraError
-from pyinfra.api.state import State, StateStage
+from pyinfra.api.state import State
 
 from webha.cli import display, exit_codes, hints
-from webha.run import changes, failure, pyinfra_patches, summary
+from webha.run import failure, outcome, pyinfra_patches, summary
 from webha.status.screen import UnhealthyError
 
 
@@ -29,9 +28,9 @@ class Run:
 
     def execute(self, command_line: Callable[[], None]) -> None:
         """Run pyinfra's command line, and exit with the code for the outcome."""
-        signal.signal(signal.SIGINT, lambda *_: sys.exit(exit_codes.INTERRUPTED))  # pyinfra would exit with 0
         pyinfra_patches.wrap_connect(self._connect)
         pyinfra_patches.replace_prompts(self._confirm)
+        outcome.require_completion()
         if self.is_compact:
             display.install()
         try:
@@ -44,12 +43,6 @@ class Run:
             else:
                 error.show()
             sys.exit(exit_codes.REFUSED if is_refusal else exit_codes.FAILED)
-        except SystemExit as ending:
-            if ending.code in (exit_codes.INTERRUPTED, exit_codes.REFUSED):
-                summary.end_failed_run()
-            if ending.code == exit_codes.INTERRUPTED:
-                click.echo("\nInterrupted. Run the same command again to finish.", err=True)
-            raise
 
     def _connect(self, connect: Callable[[State], None], state: State) -> None:
         self.state = state
@@ -65,20 +58,18 @@ class Run:
         try:
             if click.confirm("Apply these changes?", err=True):
                 return True
-            click.echo("Nothing was changed.", err=True)
+            message = "Nothing was changed."
         except click.Abort:
-            click.echo("\nNothing was changed. To run without this question, add --yes.", err=True)
+            message = "\nNothing was changed. To run without this question, add --yes."
+        summary.end_failed_run()
+        click.echo(message, err=True)
         sys.exit(exit_codes.REFUSED)
 
     def _is_refusal(self, error: click.ClickException) -> bool:
         """Return True if a check stopped the run, and False if something failed."""
         if not _is_expected(error) or isinstance(_get_cause(error), UnhealthyError):
             return False
-        if self.state is None or error.message.startswith("nothing was changed"):
-            return True
-        if self.state.current_stage < StateStage.Execute:
-            return not self.state.failed_hosts
-        return changes.has_check_refused(self.state)
+        return self.state is None or outcome.is_refusal(self.state, error.message)
 
 
 def _get_cause(error: click.ClickException) -> Any:

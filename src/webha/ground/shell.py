@@ -2,10 +2,16 @@
 
 from collections.abc import Sequence
 from shlex import quote
+from typing import Any
 
 from pyinfra.api.command import QuoteString, StringCommand
+from pyinfra.api.host import Host
+from pyinfra.api.state import State
+from pyinfra.api.util import print_host_combined_output
+from pyinfra.connectors.util import CommandOutput, OutputLine
 
 from webha.ground.probe import SET_ENGLISH_LOCALE
+from webha_node.system.refusal import REFUSED_PREFIX
 
 
 def build_command(*words: str) -> StringCommand:
@@ -31,11 +37,25 @@ def build_script(text: str, *arguments: str, stdin: str | Sequence[str] | None =
 
 
 class Refusal(StringCommand):
-    """A command that only prints a reason and fails."""
+    """A command that only prints a reason and fails. It is not sent to the node, which may be gone by then."""
+
+    prefix = REFUSED_PREFIX
+
+    def __init__(self, reason: str) -> None:
+        self.message = f"{self.prefix}{reason}"
+        super().__init__("printf", "'%s\\n'", QuoteString(self.message), ">&2;", "exit", "1")
+
+    def execute(self, state: State, host: Host, connector_arguments: Any) -> tuple[bool, CommandOutput]:  # noqa: ARG002
+        output = CommandOutput([OutputLine("stderr", line) for line in self.message.splitlines()])
+        if state.print_output:  # pyinfra then leaves it to the connector
+            print_host_combined_output(host, output)
+        return False, output
 
 
 class FailureReport(Refusal):
     """A refusal to go on because work has failed, rather than because of a check."""
+
+    prefix = "failed: "
 
 
 class RefusedError(Exception):
@@ -51,7 +71,7 @@ def build_refusal(reason: str, kind: type[Refusal] = Refusal) -> Refusal:
     This is a command rather than an exception, because an exception in an operation ends the run before the other hosts
     can report their findings. Without ``-y`` it would even end the run during change detection.
     """
-    return kind("printf", "'%s\\n'", QuoteString(f"refused: {reason}"), ">&2;", "exit", "1")
+    return kind(reason)
 
 
 def build_wait_command(

@@ -1,6 +1,6 @@
 """The check that lets backups, rollbacks and partial restores run while a minority of the nodes is down."""
 
-from functools import partial
+from pyinfra.context import state
 
 from webha.replace.decisions import find_absence_problems
 from webha.replace.facts import ClusterMembership
@@ -14,8 +14,9 @@ def tolerate_absent_nodes() -> None:
         return
     absent = {node.name: node.address for node in context.start_run() if node.name in names}
     settings = context.get_settings()
+    limit_advice = [] if state.limit_hosts is None else ["--limit leaves out nodes: run without it"]
     survey.run_preflight_check(
-        partial(find_absence_problems, absent),
+        lambda memberships: (problems := find_absence_problems(absent, memberships)) and [*problems, *limit_advice],
         ClusterMembership(),
         volume=settings.gluster_volume,
         brick=settings.gluster_brick,

@@ -17,6 +17,7 @@ from pyinfra.api.state import State, StateStage
 from webha.ground.shell import Refusal
 from webha.run.pyinfra_patches import get_executed_commands, is_marked_as_changing
 from webha_node.system.lock import LockHolder, sanitize_for_display
+from webha_node.system.refusal import REFUSED_PREFIX
 
 StartedOperations = Iterable[tuple[Host, str]]  # pairs of host and operation hash
 
@@ -67,16 +68,16 @@ def determine_run_result(state: State, started: StartedOperations) -> str:
     """Return how the run is ending: "done", "refused", "failed" or "interrupted" (by the user)."""
     if state.current_stage >= StateStage.Disconnect:
         return "failed" if state.failed_hosts else "done"
-    if any(_has_refused(_get_operation_meta(state, host, op_hash)) for host, op_hash in started):
+    if any(has_refused(_get_operation_meta(state, host, op_hash)) for host, op_hash in started):
         return "refused"
     return "interrupted" if isinstance(sys.exc_info()[1], (SystemExit, KeyboardInterrupt)) else "failed"
 
 
-def has_check_refused(state: State) -> bool:
-    """Return True if operations have failed, and each because a check refused to go on."""
-    metas = [operation.operation_meta for host in state.failed_hosts for operation in state.ops[host].values()]
-    failed = [meta for meta in metas if meta.is_complete() and meta.did_error()]
-    return bool(failed) and all(type(get_executed_commands(meta)[-1]) is Refusal for meta in failed)
+def has_refused(meta: OperationMeta) -> bool:
+    """Return True if a check stopped the operation, whether on the control machine or on a node."""
+    return (
+        meta.is_complete() and meta.did_error() and any(line.startswith(REFUSED_PREFIX) for line in meta.stderr_lines)
+    )
 
 
 def get_operation_name(state: State, op_hash: str) -> str:
@@ -101,9 +102,5 @@ def _get_operation_meta(state: State, host: Host, op_hash: str) -> OperationMeta
     return state.ops[host][op_hash].operation_meta
 
 
-def _has_refused(meta: OperationMeta) -> bool:
-    return meta.is_complete() and meta.did_error() and isinstance(get_executed_commands(meta)[-1], Refusal)
-
-
 def _has_only_refused(meta: OperationMeta) -> bool:
-    return _has_refused(meta) and len(get_executed_commands(meta)) == 1
+    return has_refused(meta) and [type(command) for command in get_executed_commands(meta)] == [Refusal]

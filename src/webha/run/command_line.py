@@ -14,11 +14,11 @@ from pyinfra.connectors.ssh_util import raise_connect_error
 from pyinfra.context import config
 
 from webha.ground.package_data import TASKS_DIR
-from webha.run import failure, pyinfra_patches, user_files
+from webha.run import failure, outcome, pyinfra_patches, user_files
 from webha.run.pyinfra_patches import get_cli_parameter
 
 STATUS_TASK_FILE = "status.py"
-CLOUD_TASK_FILE, RESET_TASK_FILE = "cloud.py", "reset.py"  # these can do their job on the control machine alone
+CLOUD_TASK_FILE, RESET_TASK_FILE = "cloud.py", "reset.py"  # these can work on the control machine alone
 # These tasks decide themselves which nodes they need.
 EMERGENCY_TASK_FILES = ("backup.py", "recover.py", "restore.py", "rollback.py")
 SSH_BANNER_TIMEOUT_SECONDS = 4  # status task only: its queries take 10 s of the 15 s it has in total
@@ -55,53 +55,29 @@ def configure() -> None:
     pyinfra_patches.install_fast_introspection()
     is_status_run = get_deploy_files() == [STATUS_TASK_FILE]
     is_emergency_run = any(get_deploy_files() == [name] for name in EMERGENCY_TASK_FILES)
-    config.FAIL_PERCENT = 100 if is_status_run or is_emergency_run else 0
+    config.FAIL_PERCENT = fail_percent = 100 if is_status_run or is_emergency_run else 0
     config.CONNECT_TIMEOUT = LOGIN_TIMEOUT_SECONDS
+
+    def connect_without_asking(connect: Callable[[State], None], state: State) -> None:
+        # Without -y, pyinfra would ask whether to go on without the hosts that fail (cli.py, _set_fail_prompts).
+        state.config.FAIL_PERCENT, state.should_raise_failed_hosts = fail_percent, None
+        connect(state)
+
+    if _needs_nodes():
+        pyinfra_patches.wrap_connect(connect_without_asking)
+        outcome.require_nodes(reports_failed_logins=is_status_run)
     if is_status_run:
-        # Without -y, pyinfra asks whether to continue without the unreachable nodes. Nothing is executed anyway.
-        pyinfra_patches.confirm_all_prompts()
         pyinfra_patches.wrap_ssh_connect(_connect_with_timeout)
-    elif _needs_nodes():
-        pyinfra_patches.wrap_connect(_connect_or_stop)
-    pyinfra_patches.wrap_prompt(_ask_or_stop)
+    outcome.require_completion()
     pyinfra_patches.wrap_error_display(failure.show_error)
 
 
 def _needs_nodes() -> bool:
     """Return True if the run has one of the package's deploy files, and that file works on the nodes."""
     own_files = {"deploy.py", *(path.name for path in TASKS_DIR.glob("*.py"))} - {CLOUD_TASK_FILE}
+    if get_raw_cli_data().get("layer", "").strip('"') == "cloud":
+        own_files.discard(RESET_TASK_FILE)
     return not own_files.isdisjoint(get_deploy_files())
-
-
-def _connect_or_stop(connect: Callable[[State], None], state: State) -> None:
-    """Connect to the hosts, and stop the run if too many logins fail or if it reaches no node.
-
-    Otherwise the tasks would run for the control machine alone, where they do nothing and succeed.
-    """
-    try:
-        connect(state)
-    except PyinfraError as error:
-        if not state.failed_hosts:
-            raise
-        raise PyinfraError(describe_failed_logins(state)) from error
-    if any(host.name != "@local" for host in state.active_hosts):
-        return
-    if state.failed_hosts:
-        raise PyinfraError(describe_failed_logins(state))
-    if state.limit_hosts is not None and get_deploy_files() != [RESET_TASK_FILE]:
-        raise PyinfraError("nothing was changed, because --limit leaves out every node: run without it")
-
-
-def describe_failed_logins(state: State) -> str:
-    names = ", ".join(sorted(host.name for host in state.failed_hosts))
-    return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py."
-
-
-def _ask_or_stop(ask: Callable[[str], bool], question: str) -> bool:
-    try:
-        return ask(question)
-    except EOFError:
-        raise PyinfraError("nobody answered the question. To run without it, add -y") from None
 
 
 def get_ssh_transport(connector: object) -> Transport | None:

@@ -243,10 +243,12 @@ def start_run() -> tuple[Node, ...]:
     cluster_nodes = load_inventory_nodes()
     hosts = get_run_hosts()
     unreachable = [name for name in list_unreachable_nodes() if name not in get_run_plan().absent_nodes]
+    if unreachable and state.limit_hosts is not None:
+        raise PyinfraError(f"This run leaves out {', '.join(unreachable)}. A run needs every node: run without --limit")
     if unreachable:
         raise PyinfraError(
             f"Cannot reach {', '.join(unreachable)}. A run needs every node. "
-            "Check the machine, its address and key in inventory.py, and run without --limit"
+            "Check the machine, its address and key in inventory.py"
         )
     connection.detect_dead_node(command_line.get_ssh_transport(host.connector))
     _abort_run_on_node_failure(hosts)

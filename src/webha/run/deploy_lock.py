@@ -9,7 +9,6 @@ but does not acquire it.
 """
 
 import signal
-import sys
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
@@ -26,7 +25,7 @@ from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock
 from webha.lock.state import decode_lock as parse_lock
-from webha.run import changes, fact_cache, pyinfra_patches, summary
+from webha.run import changes, fact_cache, outcome, pyinfra_patches, summary
 from webha.run.remote import query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
 
@@ -237,7 +236,7 @@ def _exit_on_signals() -> None:
     """Make SIGTERM and SIGHUP end the run like Ctrl-C, unless they already have a handler."""
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(signal_number) is signal.SIG_DFL:
-            signal.signal(signal_number, lambda number, _: sys.exit(128 + number))
+            signal.signal(signal_number, outcome.exit_interrupted)
 
 
 @contextmanager

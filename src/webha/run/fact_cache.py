@@ -17,6 +17,7 @@ from functools import partial, wraps
 from typing import Any, ParamSpec, TypeVar, cast
 from weakref import WeakSet
 
+from paramiko import SSHException
 from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, pop_global_arguments
 from pyinfra.api.arguments_typed import PyinfraOperation
 from pyinfra.api.command import PyinfraCommand
@@ -35,6 +36,7 @@ T = TypeVar("T")
 Commands = Generator[PyinfraCommand, None, None]
 _prefetchable_operations: WeakSet[OperationMeta] = WeakSet()
 
+CONNECTION_ENDED_MESSAGE = "the connection ended: the node is off or out of reach. When it answers, run this again"
 CACHE_TTL_SECONDS = 60.0  # the user may take long to confirm a run, and nodes also change on their own
 
 
@@ -232,9 +234,9 @@ def _read_uncached(read: Callable[[], T]) -> T:
 def _send_to_node(original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
     try:
         return original(*arguments, **kwargs)
-    except EOFError as error:
-        # paramiko raises this when a node is gone. pyinfra would treat it as an internal error and print a traceback.
-        raise ConnectionError("the connection ended: the node is off or out of reach") from error
+    except (EOFError, SSHException, ConnectionError) as error:
+        # paramiko raises these when a node is gone. pyinfra would print a traceback for the first.
+        raise ConnectionError(CONNECTION_ENDED_MESSAGE) from error
 
 
 def _raise_if_cache_only() -> None:

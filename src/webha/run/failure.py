@@ -4,6 +4,7 @@ pyinfra's own last line only says that hosts have failed.
 """
 
 import logging
+import re
 from collections.abc import Callable
 
 import click
@@ -16,7 +17,10 @@ from webha.ground.fact import UnreadableFactError
 from webha.run import pyinfra_patches, summary
 
 _HEAD_TAIL_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
-_IGNORED_MESSAGES = ("Error: executed ", "Error: could not process fact")  # pyinfra logs these after the cause
+# pyinfra logs these after the cause, and a host's name alone for an empty line.
+_IGNORED_LINE_PATTERN = re.compile(r"Error: (executed |could not (process|load) fact)|^(\[[^]]*\])?$")
+_HOST_COUNT_MESSAGE_PATTERN = re.compile(r"No hosts remaining!|Over \d+% of hosts failed.*")
+_SOCKET_ERROR_PATTERN = re.compile(r"Command socket/SSH error: ConnectionError\('(.*)',\)")
 
 
 class ErrorRecorder(logging.Handler, BaseStateCallback):
@@ -32,17 +36,18 @@ class ErrorRecorder(logging.Handler, BaseStateCallback):
 
     def emit(self, record: logging.LogRecord) -> None:
         line = click.unstyle(record.getMessage()).strip()
-        if not any(text in line for text in _IGNORED_MESSAGES):
+        if not _IGNORED_LINE_PATTERN.search(line):
+            line = _SOCKET_ERROR_PATTERN.sub(r"\1", line)
             self.lines.append(line.replace(f"{UnreadableFactError.__name__}: ", ""))
 
     def describe_failure(self) -> str:
-        """Return the failed operation and its error lines, or an empty string if none failed."""
-        if not (self.operation and self.lines):
+        """Return the error lines under the name of the failed operation, or an empty string if there are none."""
+        if not self.lines:
             return ""
         lines = self.lines
         if len(lines) > 2 * _HEAD_TAIL_LINES + 1:
             lines = [*lines[:_HEAD_TAIL_LINES], "… (all lines are above)", *lines[-_HEAD_TAIL_LINES:]]
-        return "\n    ".join([f"--> Failed in {self.operation}:", *lines])
+        return "\n    ".join([f"--> Failed in {self.operation or 'the checks before any change'}:", *lines])
 
 
 _recorder = ErrorRecorder()
@@ -64,9 +69,15 @@ def get_failed_operation() -> tuple[str, list[str]]:
     return _recorder.operation, _recorder.lines
 
 
+def is_about_host_count(message: str) -> bool:
+    """Return True if ``message`` is pyinfra's own error, which only says that hosts have failed."""
+    return _HOST_COUNT_MESSAGE_PATTERN.fullmatch(message) is not None
+
+
 def show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
     """Print the run's notes, and then the error that ends it."""
     summary.end_failed_run()
     show(error, *arguments)
-    if cause := _recorder.describe_failure():
+    has_cause = _recorder.operation or is_about_host_count(getattr(error, "message", ""))
+    if has_cause and (cause := _recorder.describe_failure()):
         click.echo(cause, err=True)

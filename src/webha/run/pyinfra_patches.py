@@ -62,19 +62,18 @@ def is_cli_loaded() -> bool:
 
 def get_cli_parameter(name: str) -> Any:
     """Return the value of the argument or option ``name`` on pyinfra's command line."""
+    return _parse_command_line(tuple(sys.argv[1:])).get(name) or ()
+
+
+@cache
+def _parse_command_line(words: tuple[str, ...]) -> Any:
     # With resilient_parsing, click does not prompt, validate or run anything (see click's Context).
-    cli_context = _get_attribute("pyinfra_cli.cli", "cli").make_context("pyinfra", sys.argv[1:], resilient_parsing=True)
-    return cli_context.params.get(name) or ()
+    return _get_attribute("pyinfra_cli.cli", "cli").make_context("pyinfra", list(words), resilient_parsing=True).params
 
 
 def run_deploy_file(path: str) -> None:
     """Run a deploy file the way the command line does, so that its operations are ordered by their lines."""
     _get_attribute("pyinfra_cli.util", "exec_file")(path)
-
-
-def confirm_all_prompts() -> None:
-    """Answer yes to the command line's questions."""
-    _replace_attribute("pyinfra_cli.cli", "_do_confirm", lambda _question: True)
 
 
 def run_command_line(wrapper: Wrapper) -> None:
@@ -102,6 +101,11 @@ def replace_output(set_up_logging: Wrapper, print_plan: Wrapper, print_results: 
 def wrap_connect(wrapper: Wrapper) -> None:
     """Wrap the function that connects to all hosts at the start of a run."""
     _wrap_function("pyinfra_cli.cli", "connect_all", wrapper)
+
+
+def wrap_execution(wrapper: Wrapper) -> None:
+    """Wrap the function that runs all operations."""
+    _wrap_function("pyinfra_cli.cli", "run_ops", wrapper)
 
 
 def wrap_prompt(wrapper: Wrapper) -> None:

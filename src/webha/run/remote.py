@@ -22,9 +22,22 @@ from webha.ground.fact import Probe, set_fact_source
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
+from webha_node.system.refusal import REFUSED_PREFIX
 
 T = TypeVar("T")
 _OUTPUT_MARKER = "@@webha-output"  # anything before it comes from the login shell, such as a greeting in .bashrc
+
+
+class CommandError(PyinfraError):
+    """The error of a command that ran on a node and failed. ``stdout`` is its whole output."""
+
+    def __init__(self, message: str, stdout: str) -> None:
+        super().__init__(message)
+        self.stdout = stdout
+
+
+class NodeRefusedError(PyinfraError):
+    """The error of a command that a check on the node stopped before it changed anything."""
 
 
 def get_fact_from_hosts(fact: Any, names: Iterable[str], **arguments: Any) -> dict[str, Any]:
@@ -117,7 +130,11 @@ def run_or_raise(
     stdout = str(output.stdout).split(_OUTPUT_MARKER, 1)[-1].removeprefix("\n")
     if not succeeded:
         errors = [line for line in output.stderr_lines if not line.startswith("sudo: unable to resolve host")]
-        raise PyinfraError(f"{node.name}: {' '.join(errors[-3:]) or stdout[-300:] or 'the connection was lost'}")
+        if refusal := next((line for line in errors if line.startswith(REFUSED_PREFIX)), None):
+            reason = " ".join(errors[errors.index(refusal) :]).removeprefix(REFUSED_PREFIX)
+            raise NodeRefusedError(f"{node.name}: {reason}")
+        reason = " ".join(errors[-3:]) or " ".join(stdout.split())[-300:] or "the connection was lost"
+        raise CommandError(f"{node.name}: {reason}", stdout)
     return stdout
 
 
@@ -127,18 +144,23 @@ def run_or_refuse(work: Callable[[], object], format_error: Callable[[str], str]
     ``format_error`` turns the error into the refusal's message. An exception inside an operation would end the run
     before it could tell the user what to do.
     """
-    errors: list[str] = []
+    errors: list[BaseException] = []
 
     def try_work() -> None:
         try:
             work()
         except (PyinfraError, OSError, ValueError) as error:
-            errors.append(str(error))
+            errors.append(error)
 
     yield FunctionCommand(try_work, (), {})
     if errors:
-        yield shell.build_refusal(format_error(errors[0]), shell.FailureReport)
+        kind = shell.Refusal if _is_caused_by_refusal(errors[0]) else shell.FailureReport
+        yield shell.build_refusal(format_error(str(errors[0])), kind)
     return not errors
+
+
+def _is_caused_by_refusal(error: BaseException | None) -> bool:
+    return error is not None and (isinstance(error, NodeRefusedError) or _is_caused_by_refusal(error.__cause__))
 
 
 def needs_action(verdict: Verdict) -> bool:
@@ -200,20 +222,29 @@ class NodeRunner:
 
 def run_in_parallel(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:
     """Run ``calls`` in parallel and return their results; raise one PyinfraError that lists all failures."""
-    errors: list[str] = []
+    errors: list[PyinfraError] = []
 
     def try_call(call: Callable[[], str]) -> str:
         try:
             return call()
         except PyinfraError as error:
-            errors.append(str(error))
+            errors.append(error)
             return ""
 
     jobs = {name: gevent.spawn(try_call, call) for name, call in calls.items()}
     gevent.joinall(list(jobs.values()))
     if errors:
-        raise PyinfraError("; ".join(sorted(errors)))
+        kind = NodeRefusedError if all(map(_is_caused_by_refusal, errors)) else PyinfraError
+        raise kind(_merge_node_errors(map(str, errors)))
     return {name: str(job.value) for name, job in jobs.items()}
+
+
+def _merge_node_errors(messages: Iterable[str]) -> str:
+    """Join messages of the form "NODE: reason". A reason that several nodes share appears once."""
+    nodes_by_reason: dict[str, list[str]] = {}
+    for node, separator, reason in sorted(message.partition(": ") for message in messages):
+        nodes_by_reason.setdefault(f"{separator}{reason}", []).append(node)
+    return "; ".join(f"{', '.join(nodes)}{reason}" for reason, nodes in nodes_by_reason.items())
 
 
 def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) -> T | None:

@@ -17,6 +17,12 @@ _sizes_by_node: dict[str, str] = {}
 _always_shown_rows = {"at risk", "sizes"}  # the other rows appear only if the run saw the page being served
 
 
+class _Verbatim(str):
+    """A note in which ``webha`` must not translate anything."""
+
+    __slots__ = ()
+
+
 def add_final_note(sentence: str) -> None:
     """Print ``sentence`` once on standard error, after pyinfra's own results."""
     if fact_cache.defer_output(lambda: add_final_note(sentence)):
@@ -24,6 +30,12 @@ def add_final_note(sentence: str) -> None:
     _register_exit_handler()
     if sentence not in _notes:
         _notes.append(sentence)
+
+
+def add_program_output(text: str) -> None:
+    """Print the output of one of the user's programs among the final notes, exactly as it is."""
+    if text:
+        add_final_note(_Verbatim(text))
 
 
 def set_summary_rows(**rows: str) -> None:
@@ -65,15 +77,24 @@ def report_page_served(address: str, active_node: str) -> None:
 def end_failed_run() -> None:
     """Print the notes now, without the summary of a successful run, so that the error comes last."""
     if _notes:
-        print("\n".join(["", *_notes, ""]), file=sys.stderr)
+        _print_lines(["", *_notes, ""])
     _notes.clear()
     _rows.clear()
 
 
 def format_summary() -> str:
+    return "\n".join(_list_summary_lines())
+
+
+def _list_summary_lines() -> list[str]:
     is_served = any(name in _rows for name in _ACTIVE_NODE_ROWS)
     shown = [name for name in _ROW_ORDER if name in _rows and (name in _always_shown_rows or is_served)]
-    return "\n".join(["", *(f"{name:12}{_rows[name]}" for name in shown), *_notes])
+    return ["", *(f"{name:12}{_rows[name]}" for name in shown), *_notes]
+
+
+def _print_lines(lines: list[str]) -> None:
+    for line in lines:
+        print(line, file=sys.__stderr__ if isinstance(line, _Verbatim) else sys.stderr)
 
 
 def _register_exit_handler() -> None:
@@ -83,4 +104,4 @@ def _register_exit_handler() -> None:
 
 def _print_summary() -> None:
     if _notes or _rows:
-        print(format_summary(), file=sys.stderr)
+        _print_lines(_list_summary_lines())

@@ -7,7 +7,9 @@ import time
 from pathlib import Path
 
 from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import state
 
+from webha.run import outcome
 from webha.run.command_line import STATUS_TASK_FILE, get_deploy_files
 from webha.status.state import Report
 
@@ -49,6 +51,8 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
     if file is not None:
         Path(file).write_text(json.dumps(report.to_json(), indent=2) + "\n")
     if not report.healthy:
+        if getattr(state, "failed_hosts", None) and not outcome.has_reached_a_node(state):
+            raise UnhealthyError(outcome.describe_failed_logins(state))  # the cluster itself may be healthy
         unhealthy = ", ".join(name for name, layer in report.layers.items() if not layer.healthy)
         raise UnhealthyError(f"not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
     sys.exit(0)

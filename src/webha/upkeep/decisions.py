@@ -81,7 +81,8 @@ def describe_stopped_rollout(name: str, order: Sequence[str], reason: str) -> st
     """Return a message on where a rolling change stopped, which nodes are done, and how to resume."""
     position = order.index(name)
     done, rest = ", ".join(order[:position]), ", ".join(order[position + 1 :])
-    parts = [f"stopped at {reason}", f"done: {done}" if done else "", f"not begun: {rest}" if rest else ""]
+    place = "" if reason.startswith((f"{name}:", f"{name} ")) else f"{name}: "  # the cause may be on other nodes
+    parts = [f"stopped at {place}{reason}", f"done: {done}" if done else "", f"not begun: {rest}" if rest else ""]
     return "; ".join(filter(None, parts)) + ". The others serve the site; correct this, then run the same again"
 
 

@@ -18,7 +18,8 @@ from pyinfra.context import inventory
 
 from webha.ground import probe, shell
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
-from webha.run.remote import NodeRunner, run_or_none
+from webha.run.remote import NodeRefusedError, NodeRunner, run_or_none
+from webha_node.system.refusal import REFUSED_PREFIX
 
 JOB_UNIT = "webha-upkeep.service"
 REQUEST_FILE, OUTPUT_FILE = f"{RUNTIME_DIR}/upkeep.asked", f"{RUNTIME_DIR}/upkeep.said"
@@ -61,6 +62,8 @@ def parse_job_result(name: str, lines: Sequence[str]) -> str:
     Raises PyinfraError if the job failed or did not finish.
     """
     last = lines[-1] if lines else ""
+    if last.startswith(REFUSED_PREFIX):
+        raise NodeRefusedError(f"{name}: {last.removeprefix(REFUSED_PREFIX)}")
     if last.startswith(FAILED_PREFIX):
         raise PyinfraError(f"{name}: {last.removeprefix(FAILED_PREFIX)}")
     if last.partition(" ")[0] != DONE_PREFIX:
@@ -76,7 +79,7 @@ def _follow_job_output(nodes: NodeRunner, name: str) -> list[str]:
         started = time.monotonic()
         is_running, lines = _poll_job(nodes, name)
         for line in lines[shown_count:]:
-            if line.partition(" ")[0] != DONE_PREFIX and not line.startswith(FAILED_PREFIX):
+            if line.partition(" ")[0] != DONE_PREFIX and not line.startswith((FAILED_PREFIX, REFUSED_PREFIX)):
                 print(f"    {name}: {line}", file=sys.stderr, flush=True)
         shown_count = len(lines)
         if not is_running:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import IO
 
 from webha_node.backup import consistency, record, repository, staging
-from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.backup.repository import BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
 from webha_node.system import sql, vip
 from webha_node.system.commands import wait_until
@@ -39,7 +39,7 @@ _REQUEST_POLL_SECONDS = (
 _LOCK_POLL_SECONDS = 2.0
 
 
-class RepositoryBusyError(BackupError):
+class RepositoryBusyError(BackupRefusedError):
     """A timeout while waiting for another process to release the cluster-wide backup lock."""
 
 

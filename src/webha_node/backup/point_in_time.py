@@ -10,14 +10,14 @@ from pathlib import Path
 from webha_node.backup import binlog, record, repository, scratch_database, transactions
 from webha_node.backup.binlog import BINLOG_STAGING_DIR
 from webha_node.backup.record import BackupRecord
-from webha_node.backup.repository import BackupError, RestorePoint
+from webha_node.backup.repository import BackupError, BackupRefusedError, RestorePoint
 from webha_node.backup.transactions import BinlogSummary
 
 _DUMP_SPACE_FACTOR, _BINLOG_SPACE_FACTOR = 4.0, 3.0  # copies on disk at once: loaded, decoded, dumped again
 _TIME_FORMATS = ("%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M")
 
 
-class MissingBinlogsError(BackupError):
+class MissingBinlogsError(BackupRefusedError):
     """A gap in the saved binary logs between the restore point and the requested time."""
 
 
@@ -28,7 +28,7 @@ def parse_timestamp(text: str) -> float:
             return time.mktime(time.strptime(text, time_format))
         except (ValueError, OverflowError):
             continue
-    raise BackupError(f"until is {text!r}, but must be a time by the nodes' clocks, such as 2026-11-25 12:00:00")
+    raise BackupRefusedError(f"until is {text!r}, but must be a time by the nodes' clocks, such as 2026-11-25 12:00:00")
 
 
 def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float, folder: Path) -> list[Path]:

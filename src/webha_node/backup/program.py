@@ -1,7 +1,7 @@
 """The backup program on a node: ``node.pyz backup UNIT``.
 
 A timer starts it, or a pyinfra run passes it a request as JSON on standard input. On failure it prints a message to
-standard error and exits with status 1.
+standard error and exits with status 1, or with 3 after a refusal.
 """
 
 import json
@@ -14,6 +14,7 @@ from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError
 from webha_node.site.layout import ChangeError
 from webha_node.system import files
+from webha_node.system.refusal import exit_with_error
 
 __all__ = ["Values", "main"]
 
@@ -25,7 +26,7 @@ def main(values: Values) -> None:
     try:
         ACTIONS[request.pop("do")](values, **request)
     except (BackupError, ChangeError, OSError, ValueError) as error:
-        sys.exit(f"refused: {error}")
+        exit_with_error(error)
 
 
 def run_scheduled_backup(values: Values) -> None:

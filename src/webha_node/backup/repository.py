@@ -23,6 +23,7 @@ from typing import Any
 
 from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT, explain_restic_error
 from webha_node.system.commands import run
+from webha_node.system.refusal import RefusedError
 
 # Holds RESTIC_REPOSITORY, RESTIC_PASSWORD and the target's credentials. Only root can read it.
 ENVIRONMENT_FILE = Path("/etc/webha/backup.env")
@@ -43,6 +44,10 @@ _DEFAULT_TIMEOUT_SECONDS = 24 * 3600.0
 
 class BackupError(Exception):
     """A failed backup or restore, with a message for the administrator."""
+
+
+class BackupRefusedError(BackupError, RefusedError):
+    """The error of a check that stops a backup or a restore before it changes anything."""
 
 
 class LocalBackupError(BackupError):

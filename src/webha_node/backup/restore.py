@@ -18,7 +18,7 @@ from pathlib import Path
 
 from webha_node.backup import point_in_time, record, repository
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS, Values, hold_backup_lock
-from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, RestorePoint
+from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
 from webha_node.backup.staging import BACKUP_WORK_DIR, CLUSTER_LOCAL_PATHS, STAGING_DIR, run_rsync
 from webha_node.site import apps, database
 from webha_node.site.application import block_pages_during_restore
@@ -46,10 +46,12 @@ def select_restore_point(points: list[RestorePoint], point_id: str, before: floa
     Restore points newer than ``before`` are ignored. Raises BackupError unless exactly one matches.
     """
     if not points:
-        raise BackupError("the repository has no restore point of this cluster")
+        raise BackupRefusedError("the repository has no restore point of this cluster")
     points = [point for point in points if point.timestamp <= before]
     if not points:
-        raise BackupError(f"the repository has no restore point from before {repository.format_local_time(before)}")
+        raise BackupRefusedError(
+            f"the repository has no restore point from before {repository.format_local_time(before)}"
+        )
     if point_id == "latest":  # skip backups of a damaged or incomplete site, and those dated in the future
         until_now = [point for point in points if point.timestamp < time.time() + MAX_CLOCK_SKEW_SECONDS]
         skipped_tags = {BEFORE_RESTORE_TAG, repository.UNVERIFIED_TAG}
@@ -57,7 +59,7 @@ def select_restore_point(points: list[RestorePoint], point_id: str, before: floa
     matches = [point for point in points if point.id.startswith(point_id) or point_id.startswith(point.id)]
     if len(matches) != 1:
         available = ", ".join(f"{point.id} ({point.time[:16]})" for point in points[-10:])
-        raise BackupError(
+        raise BackupRefusedError(
             f"{point_id}: {'no' if not matches else 'more than one'} restore point has that id; there are {available}"
         )
     return matches[0]
@@ -81,10 +83,10 @@ def restore_from_repository(values: Values, request: RestoreRequest) -> None:
     the restore point, except for the files that belong only to this cluster.
     """
     if request.part not in RESTORABLE_PARTS:
-        raise BackupError(f"part is {request.part!r}, but must be one of {', '.join(RESTORABLE_PARTS)}")
+        raise BackupRefusedError(f"part is {request.part!r}, but must be one of {', '.join(RESTORABLE_PARTS)}")
     until_timestamp = point_in_time.parse_timestamp(request.until) if request.until else math.inf
     if request.until and (request.path or request.part in ("files", "settings")):
-        raise BackupError(
+        raise BackupRefusedError(
             "until works for the database only: files have no logs, and come back as they are in a restore point"
         )
     with hold_backup_lock(values):
@@ -180,7 +182,7 @@ def _apply_extracted_data(
 def _normalize_docroot_path(path: str) -> str:
     normalized = os.path.normpath(path.lstrip("/"))
     if normalized in (".", "") or normalized.startswith(".."):
-        raise BackupError(
+        raise BackupRefusedError(
             f"path is {path!r}: name a file or folder below the docroot, such as sites/default/files/x.jpg"
         )
     return normalized
@@ -191,7 +193,7 @@ def _extract_temporarily(point: RestorePoint, include: Collection[str]) -> Itera
     try:
         folder = repository.extract_snapshot(point.id, STAGING_DIR, RESTORE_DIR, 1.1, include)
         if not (folder / record.RECORD_FILE_NAME).is_file():
-            raise BackupError(f"the restore point {point.id} was not made by pyinfra-webha")
+            raise BackupRefusedError(f"the restore point {point.id} was not made by pyinfra-webha")
         yield folder
     finally:
         shutil.rmtree(RESTORE_DIR, ignore_errors=True)
@@ -217,9 +219,9 @@ def _restore_directory(source: Path, target: Path) -> None:
 
 def _restore_path(source: Path, target: Path) -> None:
     if not os.path.lexists(source):
-        raise BackupError(f"{target} is not in that restore point")
+        raise BackupRefusedError(f"{target} is not in that restore point")
     if os.path.realpath(target.parent) != str(target.parent) or target.is_symlink():
-        raise BackupError(f"{target}: its path has a symbolic link, which may lead anywhere: remove it first")
+        raise BackupRefusedError(f"{target}: its path has a symbolic link, which may lead anywhere: remove it first")
     target.parent.mkdir(parents=True, exist_ok=True)
     trailing_slash = "/" if source.is_dir() and not source.is_symlink() else ""
     _rsync(f"{source}{trailing_slash}", f"{target}{trailing_slash}")
@@ -251,7 +253,7 @@ def find_table_sections(dump: bytes | mmap.mmap, table: str) -> tuple[slice, ...
     names = [name.replace(b"``", b"`").decode("utf-8", "replace") if name else None for _, name in headings]
     if table not in names:
         available = list(dict.fromkeys(filter(None, names)))
-        raise BackupError(f"the restore point has no table {table}; it has {', '.join(available[:40])}")
+        raise BackupRefusedError(f"the restore point has no table {table}; it has {', '.join(available[:40])}")
     tail = dump.rfind(b"\n/*!40103 SET TIME_ZONE=")
     end = tail if tail > headings[-1][0] else len(dump)
     ends = [*(start for start, _ in headings[1:]), end]

@@ -17,7 +17,7 @@ from subprocess import SubprocessError
 from webha_node.site import journal, layout
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
-from webha_node.site.layout import ChangeError, LayoutError
+from webha_node.site.layout import ChangeError, ChangeRefusedError, LayoutError
 
 CHANGE_ERRORS = (ChangeError, LayoutError, OSError, SubprocessError)
 REASON_INTERRUPTED = "the run that changed it was interrupted"
@@ -38,7 +38,7 @@ def change_release(site: Application, new: str, before: str, report: Callable[[s
     root = site.root
     check = site.check_database(new)
     if check.wrong:
-        raise ChangeError(f"the release {new} cannot run here: " + "; ".join(check.wrong))
+        raise ChangeRefusedError(f"the release {new} cannot run here: " + "; ".join(check.wrong))
     if layout.has_flat_layout(root):
         entry = Journal(layout.get_current_release(root) or before, new, "adopting", schema=False, closed=False)
         journal.write_entry(root, entry)
@@ -130,7 +130,7 @@ def roll_back_with_database(site: Application, old: str) -> Journal:
     root = site.root
     new = layout.get_current_release(root)
     if new is None or not get_dump_path(root, old).exists():
-        raise ChangeError(f"the database of the release {old} was not saved, so it cannot be restored")
+        raise ChangeRefusedError(f"the database of the release {old} was not saved, so it cannot be restored")
     try:
         closed = not site.check_database(new).closed
     except ChangeError:  # broken code may be the reason for the rollback

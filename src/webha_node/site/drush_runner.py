@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.site import layout
-from webha_node.site.layout import ChangeError
+from webha_node.site.layout import ChangeError, ChangeRefusedError
 
 WEB_SERVER_USER = "www-data"  # owns the uploads
 # The command is killed when this process ends for any reason, so a rollback never starts while the command is still
@@ -54,7 +54,7 @@ def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
     release_dir = layout.get_code_dir(root, layout.get_current_release(root))
     drush_path = find_drush(release_dir)
     if drush_path is None:
-        raise ChangeError(DRUSH_MISSING_MESSAGE)
+        raise ChangeRefusedError(DRUSH_MISSING_MESSAGE)
     # The real path: drush does not find Drupal in a docroot of symlinks
     _, served_dir = layout.detect_app_and_served_dir(release_dir)
     command_line = build_drush_command(drush_path, served_dir, host, arguments)

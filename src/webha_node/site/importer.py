@@ -31,7 +31,7 @@ from webha_node.site.apps import App
 from webha_node.site.collations import make_collation_mapper
 from webha_node.site.drush_runner import WEB_SERVER_USER
 from webha_node.site.dump import rewrite_dump
-from webha_node.site.layout import ChangeError
+from webha_node.site.layout import ChangeError, ChangeRefusedError
 from webha_node.site.login import Login, open_temporary_login
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
 
@@ -87,11 +87,11 @@ def import_database(site: Application, database_name: str, path: Path, checksum:
     database, and its views, triggers and routines later run with that account's privileges. Raises ChangeError.
     """
     if _count_tables(database_name, INSTALL_MARKER_TABLE) > 0:
-        raise ChangeError(
+        raise ChangeRefusedError(
             f"the installation of a site into the database {database_name} has not finished: run tasks/drupal.py"
         )
     if _count_tables(database_name) > 0 and _count_tables(database_name, IMPORT_MARKER_TABLE) == 0:
-        raise ChangeError(f"the database {database_name} is not empty any more")
+        raise ChangeRefusedError(f"the database {database_name} is not empty any more")
     database.drop_all_objects(database_name)
     database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
     with open_temporary_login(site.account) as login:

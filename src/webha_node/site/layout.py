@@ -24,6 +24,7 @@ from typing import Any
 from webha_node.site import apps
 from webha_node.site.apps import App
 from webha_node.system.files import write_atomically
+from webha_node.system.refusal import RefusedError
 
 RELEASES_DIR = ".webha-releases"
 CURRENT_LINK = ".webha-current"
@@ -45,6 +46,10 @@ class LayoutError(Exception):
 
 class ChangeError(Exception):
     """A failure while changing, importing or exporting the site."""
+
+
+class ChangeRefusedError(ChangeError, RefusedError):
+    """The error of a check that stops a change before it starts."""
 
 
 def detect_app(release_dir: Path) -> App:

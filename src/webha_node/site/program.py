@@ -36,7 +36,8 @@ from webha_node.site import (
 )
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
-from webha_node.site.layout import ChangeError
+from webha_node.site.layout import ChangeError, ChangeRefusedError
+from webha_node.system.refusal import exit_with_error
 
 LOCK_FILE = ".lock"
 LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any node
@@ -69,7 +70,7 @@ def main(values: Values) -> None:
         with lock_releases(site.root):
             LOCKED_ACTIONS[request.pop("do")](site, **request)
     except (*change.CHANGE_ERRORS, tarfile.TarError) as error:
-        sys.exit(f"refused: {error}")
+        exit_with_error(error)
 
 
 @contextmanager
@@ -88,7 +89,7 @@ def lock_releases(root: Path) -> Generator[None]:
                 break
             except BlockingIOError:
                 if time.monotonic() > deadline:
-                    raise ChangeError(
+                    raise ChangeRefusedError(
                         "another run is still changing the site's release: look for the process 'node.pyz site' on "
                         "the nodes"
                     ) from None
@@ -228,7 +229,9 @@ def rebuild_caches(site: Application) -> None:
 
 def run_drush(site: Application, words: list[str]) -> None:
     """Run the site's own drush with the arguments ``words``, passing on its output and exit status."""
-    sys.exit(drush_runner.run_drush(site.root, site.host, words))
+    if status := drush_runner.run_drush(site.root, site.host, words):
+        print(f"drush exited with status {status}", file=sys.stderr)
+    sys.exit(status)
 
 
 def print_change_result(site: Application, entry: Journal, requested: bool = False) -> None:

@@ -6,7 +6,7 @@ from webha_node.system import maintenance
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 from webha_node.upkeep import drain, health, pacemaker, packages, page_check, pool, services
 from webha_node.upkeep.pacemaker import STANDBY_ATTRIBUTE
-from webha_node.upkeep.values import UpkeepError, Values
+from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values
 
 STOP_TIMEOUT_SECONDS = 200.0  # for Apache to stop; longer than apache_timeouts allows it to take
 HEAL_TIMEOUT_SECONDS = 3600.0  # for all pending heals to finish
@@ -19,7 +19,7 @@ def take_out_of_service(values: Values, reason: str = "") -> str:
     Nothing changes if the node is already out of service.
     """
     if maintenance.is_enabled():
-        raise UpkeepError(
+        raise UpkeepRefusedError(
             "maintenance-mode is on, in which Pacemaker moves nothing: crm configure property maintenance-mode=false"
         )
     if pacemaker.read_out_of_service_note(values.name) is None:

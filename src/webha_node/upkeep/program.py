@@ -8,6 +8,7 @@ import json
 import sys
 from collections.abc import Callable, Sequence
 
+from webha_node.system.refusal import RefusedError, exit_with_error
 from webha_node.upkeep import debian, health, node_standby, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
@@ -40,11 +41,13 @@ ACTIONS: dict[str, Callable[..., str]] = {
 def main(values: Values) -> None:
     """Run the action that the JSON request on standard input names.
 
-    The last line of output is ``done`` followed by the result, or ``failed:`` followed by the reason.
+    The last line of output is ``done`` followed by the result, or ``failed:`` or ``refused:`` followed by the reason.
     """
     request = json.loads(sys.stdin.read())
     try:
         result = ACTIONS[request.pop("do")](values, **request)
+    except RefusedError as error:
+        exit_with_error(error)
     except (UpkeepError, OSError, ValueError) as error:
         print(f"failed: {error}", flush=True)
         sys.exit(1)

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from webha_node.system.refusal import RefusedError
+
 
 @dataclass(frozen=True)
 class Values:
@@ -22,3 +24,7 @@ class Values:
 
 class UpkeepError(Exception):
     """A problem that stops planned maintenance; the message gives the reason."""
+
+
+class UpkeepRefusedError(UpkeepError, RefusedError):
+    """The error of a check that stops planned work before it starts."""

@@ -122,11 +122,11 @@ class Ended:
 
 
 @cache
-def _server() -> socket.socket:
+def _server(module: str) -> socket.socket:
     ours, its = socket.socketpair()
     with its:
         server = subprocess.Popen(
-            [sys.executable, "-P", "-m", f"{__package__}.pyinfra_server", str(its.fileno())],
+            [sys.executable, "-P", "-m", module, str(its.fileno())],
             pass_fds=[its.fileno()],
             env={**os.environ, "PYINFRA_PROGRESS": "off", "PYTHONPATH": f"{ROOT / 'src'}:{ROOT}"},
         )
@@ -142,13 +142,15 @@ def _server() -> socket.socket:
 class Run:
     """A run of pyinfra's command line in a process of its own, as subprocess has them."""
 
-    def __init__(self, folder: Path, nodes: Path, *words: str) -> None:
+    def __init__(self, folder: Path, nodes: Path, *words: str, server: str = f"{__package__}.pyinfra_server") -> None:
         self.returncode: int | None = None
         self._said = [TemporaryFile("w+"), TemporaryFile("w+")]  # noqa: SIM115 (they live as long as this does)
         typed, self._typed = os.pipe()
         self._told, told = os.pipe()
         wanted = {"folder": str(folder), "nodes": str(nodes), "words": words}
-        socket.send_fds(_server(), [json.dumps(wanted).encode()], [typed, *(one.fileno() for one in self._said), told])
+        socket.send_fds(
+            _server(server), [json.dumps(wanted).encode()], [typed, *(one.fileno() for one in self._said), told]
+        )
         os.close(typed)
         os.close(told)
         self.pid = self._number()

@@ -1,7 +1,6 @@
 """Runs of pyinfra that end with a refusal, on nodes that answer what real ones did but for what a test changes."""
 
 import re
-import shlex
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
@@ -22,7 +21,6 @@ from pyinfra.connectors.util import CommandOutput, OutputLine
 from pyinfra.context import ctx_host
 
 from webha.cloud import operations as cloud
-from webha.ground.shell import Refusal
 
 from .. import prepared
 from ..captured_facts import FACTS, text
@@ -103,7 +101,6 @@ class Nodes:
         }
         self.programs = programs
         self.changes: list[str] = []
-        self.failed: dict[str, str] = {}  # node to what it said with its last failure
 
     def as_method(self) -> Callable[..., tuple[bool, CommandOutput]]:
         """Return :meth:`run` as a method of connectors."""
@@ -119,19 +116,13 @@ class Nodes:
         if questions:
             found = self.answers[connector.host.name].get(questions) or _system(questions)
             return True, _printed(found.replace("\n10.0.0.133\n", f"\n{connector.host.data.get('ssh_hostname')}\n"))
-        if isinstance(command, Refusal):
-            return self._fail(connector, shlex.split(asked)[2].removeprefix("refused: "))
         words = f"{asked} {arguments.get('_stdin') or ''}"
         for part, said in self.programs.items():
             if part in words:
-                return self._fail(connector, said[1:]) if said[:1] == "!" else (True, _printed(said))
+                return (False, _printed(said[1:], "stderr")) if said[:1] == "!" else (True, _printed(said))
         if asked != "true":
             self.changes.append(words)
         return True, CommandOutput([])
-
-    def _fail(self, connector: FakeConnector, words: str) -> tuple[bool, CommandOutput]:
-        self.failed[connector.host.name] = words
-        return False, _printed(words, "stderr")
 
 
 def _printed(words: str, stream: str = "stdout") -> CommandOutput:
@@ -163,7 +154,7 @@ def _reached(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[Non
             state.limit_hosts = [state.inventory.get_host(name) for name in limit]
         load(state, file)
         if at is not None:
-            _execute(state, at, nodes)
+            _execute(state, at)
 
     with (
         patch.object(FakeConnector, "run_shell_command", nodes.as_method()),
@@ -176,7 +167,7 @@ def _reached(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[Non
         yield
 
 
-def _execute(state: State, at: str, nodes: Nodes) -> None:
+def _execute(state: State, at: str) -> None:
     state.set_stage(StateStage.Execute)
     state.is_executing = True
     for identity in state.get_op_order():
@@ -187,7 +178,8 @@ def _execute(state: State, at: str, nodes: Nodes) -> None:
         for host in state.inventory:
             with ctx_host.use(host):
                 if identity in state.ops[host] and not run_host_op(state, host, identity):
-                    failed.append(f"{host.name}: {nodes.failed[host.name]}")
+                    error = state.ops[host][identity].operation_meta.stderr
+                    failed.append(f"{host.name}: {re.sub('^(refused|failed): ', '', error)}")
         if failed:
             raise PyinfraError("\n".join(failed))
 

@@ -26,7 +26,7 @@ def test_fewer_than_three_nodes(tmp_path):
 
 
 def test_a_run_limited_to_one_node():
-    assert "Cannot reach nodoha2, nodoha3. A run needs every node." in refused("tasks/galera.py", limit=["nodoha"])
+    assert "leaves out nodoha2, nodoha3. A run needs every node" in refused("tasks/galera.py", limit=["nodoha"])
 
 
 def test_a_vip_outside_the_subnet():

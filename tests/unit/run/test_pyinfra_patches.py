@@ -14,7 +14,7 @@ from ..stubs import ROOT
 def test_a_missing_attribute_is_named_with_the_way_out(monkeypatch):
     monkeypatch.delattr(pyinfra_cli.cli, "_do_confirm")
     with pytest.raises(PyinfraError, match=r"has no pyinfra_cli\.cli\._do_confirm, .* pip install 'pyinfra>=3\.10"):
-        pyinfra_patches.confirm_all_prompts()
+        pyinfra_patches.wrap_prompt(print)
     assert not hasattr(pyinfra_cli.cli, "_do_confirm")
 
 

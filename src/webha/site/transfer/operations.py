@@ -17,8 +17,8 @@ from webha.galera.datadir import DATADIR
 from webha.ground import shell
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
 from webha.run.fact_cache import operation
-from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
-from webha.run.summary import add_final_note
+from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.run.summary import add_final_note, add_program_output
 from webha.site.facts import SiteReleases
 from webha.site.operations import read_site_state
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
@@ -164,9 +164,11 @@ def drush(line: str | None, nodes: Iterable[str], where: SiteLocation) -> Comman
 
     def run_drush() -> None:
         try:
-            add_final_note(
-                all_nodes.call_program(active_node, "site", {"do": "drush", "words": shlex.split(line)}).rstrip()
-            )
+            output = all_nodes.call_program(active_node, "site", {"do": "drush", "words": shlex.split(line)})
+            add_program_output(output.rstrip())
+        except CommandError as error:
+            add_program_output(error.stdout.rstrip())
+            raise
         except ValueError as error:
             raise PyinfraError(f"run={line!r} is not a valid command line: {error}") from error
 

@@ -4,13 +4,13 @@ It prints JSON that maps each channel to whether the message was delivered and t
 """
 
 import json
-import sys
 import time
 from dataclasses import dataclass
 
 from webha_node.monitor.alerts import channels
 from webha_node.monitor.alerts.channels import SendError
 from webha_node.monitor.alerts.message import Message
+from webha_node.system.refusal import RefusedError, exit_with_error
 
 
 @dataclass(frozen=True)
@@ -21,14 +21,14 @@ class Values:
 
 
 def main(values: Values) -> None:
-    """Send the test message. Exit with status 1 and an error if this node has no channel configured."""
+    """Send the test message. Refuse if this node has no channel configured."""
     try:
         configured = channels.read_channels()
     except OSError as error:
-        sys.exit(f"refused: {error}")
+        exit_with_error(error)
     names = (*configured.names, *(["alive"] if configured.alive else []))
     if not names:
-        sys.exit("refused: no mail address and no webhook is set on this node: run tasks/watch.py")
+        exit_with_error(RefusedError("no mail address and no webhook is set on this node: run tasks/watch.py"))
     now = time.time()
     message = Message(
         id=f"{values.name}-{now:.0f}-test",

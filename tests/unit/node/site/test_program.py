@@ -125,7 +125,7 @@ def test_its_own_drush_updates_the_database(node, ask, does, why):
 def test_code_that_dies_changes_nothing_and_its_first_words_are_told(node, ask):
     (node.parent / "notes/look").write_text("PHP Fatal error: too old in x.php\n#0 main\n")
     with pytest.raises(
-        SystemExit, match=r"refused: the code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
+        SystemExit, match=r"^the code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
     ):
         ask(do="update", release=NEW, before=OLD)
     assert layout.has_flat_layout(node)
@@ -158,15 +158,23 @@ def test_apache_reads_anew_once(ask, monkeypatch):
     assert told == [(77, signal.SIGUSR1)] * 2
 
 
-def test_another_process_is_waited_for_and_not_for_ever(ask, monkeypatch):
+def test_another_process_is_waited_for_and_not_for_ever(ask, monkeypatch, capsys):
     monkeypatch.setattr(program, "LOCK_TIMEOUT_SECONDS", 0)
 
     def busy(*_):
         raise BlockingIOError
 
     monkeypatch.setattr(program.fcntl, "lockf", busy)
-    with pytest.raises(SystemExit, match="another run is still changing the site's release"):
+    with pytest.raises(SystemExit, match=r"^3$"):
         ask(do="update", release=NEW, before=OLD)
+    assert capsys.readouterr().err.startswith("refused: another run is still changing the site's release")
+
+
+def test_a_failed_drush_passes_on_its_status_and_names_it(ask, monkeypatch, capsys):
+    monkeypatch.setattr(program.drush_runner, "run_drush", lambda *_: 3)
+    with pytest.raises(SystemExit, match=r"^3$"):
+        ask(do="drush", words=["status"])
+    assert capsys.readouterr().err == "drush exited with status 3\n"
 
 
 def test_an_imported_site_has_to_serve_a_page_where_a_web_server_runs(node, monkeypatch):

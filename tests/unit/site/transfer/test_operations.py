@@ -69,6 +69,7 @@ class Nodes:
         monkeypatch.setattr(remote, "get_operation_privileges", dict)
         monkeypatch.setattr(remote, "run_or_raise", self.answered)
         monkeypatch.setattr(operations, "add_final_note", self.told.append)
+        monkeypatch.setattr(operations, "add_program_output", self.told.append)
 
     def answered(self, name, command, _seconds, _more):
         text = command.get_raw_value()

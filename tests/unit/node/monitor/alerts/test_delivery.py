@@ -256,11 +256,13 @@ def test_the_test_message_says_what_was_answered(people, capsys):
 
 
 @pytest.mark.parametrize(("text", "words"), [(None, "no mail address and no webhook"), ("[]", "deploy again")])
-def test_without_anybody_to_tell_the_test_says_so(text, words):
+def test_without_anybody_to_tell_the_test_says_so(text, words, capsys):
     if text is not None:
         channels.CHANNELS_FILE.write_text(text)
-    with pytest.raises(SystemExit, match=words):
+    with pytest.raises(SystemExit) as ending:
         delivery_check.main(delivery_check.Values("nodoha"))
+    assert words in f"{capsys.readouterr().err}{ending.value}"
+    assert (ending.value.code == 3) == (text is None)
 
 
 def test_only_http_is_spoken():

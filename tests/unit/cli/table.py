@@ -1,0 +1,149 @@
+"""The table of outcomes: every command, started as ``webha`` and as pyinfra, against every fault.
+
+``python -m tests.unit.cli.table [WORD...]`` prints it, or the whole output of the cells whose names have all the words.
+The rows come from the catalogue of commands, so a new command joins the table by itself.
+"""
+
+import json
+import re
+import shlex
+import sys
+from collections.abc import Iterator
+from dataclasses import astuple, dataclass
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import paramiko
+
+from webha.cli.catalog import SECTIONS, TaskCommand
+from webha.cli.commands import cli
+from webha.cli.tasks import build_pyinfra_arguments
+from webha.settings.folder import InventoryEntry, create_project_folder
+
+from ..converged import ADDRESSES
+from ..lock.control import Run, ended
+from ..site.archives import DRUPAL, tar
+from ..stubs import NAMES
+from .table_nodes import EVENTS_FILE, Fault
+
+COMMANDS = [command for section in SECTIONS.values() for command in section]
+PROGRAMS = ("webha", "pyinfra")
+FAULTS = {
+    "no node reachable": Fault(down=NAMES),
+    "one node down": Fault(down=NAMES[2:]),
+    "wrong SSH key": Fault(wrong_key=NAMES),
+    "held lock": Fault(is_locked=True),
+    "a node refuses": Fault(refuses=True),
+    "a node drops out": Fault(drops=True),
+}
+LIMITS = {"--limit without nodes": "control", "--limit one node": NAMES[0]}  # only pyinfra has this option
+# The arguments of a command are those of its example, unless they are given here.
+ARGUMENTS = {
+    "deploy": "",
+    "import": "--files uploads.tar",
+    "update": "--site-source release.tar.gz",
+    "upgrade": "",
+    "recover": "--off nodoha2,nodoha3 --confirm hacloud",
+}
+# The job of these commands is a node program. The job of the others begins with their first change.
+PROGRAM_COMMANDS = (
+    *("alert", "import", "update", "rollback", "export", "drush", "restore", "drill", "upgrade", "restart"),
+    "maintenance",
+)
+SETTINGS = {
+    "vip": "10.0.0.250",
+    "backup_target": "/srv/share/points",
+    "drupal_feed": None,
+    "alert_url": "https://alerts.example.org/",
+}
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """How a run ended, and whether it sent the nodes any change and the command that does its job."""
+
+    exit_code: int
+    output: str
+    has_changed: bool
+    has_reached_job: bool
+
+    @property
+    def last_line(self) -> str:
+        lines = [line.strip() for line in self.output.splitlines() if line.strip() and "Disconnecting" not in line]
+        return re.sub(r" in \S+ line \d+:", ":", lines[-1]) if lines else ""
+
+
+@dataclass(frozen=True)
+class Cell:
+    """One command, started by ``program``, against the fault or the limit named ``column``."""
+
+    column: str
+    command: TaskCommand
+    program: str
+
+    def __str__(self) -> str:
+        return f"{self.column}: {self.program} {self.command.name}"
+
+    def run(self, folder: Path) -> Outcome:
+        fault = FAULTS.get(self.column, Fault())
+        return run_command(folder, fault, self.program, self.command, "-y", limit=LIMITS.get(self.column))
+
+
+def list_cells(*columns: str) -> Iterator[Cell]:
+    for column in columns or (*FAULTS, *LIMITS):
+        # A drop-out is a slow column, and ends as a refusal does but for the exit code: one program is enough.
+        programs = ("pyinfra",) if column in LIMITS else ("webha",) if column == "a node drops out" else PROGRAMS
+        yield from (Cell(column, command, program) for command in COMMANDS for program in programs)
+
+
+def run_command(
+    folder: Path,
+    fault: Fault,
+    program: str,
+    command: TaskCommand,
+    options: str = "",
+    *,
+    limit: str | None = None,
+    typed: str = "",
+) -> Outcome:
+    """Run ``command`` with ``webha``'s ``options``, or with their equivalent for pyinfra."""
+    arguments = shlex.split(f"{options} {ARGUMENTS.get(command.name, command.example)}".replace("web2", NAMES[1]))
+    if program == "webha":
+        arguments = [command.name, *arguments]
+    else:
+        arguments = build_pyinfra_arguments(command, cli.commands[command.name].make_context("", arguments).params)
+        arguments += ["--limit", limit] if limit else []
+    events_file = folder / EVENTS_FILE
+    events_file.write_text("")
+    (folder / ".ssh/known_hosts").write_text("")  # ports recur, with other host keys
+    nodes = json.dumps([*astuple(fault), command.name in PROGRAM_COMMANDS])
+    run = ended(Run(folder, folder, nodes, program, *arguments, server=f"{__package__}.table_server"), typed)
+    events = events_file.read_text().split()
+    return Outcome(run.code, run.out + run.err, bool(events), "job" in events)
+
+
+def create_folder(folder: Path) -> Path:
+    """Write a cluster's folder as ``webha init`` does, with the files that the commands' arguments name."""
+    create_project_folder(folder, [InventoryEntry(*node) for node in ADDRESSES.items()])
+    with (folder / "group_data/all.py").open("a") as file:
+        file.writelines(f"{key} = {value!r}\n" for key, value in SETTINGS.items())
+    (folder / ".ssh").mkdir()
+    paramiko.ECDSAKey.generate().write_private_key_file(str(folder / "key"))
+    tar(folder / "release.tar.gz", DRUPAL)
+    tar(folder / "uploads.tar", {"files/logo.png": "an image"})
+    return folder
+
+
+def main(words: list[str]) -> None:
+    with TemporaryDirectory() as directory:
+        folder = create_folder(Path(directory))
+        for cell in list_cells():
+            if all(word in str(cell) for word in words):
+                outcome = cell.run(folder)
+                mark = "TRACEBACK " if "Traceback" in outcome.output else ""
+                print(f"{cell!s:46} {outcome.exit_code}  {mark}{outcome.last_line}", flush=True)
+                print(outcome.output if words else "", end="")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -1,0 +1,185 @@
+"""Three nodes for the table of outcomes: they answer as a deployed cluster did, but for one fault.
+
+A login that fails is a real one, against a port on the loopback interface. Other logins and all commands are simulated.
+"""
+
+import json
+import re
+import socket
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import gevent
+import paramiko
+from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.connectors.util import CommandOutput, OutputLine
+
+from webha.cluster.facts import Cluster as ClusterFact
+from webha.galera.facts import Galera
+from webha.gluster.facts import Gluster
+from webha.ground.manifest import NODE_ARCHIVE
+from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
+
+from ..captured_facts import BARE, FACTS, text
+from ..converged import ADDRESSES, SUITE, Cluster
+from ..lock.runs import encoded, run
+from ..prepared import frame_answers
+from ..refusals.nodes import answer
+from ..stubs import NAMES, echo_marker, given
+
+REASON = "the node's own reason"
+DRUSH_OUTPUT = "\n".join(["In Preflight.php line 3:", "", "  see tasks/site.py --data confirm=x", "", "." * 400])
+OLD_RELEASE, RELEASE = "2.0.0-aaaaaaaa", "3.0.0-bbbbbbbb"
+EVENTS_FILE = "events"  # in the cluster's folder: a line for each command that changes something, and for the fault
+_PROGRAM_CALL = re.compile(rf"python3 (-Iu )?{NODE_ARCHIVE} (?!departure)|systemctl start --no-block webha-backup")
+_POINT = {"point": "0a1b2c3d", "node": NAMES[0], "when": 2, "seconds": 1, "files": 1, "rows": 1, "size": 1, "added": 1}
+# What a command prints that contains these words.
+_OUTPUTS = {
+    "date +%s.%N > ": "1\n{}",
+    "systemctl is-active webha-backup": f"inactive\n{json.dumps({'last': _POINT | {'why': ''}})}",
+    '"do": "make"': _POINT["point"],
+    '"do": "drush"': DRUSH_OUTPUT,
+    '"do": "look"': "done []",
+    '"do": "restore"': "restored the file",
+    '"do": "rollback"': json.dumps({"running": OLD_RELEASE, "before": RELEASE, "why": ""}),
+}
+
+
+@dataclass(frozen=True)
+class Fault:
+    """What is wrong with the nodes. ``refuses``, ``fails`` and ``drops`` happen when a node is asked to do the job."""
+
+    down: tuple[str, ...] = ()
+    wrong_key: tuple[str, ...] = ()
+    is_locked: bool = False
+    refuses: bool = False
+    fails: bool = False
+    drops: bool = False
+    drops_early: bool = False  # after the check of the lock
+
+
+class Nodes(Cluster):
+    """The cluster with a ``fault``. Its job is the first node program if ``runs_program``, or else the first change."""
+
+    def __init__(self, fault: Fault, runs_program: bool) -> None:
+        super().__init__(locks=dict.fromkeys(NAMES, encoded(run().file_content)) if fault.is_locked else {})
+        self.fault, self.runs_program = fault, runs_program
+        self.dropped: set[str] = set()
+
+    def install(self) -> None:
+        """Take the place of SSH in this process."""
+        log_in, build_arguments = SSHConnector.connect, SSHConnector.make_paramiko_kwargs
+        failing = (*self.fault.down, *self.fault.wrong_key)
+
+        def redirect(connector: SSHConnector) -> dict[str, Any]:
+            port = _open_port(rejects_keys=connector.host.name in self.fault.wrong_key)
+            return build_arguments(connector) | {"hostname": "127.0.0.1", "port": port}
+
+        sys.addaudithook(_allow_only_loopback)
+        SSHConnector.make_paramiko_kwargs = redirect
+        SSHConnector.connect = lambda connector: log_in(connector) if connector.host.name in failing else None
+        SSHConnector.run_shell_command = lambda connector, command, **_: self.run(connector.host.name, command)
+
+    def run(self, name: str, command: Any) -> tuple[bool, CommandOutput]:
+        gevent.sleep(0)
+        if name in self.dropped:
+            raise paramiko.SSHException("SSH session not active")
+        script = command if isinstance(command, str) else f"{command.get_raw_value()}\n{given(command)}"
+        is_change = not any(word in script for word in ("webha-begin", REPLY_ACQUIRED, REPLY_RELEASED))
+        is_job = is_change and (not self.runs_program or _PROGRAM_CALL.search(script) is not None)
+        if is_change:
+            _record("job" if is_job else "change")
+        if (is_job and self.fault.drops) or (self.fault.drops_early and "webha-begin lock" not in script):
+            self.dropped.add(name)
+            raise EOFError  # what paramiko raises when the connection ends while it opens a channel
+        # These jobs run in a unit, and report through a file.
+        if is_job and self.fault.refuses and not re.search("systemd-run|--no-block", script):
+            return False, _build_output("stderr", f"refused: {REASON}")
+        output = _build_output("stdout", "\n".join([*echo_marker(script), self.say(name, script)]))
+        if is_job and self.fault.fails:
+            return False, CommandOutput([*output, OutputLine("stderr", "drush exited with status 2")])
+        return True, output
+
+    def say(self, name: str, command: str) -> str:
+        questions = re.findall(r"""(?<!")'@@webha-begin ([^']+)'""", command)
+        if " xargs -P " in command:
+            return super().say(name, command)
+        if "| awk -v d=$d" in command:
+            return self._answer_parallel_probe(name, questions)
+        if questions == ["plan"]:
+            return frame_answers({"plan": 'done {"packages": ["libssl3"], "units": [], "machine": ""}'})
+        if questions == ["state", "said"]:
+            return frame_answers({"state": "inactive", "said": f"refused: {REASON}"})
+        if "placed" in questions:
+            return _describe_releases(name)
+        output = next((output for words, output in _OUTPUTS.items() if words in command), "")
+        return output if output and not questions else super().say(name, command)
+
+    def _answer_parallel_probe(self, name: str, questions: list[str]) -> str:
+        if "debts" not in questions:
+            return text(SUITE, "status") if "claimants" in questions else text(BARE[0], "belongings")
+        parts = {
+            "galera": self.say(name, Galera().command()),
+            "cluster": self.say(name, ClusterFact().command()),
+            "gluster": self.say(name, Gluster().command(**FACTS["gluster"][1])),
+            "debts": frame_answers({"bricks": "", "owed": ""}),
+        }
+        answers = dict.fromkeys(questions, "") | {
+            question: re.sub(r"(?m)^", "|", self._hide_down_nodes(part)) for question, part in parts.items()
+        }
+        return frame_answers(answers)
+
+    def _hide_down_nodes(self, output: str) -> str:
+        for name in self.fault.down:
+            output = output.replace(f",{ADDRESSES[name]}:3306", "")
+            output = re.sub(rf'(<node name="{name}" id="\d+" online=)"true"', r'\1"false"', output)
+            output = re.sub(rf"(>{name}</hostname>\s*</hostnames>\s*<connected>)1", r"\g<1>0", output)
+        return output
+
+
+def _describe_releases(name: str) -> str:
+    """Return the answer of a node whose site was updated once. The first node is active."""
+    journal = json.dumps({"phase": "done", "old": OLD_RELEASE, "new": RELEASE, "schema": False})
+    placed = f"{RELEASE}.json\n{OLD_RELEASE}.json\n.journal.json"
+    volume = {"running": f".webha-releases/{RELEASE}", "top": "", "placed": placed, "journal": journal, "told": RELEASE}
+    return answer("releases", SUITE, **volume, holds=("", int(name != NAMES[0])))
+
+
+def _build_output(stream: str, output: str) -> CommandOutput:
+    return CommandOutput([OutputLine(stream, line) for line in output.splitlines()])
+
+
+def _record(event: str) -> None:
+    with Path(EVENTS_FILE).open("a") as file:
+        file.write(f"{event}\n")
+
+
+def _allow_only_loopback(event: str, arguments: tuple[Any, ...]) -> None:
+    """The inventory's addresses may belong to real machines."""
+    assert event != "socket.connect" or arguments[1][0] == "127.0.0.1", arguments
+
+
+class _KeyRejectingServer(paramiko.ServerInterface):
+    def get_allowed_auths(self, _username: str) -> str:
+        return "publickey"
+
+
+def _open_port(rejects_keys: bool) -> int:
+    """Return a loopback port with an SSH server that accepts no key, or one that refuses connections."""
+    listener = socket.socket()
+    listener.bind(("127.0.0.1", 0))
+
+    def serve() -> None:
+        if rejects_keys:
+            transport = paramiko.Transport(listener.accept()[0])
+            transport.add_server_key(paramiko.ECDSAKey.generate())
+            transport.start_server(server=_KeyRejectingServer())
+        gevent.sleep(60)  # keeps the port
+        listener.close()
+
+    if rejects_keys:
+        listener.listen()
+    gevent.spawn(serve)
+    return listener.getsockname()[1]

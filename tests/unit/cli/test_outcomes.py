@@ -1,0 +1,196 @@
+"""No command exits with 0 unless its job was done, and the last line names the cause. ``table.py`` runs the cells."""
+
+import signal
+from pathlib import Path
+
+import pytest
+
+from ..lock.control import Control, Run, ended, eventually
+from ..stubs import NAMES
+from .table import COMMANDS, PROGRAMS, Cell, Outcome, create_folder, list_cells, run_command
+from .table_nodes import DRUSH_OUTPUT, REASON, Fault
+
+COMMAND_BY_NAME = {command.name: command for command in COMMANDS}
+WORKS_WITHOUT_A_NODE = ("backup", "restore", "rollback")
+SINGLE_SURVIVOR = "this task is for a single surviving node"
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return create_folder(tmp_path_factory.mktemp("cluster"))
+
+
+def for_each_cell(*columns: str) -> pytest.MarkDecorator:
+    """The status has a test of its own: it takes no lock, changes nothing, and reports on nodes that are down."""
+    return pytest.mark.parametrize(
+        "cell", [cell for cell in list_cells(*columns) if cell.command.name != "status"], ids=str
+    )
+
+
+def assert_ending(outcome: Outcome, exit_code: int, *phrases: str) -> None:
+    """Check the exit code, and that the last line has one of the ``phrases``."""
+    assert "Traceback" not in outcome.output, outcome.output
+    assert exit_code == 0 or "Done" not in outcome.output, outcome.output
+    assert outcome.exit_code == exit_code, outcome.output
+    assert any(phrase in outcome.last_line for phrase in phrases), outcome.output
+
+
+def get_refusal_code(program: str) -> int:
+    return 3 if program == "webha" else 1
+
+
+@for_each_cell("no node reachable", "wrong SSH key")
+def test_a_run_that_reaches_no_node_fails_and_names_the_nodes(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    assert_ending(outcome, 1, f"cannot log in to {', '.join(NAMES)}. Check the machines")
+    assert ("Authentication error" in outcome.output) == (cell.column == "wrong SSH key")
+
+
+@for_each_cell("one node down")
+def test_with_one_node_down_a_run_does_its_job_or_changes_nothing(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    if cell.command.name in WORKS_WITHOUT_A_NODE:
+        assert_ending(outcome, 0, "restore point 0a1b2c3d", "restored the file", "the release 2.0.0-aaaaaaaa runs")
+        assert "This run left out nodoha3." in outcome.output
+    elif cell.command.name == "recover":
+        assert_ending(outcome, get_refusal_code(cell.program), SINGLE_SURVIVOR)
+    else:
+        assert_ending(outcome, 1, "cannot log in to nodoha3.")
+    assert outcome.has_reached_job == (outcome.exit_code == 0)
+
+
+@for_each_cell("held lock")
+def test_a_held_lock_refuses_the_run_and_names_its_holder(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    assert_ending(outcome, get_refusal_code(cell.program), "a run of ana@control")
+    assert not outcome.has_changed
+
+
+@for_each_cell("a node refuses")
+def test_a_nodes_refusal_is_a_refusal_with_the_nodes_reason(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    assert_ending(
+        outcome, get_refusal_code(cell.program), SINGLE_SURVIVOR if cell.command.name == "recover" else REASON
+    )
+    assert outcome.last_line.count(REASON) <= 1
+    assert outcome.last_line.count("refused") <= 1
+
+
+@for_each_cell("a node drops out")
+def test_a_node_that_drops_out_fails_the_run(folder: Path, cell: Cell) -> None:
+    if cell.command.name == "recover":
+        assert_ending(cell.run(folder), get_refusal_code(cell.program), SINGLE_SURVIVOR)
+    else:
+        assert_ending(cell.run(folder), 1, "the connection ended: the node is off or out of reach")
+
+
+def test_a_failure_is_reported_to_pyinfra_although_its_node_is_gone(folder: Path) -> None:
+    outcome = run_command(folder, Fault(drops=True), "pyinfra", COMMAND_BY_NAME["upgrade"], "-y")
+    assert_ending(outcome, 1, "failed: stopped at nodoha2: ")
+
+
+@for_each_cell("--limit without nodes", "--limit one node")
+def test_a_limit_that_leaves_out_nodes_is_named_as_the_cause(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    assert_ending(outcome, 1, "--limit")
+    assert not outcome.has_changed
+
+
+@pytest.mark.parametrize("cell", [cell for cell in list_cells() if cell.command.name == "status"], ids=str)
+def test_the_status_never_changes_anything_or_calls_an_unseen_node_healthy(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    # The captured answers are those of one node, so even without a fault they are not healthy.
+    is_blind = cell.column in ("no node reachable", "wrong SSH key", "--limit without nodes")
+    assert_ending(outcome, 1, *(("cannot log in to", "--limit") if is_blind else ("not healthy",)))
+    assert not outcome.has_changed
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.parametrize("name", WORKS_WITHOUT_A_NODE)
+def test_a_running_node_with_a_wrong_key_is_not_taken_for_down(folder: Path, name: str, program: str) -> None:
+    outcome = run_command(folder, Fault(wrong_key=NAMES[2:]), program, COMMAND_BY_NAME[name], "-y")
+    assert_ending(outcome, get_refusal_code(program), "does not reach nodoha3, but it is running")
+    assert not outcome.has_changed
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_a_node_that_drops_out_during_the_checks_is_named(folder: Path, program: str) -> None:
+    outcome = run_command(folder, Fault(drops_early=True), program, COMMAND_BY_NAME["update"], "-y")
+    assert_ending(outcome, 1, "the connection ended")
+
+
+@pytest.mark.parametrize(
+    ("program", "typed", "exit_code", "phrase"),
+    [
+        ("webha", "n\n", 3, "Nothing was changed."),
+        ("webha", "", 3, "add --yes"),
+        ("pyinfra", "no\n", 1, "the run was not confirmed"),
+        ("pyinfra", "", 1, "add -y"),
+    ],
+)
+def test_a_run_that_is_not_confirmed_fails(folder: Path, program: str, typed: str, exit_code: int, phrase: str) -> None:
+    outcome = run_command(folder, Fault(down=NAMES[2:]), program, COMMAND_BY_NAME["backup"], typed=typed)
+    assert_ending(outcome, exit_code, phrase)
+    assert not outcome.has_changed
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_a_dry_run_succeeds_only_if_it_reaches_the_nodes(folder: Path, program: str) -> None:
+    outcome = run_command(folder, Fault(), program, COMMAND_BY_NAME["backup"], "--dry")
+    assert (outcome.exit_code, outcome.has_changed, "Done" in outcome.output) == (0, False, False)
+    assert "Backup: new restore point" in outcome.output
+    outcome = run_command(folder, Fault(down=NAMES), program, COMMAND_BY_NAME["backup"], "--dry")
+    assert_ending(outcome, 1, "cannot log in to")
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_a_failed_drush_shows_its_whole_output_unchanged_and_its_status(folder: Path, program: str) -> None:
+    outcome = run_command(folder, Fault(fails=True), program, COMMAND_BY_NAME["drush"], "-y")
+    assert_ending(outcome, 1, "nodoha: drush exited with status 2")
+    assert f"\n{DRUSH_OUTPUT}\n" in outcome.output
+    assert "refused" not in outcome.output.lower()
+
+
+def test_the_output_of_drush_is_not_translated(folder: Path) -> None:
+    assert f"\n{DRUSH_OUTPUT}\n" in run_command(folder, Fault(), "webha", COMMAND_BY_NAME["drush"]).output
+
+
+def test_a_host_outside_the_cluster_does_not_count_as_a_node(tmp_path: Path) -> None:
+    with (create_folder(tmp_path) / "inventory.py").open("a") as file:
+        file.write("\nothers = [('monitor', {})]\n")
+    assert_ending(
+        run_command(tmp_path, Fault(down=NAMES), "webha", COMMAND_BY_NAME["backup"], "-y"), 1, "cannot log in"
+    )
+
+
+def test_only_the_clouds_layer_can_be_reset_without_the_nodes(folder: Path) -> None:
+    reset = COMMAND_BY_NAME["reset"]
+    outcome = run_command(folder, Fault(), "pyinfra", reset, "-y --layer cloud", limit="control")
+    assert_ending(outcome, 0, "nothing is looked for in OpenStack")
+
+
+@pytest.fixture
+def control(tmp_path: Path) -> Control:
+    """A folder for deploy files of a test's own, whose config.py does what the package's does."""
+    control = Control(tmp_path / "control", tmp_path / "nodes")
+    with (control.place / "config.py").open("a") as file:
+        file.write("from webha.run import command_line\ncommand_line.configure()\n")
+    return control
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
+def test_an_interrupted_run_of_pyinfra_fails_and_says_so_last(control: Control, number: int) -> None:
+    run = control.held()
+    run.send_signal(number)
+    eventually(lambda: control.locks() == [], run)
+    control.go()
+    result = ended(run)
+    assert (result.code, result.err.splitlines()[-1][:12]) == (128 + number, "Interrupted.")
+
+
+def test_a_run_whose_operations_are_all_skipped_fails(control: Control) -> None:
+    (control.place / "deploy.py").write_text(
+        "from pyinfra.operations import server\nserver.shell(name='A job', commands='true', _if=lambda: False)\n"
+    )
+    run = ended(Run(control.place, control.nodes, "inventory.py", "deploy.py", "-y"))
+    assert (run.code, run.err.endswith("skipped all of them\n")) == (1, True), run.err
