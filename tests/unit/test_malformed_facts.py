@@ -115,6 +115,32 @@ def test_what_need_not_be_answered_is_unknown_by_itself(name, question, unknown,
     assert {key: getattr(value, key) for key in unknown} == unknown
 
 
+@pytest.mark.parametrize(
+    ("name", "question"),
+    [
+        ("cluster", "units"),
+        ("connections", "connections"),
+        ("daemon", "unit"),
+        ("devices", "devices"),
+        ("exporters", "marks"),
+        ("exporters", "units"),
+        ("firewall", "sockets"),
+        ("galera", "unit"),
+        ("gluster", "glusterd"),
+        ("units", "units"),
+    ],
+)
+def test_a_message_after_a_complete_list_is_skipped(name, question):
+    output, end = text("trixie", name), f"@@webha-end {question} "
+    with_message = output.replace(end, f"Failed to open a file of no interest\n{end}")
+    assert FACTS[name][0]().process(with_message.splitlines()) == FACTS[name][0]().process(output.splitlines())
+
+
+def test_a_message_instead_of_the_units_leaves_them_unknown():
+    with pytest.raises(FactProcessError, match="no answer from systemd"):
+        ended("units", "units", 0, "Running in chroot, ignoring command 'show'")
+
+
 def test_a_site_of_which_mariadb_says_nothing_is_not_taken_for_none():
     """A reset would leave it, a deploy would make it anew."""
     for question in ("database", "made", "user"):

@@ -8,7 +8,7 @@ from webha.firewall.state import NFT_TABLE, RULES_FILE, UNIT, Connection, Firewa
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.ports import PORTLESS_PROTOCOLS
-from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT
+from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT, SSH_SERVER_NAMES
 from webha_node.system.ssh_ports import parse_ssh_ports as ssh_ports
 
 FILE_EXISTS_STATUS = 3  # the probe's exit status if the rules file exists
@@ -100,10 +100,11 @@ def _parse_listeners(sockets: list[str]) -> tuple[Listener, ...]:
     listeners = set()
     protocol_names = {number: name for name, number in PORTLESS_PROTOCOLS.items()}
     for line in sockets:
-        if line.split()[0] not in ("tcp", "udp", "raw"):  # a warning, or a socket type that no rule can match
-            continue
         if (match := _SOCKET_LINE.match(line)) is None:
-            raise probe.ProbeError(f"unexpected line {line!r}")
+            # The rules depend only on SSH's ports. The other listeners are for warnings, and to close connections.
+            if line.startswith("tcp") and any(f'"{name}"' in line for name in SSH_SERVER_NAMES):
+                raise probe.ProbeError(f"unexpected line {line!r}")
+            continue
         protocol, address, port, process = match.groups()
         if port == "*":
             continue
@@ -114,7 +115,7 @@ def _parse_listeners(sockets: list[str]) -> tuple[Listener, ...]:
     return tuple(sorted(listeners, key=lambda listener: (listener.protocol, listener.port, listener.process)))
 
 
-class Connections(Probe[tuple[Connection, ...]]):
+class Connections(Probe[tuple[Connection, ...] | None]):
     """The node's established TCP connections with other machines.
 
     The web server's connections (ports 80 and 443) are left out, because there may be thousands.
@@ -130,14 +131,14 @@ class Connections(Probe[tuple[Connection, ...]]):
     def command(self) -> str:
         return probe.build_script({"connections": "ss -Htn state established '( sport != :80 and sport != :443 )'"})
 
-    def answer(self, answers: probe.Answers) -> tuple[Connection, ...]:
-        """Parse the output of ``ss``, leaving out loopback connections."""
+    def answer(self, answers: probe.Answers) -> tuple[Connection, ...] | None:
+        """Parse the output of ``ss``, leaving out loopback connections. Return None if a connection is unreadable."""
         connections = []
         for line in answers["connections"].lines:
             if not line.lstrip()[0].isdigit():  # a message, not a socket
                 continue
             if (match := _CONNECTION_LINE.fullmatch(line.strip())) is None:
-                raise probe.ProbeError(f"unexpected line {line!r}")
+                return None  # an error would fail the run just after the new rules were loaded
             port, peer, peer_port = match.groups()
             address = ip_address(peer.partition("%")[0].strip("[]"))
             mapped = getattr(address, "ipv4_mapped", None)

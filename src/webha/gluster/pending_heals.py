@@ -61,7 +61,7 @@ class PendingHeals(Probe[Mapping[str, int]]):
         )
 
     def answer(self, answers: probe.Answers) -> Mapping[str, int]:
-        node_by_brick_id = dict(line.split() for line in answers["bricks"].lines)
+        node_by_brick_id = dict(re.findall(r"^(\S+) (\S+)$", answers["bricks"].text, re.MULTILINE))
         counts: Counter[str] = Counter()
         for line in answers["owed"].lines:
             if match := _COUNT_LINE_PATTERN.fullmatch(line):

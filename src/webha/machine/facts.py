@@ -172,8 +172,7 @@ class Units(Probe[dict[str, UnitState]]):
 
     def answer(self, answers: probe.Answers) -> dict[str, UnitState]:
         states = {}
-        for block in filter(None, answers["units"].text.split("\n\n")):
-            properties = dict(line.partition("=")[::2] for line in block.splitlines())
+        for properties in state.parse_properties(answers["units"]):
             drop_ins = {
                 path for path in answers["drop-ins"].lines if path.startswith(f"{UNIT_DIR}/{properties['Id']}.d/")
             }
@@ -212,7 +211,7 @@ class Daemon(Probe[DaemonState]):
         )
 
     def answer(self, answers: probe.Answers) -> DaemonState:
-        properties = dict(line.split("=", 1) for line in answers["unit"].lines)
+        properties = state.parse_properties(answers["unit"])[0]
         return DaemonState(
             properties["ActiveState"],
             properties["UnitFileState"],

@@ -1,5 +1,6 @@
 """Types that describe the observed state of a Debian machine."""
 
+import re
 from dataclasses import dataclass
 
 from webha.ground import probe
@@ -14,11 +15,21 @@ ACTIVE_STATES = frozenset(
 def parse_active_states(answer: probe.Answer) -> list[str]:
     """Parse the output of ``systemctl show -p ActiveState --value UNIT…`` into one state per unit.
 
-    Raises ProbeError if the command failed or printed anything other than known states.
+    Raises ProbeError if the command failed or printed no state or an unknown one.
     """
-    if not answer.ok or not answer.lines or not ACTIVE_STATES.issuperset(answer.lines):
+    states = [line for line in answer.lines if " " not in line]  # the others are messages
+    if not answer.ok or not states or not ACTIVE_STATES.issuperset(states):
         raise probe.ProbeError(f"no answer from systemd: {answer.text}")
-    return answer.lines
+    return states
+
+
+def parse_properties(answer: probe.Answer) -> list[dict[str, str]]:
+    """Parse the output of ``systemctl show`` into the properties of each unit. Messages are skipped."""
+    blocks = (dict(re.findall(r"^(\w+)=(.*)$", block, re.MULTILINE)) for block in answer.text.split("\n\n"))
+    units = list(filter(None, blocks))
+    if answer.lines and not units:
+        raise probe.ProbeError(f"no answer from systemd: {answer.text}")
+    return units
 
 
 def get_dpkg_lines(answer: probe.Answer) -> list[str]:

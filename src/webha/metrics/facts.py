@@ -5,6 +5,7 @@ from shlex import quote
 from webha.ground import probe
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe
+from webha.machine.state import parse_properties
 from webha.metrics.state import DIGEST_VARIABLE, ExporterState
 
 
@@ -35,13 +36,10 @@ class Exporters(Probe[dict[str, ExporterState]]):
 
     def answer(self, answers: probe.Answers) -> dict[str, ExporterState]:
         """Parse the output of ``systemctl show``, which has one block per unit."""
-        digests_by_pid = dict(line.split() for line in answers["marks"].lines)
-        blocks = [
-            dict(line.split("=", 1) for line in block.split("\n")) for block in answers["units"].text.split("\n\n")
-        ]
+        digests_by_pid = dict(line.split() for line in answers["marks"].lines if line[0].isdigit())
         return {
             block["Id"]: ExporterState(
                 block["ActiveState"], block["UnitFileState"], digests_by_pid.get(block["MainPID"], "")
             )
-            for block in blocks
+            for block in parse_properties(answers["units"])
         }

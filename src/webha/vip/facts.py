@@ -27,6 +27,8 @@ class VipDevices(Probe[tuple[str, ...]]):
         """Parse lines of the form ``2: eth0    inet 10.0.0.250/24 brd …``."""
         devices = []
         for line in answers["devices"].lines:
+            if not line[0].isdigit():  # a message, not an address
+                continue
             _, device, family, address, *_ = line.split()
             if family != "inet":
                 raise probe.ProbeError(line)

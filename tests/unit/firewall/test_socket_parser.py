@@ -3,10 +3,11 @@
 import pytest
 from pyinfra.api.exceptions import FactProcessError
 
-from webha.firewall.facts import FirewallState
+from webha.firewall.facts import Connections, FirewallState
 from webha.firewall.state import Listener
 
 from ..captured_facts import text
+from ..prepared import frame_answers
 
 
 def read_listeners(*lines):
@@ -23,6 +24,8 @@ def read_listeners(*lines):
         'raw UNCONN 0 0 0.0.0.0:17 0.0.0.0:* users:(("dhcpcd",pid=520,fd=7))',
         'mptcp LISTEN 0 4096 *:9100 *:* users:(("node_exporter",pid=700,fd=3))',
         "udp UNCONN 0 0 0.0.0.0:* 0.0.0.0:*",
+        "tcp LISTEN somewhere",
+        'udp UNCONN 0 0 ??? users:(("chronyd",pid=600,fd=5))',
         "RTNETLINK answers: Invalid argument",
     ],
 )
@@ -35,6 +38,10 @@ def test_a_vrrp_socket_is_a_listener():
     assert read_listeners(line) - read_listeners() == {Listener("vrrp", 0, "keepalived")}
 
 
-def test_an_unreadable_tcp_socket_is_an_error_that_quotes_the_line():
-    with pytest.raises(FactProcessError, match="tcp LISTEN somewhere"):
-        read_listeners("tcp LISTEN somewhere")
+def test_an_unreadable_socket_of_sshd_is_an_error_that_names_the_query_and_quotes_the_line():
+    with pytest.raises(FactProcessError, match=r"'sockets'.*tcp LISTEN somewhere"):
+        read_listeners('tcp LISTEN somewhere users:(("sshd",pid=600,fd=3))')
+
+
+def test_an_unreadable_connection_makes_the_connections_unknown():
+    assert Connections().process(frame_answers({"connections": "0 0 somewhere"}).splitlines()) is None
