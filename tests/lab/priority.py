@@ -46,6 +46,7 @@ MODULES = (
         "keys",
         "https",
         "lock",
+        "outcomes",
         "upkeep",
         "reboots",
         "alerts",

@@ -1,0 +1,50 @@
+"""The cells of the table of outcomes (tests/unit/cli/table.py) that depend on a real node program or a real sshd."""
+
+import json
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from lab import access, network, topology
+from lab.patience import scale_timeout
+from tests.lab import nodes
+from webha.ground.manifest import NODE_ARCHIVE
+
+pytestmark = pytest.mark.needs("deployed")
+
+
+def run_webha(command: str, *arguments: str, **environment: str) -> tuple[int, str]:
+    """Return the exit code and the last line of a ``webha`` command."""
+    words = (sys.executable, "-P", "-m", "webha", command, *topology.list_data_arguments(), *arguments)
+    result = subprocess.run(
+        network.build_hub_command(*words),
+        cwd=nodes.ROOT,
+        env=access.build_environment() | environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=scale_timeout(120),
+        check=False,
+    )
+    print(result.stdout)
+    assert "Traceback" not in result.stdout
+    return result.returncode, result.stdout.strip().splitlines()[-1].strip()
+
+
+def test_a_node_program_that_refuses_exits_with_3_and_so_does_webha() -> None:
+    request = shlex.quote(json.dumps({"do": "drush", "words": ["status"]}))
+    output = nodes.on("nodoha", f"echo {request} | python3 {NODE_ARCHIVE} site 2>&1; echo $?").splitlines()
+    assert (output[0].startswith("refused: the site has no drush"), output[-1]) == (True, "3"), output
+    exit_code, last_line = run_webha("drush", "status")
+    assert (exit_code, last_line.endswith("then run webha update")) == (3, True), last_line
+    assert "then run tasks/site.py" in nodes.refused("tasks/drush.py", "--data", "run=status")
+
+
+def test_a_key_that_sshd_rejects_fails_the_backup(tmp_path: Path) -> None:
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / "key"], check=True)
+    exit_code, last_line = run_webha("backup", "-y", WEBHA_SSH_KEY=str(tmp_path / "key"))
+    assert (exit_code, last_line.startswith("Failed: cannot log in to nodoha, nodoha2, nodoha3.")) == (1, True), last_line
