@@ -47,4 +47,6 @@ def test_a_node_program_that_refuses_exits_with_3_and_so_does_webha() -> None:
 def test_a_key_that_sshd_rejects_fails_the_backup(tmp_path: Path) -> None:
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / "key"], check=True)
     exit_code, last_line = run_webha("backup", "-y", WEBHA_SSH_KEY=str(tmp_path / "key"))
-    assert (exit_code, last_line.startswith("Failed: cannot log in to nodoha, nodoha2, nodoha3.")) == (1, True), last_line
+    assert (exit_code, last_line.startswith("Failed: cannot log in to nodoha, nodoha2, nodoha3.")) == (1, True), (
+        last_line
+    )

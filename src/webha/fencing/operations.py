@@ -49,7 +49,7 @@ _RESTART_SCRIPT = """
 systemctl stop pacemaker.service corosync.service
 systemctl start corosync.service pacemaker.service && exit 0
 systemctl -q disable sbd.service; systemctl start corosync.service pacemaker.service
-echo "refused: SBD does not start, so fencing stays suspended: journalctl -u sbd" >&2
+echo "SBD does not start, so fencing stays suspended: journalctl -u sbd" >&2
 exit 1
 """
 
