@@ -115,6 +115,10 @@ vip6_gateway = None
 # and exists only if vip is None or vip_interface is set.
 active_port = 8082
 
+# With vip = None: the seconds for which a node keeps serving after a planned switchover. The load balancer's health
+# checks must notice the change within this time.
+balancer_grace_seconds = 10
+
 # --- Machine requirements -----------------------------------------------------------------------------------------
 # tasks/guards.py refuses machines that do not meet these limits.
 
@@ -298,6 +302,13 @@ https_hsts = None
 # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
 # visitor's address from their X-Forwarded-For header.
 trusted_proxies = []
+
+# True: trusted_proxies only forward TCP, and name the visitor with the PROXY protocol. Their X-Forwarded headers
+# are then ignored. Everyone else connects without the protocol.
+proxy_protocol = False
+
+# With proxy_protocol: True if trusted_proxies also use the protocol for the health URL.
+proxy_protocol_checks = False
 
 # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
 # 465 and 587 require TLS with a valid certificate. None: no mail is sent.

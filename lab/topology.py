@@ -32,7 +32,13 @@ _SETTINGS: dict[str, dict[str, object]] = {
         "vip6": PUBLIC_VIP6,
         "vip6_gateway": "fe80::1",
     },
-    ROUTED: {"vip": None, "web_sources": [GATEWAY], "server_aliases": [VIP]},
+    ROUTED: {
+        "vip": None,
+        "web_sources": [GATEWAY],
+        "trusted_proxies": [GATEWAY],
+        "proxy_protocol": True,
+        "server_aliases": [VIP],
+    },
     FENCED: {"fencing": bmc.build_fencing_setting()},
 }
 # The configuration in docs/going-live.md, with the lab's addresses.
@@ -45,8 +51,11 @@ defaults
     option redispatch 1
 listen site
     bind {VIP}:80,{VIP}:443
+    tcp-request inspect-delay 2s
+    tcp-request content accept if {{ nbsrv(site) gt 0 }} || WAIT_END
     option httpchk GET /
-    default-server check port 8082 inter 1s fall 3 rise 1
+    http-check disable-on-404
+    default-server send-proxy-v2 check port 8082 inter 1s fall 3 rise 1 on-marked-down shutdown-sessions
 """ + "".join(f"    server {node.name} {node.address}\n" for node in NODES)
 
 

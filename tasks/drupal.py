@@ -45,7 +45,7 @@ if context.is_cluster_node():
         "password": password,
         "hash_salt": context.call_or_abort(get_or_create_secret, "drupal_hash_salt"),
         "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), data.drupal_trusted_hosts),
-        "trusted_proxies": list(map(str, parse_networks(data.trusted_proxies))),
+        "trusted_proxies": list(map(str, parse_networks(data.http_proxies))),
         "twig_cache": TWIG_CACHE,
         "temporary": f"{root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,

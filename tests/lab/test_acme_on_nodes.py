@@ -132,6 +132,12 @@ def test_the_nodes_renew_without_a_failed_request(ca: Path) -> None:
     assert (client.failed, count_orders(ca)) == (0, 2)
 
 
+def test_a_rotation_replaces_the_certificate_on_all_nodes(ca: Path) -> None:
+    old = fetch_chain(ca, "nodoha")
+    nodes.converge("tasks/rotate.py", "--data", "part=acme", *DATA)
+    assert not {fetch_chain(ca, node) for node in nodes.ADDRESSES} & {"", old}
+
+
 def test_after_a_power_cut_during_an_order_the_two_other_nodes_renew(ca: Path) -> None:
     active, old, orders = nodes.holder(), fetch_chain(ca, "nodoha"), count_orders(ca)
     with drop_packets("tcp dport 80"):  # the CA's validation hangs, so the order stays open

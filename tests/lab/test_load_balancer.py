@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from lab import topology, visitor
-from lab.layout import run_command
+from lab.layout import VIP, run_command
 from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.states import Machines
@@ -38,7 +38,8 @@ def test_a_second_run_changes_nothing_and_the_status_is_healthy() -> None:
 
 def test_the_health_url_answers_200_on_the_active_node_and_only_to_the_balancer() -> None:
     active = nodes.holder()
-    assert read_health_urls() == {name: "200" if name == active else "503" for name in nodes.ADDRESSES}
+    expected = {name: "200" if name == active else "503" for name in nodes.ADDRESSES}
+    nodes.eventually(lambda: read_health_urls() == expected, 30, "the end of any handover")
     visitor.connect_guest(visitor.STRANGER)
     try:
         assert set(read_health_urls(visitor.STRANGER.namespace).values()) == {"000"}
@@ -63,3 +64,22 @@ def test_maintenance_of_the_active_node_fails_no_request() -> None:
         assert nodes.holder() != active
         nodes.converge("tasks/back.py", "--data", f"node={active}")
     assert client.failed == 0
+
+
+def test_the_log_has_the_visitors_address_and_nodes_reach_the_site_directly() -> None:
+    active = nodes.holder()
+    nodes.lab("run", "curl", "-s", "-o", "/dev/null", "--interface", VIP, f"http://{VIP}/?visitor")
+    assert nodes.on(active, "grep -F '?visitor' /var/log/apache2/access.log").split()[0] == VIP
+    request = f"curl -s -o /dev/null -w '%{{http_code}}' -H 'Host: {VIP}' http://{nodes.ADDRESSES[active]}/"
+    assert set(nodes.everywhere(request).values()) == {"200"}
+
+
+def test_a_plain_reboot_of_the_active_node_waits_for_the_balancer() -> None:
+    nodes.converge("tasks/vip.py", "--data", "balancer_grace_seconds=25")
+    active = nodes.holder()
+    with Client() as client:
+        nodes.on(active, "systemd-run -q --on-active=1 --timer-property=AccuracySec=100ms systemctl reboot")
+        nodes.eventually(lambda: read_health_urls()[active] == "404", 30, "the handover", 0.2)
+        grace = nodes.eventually(lambda: read_health_urls()[active] != "404", 90, "the end of the grace time", 0.2)
+    assert (grace > 15, client.failed) == (True, 0)
+    nodes.whole()

@@ -65,6 +65,16 @@ def test_every_template_is_rendered_whole_for_every_node(rendered, template):
                 assert not re.search(r"\bNone\b|\bTrue\b|\bFalse\b", ours)
 
 
+def test_behind_a_load_balancer_the_handover_stops_before_pacemaker_and_has_the_grace_time(rendered):
+    plan = prepare("tasks/vip.py", vip=None, web_sources=["10.0.0.2"], balancer_grace_seconds=100)
+    unit = next(text for _, template, _, text in plan.rendered if template == "vip/webha-handover.service.j2")
+    assert "\nAfter=pacemaker.service webha-ready.service" in unit
+    assert "After=pacemaker" not in one(rendered, "vip/webha-handover.service.j2")
+    graces = {program: values["grace"] for program, values in plan.values[NAMES[0]].items() if "grace" in values}
+    assert set(graces.values()) == {100}
+    assert set(graces) >= {"handover", "departure", "docroot-keeper", "upkeep"}
+
+
 def test_no_template_is_a_program_of_pythons():
     """Those are in webha_node, where a type checker sees them; values reach them as JSON."""
     for path in (ROOT / "templates").rglob("*"):

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from webha.apache import folder_guards, limits, manifest, page_cache
 from webha.apache.facts import SERVER_CONF
 from webha.apache.handler import WebTier
+from webha.apache.networks import format_networks, list_direct_networks
 from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusions
-from webha.firewall.state import parse_networks
 from webha.ground import render
 from webha.ground.inventory import Node, get_cluster_subnet
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
@@ -30,6 +30,7 @@ def render_sites(
     + hsts: the max-age of Strict-Transport-Security, or None
     """
     app = APPS[data.app]
+    own_addresses = (*(node.address for node in nodes), data.active_address, "127.0.0.1", "::1")
     site = render.render(
         "apache/webha.conf.j2",
         server_name=data.server_name,
@@ -45,7 +46,8 @@ def render_sites(
         redirected_aliases=_list_redirected_aliases(data),
         certificate=manifest.SITE_CERTIFICATE_PATH if data.https != "off" else None,
         redirected=list(map(re.escape, data.dns_names)) if data.https == "acme" else redirected,
-        trusted_proxies=list(map(str, parse_networks(data.trusted_proxies))),
+        trusted_proxies=format_networks(data.http_proxies),
+        direct_networks=list_direct_networks(data.trusted_proxies, own_addresses) if data.proxy_protocol else (),
         rules=add_auth_merging(translate_cache_exclusions(rules), str(get_document_root()), app.uploads_url),
         has_own_index="directoryindex" in rules.lower(),
         hsts=hsts,
@@ -81,7 +83,8 @@ def render_sites(
         socket=fpm.HEALTH_SOCKET if tier.is_fpm else None,
         active_port=data.active_url_port,
         active_page=manifest.ACTIVE_PAGE_PATH,
-        active_sources=[*(node.address for node in nodes), *map(str, parse_networks(data.web_sources))],
+        active_sources=[*(node.address for node in nodes), *format_networks(data.web_sources)],
+        checking_proxies=format_networks(data.trusted_proxies) if data.proxy_protocol_checks else (),
     )
     return {"webha": site, "webha-health": health}
 

@@ -3,7 +3,7 @@
 See systemd.exec(5) and capabilities(7).
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
 _DEFAULT_ADDRESS_FAMILIES = ("AF_UNIX", "AF_INET", "AF_INET6")
@@ -93,6 +93,8 @@ _PROGRAM_RIGHTS = {
 PUBLIC_LINK_RIGHTS = UnitRights(
     (*_PROGRAM_RIGHTS["ready"].capabilities, "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")
 )
+# For webha-handover behind a load balancer, where it writes this node's score
+BALANCED_HANDOVER_RIGHTS = replace(_PROGRAM_RIGHTS["handover"], capabilities=("CAP_DAC_OVERRIDE", "CAP_KILL"))
 # Debian's Prometheus exporters, which do not run as root. The node exporter measures the host's mounts and queries the
 # clock's synchronisation.
 EXPORTER_RIGHTS = {

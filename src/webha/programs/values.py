@@ -61,6 +61,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "interface": settings.vip_interface,
         "gateway": settings.vip_gateway,
         "active_port": settings.active_url_port or 0,
+        "grace": 0 if settings.vip else settings.balancer_grace_seconds,
         "acme": int(settings.https == "acme"),
         "fencing": int(settings.is_fencing_enabled),
         "names": " ".join(settings.dns_names),

@@ -22,7 +22,7 @@ def find_setting_conflicts(settings: Settings) -> list[str]:
         for key, required in _PREREQUISITES.items()
         if getattr(settings, key) and not getattr(settings, required)
     ]
-    checks = (_find_address_conflicts, _find_acme_conflicts, _find_writable_folder_conflicts)
+    checks = (_find_address_conflicts, _find_proxy_conflicts, _find_acme_conflicts, _find_writable_folder_conflicts)
     return [*problems, *(problem for check in checks for problem in check(settings))]
 
 
@@ -45,6 +45,14 @@ def _find_address_conflicts(settings: Settings) -> list[str]:
         if address.is_link_local or address.is_multicast or address.is_reserved:
             problems.append(f"vip6 is {address}, which visitors cannot reach: choose a global unicast address")
     return problems
+
+
+def _find_proxy_conflicts(settings: Settings) -> list[str]:
+    if settings.proxy_protocol and not settings.trusted_proxies:
+        return ["proxy_protocol is True, but trusted_proxies is empty: put the load balancer's addresses there"]
+    if settings.proxy_protocol_checks and not settings.proxy_protocol:
+        return ["proxy_protocol_checks is True, but proxy_protocol is False: set both or neither"]
+    return []
 
 
 def _find_acme_conflicts(settings: Settings) -> list[str]:

@@ -118,6 +118,10 @@ class MachineSettings:
     # and exists only if vip is None or vip_interface is set.
     active_port: types.Port = 8082
 
+    # With vip = None: the seconds for which a node keeps serving after a planned switchover. The load balancer's health
+    # checks must notice the change within this time.
+    balancer_grace_seconds: Annotated[int, accept_number(0, 100)] = 10
+
     # --- Machine requirements -----------------------------------------------------------------------------------------
     # tasks/guards.py refuses machines that do not meet these limits.
 

@@ -1,7 +1,7 @@
 """The typed ``Settings`` object, and checks for unknown keys and invalid values."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Annotated, Any, Literal, NoReturn
 
@@ -94,6 +94,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         return self.active_port if self.active_interface else None
 
     @property
+    def http_proxies(self) -> Sequence[str]:
+        """The proxies whose X-Forwarded headers are trusted. A proxy that only forwards TCP passes on forged ones."""
+        return () if self.proxy_protocol else self.trusted_proxies
+
+    @property
     def manages_fencing(self) -> bool:
         """True if the settings describe fence devices or SBD."""
         return bool(self.fencing or self.sbd_nodes)
@@ -131,7 +136,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
 
         A name that is also the host of another service, such as the mail relay, is left to DNS.
         """
-        is_behind_tls_proxy = bool(self.trusted_proxies) and not self.has_trusted_certificate
+        is_behind_tls_proxy = bool(self.http_proxies) and not self.has_trusted_certificate
         if self.resolve_site_locally is False or (self.resolve_site_locally is None and is_behind_tls_proxy):
             return []
         services = (self.site_mail_relay, self.backup_target, self.alert_url, self.alert_alive_url, self.acme_directory)

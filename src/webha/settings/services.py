@@ -136,6 +136,13 @@ class ServiceSettings:
     # visitor's address from their X-Forwarded-For header.
     trusted_proxies: Sequence[types.Network] = []
 
+    # True: trusted_proxies only forward TCP, and name the visitor with the PROXY protocol. Their X-Forwarded headers
+    # are then ignored. Everyone else connects without the protocol.
+    proxy_protocol: bool = False
+
+    # With proxy_protocol: True if trusted_proxies also use the protocol for the health URL.
+    proxy_protocol_checks: bool = False
+
     # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
     # 465 and 587 require TLS with a valid certificate. None: no mail is sent.
     site_mail_relay: types.MailRelay | None = None

@@ -55,7 +55,8 @@ def _find_access_problems(name: str, status: NodeStatus, expected: ExpectedStack
         [f"{name}: {status.vip.link_problem}, so it cannot be the active node"] if status.vip.link_problem else []
     )
     role, code = ("active", HTTPStatus.OK) if status.vip.held else ("passive", HTTPStatus.SERVICE_UNAVAILABLE)
-    if expected.data.active_url_port and status.vip.held is not None and status.vip.health_url != code:
+    accepted = (code,) if status.vip.held else (code, HTTPStatus.NOT_FOUND)  # 404 during a handover
+    if expected.data.active_url_port and status.vip.held is not None and status.vip.health_url not in accepted:
         problems.append(
             f"{name}: the health URL answers {status.vip.health_url or 'nothing'}, but {code.value} is expected on "
             f"a node that is {role}: run tasks/apache.py"

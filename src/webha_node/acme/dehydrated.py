@@ -19,7 +19,7 @@ from webha_node.system.commands import ENGLISH_LOCALE_ENV, run, wait_until
 ORDER_TIMEOUT_SECONDS = 300
 MAX_ERROR_LENGTH = 300
 _ACCOUNT_ERRORS = ("accountDoesNotExist", "Account key is not valid", "Account is not valid")
-_DETAIL_PATTERN = re.compile(r'"detail"(?::|\])\s*"(.+)"')
+_DETAIL_PATTERN = re.compile(r'"detail"(?::|\])\s*"((?:[^"\\]|\\.)+)"')
 
 
 class OrderError(Exception):

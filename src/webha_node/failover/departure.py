@@ -15,10 +15,11 @@ SCORE_WITHOUT_DATABASE = 500  # Readiness score of a node on which everything bu
 
 @dataclass(frozen=True)
 class Values:
-    """Settings of the hook: this node's name and the virtual IP."""
+    """Settings of the hook: this node's name, the virtual IP, and a load balancer's grace time in seconds."""
 
     name: str
     vip: str
+    grace: float = 0
 
 
 def main(values: Values) -> None:
@@ -27,7 +28,9 @@ def main(values: Values) -> None:
         value for host, value in attributes.query_all_nodes(attributes.READY_ATTRIBUTE).items() if host != values.name
     ]
     has_better_node = any(value.isdigit() and int(value) > SCORE_WITHOUT_DATABASE for value in other_scores)
-    if has_better_node and not maintenance.is_enabled() and not vip.hand_over_vip(values.vip, HANDOVER_TIMEOUT_SECONDS):
+    if not has_better_node or maintenance.is_enabled():
+        return
+    if not vip.hand_over_vip(values.vip, HANDOVER_TIMEOUT_SECONDS, values.grace):
         print(
             f"{values.vip} is still here after {HANDOVER_TIMEOUT_SECONDS:.0f} s: no other node took it over", flush=True
         )

@@ -74,6 +74,7 @@ class Values:
     vip: str
     nodes: dict[str, str]
     name: str
+    grace: float = 0  # seconds for a load balancer to notice a handover
 
 
 class DocrootKeeper:
@@ -231,7 +232,9 @@ class DocrootKeeper:
                 if update_failure_counter(f"{kind}.{name}", name in disconnected and self.is_brick_online(name))
                 >= failure_limit
             ]
-            if not stuck or (kind == "mount" and not vip.hand_over_vip(self.values.vip, HANDOVER_TIMEOUT_SECONDS)):
+            if not stuck or (
+                kind == "mount" and not vip.hand_over_vip(self.values.vip, HANDOVER_TIMEOUT_SECONDS, self.values.grace)
+            ):
                 continue
             for counter_file in STATE_DIR.glob(f"{kind}.*"):
                 counter_file.unlink()

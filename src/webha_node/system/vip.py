@@ -9,15 +9,14 @@ import re
 import time
 from pathlib import Path
 
-from webha_node.system import attributes
+from webha_node.system import attributes, files
 from webha_node.system.commands import run, wait_until
 
 MARKER_ADDRESS = "127.0.0.250"
-BALANCER_GRACE_SECONDS = 10.0  # Time for a load balancer's health checks to notice that the active node has changed.
 # Holds a comment line, then the floating IP that OpenStack has chosen.
 FLOATING_IP_PATH = Path("/etc/webha/floating-ip")
 ZERO_SCORE_COMMAND = attributes.build_ready_score_command(0)
-# Holds the monotonic time until which webha-ready also publishes a score of 0.
+# Holds the monotonic time until which webha-ready also publishes a score of 0. The health URL reads it too.
 HANDOVER_MARKER_PATH = Path("/run/webha/leaving")
 HANDOVER_HOLD_SECONDS = 10.0
 FIB_TRIE_PATH = Path("/proc/net/fib_trie")
@@ -42,8 +41,8 @@ def prepare_handover_command() -> tuple[str, ...]:
     The marker stops webha-ready from attracting the virtual IP back immediately.
     """
     with contextlib.suppress(OSError):
-        HANDOVER_MARKER_PATH.parent.mkdir(parents=True, exist_ok=True)
-        HANDOVER_MARKER_PATH.write_text(f"{time.monotonic() + HANDOVER_HOLD_SECONDS}\n")
+        files.ensure_readable_directory(HANDOVER_MARKER_PATH.parent)
+        files.write_atomically(HANDOVER_MARKER_PATH, f"{time.monotonic() + HANDOVER_HOLD_SECONDS}\n")
     return ZERO_SCORE_COMMAND
 
 
@@ -58,15 +57,23 @@ def is_handover_requested() -> bool:
         return False
 
 
-def hand_over_vip(vip: str, seconds: float) -> bool:
+def hand_over_vip(vip: str, seconds: float, grace: float = 0) -> bool:
     """Move the virtual IP away if this node holds it, and return True if it is gone within ``seconds``.
 
-    Behind a load balancer, also wait until that has stopped sending visitors here.
+    If it has moved, also give a load balancer ``grace`` seconds to notice.
     """
     if not is_vip_local(vip):
         return True
     run(*prepare_handover_command(), seconds=5)
     has_moved = wait_until(lambda: not is_vip_local(vip), seconds, 0.1)
-    if has_moved and vip == MARKER_ADDRESS:
-        time.sleep(BALANCER_GRACE_SECONDS)
+    if has_moved:
+        wait_for_balancer(grace)
     return has_moved
+
+
+def wait_for_balancer(grace: float) -> None:
+    """Wait ``grace`` seconds while a load balancer may still send visitors here, and keep the address away."""
+    deadline = time.monotonic() + grace
+    while (remaining := deadline - time.monotonic()) > 0:
+        prepare_handover_command()
+        time.sleep(min(remaining, 1))

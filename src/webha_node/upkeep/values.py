@@ -20,6 +20,7 @@ class Values:
     hosts: str  # the site's names, separated by spaces
     vip6: str | None = None
     active_port: int = 0  # port of the health URL; 0 if the nodes reach the virtual IP
+    grace: float = 0  # seconds for a load balancer to notice a handover
 
 
 class UpkeepError(Exception):

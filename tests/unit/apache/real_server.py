@@ -31,6 +31,7 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.monitor.page import live
 from webha_node.site.fpm import HEALTH_SOCKET, SOCKET
 from webha_node.site.webroot import get_document_root
+from webha_node.system.vip import HANDOVER_MARKER_PATH
 
 from ..prepared import SECRETS, prepare
 
@@ -57,6 +58,7 @@ _PATHS = (
     HEALTH_SOCKET,
     CHALLENGE_DIR,
     LOCAL_BUNDLE_PATH,
+    HANDOVER_MARKER_PATH,
 )
 _MAIN = """ServerRoot {folder}
 PidFile {folder}/pid

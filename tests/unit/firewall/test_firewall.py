@@ -48,6 +48,14 @@ def test_the_web_is_at_the_virtual_ip_and_for_the_nodes_and_web_sources_at_a_nod
     assert enters(opened(web_sources=["10.0.0.64/30"]), STRANGER, "tcp", 80)
 
 
+def test_visitors_with_their_own_addresses_reach_the_site_but_not_the_health_url():
+    stack = ports.list_stack_ports(https="acme", active_port=8082)
+    rules = firewall.build_allow_rules(
+        stack, NODES, "127.0.0.250", web_sources=["10.0.0.0/24"], extra_rules=["tcp 80", "tcp 443"]
+    )
+    assert [port for port in (80, 443, 8082) if enters(rules, "203.0.113.7", "tcp", port)] == [80, 443]
+
+
 def test_the_database_is_for_database_sources_and_not_even_for_the_nodes():
     assert not enters(opened(), MEMBER, "tcp", 3306)
     assert enters(opened(database_sources=[STRANGER]), STRANGER, "tcp", 3306)

@@ -34,6 +34,8 @@ def test_consistent_settings_are_accepted(data):
         ({**BALANCED, "active_port": 443}, "which Apache already uses"),
         ({**PUBLIC, "vip_gateway": "192.0.2.10"}, "vip_gateway is the same address as vip"),
         ({**PUBLIC, "vip6": "fe80::10"}, "visitors cannot reach"),
+        ({"proxy_protocol": True}, "trusted_proxies is empty"),
+        ({"proxy_protocol_checks": True}, "set both or neither"),
         ({"https": "acme"}, "set it to a DNS name that you own"),
         ({"https": "acme", "server_name": "192.0.2.10"}, "set it to a DNS name that you own"),
         ({"writable_folders": {"modules": "public"}}, "modules is read-only code"),

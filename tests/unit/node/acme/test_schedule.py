@@ -76,6 +76,7 @@ def test_a_missing_damaged_or_old_report_is_a_problem(text):
 
 def test_the_cas_explanation_is_preferred_to_the_clients():
     assert summarize_failure('ERROR: Challenge is invalid!\n["error","detail"]\t"404 at a"\n') == "404 at a"
+    assert summarize_failure('["error"]\t{"detail":"404 at a","status":403}\n') == "404 at a"
     assert summarize_failure("ERROR: Problem connecting to server\n") == "Problem connecting to server"
 
 

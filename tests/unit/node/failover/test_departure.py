@@ -1,6 +1,7 @@
 """The address leaves before the database stops in order."""
 
 import os
+from types import SimpleNamespace
 
 import pytest
 
@@ -18,7 +19,7 @@ def departing(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     monkeypatch.setattr(departure, "HANDOVER_TIMEOUT_SECONDS", 0.3)
 
-    def run(looks, other=1000):
+    def run(looks, other=1000, grace=0):
         rows = "".join(
             f'name="webha-ready" host="{host}" value="{value}"\\n'
             for host, value in (("nodoha", 1000), ("nodoha2", other))
@@ -28,7 +29,7 @@ def departing(tmp_path, monkeypatch, capsys):
         )
         left = iter([True] * looks)
         monkeypatch.setattr(vip, "is_vip_local", lambda vip: vip == VIP and next(left, False))
-        departure.main(departure.Values("nodoha", VIP))
+        departure.main(departure.Values("nodoha", VIP, grace))
         told = tmp_path / "told"
         return told.read_text() if told.exists() else "", capsys.readouterr().out
 
@@ -43,6 +44,19 @@ def test_an_address_that_is_here_is_made_to_leave_and_waited_for(departing):
     told, said = departing(3)
     assert told == " ".join(vip.ZERO_SCORE_COMMAND[1:]) + "\n"
     assert said == ""
+
+
+@pytest.mark.parametrize(("looks", "waited"), [(3, 45), (0, 0)], ids=["active", "passive"])
+def test_the_active_node_stays_passive_and_serves_for_the_balancers_grace_time(departing, monkeypatch, looks, waited):
+    clock = SimpleNamespace(now=0.0)
+
+    def sleep(seconds):
+        clock.now += seconds
+        assert vip.is_handover_requested()
+
+    monkeypatch.setattr(vip, "time", SimpleNamespace(monotonic=lambda: clock.now, sleep=sleep))
+    departing(looks, grace=45)
+    assert clock.now == waited
 
 
 def test_one_that_nobody_takes_is_said_and_does_not_keep_the_database_from_stopping(departing):

@@ -20,7 +20,7 @@ def handed(tmp_path, monkeypatch):
     def program(name, body):
         fake_program(tmp_path, name, f'echo "{name} $*" >> {tmp_path}/done\n{body}')
 
-    def run(system="stopping", *, looks=0, bricks=1, clock=None, counted=True):
+    def run(system="stopping", *, looks=0, bricks=1, clock=None, counted=True, address="10.0.0.250"):
         def held(_vip):
             with (tmp_path / "done").open("a") as done:
                 done.write("look\n")
@@ -34,7 +34,7 @@ def handed(tmp_path, monkeypatch):
         time = SimpleNamespace(monotonic=lambda: (clock or 0) * next(ticks), sleep=lambda _: None)
         for module in (handover, commands):
             monkeypatch.setattr(module, "time", time)
-        handover.main(handover.Values("10.0.0.250"))
+        handover.main(handover.Values("nodoha", address, 30))
         return (tmp_path / "done").read_text().splitlines()
 
     return run
@@ -42,6 +42,17 @@ def handed(tmp_path, monkeypatch):
 
 def ran(commands, *names):
     return [line for line in commands if line.split()[0] in names]
+
+
+@pytest.mark.parametrize(("system", "programs"), [("stopping", ["grace", "pkill"]), ("running", [])])
+def test_behind_a_load_balancer_a_shutdown_hands_over_before_a_brick_ends(
+    handed, monkeypatch, tmp_path, system, programs
+):
+    fake_program(tmp_path, "grace", f"echo grace $1 >> {tmp_path}/done")
+    monkeypatch.setattr(handover.departure, "main", lambda values: commands.run("grace", str(values.grace)))
+    lines = handed(system, looks=100, address=handover.MARKER_ADDRESS)
+    assert [line.split()[0] for line in ran(lines, "grace", "pkill")] == programs
+    assert len(ran(lines, "look")) == 1, "Pacemaker still runs, so nothing moves by itself"
 
 
 def test_a_shutdown_waits_until_the_address_is_gone_before_a_brick_ends(handed):

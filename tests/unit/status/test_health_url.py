@@ -1,0 +1,16 @@
+"""The status compares each node's health URL with its role."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from webha.status.active_node import _find_access_problems
+
+
+@pytest.mark.parametrize(("is_active", "accepted"), [(True, [200]), (False, [404, 503])])
+def test_only_a_passive_node_may_answer_404_during_a_handover(is_active, accepted):
+    def find_problems(code):
+        status = SimpleNamespace(vip=SimpleNamespace(held=is_active, health_url=code, link_problem=""))
+        return _find_access_problems("web1", status, SimpleNamespace(data=SimpleNamespace(active_url_port=8082)))
+
+    assert [code for code in (0, 200, 404, 503) if not find_problems(code)] == accepted
