@@ -15,6 +15,7 @@ from webha.apache.manifest import HEALTH_DIR
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site import fpm
 from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.system.commands import wait_until
 
 from .real_server import VOLUME, needs_apache, run_apache
 
@@ -71,7 +72,8 @@ def test_the_visitors_address_comes_from_a_trusted_proxy_only(server):
     assert server.ask("/visitor.php", source="127.0.0.2", **forwarded)[1] == "203.0.113.7 on"
     assert server.ask("/visitor.php", **forwarded)[1] == "127.0.0.1 off"
     assert server.ask("/office/a.txt", source="127.0.0.2", **forwarded)[0] == 403
-    assert "203.0.113.7 GET /visitor.php" in (server.folder / "access.log").read_text()
+    log = server.folder / "access.log"  # Apache writes it after the response
+    assert wait_until(lambda: "203.0.113.7 GET /visitor.php" in log.read_text(), 10, 0.1)
 
 
 def test_a_challenge_on_the_volume_is_served_at_once(server):
