@@ -25,7 +25,7 @@ SAID = {
     "a clock that was ahead": MADE,
     "a deploy at the same time": r"^a run of .*deploy\.py.* holds the cluster's lock",
     "power cut while it is saved": MADE,
-    "power cut while it comes back": "the connection was lost",
+    "power cut while it comes back": "the connection ended",
 }
 
 

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from pathlib import Path
 
 import gevent
-from paramiko import Transport
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import State
 from pyinfra.connectors.ssh import SSHConnector
@@ -15,6 +14,7 @@ from pyinfra.context import config
 
 from webha.ground.package_data import TASKS_DIR
 from webha.run import failure, outcome, pyinfra_patches, user_files
+from webha.run.connection import get_ssh_transport
 from webha.run.pyinfra_patches import get_cli_parameter
 
 STATUS_TASK_FILE = "status.py"
@@ -78,12 +78,6 @@ def _needs_nodes() -> bool:
     if get_raw_cli_data().get("layer", "").strip('"') == "cloud":
         own_files.discard(RESET_TASK_FILE)
     return not own_files.isdisjoint(get_deploy_files())
-
-
-def get_ssh_transport(connector: object) -> Transport | None:
-    """Return the SSH transport of a host's connector, or None if it has none."""
-    client = getattr(connector, "client", None)
-    return client.get_transport() if client is not None else None
 
 
 def _has_sent_banner(connector: SSHConnector) -> bool:

@@ -1,18 +1,42 @@
-"""Timeouts for SSH connections.
+"""Timeouts for SSH connections, and the error for a connection that has ended.
 
 pyinfra reads without a timeout, so a node that loses power during a command would block the run, and its lock, forever.
 """
 
 import socket
+from collections.abc import Callable
 from contextlib import suppress
+from typing import Any, TypeVar
 from weakref import WeakSet
 
 import gevent
 from paramiko import SSHException, Transport
+from pyinfra.api.host import Host
 
+T = TypeVar("T")
+CONNECTION_ENDED_MESSAGE = "the connection ended: the node is off or out of reach. When it answers, run this again"
 PING_INTERVAL_SECONDS = 10.0
 PING_TIMEOUT_SECONDS = 60.0  # a ping queues behind up to 2 MB of an upload
 _watched: WeakSet[Transport] = WeakSet()
+
+
+def get_ssh_transport(connector: object) -> Transport | None:
+    """Return the SSH transport of a host's connector, or None if it has none."""
+    client = getattr(connector, "client", None)
+    return client.get_transport() if client is not None else None
+
+
+def send_or_report_loss(host: Host, send: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
+    """Send a command or a file to ``host``; raise ConnectionError with a sentence for the user if the node is gone."""
+    try:
+        result = send(*arguments, **kwargs)
+    except (EOFError, SSHException, ConnectionError) as error:  # pyinfra would print a traceback for the first
+        raise ConnectionError(CONNECTION_ENDED_MESSAGE) from error
+    # A command that is running when the connection ends only fails, without a word (paramiko's recv_exit_status).
+    transport = get_ssh_transport(getattr(host, "connector", None))
+    if isinstance(result, tuple) and not result[0] and transport is not None and not transport.is_active():
+        raise ConnectionError(CONNECTION_ENDED_MESSAGE)
+    return result
 
 
 def detect_dead_node(transport: Transport | None) -> None:

@@ -250,7 +250,7 @@ def start_run() -> tuple[Node, ...]:
             f"Cannot reach {', '.join(unreachable)}. A run needs every node. "
             "Check the machine, its address and key in inventory.py"
         )
-    connection.detect_dead_node(command_line.get_ssh_transport(host.connector))
+    connection.detect_dead_node(connection.get_ssh_transport(host.connector))
     _abort_run_on_node_failure(hosts)
     progress.start_progress_reports(state)
     failure.install_error_recorder(state)

@@ -17,7 +17,6 @@ from functools import partial, wraps
 from typing import Any, ParamSpec, TypeVar, cast
 from weakref import WeakSet
 
-from paramiko import SSHException
 from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, pop_global_arguments
 from pyinfra.api.arguments_typed import PyinfraOperation
 from pyinfra.api.command import PyinfraCommand
@@ -29,14 +28,13 @@ from pyinfra.context import host, state
 
 from webha.ground import shell
 from webha.ground.fact import Probe, set_fact_source
-from webha.run import pyinfra_patches
+from webha.run import connection, pyinfra_patches
 
 P = ParamSpec("P")
 T = TypeVar("T")
 Commands = Generator[PyinfraCommand, None, None]
 _prefetchable_operations: WeakSet[OperationMeta] = WeakSet()
 
-CONNECTION_ENDED_MESSAGE = "the connection ended: the node is off or out of reach. When it answers, run this again"
 CACHE_TTL_SECONDS = 60.0  # the user may take long to confirm a run, and nodes also change on their own
 
 
@@ -203,17 +201,17 @@ class FactCache:
             )
         return defaults
 
-    def send_and_invalidate(self, original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
+    def send_and_invalidate(self, host: Host, original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
         """Send a command or file with ``original``, and clear the whole cache unless it is read-only.
 
         The cache is cleared both before and after the call.
         """
         _raise_if_cache_only()
         if _is_read_only.get():
-            return _send_to_node(original, *arguments, **kwargs)
+            return connection.send_or_report_loss(host, original, *arguments, **kwargs)
         self._changes_in_progress += 1
         self._invalidate()
-        result = _send_to_node(original, *arguments, **kwargs)
+        result = connection.send_or_report_loss(host, original, *arguments, **kwargs)
         # Deliberately skipped after an exception: an abandoned command may still be running on the node.
         self._changes_in_progress -= 1
         self._invalidate()
@@ -229,14 +227,6 @@ def _read_uncached(read: Callable[[], T]) -> T:
     _raise_if_cache_only()
     with read_only():
         return read()
-
-
-def _send_to_node(original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
-    try:
-        return original(*arguments, **kwargs)
-    except (EOFError, SSHException, ConnectionError) as error:
-        # paramiko raises these when a node is gone. pyinfra would print a traceback for the first.
-        raise ConnectionError(CONNECTION_ENDED_MESSAGE) from error
 
 
 def _raise_if_cache_only() -> None:
@@ -261,7 +251,9 @@ def install_cache(hosts: list[Host]) -> FactCache:
         for node in hosts:
             untyped_node: Any = node
             untyped_node.fact_cache = cache
-            pyinfra_patches.wrap_host_access(node, partial(cache.get_fact, node), cache.send_and_invalidate)
+            pyinfra_patches.wrap_host_access(
+                node, partial(cache.get_fact, node), partial(cache.send_and_invalidate, node)
+            )
     return cache
 
 

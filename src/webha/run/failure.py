@@ -17,8 +17,9 @@ from webha.ground.fact import UnreadableFactError
 from webha.run import pyinfra_patches, summary
 
 _HEAD_TAIL_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
-# pyinfra logs these after the cause, and a host's name alone for an empty line.
-_IGNORED_LINE_PATTERN = re.compile(r"Error: (executed |could not (process|load) fact)|^(\[[^]]*\])?$")
+_EMPTY_LINE_PATTERN = re.compile(r"(\[[^]]*\])?")  # pyinfra puts the host's name before every line
+# pyinfra logs this after the cause, if there is one.
+_CLOSING_LINE_PATTERN = re.compile(r"(\[[^]]*\]) +Error: (executed |could not (process|load) fact)")
 _HOST_COUNT_MESSAGE_PATTERN = re.compile(r"No hosts remaining!|Over \d+% of hosts failed.*")
 _SOCKET_ERROR_PATTERN = re.compile(r"Command socket/SSH error: ConnectionError\('(.*)',\)")
 
@@ -36,7 +37,10 @@ class ErrorRecorder(logging.Handler, BaseStateCallback):
 
     def emit(self, record: logging.LogRecord) -> None:
         line = click.unstyle(record.getMessage()).strip()
-        if not _IGNORED_LINE_PATTERN.search(line):
+        if closing := _CLOSING_LINE_PATTERN.match(line):
+            if not any(earlier.startswith(closing[1]) for earlier in self.lines):
+                self.lines.append(f"{closing[1]} a command failed without a message")
+        elif not _EMPTY_LINE_PATTERN.fullmatch(line):
             line = _SOCKET_ERROR_PATTERN.sub(r"\1", line)
             self.lines.append(line.replace(f"{UnreadableFactError.__name__}: ", ""))
 

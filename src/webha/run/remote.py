@@ -133,7 +133,7 @@ def run_or_raise(
         if refusal := next((line for line in errors if line.startswith(REFUSED_PREFIX)), None):
             reason = " ".join(errors[errors.index(refusal) :]).removeprefix(REFUSED_PREFIX)
             raise NodeRefusedError(f"{node.name}: {reason}")
-        reason = " ".join(errors[-3:]) or " ".join(stdout.split())[-300:] or "the connection was lost"
+        reason = " ".join(errors[-3:]) or " ".join(stdout.split())[-300:] or "a command failed without a message"
         raise CommandError(f"{node.name}: {reason}", stdout)
     return stdout
 

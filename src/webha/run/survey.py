@@ -16,7 +16,7 @@ from pyinfra.context import host, inventory, state
 
 from webha.ground.fact import Probe
 from webha.run import fact_cache
-from webha.run.command_line import get_ssh_transport
+from webha.run.connection import get_ssh_transport
 from webha.run.context import get_cluster_hosts, get_run_hosts
 from webha.run.remote import parse_or_warn, query_fact, run_or_none
 

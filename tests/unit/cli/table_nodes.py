@@ -1,6 +1,6 @@
 """Three nodes for the table of outcomes: they answer as a deployed cluster did, but for one fault.
 
-A login that fails is a real one, against a port on the loopback interface. Other logins and all commands are simulated.
+A login that fails and a connection that ends are real, on the loopback interface. The rest is simulated.
 """
 
 import json
@@ -13,6 +13,7 @@ from typing import Any
 
 import gevent
 import paramiko
+from paramiko.common import AUTH_FAILED, AUTH_SUCCESSFUL, OPEN_SUCCEEDED
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import CommandOutput, OutputLine
 
@@ -34,6 +35,7 @@ DRUSH_OUTPUT = "\n".join(["In Preflight.php line 3:", "", "  see tasks/site.py -
 OLD_RELEASE, RELEASE = "2.0.0-aaaaaaaa", "3.0.0-bbbbbbbb"
 EVENTS_FILE = "events"  # in the cluster's folder: a line for each command that changes something, and for the fault
 _PROGRAM_CALL = re.compile(rf"python3 (-Iu )?{NODE_ARCHIVE} (?!departure)|systemctl start --no-block webha-backup")
+_log_in, _run_over_ssh = SSHConnector.connect, SSHConnector.run_shell_command
 _POINT = {"point": "0a1b2c3d", "node": NAMES[0], "when": 2, "seconds": 1, "files": 1, "rows": 1, "size": 1, "added": 1}
 # What a command prints that contains these words.
 _OUTPUTS = {
@@ -57,7 +59,7 @@ class Fault:
     refuses: bool = False
     fails: bool = False
     drops: bool = False
-    drops_early: bool = False  # after the check of the lock
+    drops_early: bool = False  # it answers only the check of the lock
 
 
 class Nodes(Cluster):
@@ -66,34 +68,37 @@ class Nodes(Cluster):
     def __init__(self, fault: Fault, runs_program: bool) -> None:
         super().__init__(locks=dict.fromkeys(NAMES, encoded(run().file_content)) if fault.is_locked else {})
         self.fault, self.runs_program = fault, runs_program
-        self.dropped: set[str] = set()
+        self.logins: dict[str, gevent.Greenlet] = {}  # to the nodes that drop out
 
     def install(self) -> None:
         """Take the place of SSH in this process."""
-        log_in, build_arguments = SSHConnector.connect, SSHConnector.make_paramiko_kwargs
+        build_arguments = SSHConnector.make_paramiko_kwargs
         failing = (*self.fault.down, *self.fault.wrong_key)
 
         def redirect(connector: SSHConnector) -> dict[str, Any]:
-            port = _open_port(rejects_keys=connector.host.name in self.fault.wrong_key)
+            name = connector.host.name
+            port = _open_port(None if name in self.fault.down else _Server(name not in self.fault.wrong_key))
             return build_arguments(connector) | {"hostname": "127.0.0.1", "port": port}
 
         sys.addaudithook(_allow_only_loopback)
         SSHConnector.make_paramiko_kwargs = redirect
-        SSHConnector.connect = lambda connector: log_in(connector) if connector.host.name in failing else None
-        SSHConnector.run_shell_command = lambda connector, command, **_: self.run(connector.host.name, command)
+        SSHConnector.connect = lambda connector: _log_in(connector) if connector.host.name in failing else None
+        SSHConnector.run_shell_command = lambda connector, command, **_: self.run(connector, command)
 
-    def run(self, name: str, command: Any) -> tuple[bool, CommandOutput]:
+    def run(self, connector: SSHConnector, command: Any) -> tuple[bool, CommandOutput]:
         gevent.sleep(0)
-        if name in self.dropped:
-            raise paramiko.SSHException("SSH session not active")
+        name = connector.host.name
         script = command if isinstance(command, str) else f"{command.get_raw_value()}\n{given(command)}"
         is_change = not any(word in script for word in ("webha-begin", REPLY_ACQUIRED, REPLY_RELEASED))
         is_job = is_change and (not self.runs_program or _PROGRAM_CALL.search(script) is not None)
         if is_change:
             _record("job" if is_job else "change")
-        if (is_job and self.fault.drops) or (self.fault.drops_early and "webha-begin lock" not in script):
-            self.dropped.add(name)
-            raise EOFError  # what paramiko raises when the connection ends while it opens a channel
+        is_gone = "webha-begin lock" not in script if self.fault.drops_early else name in self.logins
+        if is_gone or (is_job and self.fault.drops):
+            if name not in self.logins:
+                self.logins[name] = gevent.spawn(_log_in, connector)
+            self.logins[name].get()
+            return _run_over_ssh(connector, "true")
         # These jobs run in a unit, and report through a file.
         if is_job and self.fault.refuses and not re.search("systemd-run|--no-block", script):
             return False, _build_output("stderr", f"refused: {REASON}")
@@ -161,25 +166,40 @@ def _allow_only_loopback(event: str, arguments: tuple[Any, ...]) -> None:
     assert event != "socket.connect" or arguments[1][0] == "127.0.0.1", arguments
 
 
-class _KeyRejectingServer(paramiko.ServerInterface):
+class _Server(paramiko.ServerInterface):
+    """An SSH server that rejects every key, or else closes the connection while its first command runs."""
+
+    def __init__(self, accepts_keys: bool) -> None:
+        self.accepts_keys = accepts_keys
+
     def get_allowed_auths(self, _username: str) -> str:
         return "publickey"
 
+    def check_auth_publickey(self, _username: str, _key: paramiko.PKey) -> int:
+        return AUTH_SUCCESSFUL if self.accepts_keys else AUTH_FAILED
 
-def _open_port(rejects_keys: bool) -> int:
-    """Return a loopback port with an SSH server that accepts no key, or one that refuses connections."""
+    def check_channel_request(self, _kind: str, _channel_id: int) -> int:
+        return OPEN_SUCCEEDED
+
+    def check_channel_exec_request(self, channel: paramiko.Channel, _command: bytes) -> bool:
+        gevent.spawn_later(0.02, channel.get_transport().close)
+        return True
+
+
+def _open_port(server: _Server | None) -> int:
+    """Return a loopback port on which ``server`` answers once, or one that refuses connections."""
     listener = socket.socket()
     listener.bind(("127.0.0.1", 0))
 
     def serve() -> None:
-        if rejects_keys:
+        if server:
             transport = paramiko.Transport(listener.accept()[0])
             transport.add_server_key(paramiko.ECDSAKey.generate())
-            transport.start_server(server=_KeyRejectingServer())
+            transport.start_server(server=server)
         gevent.sleep(60)  # keeps the port
         listener.close()
 
-    if rejects_keys:
+    if server:
         listener.listen()
     gevent.spawn(serve)
     return listener.getsockname()[1]

@@ -178,6 +178,11 @@ def control(tmp_path: Path) -> Control:
     return control
 
 
+def test_a_command_that_fails_without_a_message_is_named_as_such(control: Control) -> None:
+    run = control.run('says(name="A step", command="[ $(basename $PWD) != nodoha2 ]")\n')
+    assert run.err.endswith("--> Failed in A step:\n    [nodoha2] a command failed without a message\n")
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
 def test_an_interrupted_run_of_pyinfra_fails_and_says_so_last(control: Control, number: int) -> None:
     run = control.held()
