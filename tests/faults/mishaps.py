@@ -33,7 +33,7 @@ def backup(*more: str) -> Run:
 
 def refusal(run: Run) -> str:
     """Return the sentence with which a run ended, or that a point was made."""
-    words = r"(?:refused|changed on any node):\s+(.*)", r"(restore point [0-9a-f]{8,}, made on \w+)"
+    words = r"(?:refused|failed|changed on any node):\s+(.*)", r"(restore point [0-9a-f]{8,}, made on \w+)"
     found = next(filter(None, (re.search(one, run.text) for one in words)), None)
     return found[1] if found else run.text[-500:]
 

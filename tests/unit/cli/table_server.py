@@ -63,7 +63,7 @@ if __name__ == "__main__":
         Inventory(([], {}))  # finds the connectors once
         Nodes(Fault(), runs_program=False).say(NAMES[0], "")  # reads the captured answers once
         gc.disable()
-        request = serve(int(sys.argv[1]))
+        request = serve(int(sys.argv[1]), is_concurrent=False)
         exit_code = run_command(request["folder"], *request["words"])
     atexit._run_exitfuncs()
     sys.stdout.flush()

@@ -22,8 +22,11 @@ from tests.unit.fast_pyinfra import quick
 fork, waitpid = get_original("os", "fork"), get_original("os", "waitpid")
 
 
-def serve(number: int) -> dict[str, str]:
-    """Return in each run's own process what was asked for; end where nobody asks any more."""
+def serve(number: int, is_concurrent: bool = True) -> dict[str, str]:
+    """Return in each run's own process what was asked for; end where nobody asks any more.
+
+    Concurrent runs cost a second fork each, for the process that waits for the run.
+    """
     with get_original("socket", "socket")(fileno=number) as asked:
         asked.setblocking(True)  # gevent's at the other end are not
         while True:
@@ -33,19 +36,16 @@ def serve(number: int) -> dict[str, str]:
                     pass
             if not text:
                 sys.exit()
-            if fork() == 0:
-                break
+            if not is_concurrent or fork() == 0:
+                if (run := fork()) == 0:
+                    break
+                os.write(streams[-1], f"{run}\n".encode())
+                os.write(streams[-1], f"{os.waitstatus_to_exitcode(waitpid(run, 0)[1])}\n".encode())
+                if is_concurrent:
+                    os._exit(0)
             for one in streams:
                 os.close(one)
-    told = streams.pop()
-    run = fork()
-    if run:
-        for one in streams:
-            os.close(one)
-        os.write(told, f"{run}\n".encode())
-        os.write(told, f"{os.waitstatus_to_exitcode(waitpid(run, 0)[1])}\n".encode())
-        os._exit(0)
-    os.close(told)
+    os.close(streams.pop())
     for standard, one in enumerate(streams):
         os.dup2(one, standard)
         os.close(one)
