@@ -82,11 +82,7 @@ def end_failed_run() -> None:
     _rows.clear()
 
 
-def format_summary() -> str:
-    return "\n".join(_list_summary_lines())
-
-
-def _list_summary_lines() -> list[str]:
+def list_summary_lines() -> list[str]:
     is_served = any(name in _rows for name in _ACTIVE_NODE_ROWS)
     shown = [name for name in _ROW_ORDER if name in _rows and (name in _always_shown_rows or is_served)]
     return ["", *(f"{name:12}{_rows[name]}" for name in shown), *_notes]
@@ -104,4 +100,4 @@ def _register_exit_handler() -> None:
 
 def _print_summary() -> None:
     if _notes or _rows:
-        _print_lines(_list_summary_lines())
+        _print_lines(list_summary_lines())

@@ -44,12 +44,12 @@ def test_what_was_served_before_a_run_that_fails_is_not_said(monkeypatch):
     monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Prepare))
     summary.set_summary_rows(page="http://10.0.0.250/")
     summary.report_page_served("10.0.0.250", "nodoha2")
-    assert summary.format_summary() == ""
+    assert summary.list_summary_lines() == [""]
 
 
 def test_a_run_that_did_not_see_the_page_shows_no_address():
     summary.set_summary_rows(at_risk="two owners", page="http://10.0.0.250/", log_in="as admin", next="more")
-    assert summary.format_summary() == "\nat risk     two owners"
+    assert summary.list_summary_lines() == ["", "at risk     two owners"]
 
 
 @pytest.mark.parametrize("given", [None, "hidden"])
