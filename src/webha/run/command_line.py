@@ -75,7 +75,8 @@ def configure() -> None:
 def _needs_nodes() -> bool:
     """Return True if the run has one of the package's deploy files, and that file works on the nodes."""
     own_files = {"deploy.py", *(path.name for path in TASKS_DIR.glob("*.py"))} - {CLOUD_TASK_FILE}
-    if get_raw_cli_data().get("layer", "").strip('"') == "cloud":
+    is_limited = get_cli_parameter("limit") or get_cli_parameter("exclude")
+    if is_limited and get_raw_cli_data().get("layer", "").strip('"') == "cloud":
         own_files.discard(RESET_TASK_FILE)
     return not own_files.isdisjoint(get_deploy_files())
 

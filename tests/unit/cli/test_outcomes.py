@@ -167,6 +167,7 @@ def test_only_the_clouds_layer_can_be_reset_without_the_nodes(folder: Path) -> N
     reset = COMMAND_BY_NAME["reset"]
     outcome = run_command(folder, Fault(), "pyinfra", reset, "-y --layer cloud", limit="control")
     assert_ending(outcome, 0, "nothing is looked for in OpenStack")
+    assert_ending(run_command(folder, Fault(down=NAMES), "pyinfra", reset, "-y --layer cloud"), 1, "cannot log in")
 
 
 @pytest.fixture
