@@ -15,7 +15,8 @@ from webha.fencing.devices import (
     read_devices,
     select_managed_ids,
 )
-from webha.fencing.manifest import FENCING_PART, JOIN_CHECK_DROP_IN
+from webha.fencing.fallback import TIMEOUT_PROPERTY, FallbackLimits
+from webha.fencing.manifest import FENCING_PART, JOIN_CHECK_DROP_IN, WATCHDOG_RESOURCE
 from webha.ground.manifest import build_program_command
 from webha.ground.render import render
 from webha.machine import operations as machine
@@ -30,14 +31,23 @@ if context.is_cluster_node():
     data = context.get_settings()
     existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))
 
+    if data.sbd_nodes or WATCHDOG_RESOURCE in existing_ids:
+        fencing.require_sbd(name="Fencing: SBD runs", nodes=data.sbd_nodes, timeout=data.sbd_timeout)
+
     if data.manages_fencing:
         devices = context.call_or_abort(read_devices, data.fencing, names, data.sbd_nodes)
-        wanted = build_fencing_cib(devices, existing_ids, data.sbd_nodes, data.sbd_timeout)
+        limits = FallbackLimits(context.get_debian_release(), data.cluster_properties.get(TIMEOUT_PROPERTY))
+        wanted = context.call_or_abort(
+            build_fencing_cib, devices, existing_ids, data.sbd_nodes, data.sbd_timeout, limits
+        )
 
         if devices:
             machine.packages(name="Fencing: agents", names=list_agent_packages(devices, context.get_debian_release()))
 
         fencing.check_devices(name="Fencing: every node reaches the others' devices", devices=devices)
+
+        # Nothing may wait or refuse between the passwords and the parameters that belong to them.
+        cluster.wait_for_nodes_online(name="Fencing: all nodes online", nodes=names)
 
         passwords = [fencing.render_password_script(device) for device in devices if device.password]
         join_check = render(
@@ -48,11 +58,6 @@ if context.is_cluster_node():
             name="Fencing: passwords and loop protection",
             files=[*passwords, *build_program_files(nodes), machine.File(JOIN_CHECK_DROP_IN, join_check)],
         )
-
-        if data.sbd_nodes:
-            fencing.require_sbd(name="Fencing: SBD runs", nodes=data.sbd_nodes, timeout=data.sbd_timeout)
-
-        cluster.wait_for_nodes_online(name="Fencing: all nodes online", nodes=names)
 
         cluster.cib_objects(
             name="Fencing: devices configured and enabled",

@@ -20,7 +20,7 @@ from webha.backup import manifest as backup
 from webha.cloud import operations as cloud
 from webha.cloud.decisions import build_desired_cloud
 from webha.cluster import manifest as cluster
-from webha.fencing.manifest import FENCING_PART
+from webha.fencing.manifest import FENCING_RESET_PART
 from webha.firewall import manifest as firewall
 from webha.firewall.operations import remove_firewall
 from webha.galera import manifest as galera
@@ -131,7 +131,7 @@ if context.is_cluster_node():
 
     if "cluster" in plan.layers:
         # Without its password, no device can fence a node that is slow to stop.
-        operations.remove_part(name=f"Reset cluster: {FENCING_PART.name}", part=FENCING_PART)
+        operations.remove_part(name=f"Reset cluster: {FENCING_RESET_PART.name}", part=FENCING_RESET_PART)
 
         # tasks/cluster.py installs this service, so it is removed with that layer. Resetting only Galera keeps it.
         operations.remove_part(name=f"Reset cluster: {galera.RECOVERY.name}", part=galera.RECOVERY)

@@ -12,9 +12,10 @@ from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
 from webha.cluster.facts import Cluster
 from webha.fencing import operations as fencing
-from webha.fencing.devices import list_level_ids, list_resource_ids
-from webha.fencing.manifest import SBD_CONFIG_PATH, SBD_PART, WATCHDOG_RESOURCE
-from webha.fencing.sbd import Sbd, find_sbd_problems, list_nodes_to_restart, render_sbd_config
+from webha.fencing.devices import list_agent_packages, list_level_ids, list_resource_ids, read_devices
+from webha.fencing.manifest import SBD_CONFIG_PATH, SBD_DROP_IN, SBD_PART, WATCHDOG_MODULE_PATH, WATCHDOG_RESOURCE
+from webha.fencing.sbd import Sbd, find_sbd_problems, has_sbd_leftovers, list_nodes_to_restart, render_sbd_config
+from webha.ground.render import render
 from webha.machine import operations as machine
 from webha.reset.operations import remove_part
 from webha.run import context, survey
@@ -23,15 +24,24 @@ if context.is_cluster_node():
     names = [node.name for node in context.start_run()]
     data = context.get_settings()
     existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))
-    states = survey.query_all_nodes(Sbd()) if data.sbd_nodes or WATCHDOG_RESOURCE in existing_ids else {}
+    has_resource = WATCHDOG_RESOURCE in existing_ids
+    states = survey.query_all_nodes(Sbd()) if data.manages_fencing or has_resource else {}
 
-    if data.sbd_nodes or any(state and state.configuration for state in states.values()):
+    if data.sbd_nodes or has_sbd_leftovers(states, has_resource):
         configuration = render_sbd_config(data.sbd_timeout)
         to_restart = list_nodes_to_restart(states, data.sbd_nodes, configuration)
 
         survey.run_preflight_check(
             partial(find_sbd_problems, sbd_nodes=data.sbd_nodes, configuration=configuration), Sbd()
         )
+
+        if to_restart and data.fencing:
+            # A device that tasks/fencing.py refuses would leave fencing suspended.
+            devices = context.call_or_abort(read_devices, data.fencing, names, data.sbd_nodes)
+
+            machine.packages(name="SBD: fence agents", names=list_agent_packages(devices, context.get_debian_release()))
+
+            fencing.check_devices(name="SBD: every node reaches the others' devices", devices=devices)
 
         if to_restart:
             # Pacemaker exits on a node where stonith-watchdog-timeout does not match SBD.
@@ -44,11 +54,16 @@ if context.is_cluster_node():
         def is_sbd_node() -> bool:
             return host.name in data.sbd_nodes
 
-        machine.managed_files(
-            name="SBD: configuration",
-            files=[machine.File(SBD_CONFIG_PATH, configuration, shipped=True)],
-            _if=is_sbd_node,
-        )
+        files = [
+            machine.File(SBD_CONFIG_PATH, configuration, shipped=True),
+            machine.File(SBD_DROP_IN, render("fencing/corosync-sbd.service.conf.j2")),
+        ]
+        if (state := states.get(host.name)) and state.watchdog_module:
+            files.append(
+                machine.File(WATCHDOG_MODULE_PATH, render("fencing/watchdog.conf.j2", module=state.watchdog_module))
+            )
+
+        machine.managed_files(name="SBD: configuration", files=files, _if=is_sbd_node)
 
         machine.packages(name="SBD: package", names=["sbd"], _if=is_sbd_node)
 

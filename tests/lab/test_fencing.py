@@ -1,5 +1,8 @@
 """Fencing with the real fence_ipmilan, against the lab's IPMI controllers. The tests build on each other."""
 
+import json
+import re
+import shlex
 from collections.abc import Iterator
 
 import pytest
@@ -9,6 +12,7 @@ from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
 from tests.lab.topologies import deploy_in_topology
+from webha.fencing.devices import FenceDevice, list_agent_packages
 from webha.ground.manifest import build_program_command
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
@@ -37,6 +41,26 @@ def test_a_second_run_changes_nothing_and_the_password_is_only_in_files_of_root(
     assert nodes.on("nodoha", IS_ENABLED) == "true"
     search = "grep -rlF '$bmc' /etc /var/lib/pacemaker /var/log /run/webha | xargs stat -c '%a %h %U' | sort -u"
     assert set(nodes.everywhere(search).values()) == {"700 1 root"}
+
+
+def test_the_agents_accept_the_documented_examples_and_try_to_connect() -> None:
+    node = "nodoha3"
+    debian = int(nodes.on(node, ". /etc/os-release; echo $VERSION_ID"))
+    closed_port = {"ip": "127.0.0.1", "ipport": "1"}
+    replacements = {"auth_url": "https://127.0.0.1:1/v3", "identity_file": "/etc/hostname"}
+    examples = re.findall(r'\| `(\{"agent".*?\})`', (nodes.ROOT / "docs/fencing.md").read_text())
+    assert examples
+    nodes.on(node, "apt-get -q update")
+    for options in map(json.loads, examples):
+        agent = options.pop("agent")
+        packages = " ".join(list_agent_packages([FenceDevice(node, agent, options)], debian))
+        nodes.on(node, f"DEBIAN_FRONTEND=noninteractive apt-get -qy install --no-install-recommends {packages}")
+        options.update(closed_port if "ip" in options else {})
+        options.update({key: value for key, value in replacements.items() if key in options})
+        lines = [*(f"{key}={value}" for key, value in options.items()), "password=unused", "action=status"]
+        output = nodes.on(node, f"printf '%s\\n' {shlex.join(lines)} | {agent} 2>&1 || :")
+        assert "connect" in output.lower(), output
+        assert "unknown option" not in output
 
 
 def test_a_reboot_fences_nobody() -> None:

@@ -111,7 +111,9 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                     },
                     "@@webha-begin total memory": frame_answers(RESOURCES),
                     "@@webha-begin stale fpm": frame_answers(NO_WEB_TIER),
-                    "@@webha-begin flags": frame_answers({"configuration": "", "flags": "has_watchdog"}),
+                    "@@webha-begin flags": frame_answers(
+                        {"configuration": "", "flags": "has_watchdog", "module": "softdog"}
+                    ),
                     "@@webha-begin lock'": runs,
                     "@@webha-begin os": machine.replace("10.0.0.133", data["ssh_hostname"]),
                     "@@webha-begin distribution": SYSTEM.format(release=13),

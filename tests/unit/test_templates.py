@@ -32,6 +32,7 @@ def rendered():
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
         ("fencing", "fencing/", {"fencing": {name: {"agent": "fence_pve", "plug": name} for name in NAMES}}),
+        ("sbd", "fencing/", {"sbd_nodes": list(NAMES)}),
         ("vip", "vip/gateway", {"vip_interface": "eth1", "vip_gateway": "10.0.0.1"}),
     ):
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:

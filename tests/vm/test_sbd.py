@@ -4,12 +4,13 @@ import json
 import re
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
 
 from lab import bmc
 from lab.layout import NODES
-from tests.lab.nodes import ADDRESSES, VIP, eventually, everywhere, lab, on
+from tests.lab.nodes import ADDRESSES, ROOT, VIP, eventually, everywhere, lab, on
 from tests.vm.conftest import FOLDER, LOG, VM, Cluster
 from tests.vm.test_vm import BOOT_ID, move_address_to_vm, wait_until_healthy
 
@@ -24,6 +25,7 @@ DEAD_MARKER = bmc.DIRECTORY / f"{VM}.dead"
 FENCING_STEPS = ("tasks/cluster.py", "tasks/fencing.py")  # a whole deploy takes ten minutes under emulation
 SBD_TIMEOUT = 30  # under emulation, Pacemaker can take 23 s to record that it has lost quorum
 START_HEARTBEAT = """systemd-run -q sh -c 'while sleep 1; do date "+heartbeat %s" > /dev/ttyS0; done'"""
+READ_FENCING_STATE = "crm_attribute -n stonith-enabled -Gq; crm_attribute -n stonith-watchdog-timeout -Gq"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -58,8 +60,45 @@ def isolate_vm_until_it_is_fenced(cluster: Cluster) -> None:
     print(f"the VM ran for another {last_heartbeat - start:.0f} s, the address moved after {takeover - start:.0f} s")
     assert start < last_heartbeat < takeover - 2
     assert f" {VM}\n" not in (bmc.DIRECTORY / "log").read_text(), "the controller did not switch the VM"
+    on(CONTAINERS[0], "crm_resource --cleanup")  # a device that has failed stays stopped for a while
     wait_until_healthy(cluster)
     assert f"{VM} was fenced on " in LOG.read_text()
+
+
+@contextmanager
+def drop_packets(hook: str, *matches: str) -> Iterator[None]:
+    rules = "".join(f"{match} drop; " for match in matches)
+    lab("run", "nft", f"table bridge sbd-test {{ chain test {{ type filter hook {hook} priority 0; {rules}}}; }}")
+    try:
+        yield
+    finally:
+        lab("run", "nft", "delete table bridge sbd-test")
+
+
+def wait_until_all_are_online() -> None:
+    count_online = """crm_mon -1 --output-as=xml | grep -c '<node name.* online="true".* pending="false"' || :"""
+    eventually(lambda: on(VM, count_online, check=False) == "3", 400, "all nodes are online", pause=5)
+
+
+def list_fencing_results() -> list[str]:
+    history = on(CONTAINERS[1], f"stonith_admin --history {VM} --verbose --output-as=xml")
+    return re.findall(r'<fence_event [^>]*status="(failed|success)"', history)
+
+
+@contextmanager
+def expect_reset_before_fencing_ends() -> Iterator[None]:
+    """The block cuts the VM off. Pacemaker's first attempt must succeed, and the VM must have stopped by then."""
+    on(CONTAINERS[1], "stonith_admin --cleanup --history '*'")
+    on(VM, START_HEARTBEAT)
+    boot_id, start = on(VM, BOOT_ID), time.time()
+    yield
+    fenced_at = time.time()
+    assert list_fencing_results() == ["success"]
+    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 240, "a new boot", pause=5)
+    last_heartbeat = int(re.findall(rb"heartbeat (\d+)\s", NODES[0].console.read_bytes())[-1])
+    print(f"the VM ran for another {last_heartbeat - start:.0f} s, fencing ended after {fenced_at - start:.0f} s")
+    assert last_heartbeat < fenced_at - 2
+    wait_until_all_are_online()
 
 
 def test_a_container_is_refused_before_anything_is_installed(cluster: Cluster) -> None:
@@ -93,6 +132,70 @@ def test_sbd_takes_over_from_a_dead_device(cluster: Cluster) -> None:
     isolate_vm_until_it_is_fenced(cluster)
 
 
+def test_sbd_takes_over_from_a_slow_device_that_never_answers(cluster: Cluster) -> None:
+    slow_device = {**ALL_DEVICES[VM], "pcmk_reboot_timeout": "80", "ipmitool_timeout": "60"}
+    write_settings({**ALL_DEVICES, VM: slow_device}, [VM])
+    cluster.run("tasks/fencing.py", "-y")
+    with expect_reset_before_fencing_ends(), drop_packets("input", f"udp dport {bmc.get_port(NODES[0])}"):
+        eventually(lambda: any(on(name, "pgrep -x ipmitool || :") for name in CONTAINERS), 90, "a hanging monitor")
+        lab("isolate", VM)
+        try:
+            eventually(list_fencing_results, 300, "the end of the first attempt")
+        finally:
+            lab("rejoin", VM)
+
+
+def test_a_node_that_isolates_itself_is_reset_before_it_counts_as_fenced(cluster: Cluster) -> None:
+    write_settings(CONTAINER_DEVICES, [VM])
+    cluster.run("tasks/fencing.py", "-y")
+    vm, peer = ADDRESSES[VM], ADDRESSES[CONTAINERS[0]]
+    matches = (f"ip saddr {vm} ip daddr {peer}", f"ip saddr {vm} udp dport 5405", f"ip daddr {vm} udp dport 5405")
+    with expect_reset_before_fencing_ends(), drop_packets("forward", *matches):
+        eventually(list_fencing_results, 300, "the end of the first attempt")
+
+
+def test_a_node_whose_corosync_crashes_is_reset_before_it_counts_as_fenced() -> None:
+    with expect_reset_before_fencing_ends():
+        on(VM, "systemctl kill --kill-whom=main -s KILL corosync")
+        eventually(list_fencing_results, 300, "the end of the first attempt")
+
+
+def test_the_documented_detach_resets_no_node() -> None:
+    section = (ROOT / "docs/operations.md").read_text().partition("### Stop Pacemaker and Corosync")[2]
+    begin, *stops, start, end = re.findall(r"NODE\$ ([^#\n]+)", section.split("```")[1])
+    boot_id = on(VM, BOOT_ID)
+    on(VM, begin)
+    for command in stops:
+        for name in CONTAINERS:
+            on(name, command)
+        time.sleep(2 * SBD_TIMEOUT if "corosync" in command else 0)
+        on(VM, command)
+    for name in ADDRESSES:
+        on(name, start)
+    wait_until_all_are_online()
+    on(VM, end)
+    assert on(VM, BOOT_ID) == boot_id
+
+
+def test_the_fencing_step_alone_refuses_to_remove_sbd(cluster: Cluster) -> None:
+    write_settings({}, [])
+    assert cluster.start("tasks/fencing.py", "-y").wait() == 1
+    assert "SBD is still set up here" in LOG.read_text()
+    assert on(VM, "systemctl is-enabled sbd") == "enabled"
+
+
+def test_a_wrong_password_is_refused_before_a_change_of_sbd_suspends_fencing(cluster: Cluster) -> None:
+    write_settings(ALL_DEVICES, [])
+    password_file = FOLDER / f"secrets/fence_password_{VM}"
+    password_file.touch(mode=0o600)
+    password_file.write_text("wrong\n")
+    exit_code = cluster.start(*FENCING_STEPS, "-y").wait()
+    password_file.unlink()
+    assert exit_code == 1
+    assert "cannot be used from this node" in LOG.read_text()
+    assert on(CONTAINERS[0], READ_FENCING_STATE).split() == ["true", f"{2 * SBD_TIMEOUT}s"]
+
+
 def test_sbd_is_turned_off_without_a_reset(cluster: Cluster) -> None:
     write_settings({}, [])
     boot_id = on(VM, BOOT_ID)
@@ -103,3 +206,18 @@ def test_sbd_is_turned_off_without_a_reset(cluster: Cluster) -> None:
     assert [word for word in ("fence_watchdog", "fencing-level", "webha-fence") if word in configuration] == []
     wait_until_healthy(cluster)
     assert on(VM, BOOT_ID) == boot_id
+
+
+def test_a_softdog_that_was_loaded_by_hand_is_there_after_a_reboot(cluster: Cluster) -> None:
+    on(VM, "rmmod i6300esb; modprobe softdog")
+    write_settings(CONTAINER_DEVICES, [VM])
+    cluster.run(*FENCING_STEPS, "-y")
+    boot_id = on(VM, BOOT_ID)
+    on(VM, "systemctl reboot", check=False)
+    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 300, "a new boot", pause=5)
+    wait_until_all_are_online()
+    assert "Software Watchdog" in on(VM, "cat /sys/class/watchdog/*/identity")
+    write_settings({}, [])
+    cluster.run(*FENCING_STEPS, "-y")
+    assert on(VM, "ls /etc/modules-load.d/webha-* 2>/dev/null || :") == ""
+    on(VM, "rmmod softdog")

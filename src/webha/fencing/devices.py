@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from webha.cluster.cib import Ban, DesiredCib, FencingLevel, Operation, Primitive
 from webha.cluster.state import ClusterNodeState
+from webha.fencing.fallback import DEVICE_META, FallbackLimits
 from webha.fencing.manifest import PASSWORD_DIR, RESOURCE_PREFIX, TRIAL_SCRIPT_PATH, WATCHDOG_RESOURCE
 from webha.secrets import credentials
 
@@ -14,6 +15,18 @@ _IPMI_AGENTS = tuple(f"fence_{name}" for name in ("ipmilan", "ipmilanplus", "idr
 _SECRET_PARAMETERS = ("password", "passwd", "snmp_priv_passwd", "hexadecimal_kg")
 _MANAGED_PARAMETERS = ("action", "pcmk_host_list", "pcmk_host_map", "pcmk_host_check")
 _DEBIAN_WITH_ONE_PACKAGE = 12
+_DEFAULT_LIMITS = FallbackLimits(debian=13)
+_VIRT_AGENTS = ("fence_virt", "fence_xvm")  # in the package fence-virt
+# The agents whose package on Debian 13 is named after another agent.
+_PACKAGE_SUFFIXES = {
+    **dict.fromkeys(_IPMI_AGENTS, "ipmilan"),
+    **dict.fromkeys(("fence_ilo3_ssh", "fence_ilo4_ssh", "fence_ilo5_ssh"), "ilo-ssh"),
+    "fence_epsr2": "eps",
+    "fence_ilo": "ilo2",
+    "fence_lindypdu": "lindy-pdu",
+    "fence_tripplite_snmp": "apc-snmp",
+    "fence_zvmip": "zvm",
+}
 
 
 @dataclass(frozen=True)
@@ -85,32 +98,55 @@ def _read_password(node: str) -> str:
 
 def list_agent_packages(devices: Iterable[FenceDevice], debian: int) -> list[str]:
     """Return the packages for the devices' agents. Debian 13 has a package for each agent."""
-    names = {"ipmilan" if device.agent in _IPMI_AGENTS else device.agent.removeprefix("fence_") for device in devices}
+    agents = {device.agent for device in devices}
+    virt = [] if agents.isdisjoint(_VIRT_AGENTS) else ["fence-virt"]
+    names = {_PACKAGE_SUFFIXES.get(agent, agent.removeprefix("fence_")) for agent in agents.difference(_VIRT_AGENTS)}
     if debian > _DEBIAN_WITH_ONE_PACKAGE:
-        return sorted(f"fence-agents-{name.replace('_', '-')}" for name in names)
+        return [*sorted(f"fence-agents-{name.replace('_', '-')}" for name in names), *virt]
     tools = {"ipmilan": "ipmitool", "virsh": "openssh-client", "openstack": "python3-novaclient"}
-    return ["fence-agents", *sorted(package for name, package in tools.items() if name in names)]
+    return ["fence-agents", *sorted(package for name, package in tools.items() if name in names), *virt]
 
 
 def build_fencing_cib(
-    devices: Sequence[FenceDevice], existing_ids: Iterable[str], sbd_nodes: Collection[str], sbd_timeout: int
+    devices: Sequence[FenceDevice],
+    existing_ids: Iterable[str],
+    sbd_nodes: Collection[str],
+    sbd_timeout: int,
+    limits: FallbackLimits = _DEFAULT_LIMITS,
 ) -> DesiredCib:
-    """Return the CIB objects for the devices and SBD. Other managed devices among ``existing_ids`` are removed."""
+    """Return the CIB objects for the devices and SBD. Other managed devices among ``existing_ids`` are removed.
+
+    Raises ValueError if ``limits`` leave SBD no time to take over from a device.
+    """
     operations = (Operation("start", "60s"), Operation("monitor", "60s", "60s"))
+    with_fallback = {
+        device.node: limits.adjust_parameters(device.parameters, 2 * sbd_timeout)
+        for device in devices
+        if device.node in sbd_nodes
+    }
     primitives = [
-        Primitive(device.id, f"stonith:{device.agent}", {"pcmk_host_list": device.node}, operations, device.parameters)
+        Primitive(
+            device.id,
+            f"stonith:{device.agent}",
+            {"pcmk_host_list": device.node},
+            operations,
+            with_fallback.get(device.node, device.parameters),
+            meta=DEVICE_META if device.node in with_fallback else {},
+        )
         for device in devices
     ]
-    # The delay matters only if the cluster splits into equal halves: the one with the active node then wins.
+    # The delay matters only with no-quorum-policy=ignore: of two equal halves, the one with the active node then wins.
     properties = {"stonith-enabled": "true", "priority-fencing-delay": "15s"} if devices or sbd_nodes else {}
     if sbd_nodes:
         hosts = {"pcmk_host_list": " ".join(sorted(sbd_nodes))}
         primitives.append(Primitive(WATCHDOG_RESOURCE, "stonith:fence_watchdog", hosts, operations))
         properties["stonith-watchdog-timeout"] = f"{2 * sbd_timeout}s"
+    properties |= limits.build_timeout_property(with_fallback)
+    # The watchdog must be the last level. Pacemaker skips any other level whose device no running node offers.
     levels = tuple(
         FencingLevel(_format_level_id(device.id, index), device.node, index, device_id)
         for device in devices
-        if device.node in sbd_nodes
+        if device.node in with_fallback
         for index, device_id in enumerate((device.id, WATCHDOG_RESOURCE), 1)
     )
     managed_ids = select_managed_ids(existing_ids)

@@ -37,8 +37,9 @@ echo "refused: the fence device of $2 $problem: check the setting fencing and se
   "$1 says: $(printf %s "$output" | grep . | tail -n 3 | tr '\n' ' ')" >&2
 exit 1
 """
+# With this variable, an agent waits for a slow device as it does under Pacemaker (check_input in fencing.py).
 _SWITCH_OFF_SCRIPT = """
-output=$(timeout 180 "/usr/sbin/$1" 2>&1) && exit 0
+output=$(PCMK_service=pacemaker-fenced timeout 180 "/usr/sbin/$1" 2>&1) && exit 0
 echo "refused: $2 could not be fenced. Make sure that it is off, and name it in --data off=NAME,NAME." \\
   "$1 says: $(printf %s "$output" | grep . | tail -n 3 | tr '\\n' ' ')" >&2
 exit 1
@@ -173,9 +174,9 @@ def restart_for_sbd(enabled: bool, nodes: Sequence[str], seconds: int = 180) -> 
 
 @operation()
 def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
-    """Fail if this node is one of ``nodes`` and does not run SBD with ``timeout``.
+    """Fail if this node is one of ``nodes`` and does not run SBD with ``timeout``, or if it is not and still has SBD.
 
-    Pacemaker would otherwise count the node as fenced although nothing resets it.
+    Pacemaker would otherwise count the node as fenced although nothing resets it, or exit at its next start.
 
     + nodes: names of the nodes that must run SBD
     + timeout: the watchdog's timeout in seconds
@@ -187,5 +188,7 @@ def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
     state = read_or_refuse(Sbd, "cannot read the state of SBD on this node")
     if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):
         yield shell.build_refusal("SBD is not running with the current settings: run deploy.py")
+    elif host.name not in nodes and state.configuration:
+        yield shell.build_refusal("SBD is still set up here, and this step cannot remove it: run deploy.py")
     else:
         host.noop("SBD runs where it should")

@@ -23,6 +23,11 @@ _FLAG_TESTS = {
     "is_running": "systemctl -q is-active sbd.service",
     "is_stale": f"[ {SBD_CONFIG_PATH} -nt /run/sbd.pid ]",
 }
+# Prints the driver behind /dev/watchdog if it is one that udev does not load. ipmi_watchdog has no entry in sysfs.
+_MODULE_SCRIPT = """case $(cat /sys/class/watchdog/watchdog0/identity 2>/dev/null) in
+  "Software Watchdog") echo softdog ;;
+  "") [ ! -d /sys/module/ipmi_watchdog ] || echo ipmi_watchdog ;;
+esac"""
 
 
 @dataclass(frozen=True)
@@ -38,6 +43,7 @@ class SbdState(JsonSerializable):
     is_required: bool = False  # systemd has loaded Corosync's dependency on SBD
     is_running: bool = False
     is_stale: bool = False  # the configuration has changed since SBD started
+    watchdog_module: str = ""  # the watchdog's driver, if it does not load by itself
 
     def needs_restart(self, configuration: str | None) -> bool:
         """Return True if Corosync must restart for SBD to run with ``configuration``, or to stop if that is None."""
@@ -66,12 +72,13 @@ class Sbd(Probe[SbdState]):
                 "flags": "\n".join(
                     f"if {test} 2>/dev/null; then echo {flag}; fi" for flag, test in _FLAG_TESTS.items()
                 ),
+                "module": _MODULE_SCRIPT,
             }
         )
 
     def answer(self, answers: probe.Answers) -> SbdState:
         flags = {flag: flag in answers["flags"].lines for flag in _FLAG_TESTS}
-        return SbdState(answers["configuration"].text, **flags)
+        return SbdState(answers["configuration"].text, watchdog_module=answers["module"].text.strip(), **flags)
 
 
 def render_sbd_config(timeout: int) -> str:
@@ -87,6 +94,13 @@ def list_nodes_to_restart(
         for name, state in states.items()
         if state is not None and state.needs_restart(configuration if name in sbd_nodes else None)
     ]
+
+
+def has_sbd_leftovers(states: Mapping[str, SbdState | None], has_watchdog_resource: bool) -> bool:
+    """Return True if a node has managed SBD, or if Pacemaker relies on SBD although no node starts it any more."""
+    if any(state and state.configuration for state in states.values()):
+        return True
+    return has_watchdog_resource and all(state and not state.is_enabled for state in states.values())
 
 
 def find_sbd_problems(
@@ -115,7 +129,7 @@ def _describe_obstacle(state: SbdState | None) -> str:
     if not state.configuration and (state.is_enabled or state.is_running):
         return "SBD was set up there by hand: to keep it, set stonith_enabled = True instead (docs/fencing.md)"
     if not state.has_watchdog:
-        return "it has no /dev/watchdog: add a watchdog to the machine and load its driver (docs/fencing.md)"
+        return "it has no /dev/watchdog: add one to the machine, or run 'modprobe softdog' there (docs/fencing.md)"
     if state.is_watchdog_open and not state.is_running:
         return "another program uses its watchdog: fuser -v /dev/watchdog*"
     return ""

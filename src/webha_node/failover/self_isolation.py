@@ -15,6 +15,9 @@ no other node, or that was not in the majority before (after a boot), forms a si
 nobody, so it does nothing. Nodes that were lost earlier do not count, and neither does a majority that was lost long
 ago: the last remaining node of three must be available when the first of the others boots.
 
+With SBD, the other nodes count a node that has left their majority as reset. It therefore freezes Corosync instead of
+stopping it, and SBD resets the node.
+
 Nothing is done in maintenance mode, when an administrator stops and starts nodes by hand.
 """
 
@@ -38,6 +41,7 @@ ISOLATION_TIMEOUTS_SECONDS = (
     120.0,
     300.0,
 )
+SBD_RESET_SECONDS = 60.0  # Twice the longest sbd_timeout.
 # Tells the next process to start the daemons that this one stopped.
 ISOLATION_MARKER_PATH = Path("/run/webha/stepped-aside")
 
@@ -116,6 +120,17 @@ def needs_isolation_for_broken_link(memberships: MembershipHistory) -> bool:
     return memberships.has_recently_lost_majority(now)
 
 
+def wait_for_sbd_reset() -> None:
+    """If SBD runs, freeze Corosync and wait for the reset. SBD does not reset a node whose Pacemaker is stopped.
+
+    Stopping Corosync would stop SBD too (PartOf= in sbd.service), which disarms the watchdog.
+    """
+    if run("systemctl", "is-active", "sbd.service", seconds=2).stdout.strip() == "active":
+        print("freezing Corosync, so that SBD resets this node", flush=True)
+        run("systemctl", "kill", "--kill-whom=main", "-s", "STOP", "corosync.service", seconds=2)
+        time.sleep(SBD_RESET_SECONDS)
+
+
 def stop_cluster_daemons() -> None:
     """Stop Pacemaker and Corosync, and kill them if they do not exit promptly.
 
@@ -165,6 +180,8 @@ def main(values: Values) -> None:
             print("without a majority, but still disturbing the others: this node isolates itself", flush=True)
             ISOLATION_MARKER_PATH.parent.mkdir(parents=True, exist_ok=True)
             ISOLATION_MARKER_PATH.touch()
+            if memberships.majority:  # A node that never joined runs nothing, and would be reset after every boot.
+                wait_for_sbd_reset()
             stop_cluster_daemons()
             wait_and_rejoin(values, isolation_count)
             memberships, isolation_count, stable_since = (

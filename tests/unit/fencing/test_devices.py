@@ -68,3 +68,22 @@ def test_the_devices_are_checked_before_fencing_is_enabled():
     assert steps.index("Fencing: every node reaches the others' devices") < steps.index(
         "Fencing: devices configured and enabled"
     )
+
+
+@pytest.mark.parametrize(
+    ("agent", "debian", "packages"),
+    [
+        ("fence_ilo", 13, ["fence-agents-ilo2"]),
+        ("fence_ilo5_ssh", 13, ["fence-agents-ilo-ssh"]),
+        ("fence_apc_snmp", 13, ["fence-agents-apc-snmp"]),
+        ("fence_xvm", 13, ["fence-virt"]),
+        ("fence_xvm", 12, ["fence-agents", "fence-virt"]),
+    ],
+)
+def test_an_agent_comes_from_the_package_that_debian_ships_it_in(agent, debian, packages):
+    assert list_agent_packages([FenceDevice("web1", agent, {})], debian) == packages
+
+
+def test_nothing_can_refuse_between_new_passwords_and_their_parameters():
+    steps = prepare("tasks/fencing.py", fencing=IPMI, sbd_nodes=list(NAMES)).operations
+    assert steps[steps.index("Fencing: passwords and loop protection") + 1] == "Fencing: devices configured and enabled"

@@ -8,7 +8,14 @@ import pytest
 from webha.cluster.address_resources import build_vip_resource
 from webha.cluster.cib import Cib, merge_desired_objects
 from webha.fencing.devices import build_fencing_cib, read_devices
-from webha.fencing.sbd import Sbd, SbdState, find_sbd_problems, list_nodes_to_restart, render_sbd_config
+from webha.fencing.sbd import (
+    Sbd,
+    SbdState,
+    find_sbd_problems,
+    has_sbd_leftovers,
+    list_nodes_to_restart,
+    render_sbd_config,
+)
 from webha.secrets import credentials
 from webha.settings.schema import Settings
 
@@ -101,3 +108,23 @@ def test_sbd_starts_with_corosync_and_is_checked_before_fencing_is_enabled():
 def test_the_active_node_gets_its_head_start_with_sbd_alone():
     assert build_vip_resource(Settings({"sbd_nodes": NAMES}), "10s").meta == {"priority": "1"}
     assert build_vip_resource(Settings({}), "10s").meta == {}
+
+
+def test_the_watchdogs_driver_is_loaded_at_boot():
+    rendered = prepare("tasks/cluster.py", sbd_nodes=list(NAMES)).rendered
+    modules = {host: text.splitlines()[1:] for host, template, _, text in rendered if "watchdog" in template}
+    assert modules == {name: ["softdog"] for name in NAMES}
+
+
+@pytest.mark.parametrize(
+    ("state", "has_resource", "expected"),
+    [
+        (WITH_SBD, False, True),
+        (replace(WITH_SBD, configuration="", is_enabled=False), True, True),  # after 0.4.0's tasks/fencing.py alone
+        (replace(WITH_SBD, configuration=""), True, False),  # set up by hand
+        (None, True, False),
+        (WITHOUT_SBD, False, False),
+    ],
+)
+def test_sbd_is_cleaned_up_unless_it_may_be_the_owners(state, has_resource, expected):
+    assert has_sbd_leftovers({"web1": state, "web2": WITHOUT_SBD}, has_resource) == expected

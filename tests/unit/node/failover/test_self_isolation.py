@@ -280,3 +280,24 @@ def test_a_node_with_a_broken_link_stops_and_starts_its_daemons(script, monkeypa
 def test_in_maintenance_mode_a_node_that_disturbs_does_not_step_aside(script, monkeypatch):
     monkeypatch.setattr(maintenance, "is_enabled", lambda: True)
     assert rounds(script, monkeypatch, 1, 1) == []
+
+
+@pytest.mark.parametrize(("members", "is_frozen"), [(3, True), (1, False)])
+def test_with_sbd_a_former_member_freezes_corosync_and_waits_for_its_reset(script, monkeypatch, members, is_frozen):
+    commands_run = []
+
+    def run(*words, seconds):  # noqa: ARG001 (the real function's name for it)
+        commands_run.append(words)
+        if "--no-block" in words:
+            raise EndedError
+        return SimpleNamespace(stdout="active\n")
+
+    Clock(monkeypatch, script)
+    monkeypatch.setattr(script, "run", run)
+    formed(members)
+    memberships = script.MembershipHistory(VALUES)
+    monkeypatch.setattr(script, "MembershipHistory", lambda _: memberships)
+    formed(1, 1)
+    with pytest.raises(EndedError):
+        script.main(VALUES)
+    assert any("STOP" in words for words in commands_run) == is_frozen
