@@ -37,7 +37,7 @@ class Stage:
     steps: tuple[str, ...]
 
 
-def validate_rotation_part(part: str | None, https: str | None = None) -> str:
+def validate_rotation_part(part: str | None, https: str = "acme") -> str:
     """Validate and return ``part``, the kind of secret to rotate.
 
     Raise ValueError if it is missing or unknown, if that secret comes from an environment variable, or if it does not
@@ -45,8 +45,6 @@ def validate_rotation_part(part: str | None, https: str | None = None) -> str:
     """
     if part not in ROTATABLE_PARTS:
         raise ValueError(f"say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}")
-    if part == "acme" and https is None:  # the tasks/rotate.py of a folder from 0.4.0 or earlier does not pass it
-        raise ValueError("this folder's copy of the task is too old for part=acme: run webha refresh")
     if part == "acme" and https != "acme":
         raise ValueError(
             f'https is "{https}", so the nodes order no certificate: use --data part=certificates for a self-signed '

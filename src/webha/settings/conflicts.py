@@ -50,6 +50,8 @@ def _find_address_conflicts(settings: Settings) -> list[str]:
 def _find_proxy_conflicts(settings: Settings) -> list[str]:
     if settings.proxy_protocol and not settings.trusted_proxies:
         return ["proxy_protocol is True, but trusted_proxies is empty: put the load balancer's addresses there"]
+    if any(proxy.endswith("/0") for proxy in settings.trusted_proxies) and not settings.web_sources:
+        return ["trusted_proxies has every address, so any visitor could forge one: list only the proxies' addresses"]
     if settings.proxy_protocol_checks and not settings.proxy_protocol:
         return ["proxy_protocol_checks is True, but proxy_protocol is False: set both or neither"]
     return []

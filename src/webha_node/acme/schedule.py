@@ -8,6 +8,8 @@ from webha_node.acme.bundle import Bundle
 # Seconds from one order to the next, by the number of failures in a row. Let's Encrypt allows five failed validations
 # per name and hour.
 RETRY_DELAYS = (60, 60, 300, 900, 3600, 6 * 3600)
+# A new name may displace a failing one only from a certificate of this age, or two unstable names would take turns.
+MIN_AGE_TO_DISPLACE_SECONDS = 86400
 
 
 @dataclass(frozen=True)
@@ -47,14 +49,16 @@ def choose_names(
     """Return the names to order now, or an empty list. With ``force``, the renewal counts as due.
 
     A name that is not ``usable`` is left out. If the current certificate covers it, the order waits until a sixth of
-    the lifetime is left, so that a passing failure does not cost a name. A new name or CA waits only for the first of
-    ``names``, which is the site's main name.
+    the lifetime is left, so that a passing failure does not cost a name. Unless the order is forced, a new name or CA
+    may displace an alias earlier, but never the first of ``names``, which is the site's main name.
     """
     chosen = [name for name in names if name in usable]
     if current is None:
         return chosen
     lost = current.names.intersection(names).difference(chosen)
     is_urgent = current.directory != directory or not current.names.issuperset(chosen)
-    if lost and now < current.expires_at - current.lifetime / 6 and (names[0] in lost or not is_urgent):
+    is_settled = current.directory != directory or now - current.ordered_at >= MIN_AGE_TO_DISPLACE_SECONDS
+    may_displace = is_urgent and is_settled and not force and names[0] not in lost
+    if lost and now < current.expires_at - current.lifetime / 6 and not may_displace:
         return []
     return chosen if force or is_urgent or is_renewal_due(current, directory, now) else []

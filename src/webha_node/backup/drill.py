@@ -4,7 +4,6 @@ The restore point is restored into a scratch database and directory and compared
 """
 
 import os
-import re
 import shutil
 import time
 from collections.abc import Iterable
@@ -17,6 +16,7 @@ from webha_node.backup.repository import BackupError
 from webha_node.backup.scratch_database import ScratchDatabase
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
 from webha_node.site.apps import APPS
+from webha_node.site.table_prefix import find_prefixes
 from webha_node.system import sql
 from webha_node.system.commands import run
 
@@ -35,7 +35,7 @@ REFERENCED_FILES_QUERIES = {
         ),
     ),
     "wordpress": (
-        r"\w*_postmeta",
+        "{prefix}postmeta",
         "SELECT CONCAT('.webha-site/uploads/', meta_value) FROM `{table}` WHERE meta_key='_wp_attached_file'",
     ),
 }
@@ -132,7 +132,8 @@ def _find_missing_file_problems(
     """Yield a message if the restore point lacks files that its database refers to and the site has."""
     app = APPS.get(backup_record.app)
     pattern, statement = REFERENCED_FILES_QUERIES.get(app.family if app else "", ("", ""))
-    outputs = [server.run_query(statement.format(table=table)) for table in tables if re.fullmatch(pattern, table)]
+    candidates = {pattern.format(prefix=prefix) for prefix in ("", *find_prefixes(tables))}
+    outputs = [server.run_query(statement.format(table=table)) for table in tables if table in candidates]
     names = [name for output in outputs for name in output.splitlines() if name and ".." not in name]
     missing = [name for name in names if not os.path.lexists(files / name)]
     lost = [name for name in missing if os.path.lexists(root / name)]

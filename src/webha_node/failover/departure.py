@@ -22,7 +22,7 @@ class Values:
     grace: float = 0
 
 
-def main(values: Values) -> None:
+def main(values: Values, timeout: float = HANDOVER_TIMEOUT_SECONDS) -> None:
     """Move the virtual IP away if another node is more ready than this one will be without MariaDB."""
     other_scores = [
         value for host, value in attributes.query_all_nodes(attributes.READY_ATTRIBUTE).items() if host != values.name
@@ -30,7 +30,5 @@ def main(values: Values) -> None:
     has_better_node = any(value.isdigit() and int(value) > SCORE_WITHOUT_DATABASE for value in other_scores)
     if not has_better_node or maintenance.is_enabled():
         return
-    if not vip.hand_over_vip(values.vip, HANDOVER_TIMEOUT_SECONDS, values.grace):
-        print(
-            f"{values.vip} is still here after {HANDOVER_TIMEOUT_SECONDS:.0f} s: no other node took it over", flush=True
-        )
+    if not vip.hand_over_vip(values.vip, timeout, values.grace):
+        print(f"{values.vip} is still here after {timeout:.0f} s: no other node took it over", flush=True)

@@ -31,7 +31,7 @@ def main(values: Values) -> None:
     if run("systemctl", "is-system-running", seconds=COMMAND_TIMEOUT_SECONDS).stdout.strip() != "stopping":
         return  # Only this unit was stopped.
     if is_balanced:
-        departure.main(values)
+        departure.main(values, HANDOVER_TIMEOUT_SECONDS)
     if run("pkill", "-TERM", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS).returncode == EXIT_NO_MATCH:
         return
     for _ in range(BRICK_EXIT_CHECKS):

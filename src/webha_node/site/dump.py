@@ -74,7 +74,8 @@ _USE_DATABASE_PATTERN = re.compile(
 )
 # A dot inside quotes is part of the name.
 TABLE_NAME_PATTERN = re.compile(
-    rb"CREATE\s+(?:OR\s+REPLACE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:`([^`]+)`|\"([^\"]+)\"|([^`\"\s;.(]+))(\s*\.)?",
+    rb"CREATE\s+(?:OR\s+REPLACE\s+)?TABLE\b\s*(?:IF\s+NOT\s+EXISTS\b\s*)?"
+    rb"(?:`([^`]+)`|\"([^\"]+)\"|(?!IF\s)([^`\"\s;.(]+))(\s*\.)?",
     re.IGNORECASE,
 )
 # How most programs name the database in a comment: "-- Host: localhost    Database: shop".

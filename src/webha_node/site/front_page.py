@@ -4,6 +4,7 @@ import http.client
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from subprocess import CompletedProcess
 
 from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 from webha_node.system.commands import run
@@ -31,23 +32,31 @@ def fetch_front_page(hosts: Sequence[str], address: str = "127.0.0.1") -> Page:
     """Request the front page of the first of the site's ``hosts`` from the node at ``address``.
 
     A redirect proves little, because it is sent before the page is rendered, so those among ``hosts`` are followed on
-    the same node. One that leads elsewhere, in a circle or to a closed port is returned: a proxy may be its target.
+    the same node. If only a proxy offers HTTPS, the request is sent as that proxy would send it. A redirect that leads
+    elsewhere or in a circle is returned.
     """
     site_url = re.compile(rf"https?://({'|'.join(map(re.escape, hosts))})(:80|:443)?([/?]|$)", re.IGNORECASE)
     page, url = Page(0), f"http://{hosts[0]}/"
     for _attempt in range(MAX_REDIRECTS + 1):
-        result = run(
-            *("curl", "-q", "--noproxy", "*", "-sSkg", "-m", str(REQUEST_TIMEOUT_SECONDS), "-b", CACHE_BYPASS_COOKIE),
-            *("--connect-to", f"::{address}:{PORTS[url.partition(':')[0].lower()]}"),
-            *("-w", "\n%{http_code} %{redirect_url}", url),
-            seconds=REQUEST_TIMEOUT_SECONDS + 5,
-        )
+        scheme, _, rest = url.partition(":")
+        headers = ("-H", "X-Forwarded-Proto: https") if scheme.lower() == "https" else ()
+        result = _run_curl(url, address, *headers)
+        if headers and result.returncode == _CURL_CONNECTION_REFUSED:
+            result = _run_curl(f"http:{rest}", address, *headers)
         if result.returncode:
-            is_port_closed = result.returncode == _CURL_CONNECTION_REFUSED
-            return page if page.status and is_port_closed else Page(0, result.stderr.strip())
+            return Page(0, result.stderr.strip())
         body, _, last_line = result.stdout.rpartition("\n")
         status, _, url = last_line.partition(" ")
         page = Page(int(status), body[:300].strip())
         if not site_url.match(url):
             break
     return page
+
+
+def _run_curl(url: str, address: str, *options: str) -> CompletedProcess[str]:
+    return run(
+        *("curl", "-q", "--noproxy", "*", "-sSkg", "-m", str(REQUEST_TIMEOUT_SECONDS), "-b", CACHE_BYPASS_COOKIE),
+        *("--connect-to", f"::{address}:{PORTS[url.partition(':')[0].lower()]}"),
+        *("-w", "\n%{http_code} %{redirect_url}", *options, url),
+        seconds=REQUEST_TIMEOUT_SECONDS + 5,
+    )

@@ -29,7 +29,7 @@ def choose_prefix(prefixes: Collection[str], settings: str) -> str | None:
 
     Raises ChangeError if there are several ``prefixes``, and the settings name none of them.
     """
-    configured = (_DEFAULT_PREFIX, *_ASSIGNMENT.findall(settings))[-1]
+    configured = (_DEFAULT_PREFIX, *_ASSIGNMENT.findall(re.sub(r"(?ms)^\s*/\*.*?\*/", "", settings)))[-1]
     if not prefixes or configured in prefixes:
         return None
     if len(prefixes) > 1:
@@ -45,9 +45,14 @@ def adopt_prefix(root: Path, app: App, tables: Collection[str]) -> list[str]:
     """Make the site use the prefix of these tables, and return a message if that is a change. Raises ChangeError."""
     paths = [root / app.shared / name for name in SETTINGS_FILES]
     texts = [path.read_text(errors="surrogateescape") if path.exists() else "" for path in paths]
-    prefix = choose_prefix(find_prefixes(tables), "\n".join(texts))
+    prefixes = find_prefixes(tables)
+    prefix = choose_prefix(prefixes, "\n".join(texts))
     if prefix is None:
-        return []
+        note = (
+            f"the dump has the tables of several sites ({', '.join(prefixes)}); the site uses those of $table_prefix "
+            f"in {paths[-1]}, by default {_DEFAULT_PREFIX}"
+        )
+        return [note] if len(prefixes) > 1 else []
     path, text = paths[-1], texts[-1].rstrip()
     if not text:
         path.touch()

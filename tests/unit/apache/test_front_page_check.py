@@ -57,3 +57,11 @@ def test_a_redirect_to_https_counts_as_served_if_only_a_proxy_offers_https(serve
     assert front_page.fetch_front_page([NAME]).status == 301
     front_page.PORTS["http"] = server.ports["unused"]
     assert not front_page.fetch_front_page([NAME]).is_served
+
+
+def test_a_broken_page_is_noticed_behind_a_redirect_that_expects_a_proxy(monkeypatch):
+    redirect = f"if (empty($_SERVER['HTTP_X_FORWARDED_PROTO'])) {{ header('Location: https://{NAME}/'); exit; }}"
+    with run_apache(app="php", https="off", status_page=False, server_name=NAME) as server:
+        server.publish("index.php", f"<?php {redirect} http_response_code(500);")
+        monkeypatch.setattr(front_page, "PORTS", {"http": server.ports["http"], "https": server.ports["unused"]})
+        assert front_page.fetch_front_page([NAME]).status == 500

@@ -35,6 +35,7 @@ def test_consistent_settings_are_accepted(data):
         ({**PUBLIC, "vip_gateway": "192.0.2.10"}, "vip_gateway is the same address as vip"),
         ({**PUBLIC, "vip6": "fe80::10"}, "visitors cannot reach"),
         ({"proxy_protocol": True}, "trusted_proxies is empty"),
+        ({"trusted_proxies": ["0.0.0.0/0"]}, "any visitor could forge"),
         ({"proxy_protocol_checks": True}, "set both or neither"),
         ({"https": "acme"}, "set it to a DNS name that you own"),
         ({"https": "acme", "server_name": "192.0.2.10"}, "set it to a DNS name that you own"),

@@ -39,6 +39,11 @@ def test_a_new_name_waits_for_a_failing_main_name_but_not_for_a_failing_alias(us
     assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], usable, CA, DAY) == expected
 
 
+@pytest.mark.parametrize(("now", "force"), [(60, False), (10 * DAY, True)], ids=["new certificate", "forced"])
+def test_a_new_name_does_not_displace_a_failing_alias(now, force):
+    assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], ["a", "c"], CA, now, force=force) == []
+
+
 def test_a_failing_alias_does_not_block_the_change_to_another_ca():
     assert choose_names(build_bundle("a", "b"), ["a", "b"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
 

@@ -49,7 +49,7 @@ def test_behind_a_load_balancer_a_shutdown_hands_over_before_a_brick_ends(
     handed, monkeypatch, tmp_path, system, programs
 ):
     fake_program(tmp_path, "grace", f"echo grace $1 >> {tmp_path}/done")
-    monkeypatch.setattr(handover.departure, "main", lambda values: commands.run("grace", str(values.grace)))
+    monkeypatch.setattr(handover.departure, "main", lambda values, _: commands.run("grace", str(values.grace)))
     lines = handed(system, looks=100, address=handover.MARKER_ADDRESS)
     assert [line.split()[0] for line in ran(lines, "grace", "pkill")] == programs
     assert len(ran(lines, "look")) == 1, "Pacemaker still runs, so nothing moves by itself"

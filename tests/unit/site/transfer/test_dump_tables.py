@@ -88,7 +88,14 @@ def test_a_dump_with_several_sites_needs_one_of_their_prefixes_in_the_settings(t
 
 
 @pytest.mark.parametrize(
-    "create", ["CREATE OR REPLACE TABLE `a`", "CREATE TABLE\n  a", 'create table if not exists "a"']
+    "create",
+    [
+        "CREATE OR REPLACE TABLE `a`",
+        "CREATE TABLE\n  a",
+        'create table if not exists "a"',
+        "CREATE TABLE IF NOT EXISTS\n`a`",
+        "CREATE TABLE IF NOT EXISTS`a`",
+    ],
 )
 def test_a_table_is_found_however_it_is_created(tmp_path, create):
     (tmp_path / "site.sql").write_text(f"{create} (id INT);\nINSERT INTO a VALUES (1);\n")
@@ -131,6 +138,10 @@ def test_the_restore_drill_finds_a_missing_upload_with_any_prefix(server, root, 
     (root / WORDPRESS.uploads).mkdir(parents=True)
     (root / WORDPRESS.uploads / "a.jpg").touch()
     (problem,) = drill._find_missing_file_problems(
-        server, tmp_path / "no", ["x_postmeta"], SimpleNamespace(app=app), root
+        server,
+        tmp_path / "no",
+        ["x_options", "x_posts", "x_postmeta", "x_plugin_postmeta"],
+        SimpleNamespace(app=app),
+        root,
     )
     assert "uploads/a.jpg" in problem
