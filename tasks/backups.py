@@ -4,10 +4,11 @@ This task does not create a restore point itself.
 """
 
 from webha.backup import access, manifest, operations
+from webha.backup.validation import RESTIC
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.machine import operations as machine
-from webha.machine import packages
+from webha.machine import packages, validation
 from webha.programs import rights
 from webha.programs.values import build_program_files
 from webha.run import context
@@ -26,20 +27,24 @@ if context.is_cluster_node():
     else:
         machine.packages(name="Backup: restic", names=packages.get_packages_by_layer(data)["backup"])
 
+        credentials = machine.File(
+            manifest.ENVIRONMENT_PATH,
+            render(
+                "backup/backup.env.j2",
+                target=data.backup_target,
+                password=context.call_or_abort(get_or_create_secret, "backup_password"),
+                more=context.call_or_abort(access.build_target_environment, data.backup_target),
+            ),
+            mode="600",
+        )
+
+        validation.validate_config(name="Backup: new credentials open the repository", file=credentials, trial=RESTIC)
+
         machine.managed_files(
             name="Backup: credentials, page gate and timers",
             files=[
                 *build_program_files(nodes),
-                machine.File(
-                    manifest.ENVIRONMENT_PATH,
-                    render(
-                        "backup/backup.env.j2",
-                        target=data.backup_target,
-                        password=context.call_or_abort(get_or_create_secret, "backup_password"),
-                        more=context.call_or_abort(access.build_target_environment, data.backup_target),
-                    ),
-                    mode="600",
-                ),
+                credentials,
                 *(
                     machine.File(path, text, mode="600")
                     for path, text in context.call_or_abort(

@@ -201,5 +201,5 @@ class Report(JsonSerializable):
             lines += [f"{'':17}  note: {note}" for note in layer.notes]
         if self.lock.held or not (diagnosis and diagnosis.absent):
             lines += [f"{'lock':8} {sentence}" for sentence in self.lock.describe_holders(now)]
-        lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in self.journal]
+        lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in self.journal[-1 if diagnosis else 0 :]]
         return "\n".join(lines)
