@@ -26,7 +26,6 @@ def count_uploads() -> int:
 def test_missing_files_are_announced_and_can_be_restored() -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     nodes.converge("tasks/backups.py", *WITH)
-    nodes.on("nodoha", "gluster volume set fs_ha cluster.self-heal-daemon off")  # stands for a long heal
     nodes.lab("cut", "nodoha3")
     folder = f"{nodes.DOCROOT}/{UPLOADS}"
     nodes.on("nodoha", f"mkdir {folder}; cd {folder}; for i in $(seq {UPLOAD_COUNT}); do echo $i > $i.txt; done")
@@ -35,6 +34,7 @@ def test_missing_files_are_announced_and_can_be_restored() -> None:
     assert "tasks/replace.py --data node=nodoha3" in screen[1]
     assert not [line for line in screen[2:] if "- " in line and "nodoha3" in line]
     nodes.converge("tasks/backup.py", *WITH)
+    nodes.on("nodoha", "gluster volume set fs_ha cluster.self-heal-daemon off")  # stands for a long heal
     nodes.lab("boot", "nodoha3")
     is_written_to = "find /gluster/.webha-ready.nodoha2 -newer /proc/1"
     nodes.eventually(lambda: bool(nodes.on("nodoha3", is_written_to)), 120, "nodoha3 receives writes again")

@@ -152,9 +152,24 @@ def test_a_gvwstate_that_a_power_cut_tore_is_gone_before_mariadbd_starts(tmp_pat
     if content is not None:
         (tmp_path / "gvwstate.dat").write_text(content)
     paths = {name: f"/{name}" for name in ("configuration", "started_with", "keys", "authorities", "keys_taken")}
-    unit = render("galera/mariadb.service.conf.j2", **paths, data=str(tmp_path))
+    unit = render("galera/mariadb.service.conf.j2", **paths, data=str(tmp_path), start_alone="/start_alone")
     (command,) = re.findall(r"^ExecStartPre=-/bin/sh -c '(.*)'$", unit, re.MULTILINE)
     assert "$" not in command, "systemd would take it for a variable of its own"
     done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True)
     assert (tmp_path / "gvwstate.dat").exists() == stays
     assert done.stdout == ("" if stays or content is None else "gvwstate.dat is not whole, removed\n")
+
+
+@pytest.mark.parametrize(
+    ("grastate", "stays"), [("safe_to_bootstrap: 1", True), ("safe_to_bootstrap: 0", False), (None, True)]
+)
+def test_a_recovered_node_starts_alone_only_until_another_has_joined(tmp_path, grastate, stays):
+    if grastate:
+        (tmp_path / "grastate.dat").write_text(f"seqno:   -1\n{grastate}\n")
+    override = tmp_path / "recovered.cnf"
+    override.touch()
+    paths = dict.fromkeys(("configuration", "started_with", "keys", "authorities", "keys_taken"), "/unused")
+    unit = render("galera/mariadb.service.conf.j2", **paths, data=str(tmp_path), start_alone=str(override))
+    (command,) = re.findall(r"^ExecStartPre=\+/bin/sh -c '(.*safe_to_bootstrap.*)'$", unit, re.MULTILINE)
+    subprocess.run(["sh", "-c", command], check=True)
+    assert override.exists() is stays

@@ -129,7 +129,7 @@ def on_disk(tmp_path):
     """A node's archive, unit file and values, how the fact looks at them and how the program begins."""
     units, notes, values, path = (tmp_path / name for name in ("units", "run", "node.json", "node.pyz"))
     units.mkdir()
-    values.write_text('{"handover": {"vip": "192.0.2.7"}}')
+    values.write_text('{"handover": {"name": "web1", "vip": "192.0.2.7", "grace": 0}}')
     unit = render(
         "node/daemon.service.j2",
         task="vip",

@@ -249,7 +249,9 @@ def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, monk
         commands.append(words)
         return SimpleNamespace(returncode=3 if "is-active" in words and not fetching else 0, stderr="")
 
-    keeper = docroot.DocrootKeeper(docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}))
+    keeper = docroot.DocrootKeeper(
+        docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}, "web1")
+    )
     keeper.run_command, keeper.is_mounted = run, lambda: True
     keeper.switch_to_current_release()
     assert not local_releases.is_on_local_disk(root, LOCAL)
