@@ -34,7 +34,8 @@ def test_missing_files_are_announced_and_can_be_restored() -> None:
     assert "tasks/replace.py --data node=nodoha3" in screen[1]
     assert not [line for line in screen[2:] if "- " in line and "nodoha3" in line]
     nodes.converge("tasks/backup.py", *WITH)
-    nodes.on("nodoha", "gluster volume set fs_ha cluster.self-heal-daemon off")  # stands for a long heal
+    for name in ("nodoha", "nodoha2"):
+        nodes.on(name, "pkill -STOP -f '^/usr/sbin/glusterfs .*glustershd'")  # stands for a long heal
     nodes.lab("boot", "nodoha3")
     is_written_to = "find /gluster/.webha-ready.nodoha2 -newer /proc/1"
     nodes.eventually(lambda: bool(nodes.on("nodoha3", is_written_to)), 120, "nodoha3 receives writes again")
