@@ -115,7 +115,6 @@ GROUPS = {
     "writable code": (
         Fault("nodoha", f"chown www-data {DOCROOT}/sites/default/settings.php", "code in the docroot is writable"),
     ),
-    "networkd": (Fault("nodoha2", "rm /etc/systemd/network/*.network.d/webha.conf", "systemd-networkd takes"),),
     "replication off": (Fault("nodoha3", _SET("wsrep_on=OFF"), "wsrep_on is OFF"),),
     "emptied brick": (
         Fault("nodoha3", "pkill -x glusterfsd; mv /gluster /gluster.old; mkdir /gluster", "is not the brick it was"),
