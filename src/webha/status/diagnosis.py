@@ -15,6 +15,7 @@ _ADVICE_PATTERN = re.compile(
     r": ((?:(?!: ).)*(?:\.py\b|docs/|\b(?:systemctl|journalctl|timedatectl|dmesg|apache2?ctl|crm|crm_\w+|stonith_admin|"
     r"gluster volume|mariadb -e|free some)\b).*)"
 )
+_SYMPTOM_PATTERN = re.compile(r"sees \d+ of|is not online|is not connected")  # what the healthy nodes report
 _FENCING_FAILURE = "could not be fenced"
 _CONSEQUENCES_OF_ABSENCE = ("files need healing",)
 _CONSEQUENCES_OF_RECOVERY = ("after a recovery", "stonith-enabled is false", "fence device")
@@ -102,7 +103,9 @@ def diagnose_problems(layers: Mapping[str, LayerStatus], names: Collection[str])
         return None
     known = [entry for entry in found if "unknown" not in entry[1]] or found
     in_first_layer = [entry for entry in known if entry[0] == known[0][0]]
-    layer, cause, advice = next((entry for entry in in_first_layer if entry[2]), in_first_layer[0])
+    layer, cause, advice = min(
+        in_first_layer, key=lambda entry: (not entry[2], bool(_SYMPTOM_PATTERN.search(entry[1])))
+    )
     fallback = "run deploy.py, which starts what is stopped" if layer in _LAYERS_WITH_DAEMONS else ""
     return Diagnosis(cause, advice or fallback or "see docs/troubleshooting.md")
 

@@ -127,6 +127,12 @@ def test_the_most_basic_problem_comes_first(changes, cause, step):
     assert screen[1].startswith(f"next {step}")
 
 
+def test_the_cause_is_the_stopped_database_and_not_the_nodes_that_miss_it():
+    nodes = with_(galera=member(cluster_size="2"))
+    nodes[C] = changed(nodes[C], galera=member(local_state_comment="Initialized"))
+    assert format_screen(nodes)[0].startswith(f"cause {C}: not Synced")
+
+
 def test_no_answer_at_all_is_one_problem():
     screen = format_screen(dict.fromkeys((A, B, C)))
     assert screen[0] == "cause no node answers"
