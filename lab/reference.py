@@ -18,7 +18,8 @@ _LIST_LIBRARIES = 'dpkg -l | awk \'$1 == "ii" && $2 ~ /^(php|libphp|libjs)-/ && 
 # The settings keep the cluster's database account and keys, and nothing else of what a deploy writes.
 _WORDPRESS_SETTINGS = r"""
 { echo "<?php \$table_prefix = 'wp_';"
-  grep -E "^define\('(DB_|COOKIEHASH)|^foreach \(\['AUTH|^    define\(.\{" wp-config.php | sed '/_SALT", /s/$/ }/'
+  sed -n "/^.webha_constants = \[/,/^}/p; s/^    \('COOKIEHASH' => .*\),/\$webha_constants += [\1];/p" wp-config.php
+  echo 'foreach ($webha_constants as $name => $value) { define($name, $value); }'
   echo "define('WP_HOME', (empty(\$_SERVER['HTTPS']) ? 'http://' : 'https://') . (\$_SERVER['HTTP_HOST'] ?? 'localhost'));"
   echo "define('WP_SITEURL', WP_HOME); define('DISABLE_WP_CRON', true); require_once ABSPATH . 'wp-settings.php';"
 } > new; mv new wp-config.php
