@@ -43,6 +43,7 @@ def test_missing_files_are_announced_and_can_be_restored() -> None:
     nodes.eventually(lambda: "Synced" in nodes.on("nodoha3", query, check=False), 120, "its database is in sync")
     confirmation = destroy_all_but_one("nodoha3")
     (good,) = list_restore_points()
+    nodes.on("nodoha3", "truncate -c -s 0 /gluster/.webha-backup/state.json")  # as a heal that has only begun leaves it
 
     refusal = nodes.refused(*RECOVER, *confirmation)
     print(refusal[-1400:])

@@ -189,7 +189,8 @@ def _start_backup_and_wait(names: list[str], where: SiteLocation, all_nodes: Nod
     start_script = (
         f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
     )
-    read_state_script = f'cat "$1"/{STATE_FILE_NAME} 2>/dev/null || echo "{{}}"'
+    # An unverified brick may have the file without its content.
+    read_state_script = f'grep -s . "$1"/{STATE_FILE_NAME} || echo "{{}}"'
     request_script = (
         f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{REQUEST_FILE_NAME}; '
         f'mv "$1"/.{REQUEST_FILE_NAME} "$1"/{REQUEST_FILE_NAME}; cat "$1"/{REQUEST_FILE_NAME}; {read_state_script}'
