@@ -118,7 +118,7 @@ def read_backup_state(folder: Path) -> dict[str, Any]:
     Its keys include ``last`` (point, when, node, why, seconds, added, files, rows), ``failed`` and ``drill``.
     """
     try:
-        content = json.loads((folder / STATE_FILE_NAME).read_text())
+        content = json.loads((folder / STATE_FILE_NAME).read_text() or "{}")  # empty on an unverified brick
     except FileNotFoundError:
         return {}
     return dict(content)
