@@ -22,5 +22,5 @@ def list_direct_networks(proxies: Iterable[str], own_addresses: Iterable[str]) -
         # Exactly one network contains the proxy, because the proxies do not overlap.
         outer = next(network for network in networks if proxy.network_address in network)
         networks.remove(outer)
-        networks += outer.address_exclude(proxy)  # type: ignore[arg-type]
+        networks += outer.address_exclude(proxy)  # type: ignore[arg-type]  # both have the same IP version
     return format_networks([*map(str, networks), *own_addresses])

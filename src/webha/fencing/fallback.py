@@ -27,7 +27,7 @@ def _get_delay_seconds(options: Mapping[str, str]) -> int:
 
 @dataclass(frozen=True)
 class FallbackLimits:
-    """What limits the time for a fallback. ``stonith_timeout`` is the owner's value of that property, if any."""
+    """The limits on the time for SBD's fallback. ``stonith_timeout`` is the owner's value, if any."""
 
     debian: int
     stonith_timeout: str | None = None

@@ -45,6 +45,7 @@ class Refusal(StringCommand):
         self.message = f"{self.prefix}{reason}"
         super().__init__("printf", "'%s\\n'", QuoteString(self.message), ">&2;", "exit", "1")
 
+    # pyinfra dictates the signature.
     def execute(self, state: State, host: Host, connector_arguments: Any) -> tuple[bool, CommandOutput]:  # noqa: ARG002
         output = CommandOutput([OutputLine("stderr", line) for line in self.message.splitlines()])
         if state.print_output:  # pyinfra then leaves it to the connector

@@ -134,7 +134,7 @@ class ReadinessChecks:
         _check_current_release(f"{root}/.webha-current")
         if time.monotonic() - self.last_write_at >= WRITE_TEST_INTERVAL_SECONDS:
             heartbeat = f"{root}/{verification.HEARTBEAT_PREFIX}{self.values.name}"
-            # Truncate last, so that a node that dies here leaves a heartbeat behind.
+            # Truncate last, so that a node that dies here leaves a heartbeat behind. pathlib would add system calls.
             with open(heartbeat, "r+" if os.path.exists(heartbeat) else "w") as file:  # noqa: PTH110, PTH123
                 file.write(verification.format_heartbeat(time.time()))
                 file.truncate()

@@ -1,4 +1,4 @@
-"""How a node program tells a run that a check stopped it, rather than that its work failed."""
+"""The refusal by which a node program tells a run that a check stopped it, rather than that its work failed."""
 
 import sys
 from typing import NoReturn
