@@ -23,14 +23,14 @@ control_group = "control"
 # --- Failover -----------------------------------------------------------------------------------------------------
 
 # The timer profile, which determines how soon an unresponsive node counts as lost. "document": after 8.0 s, with
-# the how-to's timers; for clouds whose machines can pause for seconds (live migration, busy hosts). "fast": after
-# 2.2 s; for your own hardware. See docs/failover.md for a comparison, and docs/failures.md for the effect on
-# visitors.
+# the how-to's timers. "balanced", which `webha init` selects: after 5.1 s; it tolerates the same pauses of a
+# machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md for a
+# comparison, and docs/failures.md for the effect on visitors.
 failover = "document"
 
 # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
-# gluster_options or wsrep_provider_options. The timers knet_ping_timeout, ready_interval, ready_patience and
-# guard_patience can only be set here.
+# gluster_options or wsrep_provider_options. The other timers can only be set here. A profile that your own table
+# lacks keeps the package's timers.
 failovers = {
     "document": {
         "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -54,6 +54,32 @@ failovers = {
         # A node releases the virtual IP after this many seconds without a response from a quorate Corosync.
         # That must happen before the other nodes take the address (8.0 s).
         "guard_patience": 6.0,
+    },
+    "balanced": {
+        "corosync_token": 2300,
+        "corosync_token_coefficient": 0,  # a lost node is detected after 5.1 s
+        # A node that sends but does not receive disturbs the others until Knet gives its link up.
+        "knet_ping_timeout": 6500,
+        "vip_monitor_interval": "20s",
+        "apache_monitor_interval": "10s",
+        # Galera gives a node up at the same moment as Corosync, and then needs less time for the new membership.
+        "wsrep_provider_options": {
+            "gcache.size": "256M",
+            "evs.keepalive_period": "PT0.5S",
+            "evs.inactive_check_period": "PT0.25S",
+            "evs.join_retrans_period": "PT0.25S",
+            "evs.suspect_timeout": "PT5S",
+        },
+        "gluster_options": {
+            "network.ping-timeout": "6",
+            "client.tcp-user-timeout": "7",
+            "server.tcp-user-timeout": "7",
+        },
+        "ready_interval": 2,
+        "ready_patience": 20,
+        # Optional: a shorter timeout for an Apache, PHP-FPM or MariaDB that neither answers nor works.
+        "ready_hang_timeout": 6,
+        "guard_patience": 3.7,
     },
     "fast": {
         "corosync_token": 1000,

@@ -22,7 +22,9 @@ def own(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(str(place / "venv/bin/pip"), "install", "-q", *map(str, place.glob("*.whl")))
     run(str(place / "venv/bin/webha"), "init", str(place / "own"))
     with (place / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
-        settings.writelines(f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip"))
+        settings.writelines(
+            f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip", "failover")
+        )
     (place / "own/secrets").symlink_to(ROOT / "secrets")
     return place / "own"
 

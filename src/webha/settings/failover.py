@@ -8,6 +8,7 @@ from webha.settings.types import Duration, Options, ProviderOptions
 from webha.settings.validators import Validator, accept_number, collect_field_validators
 
 DEFAULT_TOKEN_COEFFICIENT_MS = 650  # Corosync adds this for each node beyond the second (corosync.conf(5))
+NEW_CLUSTER_PROFILE = "balanced"  # what `webha init` writes
 CONSENSUS_FACTOR = 1.2  # Corosync's default consensus timeout, as a multiple of the token timeout
 
 
@@ -27,6 +28,8 @@ class FailoverProfile:
     ready_patience: Annotated[float, accept_number(0.1, 3600, integer_only=False)]
     # Seconds without a response from a quorate Corosync until the node releases the virtual IP
     guard_patience: Annotated[float, accept_number(0.1, 3600, integer_only=False)]
+    # The readiness timeout for a service that does no work meanwhile, in seconds; by default ready_patience
+    ready_hang_timeout: Annotated[float, accept_number(0.1, 3600, integer_only=False)]
 
 
 @dataclass(frozen=True)
@@ -37,12 +40,13 @@ class Timers(FailoverProfile):
 
 
 _PROFILE_VALIDATORS = collect_field_validators(FailoverProfile)
+_REQUIRED_TIMERS = [key for key in _PROFILE_VALIDATORS if key != "ready_hang_timeout"]
 
 
 def _is_valid_profile_table(value: Any) -> bool:
     return isinstance(value, Mapping) and all(
         isinstance(profile, Mapping)
-        and set(profile) == set(_PROFILE_VALIDATORS)
+        and set(_REQUIRED_TIMERS) <= set(profile) <= set(_PROFILE_VALIDATORS)
         and all(_PROFILE_VALIDATORS[key].fits(profile[key]) for key in profile)
         for profile in value.values()
     )
@@ -50,9 +54,7 @@ def _is_valid_profile_table(value: Any) -> bool:
 
 FailoverProfiles = Annotated[
     Mapping[str, Mapping[str, Any]],
-    Validator(
-        "columns, each with " + ", ".join(_PROFILE_VALIDATORS) + " as in group_data/all.py", _is_valid_profile_table
-    ),
+    Validator(f"columns, each with {', '.join(_REQUIRED_TIMERS)} as in group_data/all.py", _is_valid_profile_table),
 ]
 
 
@@ -80,9 +82,9 @@ def adjust_timers_to_token(profile: Mapping[str, Any], nodes: int) -> dict[str, 
     """Return the timers adjusted to Corosync's token timeout, which the user may have overridden.
 
     The guard must release the virtual IP before the other nodes take it. The readiness timeout must outlast the stall
-    that all nodes share when one is lost. Knet must give up a link only after the token is lost; it sends four pings
-    per token timeout. The result also contains ``detection``, the seconds until the other nodes form a new membership
-    without an unresponsive node.
+    that all nodes share when one is lost, and the hang timeout a pause that the cluster tolerates. Knet must give up a
+    link only after the token is lost; it sends four pings per token timeout. The result also contains ``detection``,
+    the seconds until the other nodes form a new membership without an unresponsive node.
     """
     coefficient = profile["corosync_token_coefficient"]
     # The effective token timeout in milliseconds: the configured value plus the coefficient for each extra node.
@@ -90,10 +92,13 @@ def adjust_timers_to_token(profile: Mapping[str, Any], nodes: int) -> dict[str, 
         DEFAULT_TOKEN_COEFFICIENT_MS if coefficient is None else coefficient
     )
     detection_seconds = token * (1 + CONSENSUS_FACTOR) / 1000
+    ready_patience = max(profile["ready_patience"], round(2 * detection_seconds, 2))
+    hang_timeout = max(profile.get("ready_hang_timeout", ready_patience), round(1.15 * detection_seconds, 2))
     return {
         **profile,
         "detection": detection_seconds,
         "knet_ping_timeout": max(profile["knet_ping_timeout"], 2 * token),
         "guard_patience": min(profile["guard_patience"], round(0.75 * detection_seconds, 2)),
-        "ready_patience": max(profile["ready_patience"], round(2 * detection_seconds, 2)),
+        "ready_patience": ready_patience,
+        "ready_hang_timeout": min(hang_timeout, ready_patience),
     }

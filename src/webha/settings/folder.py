@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from webha.ground.package_data import DATA_ROOT, MANUAL_DIR, MONITORING_DIR, TASKS_DIR
+from webha.settings.failover import NEW_CLUSTER_PROFILE
 from webha.settings.schema import Settings
 
 # The settings that only the owner of the machines can choose. All others use the package's default, and can be set in
@@ -116,7 +117,8 @@ def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> 
 
 
 def _render_group_data(settings: Mapping[str, Any]) -> str:
-    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS | dict(settings)
+    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS
+    values |= {"failover": NEW_CLUSTER_PROFILE, **settings}
     assignments = "".join(f"{key} = {_format_python_literal(value)}\n" for key, value in values.items())
     docstring = '"""Your settings. All others have their default: see docs/data.md, or run webha settings."""'
     return f"{docstring}\n\n{assignments}"

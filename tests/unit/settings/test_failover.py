@@ -1,4 +1,4 @@
-"""The two columns of timers: how they are chosen, that they fit together, and that they arrive where they act."""
+"""The timer profiles: how they are chosen, that they fit together, and that they arrive where they act."""
 
 import runpy
 
@@ -7,16 +7,17 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.cluster.corosync_conf import parse_dotted_keys
 from webha.settings.failover import adjust_timers_to_token, resolve_profile
+from webha.settings.folder import create_project_folder
 
 from ..prepared import prepare
 from ..stubs import NAMES, ROOT
 
 DATA = runpy.run_path(str(ROOT / "group_data/all.py"))
 TABLE = DATA["failovers"]
-COLUMNS = ("document", "fast")
+COLUMNS = ("document", "balanced", "fast")
 GALERA, GLUSTER = "wsrep_provider_options", "gluster_options"
 SMALL = {"slow": {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}, "fast": {"token": 1}}
-in_both_columns = pytest.mark.parametrize("name", COLUMNS)
+in_each_profile = pytest.mark.parametrize("name", COLUMNS)
 
 
 def detected(name):
@@ -104,12 +105,12 @@ def test_no_default_beside_the_table_hides_it():
         assert not beside[GLUSTER].keys() & column[GLUSTER].keys()
 
 
-@in_both_columns
+@in_each_profile
 def test_a_node_lets_go_of_the_address_before_the_others_take_it(name):
     assert 1 < TABLE[name]["guard_patience"] < detected(name)
 
 
-@in_both_columns
+@in_each_profile
 def test_the_address_does_not_move_for_what_all_nodes_wait_for(name):
     """A lost node makes every volume wait for its ping time-out and every write for Galera's."""
     column = TABLE[name]
@@ -118,7 +119,7 @@ def test_the_address_does_not_move_for_what_all_nodes_wait_for(name):
     assert 0 < column["ready_interval"] < column["ready_patience"]
 
 
-@in_both_columns
+@in_each_profile
 def test_a_volume_gives_a_silent_brick_up_within_the_ready_patience(name):
     options = TABLE[name][GLUSTER]
     assert set(options) == {"network.ping-timeout", "client.tcp-user-timeout", "server.tcp-user-timeout"}
@@ -155,7 +156,7 @@ def rendered(file, template, **overrides):
     return texts
 
 
-@in_both_columns
+@in_each_profile
 def test_galera_cnf_has_the_columns_options(name):
     for text in rendered("tasks/galera.py", "galera/galera.cnf.j2", failover=name):
         (line,) = [line for line in text.splitlines() if line.startswith("wsrep_provider_options = ")]
@@ -172,7 +173,7 @@ def test_an_option_of_galera_is_set_beside_those_of_the_column():
         assert "evs.suspect_timeout=PT2S" in text
 
 
-@in_both_columns
+@in_each_profile
 def test_corosync_conf_has_the_columns_token(name):
     for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover=name):
         values = parse_dotted_keys(text)
@@ -185,7 +186,7 @@ def test_a_token_of_the_data_wins_in_corosync_conf():
         assert parse_dotted_keys(text)["totem.token"] == "1500"
 
 
-@in_both_columns
+@in_each_profile
 def test_the_daemons_have_the_columns_patience(name):
     column = TABLE[name]
     values = prepare("tasks/vip.py", failover=name).values
@@ -199,13 +200,17 @@ def test_the_daemons_have_the_columns_patience(name):
 
 @pytest.mark.parametrize("task", ["galera", "cluster", "gluster", "vip"])
 def test_every_task_refuses_a_failover_that_is_not_known(task):
-    with pytest.raises(PyinfraError, match="failover is 'faster', but must be one of document, fast"):
+    with pytest.raises(PyinfraError, match="failover is 'faster', but must be one of balanced, document, fast"):
         prepare(f"tasks/{task}.py", failover="faster")
 
 
-@in_both_columns
+@in_each_profile
 def test_a_column_of_the_table_fits_its_own_token(name):
-    assert adjust_timers_to_token(TABLE[name], 3) == {**TABLE[name], "detection": detected(name)}
+    assert adjust_timers_to_token(TABLE[name], 3) == {
+        "ready_hang_timeout": TABLE[name]["ready_patience"],
+        **TABLE[name],
+        "detection": detected(name),
+    }
 
 
 def test_the_guard_and_readiness_follow_a_token_of_ones_own():
@@ -216,3 +221,22 @@ def test_the_guard_and_readiness_follow_a_token_of_ones_own():
     assert long["guard_patience"] == 1.5
     assert long["ready_patience"] == 44
     assert (short["knet_ping_timeout"], long["knet_ping_timeout"]) == (10000, 20000)
+
+
+@pytest.mark.parametrize(("name", "token"), [("balanced", "2300"), ("mine", "1234")])
+def test_a_users_table_of_an_earlier_release_works_beside_the_packages_profiles(name, token):
+    own = {"failover": name, "failovers": {"mine": TABLE["fast"] | {"corosync_token": 1234}}}
+    for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", **own):
+        assert parse_dotted_keys(text)["totem.token"] == token
+
+
+@pytest.mark.parametrize(
+    ("name", "token", "seconds"), [("document", 3000, 20), ("balanced", 2300, 6), ("balanced", 5000, 12.65)]
+)
+def test_the_hang_timeout_outlasts_a_tolerated_pause(name, token, seconds):
+    assert adjust_timers_to_token(TABLE[name] | {"corosync_token": token}, 3)["ready_hang_timeout"] == seconds
+
+
+def test_a_new_folder_selects_the_balanced_profile(tmp_path):
+    create_project_folder(tmp_path)
+    assert runpy.run_path(str(tmp_path / "group_data/all.py"))["failover"] == "balanced"

@@ -13,7 +13,12 @@ from webha.settings.schema import Settings
 from ..prepared import planned, prepare
 from ..stubs import ROOT
 
-PLACEHOLDERS = {"domain": "cluster.internal", "server_name": "www.example.org", "floating_ip": None}
+PLACEHOLDERS = {
+    "domain": "cluster.internal",
+    "server_name": "www.example.org",
+    "floating_ip": None,
+    "failover": "balanced",
+}
 
 
 @pytest.fixture
