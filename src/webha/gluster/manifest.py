@@ -19,7 +19,8 @@ from webha.gluster.facts import (
 )
 from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_in_path
 from webha_node.gluster.docroot import TIMER_UNIT
-from webha_node.gluster.verification import HEAL_REPORT_PATH
+from webha_node.gluster.former_port import PORT_PATH
+from webha_node.gluster.verification import COMPLETE_MARKER_PATH, HEAL_REPORT_PATH
 from webha_node.site.code_repair import SET_ASIDE_DIR
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL_RELEASES_DIR
@@ -38,7 +39,8 @@ DOCROOT_MOUNT = Component(
     # removed together with those files.
     files=(
         f"{RUNTIME_DIR}/gluster-clients",
-        *map(str, (HEAL_REPORT_PATH, LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
+        *map(str, (HEAL_REPORT_PATH, COMPLETE_MARKER_PATH, PORT_PATH)),
+        *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
     ),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),

@@ -12,10 +12,10 @@ webha-docroot.timer runs this program, which does the following:
   process has exited.
 - It stops a brick whose directory has lost the volume ID, because the directory was emptied or the disk replaced.
   Otherwise the brick would keep running on a broken directory.
-- It restarts a client (the mount or the self-heal daemon) that does not connect to a running brick. After a peer was
-  frozen or cut off, Gluster clients were observed to stop reconnecting permanently. Every write then leaves a pending
-  heal for that brick, and nothing heals it. The active node hands over the virtual IP before it remounts, because
-  visitors must not see an empty docroot.
+- It keeps a restarted brick's former port answering (:mod:`webha_node.gluster.former_port`).
+- It restarts a client (the mount or the self-heal daemon) that still does not connect to a running brick. Otherwise
+  every write would leave a pending heal for that brick, and nothing would heal it. The active node hands over the
+  virtual IP before it remounts, because visitors must not see an empty docroot.
 - It fetches the current release if this node's disk lacks it, and reloads Apache if an interrupted release switch did
   not.
 - It keeps the docroot unmounted while this node's brick is down and the other bricks are still being filled.
@@ -32,7 +32,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from webha_node.gluster import heal_report
+from webha_node.gluster import former_port, heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
 from webha_node.site import fetch, layout, local_releases, web_server
 from webha_node.system import commands, maintenance, vip
@@ -44,6 +44,7 @@ CHECKS_PER_PROCESS, CHECK_INTERVAL_SECONDS = 30, 10.0
 # The number of consecutive failed checks, ten seconds apart, that triggers a repair. A working client tries to
 # reconnect every three seconds.
 FAILED_CHECK_LIMIT = 2
+FAILED_CLIENT_CHECK_LIMIT = 3  # leaves a returning node time to restart its brick and to relay the former port
 # The limit doubles, up to this value, each time a client restart does not help. Otherwise the virtual IP would move
 # from node to node forever.
 MAX_FAILED_CHECK_LIMIT = 32
@@ -330,7 +331,7 @@ def compute_failure_limit(kind: str, fully_connected: bool) -> int:
     """
     if fully_connected:
         (STATE_DIR / f"{kind}-starts").unlink(missing_ok=True)
-    return min(MAX_FAILED_CHECK_LIMIT, FAILED_CHECK_LIMIT << read_counter(f"{kind}-starts"))
+    return min(MAX_FAILED_CHECK_LIMIT, FAILED_CLIENT_CHECK_LIMIT << read_counter(f"{kind}-starts"))
 
 
 def _read_deploy_mtimes() -> list[int]:
@@ -338,9 +339,12 @@ def _read_deploy_mtimes() -> list[int]:
     return [path.stat().st_mtime_ns for path in (Path(sys.argv[0]), NODE_CONFIG_PATH) if path.exists()]
 
 
-def start_heal_reports(values: Values) -> None:
+def start_background_checks(values: Values) -> None:
     arguments = values.name, Path(values.brick), GLUSTERD_VOLUMES_DIR / values.volume
     threading.Thread(target=heal_report.report_forever, args=arguments, daemon=True).start()
+    threading.Thread(
+        target=former_port.watch_forever, args=(values.volume, values.name, values.nodes), daemon=True
+    ).start()
 
 
 def main(values: Values) -> None:
@@ -350,7 +354,7 @@ def main(values: Values) -> None:
     or stopped something on purpose.
     """
     keeper, initial_mtimes = DocrootKeeper(values), _read_deploy_mtimes()
-    start_heal_reports(values)
+    start_background_checks(values)
     for iteration in range(CHECKS_PER_PROCESS):
         if iteration:
             time.sleep(CHECK_INTERVAL_SECONDS)

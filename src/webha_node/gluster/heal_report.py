@@ -68,11 +68,23 @@ def record_filled_brick(name: str, brick: Path) -> None:
             print("the new brick is filled")
 
 
+def mark_complete_brick(name: str, brick: Path) -> None:
+    """Tell Apache whether it may read the local brick: only while the other nodes confirm that it lacks nothing."""
+    since, is_complete = time.time() - verification.MAX_REPORT_AGE_SECONDS, False
+    with suppress(OSError):
+        is_complete = not verification.describe_copy_problem(name, verification.read_heartbeats(brick), since)
+    if not is_complete:
+        verification.COMPLETE_MARKER_PATH.unlink(missing_ok=True)
+    elif not verification.COMPLETE_MARKER_PATH.exists():
+        verification.COMPLETE_MARKER_PATH.touch()
+
+
 def report_forever(name: str, brick: Path, volume_dir: Path) -> None:
     """Keep the heal report current. It has its own thread, because the keeper's checks stall when a node is lost."""
     while True:
         started_at = time.monotonic()
         with suppress(OSError):  # an old report is recognised by its time
+            mark_complete_brick(name, brick)
             publish_heal_report(brick, volume_dir)
             record_filled_brick(name, brick)
         time.sleep(max(INTERVAL_SECONDS, _PAUSE_FACTOR * (time.monotonic() - started_at)))

@@ -29,7 +29,7 @@ def refusing(node, monkeypatch, words, times):
 def test_a_client_is_started_anew_although_other_nodes_ask_glusterd_at_the_same_moment(node, monkeypatch, words):
     refusing(node, monkeypatch, words, 2)
     node.sockets = without(SHD, A)
-    assert node.look(2) == [f"kill {SHD}", "gluster volume start fs_ha force"]
+    assert node.look(3) == [f"kill {SHD}", "gluster volume start fs_ha force"]
 
 
 def test_a_look_ends_and_starts_nothing_while_glusterd_keeps_its_lock(node, monkeypatch):

@@ -12,7 +12,7 @@ from .test_docroot import VALUES
 
 @pytest.fixture(autouse=True)
 def _skip_heal_reports(monkeypatch):
-    monkeypatch.setattr(docroot, "start_heal_reports", lambda _: None)
+    monkeypatch.setattr(docroot, "start_background_checks", lambda _: None)
 
 
 @pytest.mark.parametrize("on", [True, False])

@@ -116,3 +116,17 @@ def test_a_new_brick_counts_as_filled_only_after_a_later_report_without_heals(
     (brick / ".webha-ready.web1").write_text(f"1\n{verification.format_heal_report(now - age, {'web3': lacking})}\n")
     heal_report.record_filled_brick("web3", brick)
     assert marker.exists() is not is_filled
+
+
+@pytest.mark.parametrize(("lacking", "age", "is_marked"), [(0, 5, True), (1, 5, False), (0, 600, False)])
+def test_apache_may_read_the_brick_only_after_a_recent_confirmation(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lacking: int, age: float, is_marked: bool
+) -> None:
+    marker = tmp_path / "complete"
+    monkeypatch.setattr(verification, "COMPLETE_MARKER_PATH", marker)
+    if not is_marked:
+        marker.touch()
+    report = verification.format_heal_report(time.time() - age, {"web3": lacking})
+    (tmp_path / f"{verification.HEARTBEAT_PREFIX}web1").write_text(f"0\n{report}\n")
+    heal_report.mark_complete_brick("web3", tmp_path)
+    assert marker.exists() is is_marked
