@@ -54,6 +54,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "name": host.name,
         "nodes": addresses,
         "ready nodes": len(addresses),
+        "peers": addresses,
         "cluster": settings.cluster_name,
         "vip": settings.active_address,
         "site vip": settings.vip or settings.server_name,  # the site program uses it only as a host name
@@ -84,6 +85,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "confirm": _compute_confirm_seconds(len(addresses), timers.corosync_token),
         "guard patience": timers.guard_patience,
         "ready patience": timers.ready_patience,
+        "hang_timeout": timers.ready_hang_timeout,
         "interval": timers.ready_interval,
         "point_age": settings.backup_max_age if settings.backup_target is not None else 0,
         "limit": settings.backup_limit,

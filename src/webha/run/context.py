@@ -36,7 +36,7 @@ def get_failover_timers() -> failover.Timers:
     selected_timers = call_or_abort(
         failover.resolve_profile,
         data.failover,
-        data.failovers,
+        {**schema.Settings.failovers, **data.failovers},
         {key: getattr(data, key) for key in override_keys},
         {"gluster_options": data.gluster_options, "wsrep_provider_options": data.wsrep_provider_options},
     )
@@ -73,6 +73,12 @@ def exclude_unreachable_nodes() -> tuple[str, ...]:
     get_run_plan().absent_nodes = absent = tuple(list_unreachable_nodes())
     state.failed_hosts -= {inventory.get_host(name) for name in absent}  # or pyinfra would exit with an error
     return absent
+
+
+def exclude_node(name: str) -> None:
+    """Let this run go on without a node, whether or not it is reachable. Call it before :func:`start_run`."""
+    get_run_plan().absent_nodes = (name,)
+    state.failed_hosts -= {inventory.get_host(name)}
 
 
 def get_control_hosts() -> list[Host]:

@@ -2,6 +2,7 @@
 
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component, get_drop_in_path
 from webha.machine.networkd import NETWORKD_DROP_IN_GLOB
+from webha_node.failover import eviction, slow_node, stall_probe
 from webha_node.system import vip
 
 READY_UNIT, GUARD_UNIT, HANDOVER_UNIT = "webha-ready.service", "webha-guard.service", "webha-handover.service"
@@ -9,7 +10,7 @@ READY_UNIT, GUARD_UNIT, HANDOVER_UNIT = "webha-ready.service", "webha-guard.serv
 # link was down for a second), the kernel would make the virtual IP the subnet's primary address, and the node would use
 # it as the source address towards the other nodes (ip-sysctl, promote_secondaries, which networkd sets).
 PREFIX_LENGTH = "32"
-VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE = "HA_VIP", "WebServer", "WebServer-clone"
+VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE = vip.VIP_RESOURCE, "WebServer", "WebServer-clone"
 # Used until 0.2, which started one web server after the virtual IP
 OBSOLETE_CONSTRAINTS = (
     "WebServer-with-HA_VIP",
@@ -18,7 +19,7 @@ OBSOLETE_CONSTRAINTS = (
 APT_UPGRADE_DROP_IN = get_drop_in_path("apt-daily-upgrade.service")
 APT_CONFIG = "/etc/apt/apt.conf.d/90webha"
 MARIADB_DROP_IN = f"{UNIT_DIR}/mariadb.service.d/webha-vip.conf"
-VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE = "webha-vip6", "webha-gateway", "webha-gateway6"
+VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE = vip.VIP6_RESOURCE, "webha-gateway", "webha-gateway6"
 FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE)  # optional; they move with the virtual IP
 CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES, *OBSOLETE_CONSTRAINTS)
 GATEWAY_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway"
@@ -32,9 +33,11 @@ FAILOVER_SERVICES = Component(
         GATEWAY_AGENT_PATH,
         str(vip.HANDOVER_MARKER_PATH),
         str(vip.FLOATING_IP_PATH),
+        *map(str, (eviction.MARKER_PATH, slow_node.REPORT_PATH, stall_probe.SOCKET_PATH, stall_probe.MARKER_PATH)),
     ),
     units=(READY_UNIT, GUARD_UNIT, HANDOVER_UNIT),
     stop="! systemctl -q is-active pacemaker || timeout 10 attrd_updater -n webha-ready -D || :; "
+    f"nft delete table ip {eviction.NFT_TABLE} 2>/dev/null || :; "
     # The drop-in belongs to whichever .network file the link used. networkd forgets it when it is restarted.
     f"for one in $(grep -lsF '{MANAGED_HEADER}' {NETWORKD_DROP_IN_GLOB}); do rm -f $one; "
     "rmdir --ignore-fail-on-non-empty ${one%/*}; done",

@@ -1,6 +1,7 @@
 """Daemon that releases the virtual IP when this node may have lost the right to hold it.
 
-It also destroys connections to lost nodes.
+It also destroys connections to lost nodes, reports an address that someone else has removed, and supervises an
+eviction.
 
 Pacemaker releases the virtual IP when it learns that quorum is lost. It learns nothing while Corosync hangs, however,
 and a machine that was frozen (a paused guest, or a node starved of CPU) wakes up with an address that another node may
@@ -18,12 +19,12 @@ import traceback
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from webha_node.failover import reaper
+from webha_node.failover import address_watch, eviction, reaper
 from webha_node.failover.detach import COROSYNC_RESULT_PATH, DetachTracker
 from webha_node.system import maintenance
 from webha_node.system.commands import run
 from webha_node.system.corosync_log import DepartureTracker
-from webha_node.system.vip import is_vip_local, prepare_handover_command
+from webha_node.system.vip import VIP6_RESOURCE, VIP_RESOURCE, is_vip_local, prepare_handover_command
 from webha_node.system.votequorum import Votequorum
 
 POLL_SECONDS = 0.1
@@ -48,7 +49,7 @@ class Values:
     @property
     def idle_poll_seconds(self) -> float:
         """The interval between checks while all nodes are members and Corosync's log is quiet."""
-        return min(max((self.detection - 3) / 10, POLL_SECONDS), MAX_POLL_SECONDS)  # Short timers leave no margin.
+        return min(max((self.detection - 3) / 4, POLL_SECONDS), MAX_POLL_SECONDS)  # Short timers leave no margin.
 
 
 class QuorumMonitor:
@@ -111,6 +112,11 @@ class QuorumMonitor:
             is_idle = membership.quorate and len(membership.members) == len(self.values.nodes) and now > alert_until
             time.sleep(self.values.idle_poll_seconds if is_idle else POLL_SECONDS / 2)
 
+    def get_quorate_members(self) -> set[str] | None:
+        """Return the members, or None if this node is not known to be in a majority."""
+        is_quorate = time.monotonic() - self.last_quorate_at < self.values.patience
+        return set(self.lost_node_tracker.members) if is_quorate else None
+
     def get_missing_and_departed_nodes(self) -> tuple[set[str], set[str]]:
         """Return two sets: the other nodes that are not members, and the nodes that left cleanly."""
         others = set(self.values.nodes) - {self.values.name}
@@ -166,6 +172,9 @@ def find_release_reason(gap: float, silence: float, quorum_lost: bool, values: V
 def main(values: Values) -> None:
     quorum = QuorumMonitor(values)
     threading.Thread(target=quorum.poll_or_exit, daemon=True).start()
+    resources = {values.vip: VIP_RESOURCE} | ({values.vip6: VIP6_RESOURCE} if values.vip6 else {})
+    threading.Thread(target=address_watch.watch_forever, args=(resources, values.name), daemon=True).start()
+    threading.Thread(target=eviction.supervise_forever, args=(quorum.get_quorate_members,), daemon=True).start()
     previous_check_at, pending_reason, was_frozen = time.monotonic(), None, False
     detach = DetachTracker(values.name, values.nodes, values.vip, values.active_port)
     while True:

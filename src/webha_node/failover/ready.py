@@ -4,24 +4,29 @@ It repeatedly checks the volume (a stat, a read and a write), MariaDB, MariaDB's
 check has its own thread, because a process that waits for a dead file system cannot be killed. The virtual IP prefers
 the node with the highest score. It therefore moves away from a node that is not ready, and if no node is ready, the
 least broken one keeps serving.
+
+It also answers the page cache's stall probe, and looks for a slow node.
 """
 
 import http.client
+import math
 import os
 import re
 import stat
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
-from pathlib import PurePosixPath
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path, PurePosixPath
 
+from webha_node.failover import hangs, slow_node, stall_probe
 from webha_node.failover.public_link import describe_link_problem
 from webha_node.gluster import verification
-from webha_node.site import layout, webroot
+from webha_node.site import fpm, layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
-from webha_node.system.vip import is_handover_requested
+from webha_node.system.vip import is_handover_requested, is_vip_local
 
 MYSQL_DATA_DIR = "/var/lib/mysql"
 MIN_FREE_MB = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.
@@ -33,6 +38,8 @@ CONFIRMATION_COUNT = 2  # Consecutive failed or successful checks needed to chan
 WRITE_TEST_INTERVAL_SECONDS = 5.0
 REPUBLISH_SECONDS = 10.0
 MAX_RESPONSE_BYTES = 4096
+SHARED_STALL_FACTOR = 6  # Multiplies the timeout. It is finite, because a third node may be healthy.
+PROCESSES_BY_CHECK = {"database": ("mariadbd", "mysqld"), "web server": ("apache2", "php-fpm")}
 GALERA_STATUS_QUERY = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size','wsrep_flow_control_paused_ns')"
@@ -51,6 +58,9 @@ class Values:
     patience: float  # Timeout of a check in seconds; longer than the cluster stalls when it loses a node.
     interface: str | None = None  # The virtual IP's own interface, if it has one.
     gateway: str | None = None
+    hang_timeout: float = math.inf  # Timeout in seconds of a check whose service does no work meanwhile.
+    vip: str | None = None
+    peers: dict[str, str] = field(default_factory=dict)  # Node name to address, including this node.
 
 
 class CheckFailedError(Exception):
@@ -116,6 +126,7 @@ class ReadinessChecks:
 
     def __init__(self, values: Values) -> None:
         self.values, self.last_write_at = values, float("-inf")
+        self.write_seconds = 0.0  # The duration of the last heartbeat write.
         self.connection = sql.PersistentConnection(lifetime=20)
         self.is_minority: tuple[float, int] | None = None  # Start time and size, while Galera is in a minority.
         self.galera_status: dict[str, str] = {}  # Status variables from the last query; empty if it failed.
@@ -132,7 +143,7 @@ class ReadinessChecks:
         except FileNotFoundError:
             return  # There is no site yet. Write nothing, because the file would be mistaken for foreign content.
         _check_current_release(f"{root}/.webha-current")
-        if time.monotonic() - self.last_write_at >= WRITE_TEST_INTERVAL_SECONDS:
+        if (started_at := time.monotonic()) - self.last_write_at >= WRITE_TEST_INTERVAL_SECONDS:
             heartbeat = f"{root}/{verification.HEARTBEAT_PREFIX}{self.values.name}"
             # Truncate last, so that a node that dies here leaves a heartbeat behind. pathlib would add system calls.
             with open(heartbeat, "r+" if os.path.exists(heartbeat) else "w") as file:  # noqa: PTH110, PTH123
@@ -140,6 +151,7 @@ class ReadinessChecks:
                 file.truncate()
                 os.fsync(file.fileno())
             self.last_write_at = time.monotonic()
+            self.write_seconds = self.last_write_at - started_at
             if not os.path.exists(f"{root}/.webha-release"):  # noqa: PTH110 (a reset has just erased the site)
                 os.unlink(heartbeat)  # noqa: PTH108 (few system calls)
 
@@ -240,6 +252,47 @@ def _check_current_release(link: str) -> None:
             raise CheckFailedError(f"Apache cannot read the current release: {path} has mode {mode & 0o7777:o}")
 
 
+class TimeoutPolicy:
+    """The choice of each running check's timeout.
+
+    A service that does no work gets the short timeout. The active node waits out a stall that other nodes have too,
+    because moving the virtual IP would only break its connections.
+    """
+
+    def __init__(self, values: Values, statuses: dict[str, CheckStatus]) -> None:
+        self.values, self.statuses = values, statuses
+        self.shared = hangs.SharedStallMonitor(values.name, self.list_overdue_checks, values.patience)
+        self.samplers = {
+            check: hangs.ActivitySampler(partial(hangs.is_working, processes))
+            for check, processes in PROCESSES_BY_CHECK.items()
+            if values.hang_timeout < values.patience
+        }
+
+    def list_overdue_checks(self) -> dict[str, float]:
+        """Return the start time of each overdue check of a service that the nodes share."""
+        limit = time.monotonic() - hangs.OVERDUE_SECONDS
+        starts = {check: self.statuses[check].started_at for check in ("volume", "database")}
+        return {check: started_at for check, started_at in starts.items() if started_at and started_at < limit}
+
+    def _has_free_web_workers(self) -> bool:
+        """Return False if the health check may be queued behind visitors' requests that are merely waiting.
+
+        With mod_php, it has no workers of its own.
+        """
+        return Path(fpm.HEALTH_SOCKET).exists() and "volume" not in self.list_overdue_checks()
+
+    def update_timeouts(self, now: float) -> None:
+        for check, status in self.statuses.items():
+            cause = "volume" if check == "web server" else check  # Apache's threads may all be waiting for the volume
+            is_idle = check in self.samplers and self.samplers[check].is_mostly_idle(status.started_at, now)
+            if self.shared.is_shared(cause, now) and self.values.vip and is_vip_local(self.values.vip):
+                status.timeout = SHARED_STALL_FACTOR * self.values.patience
+            elif is_idle and (check != "web server" or self._has_free_web_workers()):
+                status.timeout = self.values.hang_timeout
+            else:
+                status.timeout = self.values.patience
+
+
 def run_check_forever(check: Callable[[], None], status: CheckStatus, interval: float) -> None:
     while True:
         status.record_start(time.monotonic())
@@ -268,11 +321,23 @@ def main(values: Values) -> None:
         "public link": checks.check_public_link,
     }
     statuses = {name: CheckStatus(values.patience) for name in checks_by_name}
-    for name, check in checks_by_name.items():
-        threading.Thread(target=run_check_forever, args=(check, statuses[name], values.interval), daemon=True).start()
+    policy = TimeoutPolicy(values, statuses)
+
+    def is_volume_slow() -> bool:
+        return checks.write_seconds > slow_node.SLOW_WRITE_SECONDS or "volume" in policy.list_overdue_checks()
+
+    tasks: list[Callable[[], None]] = [
+        *(partial(run_check_forever, check, statuses[name], values.interval) for name, check in checks_by_name.items()),
+        policy.shared.exchange_forever,
+        partial(slow_node.watch_forever, values.peers, is_volume_slow),
+        partial(stall_probe.serve_forever, stall_probe.build_storage_probe(values.root)),
+    ]
+    for task in tasks:
+        threading.Thread(target=task, daemon=True).start()
     published_score, published_at, last_summary, report_written_at = None, 0.0, "", 0.0
     while True:
         now = time.monotonic()
+        policy.update_timeouts(now)
         *service_results, has_free_space, has_link = [status.is_healthy(now) for status in statuses.values()]
         minority_problem = checks.describe_galera_minority(now)
         current_score = (

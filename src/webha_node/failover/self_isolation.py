@@ -23,6 +23,7 @@ Nothing is done in maintenance mode, when an administrator stops and starts node
 
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -31,7 +32,7 @@ from webha_node.system.commands import run, wait_until
 from webha_node.system.corosync_log import LogFollower
 from webha_node.system.reachability import find_unreachable_nodes
 
-POLL_SECONDS = 0.5
+POLL_SECONDS, FAST_POLL_SECONDS = 0.5, 0.1
 MIN_MINORITY_SECONDS = 1.0  # A shorter time without the majority is only a transient membership.
 HEAD_START_SECONDS = 1.5  # Head start for the node that comes later in the inventory.
 # Successive isolation times while a node stays unreachable. The last one repeats.
@@ -107,17 +108,28 @@ def needs_isolation_for_broken_link(memberships: MembershipHistory) -> bool:
     """Return True if this node must isolate itself because it reaches only part of the last majority.
 
     The earlier node in the inventory first waits, to give the node at the other end of the link time to isolate itself.
+    Flapping ends every wait, because each further membership prolongs the outage by Corosync's consensus timeout.
     """
     names, local_node = memberships.names, memberships.values.name
     former_peers = memberships.majority - {local_node}
-    unreachable = former_peers & set(find_unreachable_nodes(memberships.values.nodes))
+    pool = ThreadPoolExecutor(1)
+    probe = pool.submit(find_unreachable_nodes, memberships.values.nodes)
+    pool.shutdown(wait=False)
+    while wait([probe], FAST_POLL_SECONDS).not_done:
+        if _has_begun_flapping(memberships):
+            return True
+    unreachable = former_peers & set(probe.result())
     if not 0 < len(unreachable) < len(former_peers):
         return False
-    if names.index(local_node) < max(map(names.index, unreachable)):
-        time.sleep(HEAD_START_SECONDS)
-    now = time.monotonic()
-    memberships.update_from_log(now)
-    return memberships.has_recently_lost_majority(now)
+    is_earlier = names.index(local_node) < max(map(names.index, unreachable))
+    if wait_until(lambda: _has_begun_flapping(memberships), HEAD_START_SECONDS if is_earlier else 0, FAST_POLL_SECONDS):
+        return True
+    return memberships.has_recently_lost_majority(time.monotonic())
+
+
+def _has_begun_flapping(memberships: MembershipHistory) -> bool:
+    memberships.update_from_log(time.monotonic())
+    return memberships.is_flapping()
 
 
 def wait_for_sbd_reset() -> None:

@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from webha_node.acme.report import AcmeReport
+from webha_node.failover.eviction import describe_evicted_node
+from webha_node.failover.slow_node import describe_slow_node
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem
 from webha_node.system.readiness import ReadinessReport
@@ -54,6 +56,7 @@ class MonitorSnapshot:
     - ``answering``: the MAC addresses that answer for the virtual IP.
     - ``table_lock``: a description of the lock on this node that stalls the cluster's writes.
     - ``fencing``: the state of the fence devices, and the fencing events.
+    - ``slow_node``, ``evicted_node``: the node for which this one's writes wait, and the one that it shuts out.
     """
 
     seen: Measurements
@@ -74,6 +77,8 @@ class MonitorSnapshot:
     table_lock: str = ""
     acme: AcmeReport | None = None
     fencing: FencingState | None = field(default_factory=FencingState)
+    slow_node: str = ""
+    evicted_node: str = ""
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -102,6 +107,7 @@ def is_donor_message(message: str) -> bool:
 
 def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     """Yield each current problem once; ``now`` is the Unix time."""
+    yield from _find_member_problems(facts)
     yield from _find_cluster_problems(facts, now)
     yield from _find_node_problems(facts, now)
     yield from _find_volume_problems(facts)
@@ -129,14 +135,21 @@ def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[P
         yield Problem("certificate", "apache", message, help_command)
 
 
-def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
+def _find_member_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
+    if facts.slow_node and facts.slow_node not in facts.away:
+        yield Problem("node-slow", "hosts", *describe_slow_node(facts.slow_node), facts.slow_node)
     for name in facts.away:
-        if name in facts.departed:
+        if name == facts.evicted_node:
+            yield Problem("node-away", "cluster", *describe_evicted_node(name), name)
+        elif name in facts.departed:
             yield Problem(
                 "node-left", "cluster", f"{name} left the cluster in order", f"crm_mon -1rf; ping {name}", name
             )
         else:
             yield Problem("node-away", "cluster", f"{name} is not in the cluster", f"crm_mon -1rf; ping {name}", name)
+
+
+def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     if facts.seen.quorum is False:
         yield Problem("no-quorum", "cluster", "this node is not in the majority, so it does not serve", "crm_mon -1rf")
     elif facts.served is False:

@@ -12,6 +12,7 @@ from pathlib import Path
 from webha_node.system import attributes, files
 from webha_node.system.commands import run, wait_until
 
+VIP_RESOURCE, VIP6_RESOURCE = "HA_VIP", "webha-vip6"  # the IDs in Pacemaker
 MARKER_ADDRESS = "127.0.0.250"
 # Holds a comment line, then the floating IP that OpenStack has chosen.
 FLOATING_IP_PATH = Path("/etc/webha/floating-ip")

@@ -50,6 +50,7 @@ OTHER_DELAY_SECONDS = {
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR_SECONDS, HOUR_SECONDS),
     "gluster-heal": (1800.0, 1800.0),  # counted only while the cluster is otherwise healthy
+    "node-slow": (10.0, 10.0),  # webha-ready has already watched it for half a minute
     "node-silent": (300.0, 900.0),
     "address-restless": (25.0, 25.0),
     "address-shared": (45.0, 120.0),  # two checks, because one may see the address while it moves
@@ -65,7 +66,7 @@ ALERT_DELAY_SECONDS = {**SITE_DELAY_SECONDS, **NODE_DELAY_SECONDS, **OTHER_DELAY
 # Problems of the whole cluster: each is one topic, whichever node reports it.
 CLUSTER_WIDE_CODES = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
-    *("node-silent", "address-restless", "address-shared", "maintenance", "acme"),
+    *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme"),
     *("fence-failed", "fence-device", "node-fenced"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve

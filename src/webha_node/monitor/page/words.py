@@ -85,6 +85,7 @@ _TRANSLATIONS = {
         "Debian's own upgrades have waited for days",
         "las actualizaciones de Debian esperan desde hace días",
     ),
+    "code node-slow": ("a slow node delays all writes", "un nodo lento retrasa todas las escrituras"),
     "code node-silent": ("does not report its state", "no dice nada de sí mismo"),
     "code address-restless": ("the address keeps moving", "la dirección cambia de nodo una y otra vez"),
     "code address-shared": ("another machine has the address, too", "otra máquina tiene también la dirección"),

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from webha_node.acme import report as acme_report
+from webha_node.failover import eviction, slow_node
 from webha_node.galera.table_locks import find_table_lock
 from webha_node.monitor import metrics, state
 from webha_node.monitor.alerts.events import NodeReport
@@ -156,6 +157,8 @@ class NodeMonitor:
             upgrades=postponed_upgrades.read_postponement(),
             answering=self.vip_responders.get_latest_result(),
             table_lock=find_table_lock() if (measurements.galera_flow_control_paused or 0) > STALLED_FRACTION else "",
+            slow_node=slow_node.read_slow_node(),
+            evicted_node=eviction.read_evicted_node(),
         )
 
     def _is_site_served(

@@ -52,6 +52,8 @@ def guarded(monkeypatch):
                 hears_at = hears(clock.now)
                 self.last_quorate_at = self.last_quorate_at if hears_at is None else hears_at
 
+            get_quorate_members = None
+
             def clear(self):
                 pass
 
@@ -69,6 +71,8 @@ def guarded(monkeypatch):
             def reset_grace_period(self, has_quorum):
                 pass
 
+        monkeypatch.setattr(script.eviction, "supervise_forever", lambda *_: None)
+        monkeypatch.setattr(script.address_watch, "watch_forever", lambda *_: None)
         monkeypatch.setattr(script, "DetachTracker", DetachTracker)
         monkeypatch.setattr(
             script.maintenance, "is_enabled", lambda: world.get("maintenance", world.get("detached", False))
@@ -142,7 +146,7 @@ def published(monkeypatch):
         state = {}
 
         class CheckStatus:
-            made = 0
+            made, started_at = 0, None
 
             def __init__(self, timeout):
                 assert timeout == 8
@@ -165,6 +169,9 @@ def published(monkeypatch):
         monkeypatch.setattr(script.time, "sleep", clock.passes)
         monkeypatch.setattr(script.readiness, "write_report", lambda _findings: None)
         monkeypatch.setattr(script.ReadinessChecks, "describe_galera_minority", lambda _self, now: minority(now))
+        monkeypatch.setattr(script.hangs.SharedStallMonitor, "exchange_forever", lambda _self: None)
+        monkeypatch.setattr(script.slow_node, "watch_forever", lambda *_: None)
+        monkeypatch.setattr(script.stall_probe, "serve_forever", lambda *_: None)
         for name, other in (
             ("CheckStatus", CheckStatus),
             ("publish_score", publish),

@@ -137,6 +137,18 @@ def test_the_earlier_end_stays_where_the_other_one_has_gone_meanwhile(script, mo
     assert script.needs_isolation_for_broken_link(seen) is False
 
 
+def test_the_earlier_end_stops_waiting_when_the_membership_begins_to_flap(script, monkeypatch):
+    clock = Clock(monkeypatch, script)
+    monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
+    formed(3)
+    seen, begin = script.MembershipHistory(replace(VALUES, name="nodoha1")), clock.now
+    formed(1)
+    seen.update_from_log(clock.now - 1)
+    formed(1)
+    assert script.needs_isolation_for_broken_link(seen) is True
+    assert clock.now == begin
+
+
 def test_memberships_far_apart_are_no_disturbance(script):
     seen = script.MembershipHistory(VALUES)
     formed(1)
