@@ -62,7 +62,7 @@ def test_every_template_is_rendered_whole_for_every_node(rendered, template):
             assert text.endswith("\n")
             assert not re.search(r"\{\{|\}\}|\{%|%\}|\{#|Undefined", text)
             if not template.endswith(".py.j2"):  # whose own words these are
-                ours = re.sub("AllowOverride(List)? None", "", text)  # Apache's own word
+                ours = re.sub("AllowOverride(List)? None|If-None-Match", "", text)  # Apache's own word
                 assert not re.search(r"\bNone\b|\bTrue\b|\bFalse\b", ours)
 
 

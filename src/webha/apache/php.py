@@ -8,6 +8,7 @@ from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
 from webha.machine.sizing import Sizes
 from webha.settings.schema import Settings
+from webha_node.failover import stall_probe
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site import fpm, state_folders
 from webha_node.site.apps import APPS
@@ -56,6 +57,8 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         cache_seconds=tier.cache_seconds,
         marker=page_cache.MARKER_HEADER,
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
+        stall_socket=str(stall_probe.SOCKET_PATH),
+        stall_microseconds=round(stall_probe.STALL_SECONDS * 1e6),
         is_fpm=tier.is_fpm,
         long_headers=limits.LONG_HEADERS,
         header_joint=limits.HEADER_JOINT,

@@ -14,10 +14,14 @@ from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, S
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
+from webha_node.failover import stall_probe
+from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
 from webha_node.site import fpm, htaccess, writable
 from webha_node.site.apps import APPS
 from webha_node.site.webroot import get_document_root
+
+_AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
 
 
 def render_sites(
@@ -31,6 +35,7 @@ def render_sites(
     """
     app = APPS[data.app]
     own_addresses = (*(node.address for node in nodes), data.active_address, "127.0.0.1", "::1")
+    has_directory_rules = re.search(r"(?im)^\s*(<Directory|Include)", rules)  # they would not apply to the brick
     site = render.render(
         "apache/webha.conf.j2",
         server_name=data.server_name,
@@ -75,6 +80,11 @@ def render_sites(
         applies_htaccess=tier.htaccess == "all",
         writable_pattern=_build_folder_pattern(_list_writable_folders(data)),
         harmless_pattern=folder_guards.HARMLESS_PATTERN,
+        stall_marker=stall_probe.MARKER_PATH,
+        aggregate_pattern=_AGGREGATE_PATTERN if app.family == "drupal" and not has_directory_rules else None,
+        brick=data.gluster_brick,
+        complete_marker=COMPLETE_MARKER_PATH,
+        redirects_only_header=htaccess.REDIRECTS_ONLY_HEADER,
     )
     health = render.render(
         "apache/webha-health.conf.j2",

@@ -6,6 +6,7 @@ access rules, and only below the top (templates/apache/webha-protection.conf.j2)
 
 import os
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from posixpath import dirname
@@ -15,6 +16,7 @@ from webha_node.site.apps import PHP, WORDPRESS, App
 FILE_NAME = ".htaccess"
 METADATA_KEY = "unread"  # JSON key in a release's metadata
 DRUPAL_TEMPLATE = "core/assets/scaffold/files/htaccess"  # Drupal's template for the top-level .htaccess
+REDIRECTS_ONLY_HEADER = "#webha-adds-only-redirects"  # begins a copy that Drupal's aggregates may bypass
 UNREAD_DIRS = ("core", "vendor", "wp-includes")  # Apache never looks for .htaccess files in these
 # Allowed in the site's code, besides the override classes AuthConfig, Limit and Indexes.
 CODE_DIRECTIVES = (
@@ -31,6 +33,10 @@ _ACCESS_DIRECTIVE_PATTERN = re.compile(r"auth\w*|require|satisfy|order|allow|den
 # Directives that change no page, or whose effect the cluster's configuration already has.
 _HARMLESS_DIRECTIVE_PATTERN = re.compile(
     r"options|rewriteengine|rewritebase|directoryindex|indexignore|addtype|adddefaultcharset|addcharset|fileetag|serversignature|expires\w*",
+    re.IGNORECASE,
+)
+_REDIRECT_PATTERN = re.compile(
+    r"rewritecond |rewriterule .*\[(.*,)?r(=30\d)?[],]|redirect\w* (?![45]\d\d |gone )|errordocument |php_",
     re.IGNORECASE,
 )
 # An application's standard rules, which send requests for missing files to index.php.
@@ -103,12 +109,22 @@ def adapt_top_level_file(text: str, template: str, app: App) -> str | None:
     rules = [line for line in lines if not line.lower().startswith(("<ifmodule mod_rewrite.c>", "</ifmodule>"))]
     if lines == _split_lines(template) or rules == [line for line in _WORDPRESS_LINES if line in rules]:
         return None
+    if template and _adds_only_redirects(text, template):
+        text = f"{REDIRECTS_ONLY_HEADER}\n{text}"
     if not any(line.lower().startswith("rewrite") for line in lines):
         return text
     index_rule = build_cache_rule(r"^index\.php$")
     text = _STOP_RULE_PATTERN.sub(lambda match: f"{match[1]}{index_rule}\n", text)
     cache_rule = f"RewriteCond %{{REQUEST_FILENAME}} -f\n{build_cache_rule(get_cached_scripts_pattern(app))}"
     return f"{text}\n\n{build_image_rules(app)}{cache_rule}\n"
+
+
+def _adds_only_redirects(text: str, template: str) -> bool:
+    """Return True if a .htaccess file denies nothing and sets no header beyond those in ``template``."""
+    added = Counter(_parse_directive_lines(text)) - Counter(_parse_directive_lines(template))
+    return all(
+        _REDIRECT_PATTERN.match(line) or _HARMLESS_DIRECTIVE_PATTERN.fullmatch(line.split()[0]) for line in added
+    )
 
 
 def has_access_rules(text: str) -> bool:

@@ -28,6 +28,8 @@ from webha.apache.state import list_required_modules
 from webha.secrets import keys, status_page
 from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
+from webha_node.failover import stall_probe
+from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
 from webha_node.site.fpm import HEALTH_SOCKET, SOCKET
 from webha_node.site.webroot import get_document_root
@@ -42,7 +44,7 @@ needs_apache = pytest.mark.skipif(
     reason="needs Debian's packages apache2, php-fpm and libapache2-mod-php, and root",
 )
 NOBODY = pwd.getpwnam("www-data")
-VOLUME = "/var/www/html/drupal"
+VOLUME, BRICK = "/var/www/html/drupal", "/gluster"
 _DEBIANS_MODULES = ("authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "dir", "mime")
 _MODULES = (*_DEBIANS_MODULES, "access_compat", "filter", "deflate", "rewrite", "headers", "expires", "status")
 _PATHS = (
@@ -59,6 +61,10 @@ _PATHS = (
     CHALLENGE_DIR,
     LOCAL_BUNDLE_PATH,
     HANDOVER_MARKER_PATH,
+    BRICK,
+    COMPLETE_MARKER_PATH,
+    stall_probe.SOCKET_PATH,
+    stall_probe.MARKER_PATH,
 )
 _MAIN = """ServerRoot {folder}
 PidFile {folder}/pid
