@@ -7,7 +7,7 @@ Options:
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
-from webha.upkeep import decisions, operations
+from webha.upkeep import decisions, eviction, operations
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -15,6 +15,8 @@ if context.is_cluster_node():
     node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
 
     machine.managed_files(name="Maintenance: programs on the nodes", files=build_program_files(nodes))
+
+    eviction.end_eviction(name=f"Maintenance: {node} is not shut out", node=node)
 
     operations.return_to_service(
         name=f"Maintenance: {node} is in service", node=node, nodes=names, _if=context.is_first_node

@@ -12,6 +12,7 @@ from webha.gluster import identity, replacement
 from webha.gluster.facts import Gluster
 from webha.replace import operations
 from webha.run import context, survey
+from webha.upkeep.eviction import end_eviction
 
 if context.is_cluster_node():
     data = context.get_settings()
@@ -19,6 +20,8 @@ if context.is_cluster_node():
     gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))
+
+    end_eviction(name="Nodes: no node is shut out")  # a new machine may have the evicted one's address
 
     if data.manages_fencing and context.get_new_node_names():
         # Pacemaker would fence a node that it knows but has not seen yet. tasks/fencing.py enables fencing again.

@@ -43,6 +43,7 @@ node_states = survey.collect_from_nodes(
     active_port=data.active_url_port,
     acme=data.https == "acme",
     folders=list_served_writable_folders(data),
+    peers=True,
 )
 
 if node_states is not None:

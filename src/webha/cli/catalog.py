@@ -62,6 +62,7 @@ SECTIONS = {
             'web2 --reason "new disk"',
             argument="node",
         ),
+        TaskCommand("evict", "tasks/evict.py", "Shut a slow node out of the cluster.", "web2", argument="node"),
         TaskCommand("back", "tasks/back.py", "Return a node to service.", "web2", argument="node"),
         TaskCommand("nodes", "tasks/nodes.py", "Add and remove nodes to match inventory.py.", ""),
         TaskCommand("replace", "tasks/replace.py", "Replace a lost node with a new machine.", "web2", argument="node"),

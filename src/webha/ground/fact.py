@@ -65,6 +65,10 @@ class Probe(FactBase[Any], Generic[T]):
         """
         return None
 
+    def find_nodes_to_skip(self, output: list[str]) -> set[str]:  # noqa: ARG002  # used by subclasses
+        """Return the other nodes that are not worth waiting for, according to one node's output."""
+        return set()
+
     def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:  # noqa: ARG002  # used by subclasses
         """Return the arguments for one last query by node, given the output of every node."""
         return {}

@@ -3,6 +3,7 @@
 They run while pyinfra loads a deploy file.
 """
 
+import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, TypeVar, cast
@@ -27,6 +28,7 @@ _SLOW_NODE_FACTOR = 6
 _SESSION_TIMEOUT_SECONDS = 30  # pam_systemd waits 25 s for logind
 _collected_answers: dict[tuple[type, str], dict[str, Any]] = {}
 _raw_outputs: dict[type, dict[str, list[str]]] = {}  # output of collect_from_nodes(), by fact and node
+_skipped_nodes: set[str] = set()  # nodes that collect_from_nodes() no longer waits for
 _facts_from_cache: set[type] = set()  # facts for which at least one value came from the cache
 
 
@@ -41,12 +43,13 @@ def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict
     if answers is None:
         return None
     outputs = _raw_outputs.pop(type(fact), {})
-    for name, retry in fact.plan_final_retries(outputs).items():
+    for name, retry in ({} if _skipped_nodes else fact.plan_final_retries(outputs)).items():
         node, script = inventory.get_host(name), str(fact.command(**arguments | dict(retry)))
         lines = (
             _run_with_adaptive_timeout(node, StringCommand(script), retry["seconds"] + TRANSFER_MARGIN_SECONDS) or []
         )
         answers[name] = parse_or_warn(node, fact, script, outputs[name] + lines)
+    _skipped_nodes.clear()
     return answers
 
 
@@ -103,8 +106,9 @@ def _query_with_retries(node: Host, fact: Probe[T], seconds: float, **arguments:
     lines = _run_with_adaptive_timeout(node, StringCommand(script), seconds)
     if lines is None:
         return None
+    _skipped_nodes.update(fact.find_nodes_to_skip(lines) - {node.name})
     last_retry: Mapping[str, Any] = {}
-    while retry := fact.plan_retry(lines, last_retry):
+    while node.name not in _skipped_nodes and (retry := fact.plan_retry(lines, last_retry)):
         last_retry = retry
         command = StringCommand(str(fact.command(**arguments | dict(retry))))
         lines += _run_with_adaptive_timeout(node, command, retry["seconds"] + TRANSFER_MARGIN_SECONDS) or []
@@ -119,8 +123,10 @@ def _run_with_adaptive_timeout(node: Host, command: StringCommand, seconds: floa
     """
     job = gevent.spawn(run_or_none, node, command, _SLOW_NODE_FACTOR * seconds)
     job.join(0.6 * seconds)
-    if not job.ready():
-        job.join((_SLOW_NODE_FACTOR - 0.6) * seconds if _is_alive(node, 0.4 * seconds) else 0)
+    if not job.ready() and _is_alive(node, 0.4 * seconds):
+        deadline = time.monotonic() + (_SLOW_NODE_FACTOR - 0.6) * seconds
+        while not job.ready() and node.name not in _skipped_nodes and (remaining := deadline - time.monotonic()) > 0:
+            job.join(min(remaining, 0.5))
     if not job.ready():
         job.kill(block=False)
         return None

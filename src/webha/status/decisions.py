@@ -40,7 +40,11 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
     if cause := diagnosis.diagnose_membership(statuses, expected):
         members = {name: status for name, status in statuses.items() if name not in cause.absent}
         member_layers = _check_layers(members, expected)
-        shown = {name: diagnosis.drop_consequences(layer.problems, cause) for name, layer in member_layers.items()}
+        has_majority = 2 * len(members) > len(names)
+        shown = {
+            name: diagnosis.drop_consequences(layer.problems, cause, has_majority=has_majority)
+            for name, layer in member_layers.items()
+        }
     else:
         cause = diagnosis.diagnose_problems(layers, names)
         shown = {name: layer.problems for name, layer in layers.items()}

@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterable, Mapping
 from webha.gluster import identity
 from webha.gluster.state import Volume
 from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
+from webha_node.failover.eviction import describe_evicted_node
+from webha_node.failover.slow_node import describe_slow_node
 
 # A problem of an earlier layer may cause those of later ones.
 _LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip", "firewall", "backup")
@@ -17,18 +19,20 @@ _ADVICE_PATTERN = re.compile(
 )
 _SYMPTOM_PATTERN = re.compile(r"sees \d+ of|is not online|is not connected")  # what the healthy nodes report
 _FENCING_FAILURE = "could not be fenced"
+_NO_PRIMARY = "no node that answered is in a primary component"
 _CONSEQUENCES_OF_ABSENCE = ("files need healing",)
 _CONSEQUENCES_OF_RECOVERY = ("after a recovery", "stonith-enabled is false", "fence device")
 
 
 def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
-    """Return the diagnosis if nodes are missing or new, or a recovery is unfinished; otherwise None."""
+    """Return the diagnosis if nodes are missing, new, slow or evicted, or a recovery is unfinished; otherwise None."""
     unreachable = tuple(name for name in expected.names if name not in statuses)
     if not statuses:
         step = "switch the machines on, or check their addresses and login in inventory.py"
         return Diagnosis("no node answers", step, unreachable)
-    if recovery := _diagnose_recovery(statuses, expected):
-        return recovery
+    slow = diagnose_slow_node(statuses)
+    if known := _diagnose_recovery(statuses, expected) or (slow if slow and {*unreachable} <= {*slow.absent} else None):
+        return known
     gluster_states = {name: status.gluster for name, status in statuses.items()}
     new = tuple(name for name in statuses if identity.is_replacement_machine(name, gluster_states))
     absent, old_states = (*unreachable, *new), {name: gluster_states[name] for name in statuses if name not in new}
@@ -41,6 +45,18 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     if len(old_states) == 1:
         return Diagnosis(cause, "switch the new machines off, then run tasks/recover.py", absent)
     return Diagnosis(cause, "run tasks/nodes.py", absent)
+
+
+def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
+    """Return the diagnosis if a node is evicted or slows the others down; otherwise None."""
+    records = [status.recorded for status in statuses.values()]
+    if name := next((record.evicted_node for record in records if record.evicted_node), ""):
+        cause, command = describe_evicted_node(name)
+        return Diagnosis(cause, f"when it is fast again, run {command}", (name,))
+    if name := next((record.slow_node for record in records if record.slow_node), ""):
+        cause, command = describe_slow_node(name)
+        return Diagnosis(cause, f"give it CPU time, or shut it out: {command}", (name,))
+    return None
 
 
 def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
@@ -82,12 +98,18 @@ def _diagnose_unreachable_nodes(statuses: Mapping[str, NodeStatus], unreachable:
     return Diagnosis(cause, f"switch {names} on; if lost for good, {way_out}", unreachable)
 
 
-def drop_consequences(problems: Iterable[str], diagnosis: Diagnosis) -> tuple[str, ...]:
-    """Return the problems that the diagnosis does not explain."""
+def drop_consequences(problems: Iterable[str], diagnosis: Diagnosis, *, has_majority: bool) -> tuple[str, ...]:
+    """Return the problems that the diagnosis does not explain.
+
+    Some name an absent node but need a step of their own, such as a majority whose database does not start without it.
+    """
+    kept = (_FENCING_FAILURE, *([_NO_PRIMARY] if has_majority else []))
     phrases = (*_CONSEQUENCES_OF_ABSENCE, *(_CONSEQUENCES_OF_RECOVERY if diagnosis.is_recovering else ()))
     names = (rf"(?<![\w.-]){re.escape(name)}(?![\w-])" for name in diagnosis.absent)
     pattern = re.compile("|".join((*map(re.escape, phrases), *names)))
-    return tuple(problem for problem in problems if _FENCING_FAILURE in problem or not pattern.search(problem))
+    return tuple(
+        problem for problem in problems if any(phrase in problem for phrase in kept) or not pattern.search(problem)
+    )
 
 
 def find_fencing_failure(layers: Mapping[str, LayerStatus], names: Collection[str]) -> tuple[str, str] | None:

@@ -53,6 +53,7 @@ from webha.status.state import (
 from webha.vip import manifest as vip
 from webha_node.acme import report as acme_report
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
+from webha_node.failover import eviction, slow_node
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.checks import MONITORED_DIRS, OVERLOAD_MARKER, OVERLOAD_SECONDS, parse_failed_units
 
@@ -75,6 +76,9 @@ CURL_NO_RESPONSE = "000 "  # curl's output if no response arrived in time
 LATENCY_QUERY = "pace"
 _NOT_ASKED = probe.Answer("", 1)
 _OVERLOAD_COMMAND = f"find {OVERLOAD_MARKER} -newermt '-{OVERLOAD_SECONDS} seconds' -printf 'overloaded\\n' 2>/dev/null"
+_SLOW_NODE_COMMAND = (
+    f"find {slow_node.REPORT_PATH} -mmin -{slow_node.MAX_REPORT_AGE_MINUTES} -exec cat {{}} + 2>/dev/null || :"
+)
 _VOLUME_QUERIES = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
 # The project's own units, which keep the cluster running and send alerts.
 OWN_UNITS = (
@@ -127,6 +131,7 @@ class Status(ParallelProbe[NodeStatus]):
     + folders: the writable folders, as for ``SiteFiles``; None skips the searches of the site's files and tables
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
+    + peers: whether to ask which other node is slow or evicted
 
     Example::
 
@@ -165,6 +170,7 @@ class Status(ParallelProbe[NodeStatus]):
         folders: tuple[tuple[str, str], ...] | None = None,
         only: tuple[str, ...] = (),
         seconds: int = STATUS_TIMEOUT_SECONDS,
+        peers: bool = False,
     ) -> str:
         """Return the script that runs all status queries in parallel, or just those in ``only``.
 
@@ -228,6 +234,9 @@ class Status(ParallelProbe[NodeStatus]):
             queries["web tier"] = WebConfiguration().command()
             queries["site files"] = SiteFiles().command(root, brick, folders)
             queries["table copies"] = table_copies.build_table_copies_script(database)
+        if peers:
+            queries["slow node"] = _SLOW_NODE_COMMAND
+            queries["evicted"] = f"[ ! -e {eviction.MARKER_PATH} ] || cat {eviction.MARKER_PATH}"
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
@@ -273,9 +282,16 @@ class Status(ParallelProbe[NodeStatus]):
         seconds = 2 * previous_arguments["seconds"] if previous_arguments else FIRST_RETRY_SECONDS
         # On a very slow node, the first retry may be too short for even one query.
         is_hung = missing == previous_arguments.get("only") and (_parse_latency(answers) or 0) < STATUS_TIMEOUT_SECONDS
+        if _read_node_name(answers, "slow node"):  # a retry would wait for that node again
+            return None
         if not missing or seconds > LAST_RETRY_SECONDS or is_hung or (previous_arguments and not is_slow):
             return None
         return {"only": missing, "seconds": seconds}
+
+    def find_nodes_to_skip(self, output: list[str]) -> set[str]:
+        """Return the node that this one has found to be slow, or has evicted. Its status could take minutes."""
+        answers = probe.split_output(output)
+        return {_read_node_name(answers, query) for query in ("slow node", "evicted")} - {""}
 
     def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:
         """Return the arguments, by node, for a last retry of the volume queries that failed on fast nodes.
@@ -348,8 +364,14 @@ class Status(ParallelProbe[NodeStatus]):
                 runs=parse_nested_fact(LockAndJournal(), answers["runs"]),
                 failovers=parse_or_none(failovers.parse_failovers, answers["failovers"]),
                 upgrade=bool(answers["upgrade"].lines) if answers["upgrade"].ok else None,
+                slow_node=_read_node_name(answers, "slow node"),
+                evicted_node=_read_node_name(answers, "evicted"),
             ),
         )
+
+
+def _read_node_name(answers: probe.Answers, query: str) -> str:
+    return answers[query].text.strip() if query in answers and answers[query].ok else ""
 
 
 def _describe_link_problem(answers: probe.Answers) -> str:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from itertools import combinations
 
 from webha.machine.decisions import describe_unfinished_upgrade, find_reboot_collisions
+from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 
 DISK_FULL_PERCENT = 95  # usage at which a file system is reported; Galera and Gluster need free space
@@ -33,6 +34,9 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     problems += find_reboot_collisions({name: status.machine for name, status in statuses.items()})
     problems += _find_address_conflicts(statuses, expected)
     unreachable = [name for name in expected.names if name not in statuses] if statuses else []
+    if hindrance := diagnose_slow_node(statuses):
+        problems.append(f"{hindrance.cause}: {hindrance.step}")
+        unreachable = [name for name in unreachable if name not in hindrance.absent]
     problems += [
         f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in unreachable
     ]

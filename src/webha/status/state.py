@@ -107,6 +107,8 @@ class NodeRecords:
     runs: NodeLockState | None = None  # the node's copy of the cluster lock, and the latest journal entries
     failovers: tuple[Failover, ...] | None = None  # the most recent failovers that the node knows of
     upgrade: bool | None = None  # whether an upgrade to another Debian release is in progress
+    slow_node: str = ""  # the node for which this one's writes wait
+    evicted_node: str = ""  # the node that this one shuts out
 
 
 @dataclass(frozen=True)

@@ -90,23 +90,26 @@ def find_volume_problems(values: Values, without: Collection[str]) -> list[str]:
     down, the file can end up in split-brain. A client that is disconnected from a brick creates such files as it
     writes.
     """
-    keeper = docroot.DocrootKeeper(
-        docroot.Values(values.volume, values.brick, values.root, values.unit, values.vip, values.nodes, values.name)
-    )
+    keeper = _build_keeper(values)
     if not keeper.is_mounted() or keeper.stat_docroot().returncode != 0:
         return [f"the volume is not mounted on {values.name}, or does not answer"]
-    unreachable, messages = _find_brick_connection_problems(keeper, values, without)
+    unreachable, messages = find_brick_connection_problems(values, without)
     # Heals for a brick that is down can only happen once it is back.
     return messages or ([] if unreachable else _find_heal_problems(values.volume, len(keeper.list_brick_nodes())))
 
 
-def _find_brick_connection_problems(
-    keeper: docroot.DocrootKeeper, values: Values, without: Collection[str]
-) -> tuple[set[str], list[str]]:
+def _build_keeper(values: Values) -> docroot.DocrootKeeper:
+    return docroot.DocrootKeeper(
+        docroot.Values(values.volume, values.brick, values.root, values.unit, values.vip, values.nodes, values.name)
+    )
+
+
+def find_brick_connection_problems(values: Values, without: Collection[str]) -> tuple[set[str], list[str]]:
     """Return the nodes whose bricks are unreachable from here, and messages about lost connections.
 
     Both directions are checked: from the local clients to all bricks, and from all nodes to the local brick.
     """
+    keeper = _build_keeper(values)
     sockets = keeper.list_tcp_connections()
     client_pids = [keeper.find_newest_client_pid(kind) for kind in keeper.client_patterns]
     unreachable = {

@@ -20,6 +20,7 @@ class PacemakerStatus:
     online: frozenset[str]
     standby: frozenset[str]
     active: dict[str, frozenset[str]]  # maps a resource ID to the nodes where it is active
+    unclean: frozenset[str] = frozenset()  # lost nodes that have not been fenced yet
 
     def list_active_resources(self, node: str) -> list[str]:
         return sorted(resource_id for resource_id, nodes in self.active.items() if node in nodes)
@@ -49,6 +50,7 @@ def parse_status_xml(text: str) -> PacemakerStatus:
         ),
         frozenset(node.get("name", "") for node in nodes if node.get("standby") == "true"),
         active,
+        frozenset(node.get("name", "") for node in nodes if node.get("unclean") == "true"),
     )
 
 

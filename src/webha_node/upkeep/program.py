@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Sequence
 
 from webha_node.system.refusal import RefusedError, exit_with_error
-from webha_node.upkeep import debian, health, node_standby, rolling_update
+from webha_node.upkeep import debian, evict, health, node_standby, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
@@ -27,11 +27,15 @@ def report_cluster_problems(values: Values, without: list[str], apart: Sequence[
 ACTIONS: dict[str, Callable[..., str]] = {
     "back": node_standby.return_to_service,
     "begin": debian.begin_release_upgrade,
+    "check-eviction": evict.report_obstacles,
+    "evict": evict.shut_out_node,
     "examine": debian.gather_upgrade_facts,
     "leave": node_standby.take_out_of_service,
     "look": report_cluster_problems,
     "move": debian.upgrade_node_release,
+    "move-address": evict.move_address_away,
     "plan": rolling_update.report_update_plan,
+    "readmit": evict.readmit_node,
     "rebooted": rolling_update.finish_reboot,
     "renew": rolling_update.upgrade_and_restart_node,
     "settle": debian.finish_release_upgrade,

@@ -32,7 +32,7 @@ CONTROL = "@local"
 # A probe's questions as its script names them; those of a probe within a probe are quoted once more.
 _ASKED = re.compile(r"(?<!\")'@@webha-begin ([^']+)'")
 _ANSWERED = re.compile(r"^@@webha-begin (.+)$", re.MULTILINE)
-_NOT_CAPTURED = ("web tier", "site files", "table copies")  # optional queries of the status
+_NOT_CAPTURED = ("web tier", "site files", "table copies", "slow node", "evicted")  # optional queries of the status
 
 Questions = tuple[str, ...]
 Told = Mapping[str, Sequence[str]]  # node to what it answers otherwise

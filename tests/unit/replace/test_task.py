@@ -9,6 +9,7 @@ from webha.replace import preflight
 from ..prepared import planned, prepare
 
 OWN = [  # the steps that only a change of the nodes has among a deploy's
+    "Nodes: no node is shut out",
     "Galera: a recovered node no longer starts alone",
     "Cluster: nodes that left are forgotten",
     "Cluster: a recovered node no longer starts alone",

@@ -66,6 +66,12 @@ def test_a_running_node_without_a_login_is_not_called_lost():
     assert "replace" not in "".join(screen)
 
 
+def test_two_nodes_whose_database_waits_for_the_third_are_told_how_to_start_it():
+    outside = member(cluster_status="non-Primary")
+    nodes = {name: status and changed(status, galera=outside) for name, status in build_view(C).items()}
+    assert any("galera_new_cluster" in line for line in list_problem_lines(format_screen(nodes)))
+
+
 def test_the_last_node_without_quorum_is_sent_to_the_recovery():
     assert format_screen(build_view(B, C, quorate=False))[1].endswith("if lost for good, run tasks/recover.py")
 
@@ -137,3 +143,18 @@ def test_no_answer_at_all_is_one_problem():
     screen = format_screen(dict.fromkeys((A, B, C)))
     assert screen[0] == "cause no node answers"
     assert len(screen) == 2
+
+
+@pytest.mark.parametrize(
+    ("record", "cause", "task"), [("slow_node", "is so slow", "evict"), ("evicted_node", "is evicted", "back")]
+)
+@pytest.mark.parametrize("has_answered", [True, False])
+def test_a_slow_or_evicted_node_is_named_with_its_command_and_not_called_lost(record, cause, task, has_answered):
+    nodes = whole() | ({} if has_answered else {C: None})
+    nodes[A] = replace(nodes[A], recorded=replace(nodes[A].recorded, **{record: C}))
+    screen = format_screen(nodes)
+    assert screen[0].startswith(f"cause {C} {cause}")
+    assert screen[1].endswith(f"tasks/{task}.py --data node={C}")
+    report = build_report(nodes, EXPECTED)
+    assert not report.healthy
+    assert "replace" not in str(report.to_json())

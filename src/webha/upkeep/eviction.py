@@ -1,0 +1,107 @@
+"""Operations that shut a slow node out of the cluster and let it in again."""
+
+import json
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+import gevent
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host
+
+from webha.ground import probe
+from webha.ground.conversions import to_tuple
+from webha.ground.fact import Probe
+from webha.machine.operations import Commands
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.upkeep import jobs
+from webha_node.failover.eviction import MARKER_PATH
+
+CHECK_SECONDS = 10.0  # a file that is being written may briefly look incomplete
+
+
+class EvictedNode(Probe[str]):
+    """The name of the node that this one shuts out, or an empty string.
+
+    Example::
+
+        host.get_fact(EvictedNode)
+        # "web3"
+    """
+
+    def command(self) -> str:
+        """Return the script that reads the eviction's marker."""
+        return probe.build_script({"evicted": f"[ ! -e {MARKER_PATH} ] || cat {MARKER_PATH}"})
+
+    def answer(self, answers: probe.Answers) -> str:
+        """Return the name in the marker."""
+        return answers["evicted"].text.strip()
+
+
+@operation()
+def evict_node(node: str, others: Iterable[str]) -> Commands:
+    """Make the other nodes drop all traffic of a slow node, so that their writes no longer wait for it.
+
+    Run this on one of the other nodes. Refuses unless all of them have complete copies of the database and the files.
+
+    + node: name of the node to shut out
+    + others: names of all other nodes
+
+    Example::
+
+        evict_node(node="web3", others=["web1", "web2"])
+    """
+    names = to_tuple(others)
+    if set(get_fact_from_hosts(EvictedNode, names).values()) == {node}:
+        host.noop(f"{node} is evicted")
+        return
+    all_nodes = NodeRunner(timeout_seconds=600)
+
+    def shut_out() -> None:
+        _require_complete_copies(all_nodes, names, node)
+        _call_nodes(all_nodes, names[:1], {"do": "move-address", "node": node})
+        try:
+            _call_nodes(all_nodes, names, {"do": "evict", "node": node})
+        except PyinfraError as error:
+            with suppress(PyinfraError):
+                _call_nodes(all_nodes, names, {"do": "readmit"})
+            raise PyinfraError(f"{error}. {node} was let in again; run tasks/status.py") from error
+
+    yield from run_or_refuse(shut_out)
+
+
+@operation()
+def end_eviction(node: str | None = None) -> Commands:
+    """Let the node in again that this node shuts out, if there is one.
+
+    + node: do that only if it is this node
+
+    Example::
+
+        end_eviction(node="web3")
+    """
+    if (evicted := host.get_fact(EvictedNode)) and node in (None, evicted):
+        all_nodes, name = NodeRunner(timeout_seconds=120), host.name
+        yield from run_or_refuse(lambda: _call_nodes(all_nodes, [name], {"do": "readmit"}))
+
+
+def _call_nodes(all_nodes: NodeRunner, names: Sequence[str], request: Mapping[str, Any]) -> list[str]:
+    outputs = all_nodes.call_program_on_all(names, "upkeep", request)
+    return [jobs.parse_job_result(name, text.splitlines()) for name, text in outputs.items()]
+
+
+def _require_complete_copies(all_nodes: NodeRunner, names: Sequence[str], node: str) -> None:
+    deadline = time.monotonic() + CHECK_SECONDS
+    while True:
+        reports = _call_nodes(all_nodes, names, {"do": "check-eviction", "node": node})
+        obstacles = dict.fromkeys(line for report in reports for line in json.loads(report))
+        if not obstacles:
+            return
+        if time.monotonic() > deadline:
+            raise NodeRefusedError(
+                f"{node} is not evicted, because the other nodes could not go on alone: {'; '.join(obstacles)}. "
+                "Run tasks/status.py"
+            )
+        gevent.sleep(1)

@@ -1,0 +1,36 @@
+"""Shut a slow node out of the cluster, so that writes no longer wait for it.
+
+The node need not answer. With fencing, it is also restarted. tasks/back.py lets it in again.
+See docs/troubleshooting.md.
+
+Options:
+    --data node=NAME    the slow node (required)
+"""
+
+from pyinfra.context import host
+
+from webha.machine import operations as machine
+from webha.programs.values import build_program_files
+from webha.run import context, summary
+from webha.upkeep import decisions, eviction
+
+if context.is_cluster_node():
+    names = [member.name for member in context.load_inventory_nodes()]
+    node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
+    context.exclude_node(node)
+
+    if host.name != node:
+        nodes = context.start_run()
+
+        machine.packages(name="Evict: packet filter", names=("nftables",))
+
+        machine.managed_files(name="Evict: programs on the nodes", files=build_program_files(nodes))
+
+        eviction.evict_node(
+            name=f"Evict: {node} is shut out",
+            node=node,
+            others=[name for name in names if name != node],
+            _if=context.is_first_node,
+        )
+
+        summary.set_summary_rows(next=f"when {node} is fast again, run tasks/back.py --data node={node}")
