@@ -23,7 +23,7 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="script/bench faults")
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all; --list names them")
     parser.add_argument("--times", type=int, default=1, help="how often each")
-    parser.add_argument("--failover", choices=("fast", "document"), help="deploy this first; default: what is deployed")
+    parser.add_argument("--failover", choices=reach.PROFILES, help="deploy this first; default: what is deployed")
     parser.add_argument("--cpu", type=float, metavar="SHARE", help="limit each node to this share of a processor")
     parser.add_argument("--short", action="store_true", help=f"only {', '.join(SHORT)}")
     parser.add_argument("--walk", type=int, default=0, metavar="N", help="N faults in random order, of those given")

@@ -111,6 +111,8 @@ _DAEMONS = (
     Fault("glusterd-killed-active", _kill("glusterd"), bound=1),
     Fault("mount-killed-active", run("pkill -KILL -f 'glusterfs.*fs_ha.*drupal'"), bound=15, short=True),
     Fault("memory-exhausted-active", scenarios.exhaust_memory, scenarios.end_hogs, lasting=30, bound=30),
+    Fault("slow-passive", scenarios.slow_down, scenarios.evict_and_bring_back, active=False, lasting=60,
+          says="tasks/evict.py", hands="webha evict; later, webha back"),
 )  # fmt: skip
 _CLUSTER = (
     Fault("corosync-killed-active", _kill("corosync"), bound=10, short=True),

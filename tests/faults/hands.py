@@ -120,7 +120,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench hands")
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: all; {', '.join(HANDS)}")
     parser.add_argument("--times", type=int, default=1, help="how often each")
-    parser.add_argument("--failover", choices=("fast", "document"), help="deploy this first; default: what is deployed")
+    parser.add_argument("--failover", choices=reach.PROFILES, help="deploy this first; default: what is deployed")
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the result there, from the first act on")
     given = parser.parse_args()
     if unknown := sorted(set(given.names) - set(HANDS)):

@@ -38,26 +38,27 @@ _SETTINGS: Any = {
 
 
 def gaps(found: Mapping[str, Sequence[Sequence[float]]]) -> Figure:
-    """Draw each failure's gap of reads as two bars, one for each setting, and label them with the gap of writes."""
-    height = 54 * len(found) + 60
+    """Draw each failure's gap of reads as a bar for each profile, and label them with the gap of writes."""
+    height = 72 * len(found) + 60
     figure = Figure(figsize=(WIDTH * PIXEL, height * PIXEL))
     axes = figure.add_axes((0.01, 0, 0.98, 1 - 60 / height))
     axes.axis("off")
-    axes.set(xlim=(0, 1.6 * max(both[0] for cells in found.values() for both in cells)), ylim=(len(found) - 0.4, -0.5))
+    axes.set(xlim=(0, 1.6 * max(both[0] for cells in found.values() for both in cells)), ylim=(len(found) - 0.4, -0.4))
     looks: dict[str, Any] = {
-        '"document", the default': {"facecolor": BAD, "edgecolor": BAD},
+        '"balanced"': {"facecolor": GOOD, "edgecolor": GOOD},
+        '"document"': {"facecolor": BAD, "edgecolor": BAD},
         '"fast"': {"facecolor": "white", "edgecolor": BAD, "hatch": "////"},
     }
     for setting, (name, look) in enumerate(looks.items()):
-        places = [row + 0.28 * setting for row in range(len(found))]
+        places = [row + 0.22 * setting for row in range(len(found))]
         seconds = [both[setting] for both in found.values()]
-        axes.barh(places, [one[0] for one in seconds], 0.24, label=name, **look)
+        axes.barh(places, [one[0] for one in seconds], 0.18, label=name, **look)
         for place, (reads, writes) in zip(places, seconds, strict=True):
             axes.text(reads + 0.15, place, f"{reads} s (writes {writes})", va="center", size=9.5)
     for row, failure in enumerate(found):
-        axes.text(0, row - 0.29, failure, va="center")
+        axes.text(0, row - 0.22, failure, va="center")
     figure.text(0.01, 1 - 14 / height, "How long visitors wait for an answer", size=12, weight="bold", va="center")
-    figure.legend(loc=(0.01, 1 - 46 / height), **_LEGEND)
+    figure.legend(loc=(0.01, 1 - 46 / height), **_LEGEND | {"ncols": len(looks)})
     return figure
 
 

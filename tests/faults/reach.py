@@ -11,6 +11,7 @@ from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT
 
 BY_NAME = {one.name: one for one in NODES}
+PROFILES = ("balanced", "document", "fast")
 Answer = TypeVar("Answer")
 
 
@@ -92,4 +93,4 @@ def status(seconds: float = 90) -> tuple[int, str]:
 def failover() -> str:
     """Return the setting that is deployed, told by the token that corosync runs with."""
     token = ask("nodoha", "corosync-cmapctl -g runtime.config.totem.token")
-    return {"1000": "fast", "": "unknown"}.get(token.split(" ")[-1], "document")
+    return {"1000": "fast", "2300": "balanced", "": "unknown"}.get(token.split(" ")[-1], "document")

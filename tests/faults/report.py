@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.faults.catalogue import FAULTS, NOT_SHOWN
+from tests.faults.reach import PROFILES
 from tests.faults.site import STAND_IN
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -109,7 +110,9 @@ def grouped(results: Iterable[Mapping[str, Any]]) -> dict[Setting, dict[str, lis
             found.setdefault(setting, {}).setdefault(one["fault"], []).append(one)
     return {
         setting: dict(sorted(ones.items(), key=lambda item: (_place(item[0], known), item[0])))
-        for setting, ones in sorted(found.items(), key=lambda item: (item[0][0] != "fast", item[0][1] == STAND_IN))
+        for setting, ones in sorted(
+            found.items(), key=lambda item: (_place(item[0][0], PROFILES), item[0][1] == STAND_IN)
+        )
     }
 
 
@@ -186,7 +189,7 @@ def write(results: Sequence[Mapping[str, Any]], docs: Path = DOCS, kept: Path = 
 
 def gaps(text: str) -> dict[str, list[list[float]]]:
     """Return the README's table: for each failure and setting, the gaps of reads and of writes."""
-    rows = re.findall(r"^\| ([^|]+) \| ([\d.]+ / [\d.]+) s \| ([\d.]+ / [\d.]+) s \|$", text, re.MULTILINE)
+    rows = re.findall(r"^\| ([^|]+) \|" + r" ([\d.]+ / [\d.]+) s \|" * len(PROFILES) + "$", text, re.MULTILINE)
     return {name: [[float(gap) for gap in cell.split(" / ")] for cell in cells] for name, *cells in rows}
 
 

@@ -10,6 +10,7 @@ from tests.faults.acts import NotDoneError, Scene, boot, do, shut_down, turn_on,
 from tests.faults.reach import BY_NAME, ask
 from tests.lab.nodes import ADDRESSES, get_active_address, pyinfra, start, unhealthy
 
+SLOW_CPU_SHARE = 0.03  # of a core
 _STOP = (
     "systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb; "
     "systemctl kill -s KILL mariadb 2>/dev/null || :"
@@ -187,6 +188,20 @@ def end_hogs(scene: Scene) -> None:
     scene.notes.append("killed for memory, where systemd saw it: " + (_killed(scene.node) or "none"))
     ask(scene.node, "systemctl stop webha-hog")
     limits.remove_memory_limit(BY_NAME[scene.node])
+
+
+def slow_down(scene: Scene) -> None:
+    """Leave the node as little CPU time as a VM gets on a crowded host."""
+    limits.limit_cpu(BY_NAME[scene.node], SLOW_CPU_SHARE)
+
+
+def evict_and_bring_back(scene: Scene) -> None:
+    """Shut the slow node out as the status advises, then give it its CPU time and let it in again."""
+    for task in ("evict", "back"):
+        run = pyinfra(f"tasks/{task}.py", "-y", "--data", f"node={scene.node}", *scene.deploy)
+        limits.limit_cpu(BY_NAME[scene.node], None)
+        if run.code != 0:
+            raise NotDoneError(f"tasks/{task}.py failed: {run.text[-300:]}")
 
 
 def _killed(name: str) -> str:

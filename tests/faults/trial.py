@@ -4,10 +4,11 @@ not.
 
 import subprocess
 import time
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from lab import disk, visitor
+from lab import disk, limits, visitor
 from lab.layout import LabError
 from lab.patience import scale_timeout
 from tests.faults import measure, reach
@@ -50,7 +51,7 @@ def run(fault: Fault, site: Site, failover: str, *, observe_return: bool = False
         raise NotDoneError("nobody, or more than one node, holds the virtual IP")
     node = active if fault.active else next(name for name in ADDRESSES if name != active)
     others = sorted((name for name in ADDRESSES if name != node), key=lambda name: name == active)
-    deploy = ("--data", f"failover={failover}") if failover in ("fast", "document") else ()
+    deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
     scene = Scene(node, tuple(others), deploy)
     if fault.prepare is not nothing:
         fault.prepare(scene)
@@ -152,6 +153,7 @@ _RESTORE = (
     "f=/usr/lib/ocf/resource.d/heartbeat/IPaddr2; [ ! -e $f.kept ] || mv $f.kept $f;"
     "[ ! -e /root/authkey.kept ] || { mv /root/authkey.kept /etc/corosync/authkey; "
     "systemctl restart corosync pacemaker; };"
+    "nft delete table ip webha_evicted; rm -f /run/webha/evicted;"
     "systemctl reset-failed; systemctl start --no-block glusterd corosync pacemaker mariadb; crm_standby -v off"
 )
 
@@ -164,6 +166,8 @@ def repair(failover: str) -> str:
     visitor.remove_guest(visitor.STRANGER)
     for name in ADDRESSES:
         reach.verb("undrop", name)
+        with suppress(LabError):
+            limits.limit_cpu(reach.BY_NAME[name], None)
     reach.verb("up", seconds=600)
     for _ in range(2):
         reach.each(ADDRESSES, lambda name: reach.ask(name, _RESTORE, 120))
@@ -175,7 +179,7 @@ def repair(failover: str) -> str:
             if reach.BY_NAME[name].limited_disk_mount.exists():
                 disk.repair_file_system(reach.BY_NAME[name])
         reach.verb("up", seconds=600)
-    deploy = ("--data", f"failover={failover}") if failover in ("fast", "document") else ()
+    deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
     pyinfra("deploy.py", "-y", *deploy, *application())
     return "" if _becomes_whole() else unhealthy()
 

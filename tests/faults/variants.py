@@ -104,7 +104,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench variants")
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: {', '.join(_DEFAULT)}")
     parser.add_argument("--suite", choices=SUITES, default=SUITES[0])
-    parser.add_argument("--failover", choices=("document", "fast"), default="document")
+    parser.add_argument("--failover", choices=("document", "balanced", "fast"), default="document")
     given = parser.parse_args()
     if unknown := sorted(set(given.names) - set(VARIANTS)):
         parser.error(f"no variant {', '.join(unknown)}; there are {', '.join(VARIANTS)}")

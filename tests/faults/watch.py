@@ -62,7 +62,7 @@ class Recorder(threading.Thread):
         try:
             there = self._namespace.stat().st_ino
             if there != self._inside:
-                self._enter(self._namespace)
+                enter_network_namespace(self._namespace)
                 self._inside = there
             return bool(self._local.search(Path("/proc/thread-self/net/fib_trie").read_text()))
         except OSError:  # off, or on its way there or back: a namespace that is still occupied would not go away
@@ -71,14 +71,15 @@ class Recorder(threading.Thread):
                 self._inside = None
             return False
 
-    @staticmethod
-    def _enter(namespace: Path) -> None:
-        file = os.open(namespace, os.O_RDONLY)
-        try:
-            if _libc.setns(file, _CLONE_NEWNET) != 0:
-                raise OSError(ctypes.get_errno(), f"{namespace} cannot be entered")
-        finally:
-            os.close(file)
+
+def enter_network_namespace(namespace: Path) -> None:
+    """Move the calling thread into a network namespace."""
+    file = os.open(namespace, os.O_RDONLY)
+    try:
+        if _libc.setns(file, _CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), f"{namespace} cannot be entered")
+    finally:
+        os.close(file)
 
 
 @contextmanager

@@ -33,6 +33,7 @@ MODULES = (
     ),
     *(
         "web_tier",
+        "failover",
         "load_balancer",
         "acme_on_nodes",
         "public_network",

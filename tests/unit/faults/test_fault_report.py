@@ -42,9 +42,9 @@ def test_a_fault_has_a_line_with_its_worst_figures():
     assert "(failures/power-cut-active.svg)" in line
 
 
-def test_the_settings_have_a_table_each_the_faster_one_first():
+def test_the_settings_have_a_table_each_in_the_order_of_the_readme():
     text = page(outcome("reboot-active", failover="document"), outcome("reboot-active"))
-    assert text.index("## failover = fast") < text.index("## failover = document")
+    assert text.index("## failover = document") < text.index("## failover = fast")
     assert "(failures/reboot-active-document.svg)" in text
 
 
@@ -91,8 +91,8 @@ def test_the_pictures_show_the_results_in_the_repository():
 
 
 def test_the_gaps_are_read_from_the_table():
-    table = "| failure | a | b |\n|---|---|---|\n| power cut | 8.7 / 9.2 s | 3.5 / 3.6 s |\n"
-    assert report.gaps(table) == {"power cut": [[8.7, 9.2], [3.5, 3.6]]}
+    table = "| failure | a | b | c |\n|---|---|---|---|\n| power cut | 5.1 / 5.3 s | 8.7 / 9.2 s | 3.5 / 3.6 s |\n"
+    assert report.gaps(table) == {"power cut": [[5.1, 5.3], [8.7, 9.2], [3.5, 3.6]]}
     assert len(report.gaps((report.DOCS.parent / "README.md").read_text())) >= 5
 
 

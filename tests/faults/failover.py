@@ -1,0 +1,273 @@
+"""Failover benchmarks on the deployed lab: ``script/bench failover KIND``. Prints one JSON object.
+
+``pause`` finds the longest freeze of the active node that evicts no member and leaves the address where it is.
+``gaps`` repeats faults of the catalogue, each repaired after 15 s. ``visitors`` cuts a node's power while a client
+with a browser's patience requests a cached page, an aggregated style sheet and a write; it needs a real Drupal.
+``returns`` counts the client restarts after short network cuts. ``soak`` applies pauses, packet loss and CPU load in
+turn. ``slow`` limits a passive node to 3% of a core and follows the status's advice.
+"""
+
+import argparse
+import html
+import http.client
+import itertools
+import re
+import sys
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from statistics import median
+from threading import Event, Thread
+from typing import Any
+
+from lab import limits, node, visitor
+from lab.layout import LabError
+from tests.faults import reach, scenarios, trial
+from tests.faults.acts import do, wait
+from tests.faults.catalogue import FAULTS
+from tests.faults.measure import Request
+from tests.faults.reach import BY_NAME, ask
+from tests.faults.report import machine, told
+from tests.faults.site import Site, installed
+from tests.faults.turns import told_in_one_line
+from tests.faults.watch import enter_network_namespace
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, whole
+
+BROWSER_TIMEOUT_SECONDS = 30.0
+PAUSE_STEP_SECONDS = 0.25
+# Each line of its output changes when a node is evicted, the address moves or a daemon restarts.
+_INCIDENTS = """
+echo corosync $(grep -c 'Members left' /var/log/corosync/corosync.log)
+echo galera $(mariadb -NBe "SHOW STATUS LIKE 'wsrep_cluster_conf_id'")
+echo gluster $(cat /var/log/glusterfs/var-www*.log | grep -c 'disconnected from')
+echo address $(journalctl -q -u pacemaker -u webha-guard | grep -Ec 'Result of (start|stop) operation|released')
+echo daemons $(cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; pgrep -x mariadbd)
+"""
+_LOAD_CPU = "for i in $(seq $((2 * $(nproc)))); do timeout 60 sha256sum /dev/zero & done; wait"
+_CLIENT_PIDS = "pgrep -f '^/usr/sbin/glusterfs '"
+_TIME_WRITES = f"""python3 -c '
+import os, time
+for _ in range(9):
+    begin = time.monotonic()
+    with open("{DOCROOT}/.webha-faults/timed", "w") as file:
+        file.write("x"); file.flush(); os.fsync(file.fileno())
+    print(time.monotonic() - begin)'"""
+
+
+def read_incidents() -> set[str]:
+    answers = reach.each(ADDRESSES, lambda name: ask(name, _INCIDENTS))
+    return {f"{name}: {line}" for name, answer in answers.items() for line in answer.splitlines()}
+
+
+def find_nodes() -> tuple[str, str]:
+    """Return the active node and a passive one."""
+    whole(300)
+    active = scenarios.holder()
+    if active is None:
+        raise LabError("no single node has the virtual IP")
+    return active, next(name for name in reversed(ADDRESSES) if name != active)
+
+
+def freeze_node(name: str, seconds: float) -> None:
+    node.pause_node(BY_NAME[name])
+    try:
+        time.sleep(seconds)
+    finally:
+        node.resume_node(BY_NAME[name])
+
+
+def measure_tolerated_pause(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
+    active, tolerated, before = find_nodes()[0], None, read_incidents()
+    with site.client():
+        for seconds in itertools.count(arguments.start, PAUSE_STEP_SECONDS):
+            for _ in range(arguments.times):
+                freeze_node(active, seconds)
+                time.sleep(3)
+                if incidents := read_incidents() - before:
+                    return {"tolerated_s": tolerated, "failed_at_s": seconds, "incidents": sorted(incidents)}
+            tolerated = seconds
+    raise AssertionError("the count has no end")
+
+
+def measure_gaps(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
+    keys = ("outcome", "read_gap_s", "write_gap_s", "two_owners_s", "missing", "audit", "began", "held_s")
+    found: dict[str, Any] = {}
+    for name in arguments.faults:
+        for _ in range(arguments.times):
+            run = trial.run(replace(FAULTS[name], lasting=min(FAULTS[name].lasting, 15)), site, reach.failover())
+            found.setdefault(name, []).append({key: run[key] for key in keys})
+            print(name, found[name][-1], file=sys.stderr, flush=True)
+    return found
+
+
+def request_path(kind: str, path: str) -> Request:
+    begin, status = time.monotonic(), 0
+    try:
+        with closing(http.client.HTTPConnection(VIP, timeout=BROWSER_TIMEOUT_SECONDS)) as connection:
+            connection.request("GET", path)
+            answer = connection.getresponse()
+            status = answer.status if answer.read() else 0
+    except (OSError, http.client.HTTPException):
+        pass
+    return Request(kind, 0, begin, time.monotonic(), status, "")
+
+
+@contextmanager
+def browse(paths: dict[str, Callable[[], str]]) -> Iterator[list[Request]]:
+    """Request each kind of path five times a second. The list is filled when the last answer has come."""
+    requests: list[Request] = []
+    futures, stop = [], Event()
+    enter = partial(enter_network_namespace, Path("/run/netns", visitor.VISITOR_NAMESPACE))
+    with ThreadPoolExecutor(300, initializer=enter) as pool:
+
+        def send() -> None:
+            for kind, get_path in itertools.cycle(paths.items()):
+                if stop.wait(0.2 / len(paths)):
+                    return
+                futures.append(pool.submit(request_path, kind, get_path()))
+
+        sender = Thread(target=send)
+        sender.start()
+        try:
+            yield requests
+        finally:
+            stop.set()
+            sender.join()
+    requests += (future.result() for future in futures)
+
+
+def measure_visitors(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
+    style_sheet = re.search(r'href="(/sites/default/files/css/[^"]+)"', page())
+    if style_sheet is None:
+        raise LabError("the front page has no aggregated style sheet: deploy a real Drupal (WEBHA_DRUPAL_ARCHIVE)")
+    numbers = itertools.count(site.next_number)
+    paths = {
+        "page": lambda: "/",
+        "style": lambda: html.unescape(style_sheet[1]),
+        "write": lambda: f"/webha-probe.php?write={next(numbers)}",
+    }
+    found: dict[str, Any] = {}
+    for role, turn in itertools.product(("passive", "active"), range(arguments.times)):
+        name = find_nodes()[role == "passive"]
+        with browse(paths) as requests:
+            time.sleep(6 + 1.5 * turn)  # at another age of the cached page each time
+            do("cut", name)
+            cut_at = time.monotonic()
+            time.sleep(12)
+        failed = [request for request in requests if not request.good]
+        slowest = {
+            f"slowest_{kind}_s": round(max(one.end - one.begin for one in requests if one.kind == kind and one.good), 2)
+            for kind in paths
+        }
+        later = [(one.kind, one.status, round(one.begin - cut_at, 2)) for one in failed if one.begin > cut_at]
+        run = {"requests": len(requests), "failed_in_flight": len(failed) - len(later), "failed_later": later}
+        found.setdefault(role, []).append(run | slowest)
+        print(role, found[role][-1], file=sys.stderr, flush=True)
+        do("boot", name)
+    whole(300)
+    return found
+
+
+def count_client_restarts(_site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
+    restarts, seconds = 0, []
+    for _ in range(arguments.times):
+        passive = find_nodes()[1]
+        list_clients = partial(reach.each, set(ADDRESSES) - {passive}, lambda name: ask(name, _CLIENT_PIDS))
+        before = list_clients()
+        do("isolate", passive)
+        time.sleep(15)
+        do("rejoin", passive)
+        seconds.append(round(whole(300)))
+        restarts += list_clients() != before
+        print(f"healthy after {seconds[-1]} s; {restarts} restarts so far", file=sys.stderr, flush=True)
+    return {"returns": arguments.times, "with_a_restart_on_a_healthy_node": restarts, "healthy_after_s": seconds}
+
+
+def soak_cluster(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
+    active, before, rounds = find_nodes()[0], read_incidents(), round(arguments.minutes / 3)
+    with site.client() as requests:
+        for _ in range(rounds):
+            for name in itertools.islice(itertools.cycle((active, *ADDRESSES)), 6):
+                freeze_node(name, 3)
+                time.sleep(7)
+            do("drop", active, "all", "--percent", "2")
+            do("drop", "all", active, "--percent", "2")
+            time.sleep(60)
+            do("undrop", active)
+            reach.each(ADDRESSES, lambda name: ask(name, _LOAD_CPU, 90))
+            print(sorted(read_incidents() - before), file=sys.stderr, flush=True)
+    return {
+        "minutes": 3 * rounds,
+        "incidents": sorted(read_incidents() - before),
+        "requests": len(requests),
+        "errors": sum(not request.good for request in requests),
+    }
+
+
+def time_file_write(name: str) -> float:
+    return round(median(map(float, ask(name, _TIME_WRITES, 300).split())), 3)
+
+
+def measure_slow_node(_site: Site, _arguments: argparse.Namespace) -> dict[str, Any]:
+    active, passive = find_nodes()
+    found: dict[str, Any] = {"write_before_s": time_file_write(active)}
+    limits.limit_cpu(BY_NAME[passive], scenarios.SLOW_CPU_SHARE)
+    begin = time.monotonic()
+
+    def record_time(step: str) -> None:
+        found[f"{step}_after_s"] = round(time.monotonic() - begin)
+        print(found, file=sys.stderr, flush=True)
+
+    try:
+        found["write_while_slow_s"] = time_file_write(active)
+        wait(lambda: "node-slow" in ask(active, "cat /run/webha-watch/state.json"), 300, "the node to be named", 1)
+        record_time("named")
+        found["status"] = reach.status(300)[1].splitlines()[-30:]
+        record_time("status")
+        converge("tasks/evict.py", "--data", f"node={passive}", "--data", f"failover={reach.failover()}")
+        found["write_after_s"] = time_file_write(active)
+        record_time("evicted")
+        found["status_when_evicted"] = reach.status(300)[1].splitlines()[-30:]
+    finally:
+        limits.limit_cpu(BY_NAME[passive], None)
+    converge("tasks/back.py", "--data", f"node={passive}", "--data", f"failover={reach.failover()}")
+    return found | {"address_stayed": find_nodes()[0] == active}
+
+
+BENCHMARKS = {
+    "pause": measure_tolerated_pause,
+    "gaps": measure_gaps,
+    "visitors": measure_visitors,
+    "returns": count_client_restarts,
+    "soak": soak_cluster,
+    "slow": measure_slow_node,
+}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="script/bench failover", description=__doc__)
+    parser.add_argument("kind", choices=BENCHMARKS)
+    parser.add_argument("faults", nargs="*", default=["power-cut-active"], metavar="FAULT", help="for gaps")
+    parser.add_argument("--times", type=int, default=3, help="runs of each")
+    parser.add_argument("--start", type=float, default=1.0, metavar="SECONDS", help="the first pause")
+    parser.add_argument("--minutes", type=int, default=21, help="the length of the soak")
+    parser.add_argument("--json", type=Path, help="keep the result there")
+    arguments = parser.parse_intermixed_args()
+    if unknown := sorted(set(arguments.faults) - set(FAULTS)):
+        parser.error(f"no fault {', '.join(unknown)}; see script/bench faults --list")
+    setting, site = {"machine": machine(), "site": installed(), "failover": reach.failover()}, Site()
+    visitor.connect_guest()
+    try:
+        site.prepare()
+        told(setting | {arguments.kind: BENCHMARKS[arguments.kind](site, arguments)}, arguments.json)
+    finally:
+        site.clear()
+        visitor.remove_guest()
+
+
+if __name__ == "__main__":
+    sys.exit(told_in_one_line(main))
