@@ -17,7 +17,7 @@ from webha.upkeep import decisions, eviction
 if context.is_cluster_node():
     names = [member.name for member in context.load_inventory_nodes()]
     node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
-    context.exclude_node(node)
+    context.exclude_nodes(node)
 
     if host.name != node:
         nodes = context.start_run()

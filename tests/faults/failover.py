@@ -48,7 +48,7 @@ echo address $(journalctl -q -u pacemaker -u webha-guard | grep -Ec 'Result of (
 echo daemons $(cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; pgrep -x mariadbd)
 """
 _LOAD_CPU = "for i in $(seq $((2 * $(nproc)))); do timeout 60 sha256sum /dev/zero & done; wait"
-_CLIENT_PIDS = "pgrep -f '^/usr/sbin/glusterfs '"
+CLIENT_PIDS = "pgrep -f '^/usr/sbin/glusterfs '"
 _TIME_WRITES = f"""python3 -c '
 import os, time
 for _ in range(9):
@@ -176,7 +176,7 @@ def count_client_restarts(_site: Site, arguments: argparse.Namespace) -> dict[st
     restarts, seconds = 0, []
     for _ in range(arguments.times):
         passive = find_nodes()[1]
-        list_clients = partial(reach.each, set(ADDRESSES) - {passive}, lambda name: ask(name, _CLIENT_PIDS))
+        list_clients = partial(reach.each, set(ADDRESSES) - {passive}, lambda name: ask(name, CLIENT_PIDS))
         before = list_clients()
         do("isolate", passive)
         time.sleep(15)

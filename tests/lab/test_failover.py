@@ -6,12 +6,11 @@ from collections.abc import Iterator
 import pytest
 
 from tests.faults import reach
-from tests.faults.failover import find_nodes, read_incidents
+from tests.faults.failover import CLIENT_PIDS, find_nodes, read_incidents
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, lab, on, pyinfra, whole
 
 pytestmark = pytest.mark.needs("deployed")
 _BRICK_PORT = "pgrep -a glusterfsd | grep -oP 'brick-port \\K\\d+' || :"
-_CLIENT_PIDS = "pgrep -f '^/usr/sbin/glusterfs '"
 _GALERA_SIZE = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_cluster_size'\" | cut -f2"
 
 
@@ -29,7 +28,7 @@ def test_the_guard_reports_a_removed_address_and_pacemaker_restores_it_on_the_sa
 @pytest.mark.any_release
 def test_a_client_that_was_given_a_dead_port_finds_the_restarted_brick_without_a_restart() -> None:
     active, passive = find_nodes()
-    port, clients = on(passive, _BRICK_PORT), on(active, _CLIENT_PIDS)
+    port, clients = on(passive, _BRICK_PORT), on(active, CLIENT_PIDS)
     # The clients learn the port from glusterd, but cannot connect to it before the brick has left it.
     rule = f"ip daddr {ADDRESSES[passive]} tcp dport {port} counter reject with tcp reset"
     on(active, f"nft 'table ip webha_test {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}'")
@@ -45,7 +44,7 @@ def test_a_client_that_was_given_a_dead_port_finds_the_restarted_brick_without_a
         on(active, "nft delete table ip webha_test")
     whole()
     assert on(passive, _BRICK_PORT) != port
-    assert on(active, _CLIENT_PIDS) == clients
+    assert on(active, CLIENT_PIDS) == clients
 
 
 @pytest.fixture

@@ -70,15 +70,15 @@ def exclude_unreachable_nodes() -> tuple[str, ...]:
 
     Call it before :func:`start_run`, and check that the remaining nodes may act alone.
     """
-    get_run_plan().absent_nodes = absent = tuple(list_unreachable_nodes())
-    state.failed_hosts -= {inventory.get_host(name) for name in absent}  # or pyinfra would exit with an error
+    absent = tuple(list_unreachable_nodes())
+    exclude_nodes(*absent)
     return absent
 
 
-def exclude_node(name: str) -> None:
-    """Let this run go on without a node, whether or not it is reachable. Call it before :func:`start_run`."""
-    get_run_plan().absent_nodes = (name,)
-    state.failed_hosts -= {inventory.get_host(name)}
+def exclude_nodes(*names: str) -> None:
+    """Let this run go on without these nodes, whether or not they are reachable. Call it before :func:`start_run`."""
+    get_run_plan().absent_nodes = names
+    state.failed_hosts -= {inventory.get_host(name) for name in names}  # or pyinfra would exit with an error
 
 
 def get_control_hosts() -> list[Host]:

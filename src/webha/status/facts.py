@@ -236,7 +236,7 @@ class Status(ParallelProbe[NodeStatus]):
             queries["table copies"] = table_copies.build_table_copies_script(database)
         if peers:
             queries["slow node"] = _SLOW_NODE_COMMAND
-            queries["evicted"] = f"[ ! -e {eviction.MARKER_PATH} ] || cat {eviction.MARKER_PATH}"
+            queries["evicted"] = eviction.READ_MARKER_COMMAND
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "

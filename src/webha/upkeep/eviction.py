@@ -2,9 +2,8 @@
 
 import json
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Any
 
 import gevent
 from pyinfra.api.exceptions import PyinfraError
@@ -17,7 +16,7 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.upkeep import jobs
-from webha_node.failover.eviction import MARKER_PATH
+from webha_node.failover.eviction import READ_MARKER_COMMAND
 
 CHECK_SECONDS = 10.0  # a file that is being written may briefly look incomplete
 
@@ -33,7 +32,7 @@ class EvictedNode(Probe[str]):
 
     def command(self) -> str:
         """Return the script that reads the eviction's marker."""
-        return probe.build_script({"evicted": f"[ ! -e {MARKER_PATH} ] || cat {MARKER_PATH}"})
+        return probe.build_script({"evicted": READ_MARKER_COMMAND})
 
     def answer(self, answers: probe.Answers) -> str:
         """Return the name in the marker."""
@@ -61,12 +60,12 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
 
     def shut_out() -> None:
         _require_complete_copies(all_nodes, names, node)
-        _call_nodes(all_nodes, names[:1], {"do": "move-address", "node": node})
+        jobs.run_action_on_all(all_nodes, names[:1], {"do": "move-address", "node": node})
         try:
-            _call_nodes(all_nodes, names, {"do": "evict", "node": node})
+            jobs.run_action_on_all(all_nodes, names, {"do": "evict", "node": node})
         except PyinfraError as error:
             with suppress(PyinfraError):
-                _call_nodes(all_nodes, names, {"do": "readmit"})
+                jobs.run_action_on_all(all_nodes, names, {"do": "readmit"})
             raise PyinfraError(f"{error}. {node} was let in again; run tasks/status.py") from error
 
     yield from run_or_refuse(shut_out)
@@ -84,18 +83,13 @@ def end_eviction(node: str | None = None) -> Commands:
     """
     if (evicted := host.get_fact(EvictedNode)) and node in (None, evicted):
         all_nodes, name = NodeRunner(timeout_seconds=120), host.name
-        yield from run_or_refuse(lambda: _call_nodes(all_nodes, [name], {"do": "readmit"}))
-
-
-def _call_nodes(all_nodes: NodeRunner, names: Sequence[str], request: Mapping[str, Any]) -> list[str]:
-    outputs = all_nodes.call_program_on_all(names, "upkeep", request)
-    return [jobs.parse_job_result(name, text.splitlines()) for name, text in outputs.items()]
+        yield from run_or_refuse(lambda: jobs.run_action_on_all(all_nodes, [name], {"do": "readmit"}))
 
 
 def _require_complete_copies(all_nodes: NodeRunner, names: Sequence[str], node: str) -> None:
     deadline = time.monotonic() + CHECK_SECONDS
     while True:
-        reports = _call_nodes(all_nodes, names, {"do": "check-eviction", "node": node})
+        reports = jobs.run_action_on_all(all_nodes, names, {"do": "check-eviction", "node": node})
         obstacles = dict.fromkeys(line for report in reports for line in json.loads(report))
         if not obstacles:
             return

@@ -56,6 +56,12 @@ def run_job(nodes: NodeRunner, name: str, request: Mapping[str, Any]) -> str:
     return parse_job_result(name, _follow_job_output(nodes, name))
 
 
+def run_action_on_all(nodes: NodeRunner, names: Sequence[str], request: Mapping[str, Any]) -> list[str]:
+    """Run ``request`` on the named nodes in parallel, without a unit of its own, and return the results."""
+    outputs = nodes.call_program_on_all(names, "upkeep", request)
+    return [parse_job_result(name, text.splitlines()) for name, text in outputs.items()]
+
+
 def parse_job_result(name: str, lines: Sequence[str]) -> str:
     """Return the text after "done" in a job's last output line.
 

@@ -84,14 +84,10 @@ def wait_until_healthy(
     deadline, last_shown = time.monotonic() + seconds, ""
     while True:
         started = time.monotonic()
-        outputs = all_nodes.call_program_on_all(
-            queried_nodes, "upkeep", {"do": "look", "without": list(without), "apart": list(offline_nodes)}
+        reports = jobs.run_action_on_all(
+            all_nodes, queried_nodes, {"do": "look", "without": list(without), "apart": list(offline_nodes)}
         )
-        problems = [
-            line
-            for name, text in outputs.items()
-            for line in json.loads(jobs.parse_job_result(name, text.splitlines()))
-        ]
+        problems = [line for report in reports for line in json.loads(report)]
         if not problems:
             return
         reasons = "; ".join(dict.fromkeys(problems))

@@ -14,6 +14,7 @@ from webha_node.system import attributes, files
 from webha_node.system.commands import run
 
 MARKER_PATH = Path("/run/webha/evicted")  # holds the evicted node's name
+READ_MARKER_COMMAND = f"[ ! -e {MARKER_PATH} ] || cat {MARKER_PATH}"
 NFT_TABLE = "webha_evicted"
 ATTRIBUTE = "webha-evicted"  # private; the node that a member shuts out
 ROUND_SECONDS, CONFIRMATION_ROUNDS = 5.0, 3

@@ -15,9 +15,8 @@ HEARTBEAT_PREFIX = ".webha-ready."  # followed by the node's name; the file has 
 HEAL_REPORT_PATH = Path("/run/webha/pending-heals.json")  # written by the docroot keeper
 # Exists from the moment that an empty brick joins the volume until the other nodes report that it is filled.
 UNFILLED_MARKER_PATH = Path("/var/lib/webha/gluster-unfilled")
-COMPLETE_MARKER_PATH = Path(
-    "/run/webha/brick-complete"
-)  # lets Apache serve aggregated CSS and JavaScript from the brick
+# Lets Apache serve aggregated CSS and JavaScript from the brick.
+COMPLETE_MARKER_PATH = Path("/run/webha/brick-complete")
 MAX_REPORT_AGE_SECONDS = 60.0  # measured against the newest heartbeat
 
 
