@@ -15,7 +15,7 @@ from ..stubs import NAMES, perform
 SECRET = "https://hooks.example.org/a-secret"
 
 
-def test_a_node_reads_what_was_set(tmp_path, monkeypatch):
+def test_node_reads_back_the_alert_channels_rendered_from_the_settings(tmp_path, monkeypatch):
     data = Settings({"alert_mail": "ops@example.org", "site_mail_relay": "mail.example.org", "alert_url": SECRET})
     monkeypatch.setattr(on_the_node, "CHANNELS_FILE", tmp_path / "alerts.json")
     on_the_node.CHANNELS_FILE.write_text(channels.render_channels_file(data))
@@ -25,20 +25,20 @@ def test_a_node_reads_what_was_set(tmp_path, monkeypatch):
     assert on_the_node.read_channels().names == ()
 
 
-def test_mail_without_a_server_is_refused_before_any_change():
+def test_alert_mail_without_a_mail_relay_is_refused_before_any_change():
     with pytest.raises(PyinfraError, match="alert_mail needs a mail server: set site_mail_relay"):
         prepare("tasks/watch.py", alert_mail="ops@example.org")
 
 
 @pytest.mark.parametrize("value", ["ftp://a-secret", "https://me:a-secret@example.org/", "https://a secret", 5])
 @pytest.mark.parametrize("key", ["alert_url", "alert_alive_url"])
-def test_an_address_that_is_refused_is_not_shown(key, value):
+def test_error_for_an_invalid_alert_url_does_not_show_the_url(key, value):
     (said,) = find_invalid_value_problems({key: value}, {key: "a-secret"})
     assert "secret" not in said
     assert "a URL of http or https" in said
 
 
-def test_no_address_is_in_the_nodes_values_nor_in_an_operations_name():
+def test_secret_alert_url_is_not_in_the_node_configuration_or_operation_names():
     plan = prepare("tasks/watch.py", alert_url=SECRET)
     assert "a-secret" not in json.dumps(plan.values) + " ".join(plan.operations)
 
@@ -65,6 +65,6 @@ def answered(monkeypatch):
     return tested
 
 
-def test_what_was_answered_is_said_for_each_node(answered):
+def test_sending_a_test_alert_reports_the_mail_servers_reply_for_each_node(answered):
     answered()
     assert answered.said == [f"{name}, alert_mail: the mail server answered 250 taken" for name in NAMES]

@@ -28,16 +28,16 @@ def seen(*each):
     return dict(zip(NAMES, each, strict=True))
 
 
-def test_a_repository_is_made_in_a_folder_that_is_empty_everywhere():
+def test_backup_repository_is_created_if_the_target_folder_is_empty_on_all_nodes():
     assert decide_repository_init(seen(NEW, NEW, NEW), "/b", SITE).action == "begin"
 
 
-def test_none_is_made_where_no_site_is_or_one_is_there():
+def test_backup_repository_is_not_created_without_a_site_or_if_one_already_exists():
     assert decide_repository_init(seen(NEW, NEW, NEW), "/b", EMPTY).action == "nothing"
     assert decide_repository_init(seen(WELL, WELL, WELL), "/b", SITE).action == "nothing"
 
 
-def test_a_target_that_is_asked_by_nobody_is_begun_once_and_another_one_anew():
+def test_remote_backup_repository_is_initialized_once_and_again_if_the_target_changes():
     far = replace(NEW, target="remote")
     assert decide_repository_init(seen(far, far, far), "s3:https://h/b", SITE).action == "begin"
     assert (
@@ -55,7 +55,7 @@ def test_a_target_that_is_asked_by_nobody_is_begun_once_and_another_one_anew():
     assert decide_restore(EMPTY, False, "ha", "s3:https://h/b", far).action == "restore"
 
 
-def test_points_are_listed_with_age_and_size():
+def test_restore_points_are_listed_with_their_age_and_size():
     one = {"id": "0a1b2c3d", "when": 1_800_000_000.0, "time": "", "tags": ["webha", "at=1800000000.000"]}
     said = "restore point 0a1b2c3d of 2027-01-15 08:00:00 UTC, 3 hours ago"
     assert describe_restore_point(one, NOW + 3 * 3600) == said
@@ -65,7 +65,7 @@ def test_points_are_listed_with_age_and_size():
     )
 
 
-def test_a_drill_of_a_time_to_come_is_said():
+def test_status_reports_a_restore_drill_dated_in_the_future():
     ahead = replace(WELL, drill=DrillResult(NOW + 86400, "c", "", 20))
     assert find_backup_problems(seen(ahead, ahead, ahead), "/b", NOW, 30)[0].startswith(
         "c: the last drill is dated 24 hours in the future"
@@ -84,13 +84,13 @@ def test_a_drill_of_a_time_to_come_is_said():
         ((NEW, NEW, replace(NEW, writable=False)), "c: cannot write to /b"),
     ],
 )
-def test_a_place_that_is_none_is_refused(states, words):
+def test_backup_setup_refuses_a_missing_unwritable_or_inconsistent_target_folder(states, words):
     verdict = decide_repository_init(seen(*states), "/b", SITE)
     assert verdict.action == "refuse"
     assert words in verdict.reason
 
 
-def test_a_point_comes_back_onto_what_is_empty_or_where_that_was_said():
+def test_restore_needs_confirmation_unless_the_site_is_known_to_be_empty():
     assert decide_restore(EMPTY, False, "ha", "/b", WELL).action == "restore"
     assert decide_restore(SITE, True, "ha", "/b", WELL).action == "replace"
     asked = decide_restore(SITE, False, "ha", "/b", WELL)
@@ -103,7 +103,7 @@ def test_a_point_comes_back_onto_what_is_empty_or_where_that_was_said():
         assert decide_restore(site, True, "ha", "/b", state).action == "refuse"
 
 
-def test_what_is_well_has_no_problem_and_says_what_there_is():
+def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
     assert find_backup_problems(seen(WELL, WELL, WELL), "/b", NOW, 30) == []
     assert describe_last_backup(seen(None, WELL, WELL), NOW).startswith(
         "last point 0a1b2c3d, 60 minutes ago (3 files, 7 rows"
@@ -126,11 +126,11 @@ def test_what_is_well_has_no_problem_and_says_what_there_is():
         (replace(WELL, drill=DrillResult(NOW - 9 * 86400, "c", "", 1)), "the last drill was 9 days ago"),
     ],
 )
-def test_each_problem_is_said(state, words):
+def test_status_reports_each_problem_with_the_backup_target_last_backup_or_restore_drill(state, words):
     assert any(words in line for line in find_backup_problems(seen(state, state, state), "/b", NOW, 30))
 
 
-def test_a_node_that_did_not_say_is_unknown():
+def test_backup_status_is_unknown_for_a_node_that_did_not_answer():
     assert find_backup_problems(seen(WELL, None, WELL), "/b", NOW, 30) == [
         "b: unknown, the volume or /b did not answer in time"
     ]
@@ -156,7 +156,7 @@ WANTED = "its binary logs were never saved, but should be every 5 minutes (galer
         (SAVED | {"c": BinlogBackup(0, "/b is full")}, 5, f"c: {WANTED}: /b is full"),
     ],
 )
-def test_binary_logs_are_missed_where_they_are_wanted(logs, minutes, words):
+def test_missing_late_or_failed_binlog_backups_are_reported_only_if_binlogs_are_enabled(logs, minutes, words):
     said = find_backup_problems(seen(*(replace(WELL, logs=logs),) * 3), "/b", NOW, 30, minutes)
     assert len(said) == (words is not None)
     assert words is None or words in said[0]

@@ -22,7 +22,7 @@ FAR = "sftp://webha@backup.example.org//srv/points"
 @pytest.mark.parametrize(
     "target", ["/srv/points", FAR, "sftp://a@10.0.0.1:2222//x", "s3:https://host/bucket", "s3:http://h:9000/b-1/p"]
 )
-def test_places_are_taken(target):
+def test_backup_target_accepts_a_local_folder_an_sftp_url_or_an_s3_url(target):
     assert VALIDATORS["backup_target"].fits(target)
     assert is_remote_target(target) == (target[0] != "/")
     assert (parse_sftp_target(target) is not None) == target.startswith("sftp")
@@ -36,12 +36,12 @@ def test_places_are_taken(target):
 ), "sftp://a@h//x'y", "sftp://a@h//x y", "s3:host/b", "s3:https://h/",
      "rest:https://h/", "sftp://-a b@h//x", "sftp://a@h:0//x", "/etc/x", "", "s3:https://-h/b"],
 )  # fmt: skip
-def test_what_is_none_is_refused(target):
+def test_malformed_or_unsafe_backup_target_is_rejected(target):
     assert not VALIDATORS["backup_target"].fits(target)
 
 
 @given(st.from_regex(SFTP_URL_PATTERN, fullmatch=True))
-def test_whatever_is_taken_is_one_word_each_for_ssh(target):
+def test_any_valid_sftp_backup_target_gives_a_well_formed_ssh_command(target):
     machine = parse_sftp_target(target)
     words = shlex.split(machine.command)
     assert words[-3:] == [f"{machine.user}@{machine.host}", "-s", "sftp"]
@@ -50,12 +50,12 @@ def test_whatever_is_taken_is_one_word_each_for_ssh(target):
 
 
 @given(st.from_regex(S3_URL_PATTERN, fullmatch=True))
-def test_s3_is_one_line(target):
+def test_any_valid_s3_backup_target_is_recognised_and_has_no_newline(target):
     assert is_s3_target(target)
     assert "\n" not in target
 
 
-def test_the_clusters_key_is_made_once_and_taken_by_ssh(tmp_path, monkeypatch):
+def test_backup_ssh_key_is_generated_once_and_is_readable_by_ssh_keygen(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     first = access.build_ssh_files(FAR, "ssh-ed25519 AAAA")
     assert first == access.build_ssh_files(FAR, "ssh-ed25519 AAAA")
@@ -70,14 +70,14 @@ def test_the_clusters_key_is_made_once_and_taken_by_ssh(tmp_path, monkeypatch):
     assert stat.S_IMODE((tmp_path / "secrets/backup_ssh_key").stat().st_mode) == 0o600
 
 
-def test_a_machine_of_no_known_key_is_not_trusted(tmp_path, monkeypatch):
+def test_sftp_backup_target_without_a_known_host_key_is_refused(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ValueError, match="any machine that answers as backup"):
         access.build_ssh_files(FAR, None)
     assert access.build_ssh_files("/srv/points", None) == {}
 
 
-def test_s3_asks_for_its_two_secrets(tmp_path, monkeypatch):
+def test_s3_backup_target_requires_an_access_key_id_and_a_secret_key(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ValueError, match=re.escape("write it into secrets/backup_s3_id")):
         access.build_target_environment("s3:https://h/b")

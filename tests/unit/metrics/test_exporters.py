@@ -39,7 +39,7 @@ def unit(exporter, debian=13, address="10.0.0.133"):
 
 @pytest.mark.parametrize("debian", [12, 13])
 @pytest.mark.parametrize("exporter", EXPORTERS, ids=lambda one: one.name)
-def test_an_exporter_listens_at_the_nodes_address_alone_and_has_no_rights_of_roots(exporter, debian):
+def test_prometheus_exporter_listens_only_on_the_node_address_and_has_no_capabilities(exporter, debian):
     text = unit(exporter, debian).file.content
     (line,) = re.findall(r"^ExecStart=(/.+)$", text, re.MULTILINE)
     assert re.findall(r"[\d.:]+:\d{4}(?=\s|$)", line) == [f"10.0.0.133:{exporter.port}"]
@@ -48,7 +48,7 @@ def test_an_exporter_listens_at_the_nodes_address_alone_and_has_no_rights_of_roo
     assert "\nNoNewPrivileges=yes\n" in text
 
 
-def test_both_debians_get_the_options_that_their_versions_know():
+def test_exporter_options_match_the_exporter_versions_of_debian_12_and_13():
     assert "--telemetry.address=10.0.0.133:9117" in unit(WEB_EXPORTER, 12).file.content
     assert "--web.listen-address=10.0.0.133:9117" in unit(WEB_EXPORTER, 13).file.content
     assert "DATA_SOURCE_NAME=prometheus@unix(/run/mysqld/mysqld.sock)/" in unit(DATABASE_EXPORTER, 12).file.content
@@ -56,7 +56,7 @@ def test_both_debians_get_the_options_that_their_versions_know():
     assert "SetCredential=my.cnf:[client]\\nuser=prometheus\\n" in unit(DATABASE_EXPORTER, 13).file.content
 
 
-def test_the_digest_is_in_the_environment_and_another_address_has_another_one():
+def test_exporter_unit_carries_a_config_hash_that_changes_with_the_listen_address():
     one, other = unit(NODE_EXPORTER), unit(NODE_EXPORTER, address="10.0.0.134")
     assert one.digest != other.digest
     assert f"\nEnvironment=WEBHA_CONFIGURATION={one.digest}\n" in one.file.content
@@ -71,7 +71,7 @@ def test_the_digest_is_in_the_environment_and_another_address_has_another_one():
         ExporterState("active", "enabled", "of before"),
     ],
 )
-def test_what_does_not_run_as_it_should_is_started_again_and_nothing_else(state):
+def test_only_a_failed_disabled_or_outdated_exporter_is_restarted(state):
     wanted = dict.fromkeys(UNITS, "abc")
     states = dict.fromkeys(UNITS, WELL) | {CLUSTER_EXPORTER.unit: state}
     assert find_units_to_restart(states, wanted) == [CLUSTER_EXPORTER.unit]
@@ -82,7 +82,7 @@ def test_what_does_not_run_as_it_should_is_started_again_and_nothing_else(state)
     assert perform(operations.exporter_services, exporters, facts={Exporters: dict.fromkeys(UNITS, WELL)}).idle
 
 
-def test_a_masked_exporter_is_left_alone_and_an_unknown_state_is_said():
+def test_masked_exporter_is_left_alone_and_an_unreadable_exporter_state_is_an_error():
     exporters = [SimpleNamespace(unit=NODE_EXPORTER.unit, digest="abc")]
     masked = {NODE_EXPORTER.unit: ExporterState("inactive", "masked", "")}
     assert perform(operations.exporter_services, exporters, facts={Exporters: masked}).idle
@@ -94,12 +94,12 @@ def off(state, account={"USAGE"}, synced=True):  # noqa: B006 (nothing changes i
     return perform(operations.disable_exporters, facts=facts)
 
 
-def test_off_does_nothing_where_nothing_of_ours_is():
+def test_disabling_metrics_does_nothing_without_managed_exporter_drop_ins():
     assert off(FileState(None, None, None)).idle
     assert off(FileState("644", "root:root", "0", ours=False)).idle
 
 
-def test_off_removes_the_drop_ins_and_the_account_that_we_made():
+def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_managed_database_account():
     ours = FileState("644", "root:root", "0", ours=True)
     text = off(ours).text
     assert all(get_drop_in_path(one) in text for one in UNITS)
@@ -108,7 +108,7 @@ def test_off_removes_the_drop_ins_and_the_account_that_we_made():
     assert "DROP USER" not in off(ours, synced=False).text
 
 
-def test_the_firewall_lets_in_metrics_sources_alone():
+def test_firewall_opens_the_exporter_ports_only_to_metrics_sources():
     assert {one.port for one in EXPORTERS} == {
         one.first for one in ports.list_stack_ports(metrics=True) if one.source == "metrics_sources"
     }
@@ -121,7 +121,7 @@ def test_the_firewall_lets_in_metrics_sources_alone():
         ]
 
 
-def test_the_packages_come_with_the_setting():
+def test_enabling_metrics_adds_the_exporter_steps_to_the_deploy():
     plan = prepare("deploy.py", metrics=True)
     assert [name for name in plan.operations if name.startswith("Metrics: ")] == [
         "Metrics: exporters",

@@ -26,23 +26,23 @@ def promtool(*words: str, folder: Path) -> None:
 
 
 @PROMTOOL
-def test_prometheus_takes_the_example_and_its_rules() -> None:
+def test_promtool_accepts_the_example_prometheus_config_and_rules() -> None:
     promtool("check", "config", "prometheus.yml", folder=MONITORING)
 
 
 @PROMTOOL
-def test_each_alert_fires_when_it_should_and_none_while_all_is_well(tmp_path: Path) -> None:
+def test_each_prometheus_alert_fires_on_its_fault_and_none_on_a_healthy_cluster(tmp_path: Path) -> None:
     for path in (MONITORING / "rules.yml", Path(__file__).with_name("alerts.yml")):
         shutil.copy(path, tmp_path)
     promtool("test", "rules", "alerts.yml", folder=tmp_path)
 
 
-def test_no_alert_is_left_without_a_test() -> None:
+def test_every_prometheus_alert_has_a_promtool_test() -> None:
     tested = Path(__file__).with_name("alerts.yml").read_text()
     assert [name for name in re.findall(r"alert: (\w+)", RULES) if name not in tested] == []
 
 
-def test_each_alert_says_what_it_means_and_names_a_place_in_the_manual() -> None:
+def test_every_prometheus_alert_has_a_summary_and_a_valid_link_to_the_manual() -> None:
     alerts = RULES.count("- alert: ")
     places = re.findall(r"^ +manual: (\S+)$", RULES, re.MULTILINE)
     assert len(places) == len(re.findall(r"^ +summary: \".+\.\"$", RULES, re.MULTILINE)) == alerts
@@ -52,7 +52,7 @@ def test_each_alert_says_what_it_means_and_names_a_place_in_the_manual() -> None
 
 
 @PROMTOOL
-def test_prometheus_understands_every_question_of_the_dashboard(tmp_path: Path) -> None:
+def test_every_grafana_dashboard_query_is_valid_promql(tmp_path: Path) -> None:
     rules = [
         {"record": f"panel:{number}", "expr": one["expr"].replace("$__rate_interval", "5m")}
         for number, one in enumerate(TARGETS)
@@ -61,7 +61,7 @@ def test_prometheus_understands_every_question_of_the_dashboard(tmp_path: Path) 
     promtool("check", "rules", "panels.yml", folder=tmp_path)
 
 
-def test_our_own_metrics_that_are_asked_for_exist() -> None:
+def test_every_webha_metric_used_by_the_alert_rules_or_dashboard_exists() -> None:
     source = Path(metrics.__file__).read_text()
     asked = RULES + "".join(one["expr"] for one in TARGETS)
     assert [name for name in set(re.findall(r"\bwebha_\w+", asked)) if f'"{name}"' not in source] == []

@@ -59,14 +59,14 @@ def erase(tmp_path):
     return run
 
 
-def test_a_mount_of_its_own_stays_empty_and_carries_nothing_of_the_volumes(erase):
+def test_reset_empties_a_gluster_brick_that_is_a_mount_point_and_removes_its_xattrs(erase):
     brick, removed = erase(mount=True)
     assert [one.name for one in brick.iterdir()] == ["lost+found"]
     assert sorted(removed) == sorted(f"{entry} {name}" for entry, names in MARKS.items() for name in names)
     assert removed[-1] == ". trusted.glusterfs.volume-id", "a reset that is cut off still knows the brick"
 
 
-def test_a_folder_goes_and_those_above_it_stay(erase):
+def test_reset_deletes_a_gluster_brick_directory_but_keeps_its_parent(erase):
     brick, removed = erase(mount=False)
     assert not brick.exists()
     assert brick.parent.is_dir()

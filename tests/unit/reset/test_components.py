@@ -30,7 +30,7 @@ def account(known, member=None, **named):
     )
 
 
-def test_an_account_that_is_as_we_made_it_goes():
+def test_reset_drops_a_database_account_whose_grants_are_as_deployed():
     assert account({"USAGE"}).text.endswith("webha www-data")
     assert account({"RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR"}, **TRANSFER_ACCOUNT).text.endswith(
         "webha mysql"
@@ -42,17 +42,17 @@ def test_an_account_that_is_as_we_made_it_goes():
     [set(), {"USAGE", "SELECT ON `shop`.*"}, {"USAGE", "GRANT OPTION"}, {"SELECT"}, {"ALL PRIVILEGES"}],
     ids=["none", "reads somebody's database", "may grant", "reads all", "MariaDB's own"],
 )
-def test_an_account_that_may_do_anything_else_is_somebodys(known):
+def test_reset_keeps_a_database_account_whose_grants_differ_from_the_deployed_ones(known):
     assert account(known).idle
 
 
-def test_accounts_are_left_to_data_that_nobody_serves_and_an_unknown_one_is_refused():
+def test_reset_skips_database_accounts_if_mariadb_is_down_and_refuses_if_grants_are_unknown():
     assert account({"USAGE"}, BARE).idle
     assert account({"USAGE"}, stopped(unit="active")).idle
     assert account(None).refused
 
 
-def test_every_note_in_run_is_some_layers_and_goes_with_it():
+def test_every_run_webha_path_in_the_source_is_listed_for_removal_by_reset():
     """Each that a line of our code names; the digests of daemons come with their units, and what was compiled goes
     with the archive.
     """
@@ -65,7 +65,7 @@ def test_every_note_in_run_is_some_layers_and_goes_with_it():
 
 
 @pytest.mark.parametrize("path", ["/run/webha/stepped-aside", "/run/webha/detached", "/run/webha-install.lock"])
-def test_a_note_is_ours_by_its_place_and_another_file_is_not(path):
+def test_reset_treats_run_webha_files_as_managed_but_not_similarly_named_paths(path):
     places = re.search(r"case \$1 in (\S+)\)", IS_MANAGED_PATH_SCRIPT)[1].split("|")
     assert any(fnmatch(path, one) for one in places)
     assert not any(fnmatch("/run/webhard", one) for one in places)
@@ -76,14 +76,14 @@ def layers(*names):
     return plan.operations
 
 
-def test_galeras_keeper_goes_with_the_cluster_that_brings_it_and_not_with_galera():
+def test_galera_recovery_service_is_removed_by_a_reset_of_the_cluster_layer_before_mariadb():
     assert "Reset cluster: Galera recovery service" in layers("cluster")
     assert not [one for one in layers("galera") if "keeper" in one]
     whole = layers()
     assert whole.index("Reset cluster: Galera recovery service") < whole.index("Reset galera: MariaDB")
 
 
-def test_the_accounts_go_before_what_serves_them():
+def test_reset_drops_database_accounts_before_it_removes_mariadb():
     whole = layers()
     assert whole.index("Reset drupal: health page's database account") < whole.index("Reset galera: MariaDB")
     assert whole.index("Reset galera: state transfer account") < whole.index("Reset galera: MariaDB")
@@ -106,22 +106,22 @@ def remains(installed, record, history="", manual=(), superfluous=()):
     return LayerLeftovers().process(output).packages
 
 
-def test_curl_that_was_there_before_us_stays_with_apache_gone():
+def test_reset_removes_curl_only_if_the_deploy_installed_it():
     assert remains(["apache2", "curl"], ["apache2"]) == ("apache2",)
     assert remains(["apache2", "curl"], ["apache2", "curl"]) == ("apache2", "curl")
 
 
-def test_curl_that_somebody_installed_again_since_is_somebodys():
+def test_reset_keeps_a_package_that_an_administrator_reinstalled():
     history = "Start-Date: x\nCommandline: apt install curl\nInstall: curl:amd64 (8.14)\n"
     assert remains(["apache2", "curl"], ["apache2", "curl"], history) == ("apache2",)
 
 
-def test_a_package_of_ours_that_apt_brought_along_for_something_else_stays():
+def test_reset_keeps_an_automatically_installed_package_that_another_package_needs():
     assert remains(["curl"], ["curl"], manual=["htop"]) == ()
     assert remains(["curl"], ["curl"], manual=["htop"], superfluous=["curl"]) == ("curl",)
 
 
-def test_lists_of_packages_are_asked_by_name_and_never_by_place():
+def test_reset_keeps_packages_shared_with_a_remaining_layer_regardless_of_list_order():
     """A list that begins otherwise, or is somebody's own, leaves no more and no less."""
     lists = {"cluster": ["python3", "crmsh", "corosync"], "apache": ["curl", "apache2", "python3"]}
     assert find_removable_packages(lists, "cluster", ("cluster",)) == ("crmsh", "corosync")
@@ -129,7 +129,7 @@ def test_lists_of_packages_are_asked_by_name_and_never_by_place():
 
 
 @pytest.mark.parametrize("left", [".webha-ready.nodoha2", ".webha-new", "lost+found"])
-def test_what_readiness_wrote_while_a_reset_erased_is_no_site_of_somebodys(tmp_path, left):
+def test_leftover_health_check_files_and_lost_and_found_are_not_taken_for_an_unmanaged_site(tmp_path, left):
     (tmp_path / left).write_text("1795600000\n")
     command = SiteInstallation().command(str(tmp_path), "drupal", "drupal")
     question = probe.find_command(command, "code")

@@ -55,7 +55,7 @@ BARE_BELONGINGS = NodeLayers(
 "before the mark, unmounted"
 )],
 )  # fmt: skip
-def test_what_is_ours_is_reset(one):
+def test_reset_is_allowed_on_nodes_that_have_only_managed_data(one):
     assert resets(one) == []
 
 
@@ -100,7 +100,7 @@ def test_what_is_ours_is_reset(one):
         (belongings(cluster=None), "cluster", "cannot read"),
     ],
 )  # fmt: skip
-def test_what_is_not_proved_ours_is_not_reset(one, layer, words):
+def test_reset_is_refused_if_a_node_has_unmanaged_data_or_cannot_be_read(one, layer, words):
     (said,) = resets(one, (layer,))
     assert said.startswith("nodoha: ")
     assert words in said
@@ -122,7 +122,7 @@ Install: htop:amd64 (3.4)
 """
 
 
-def test_apts_history_tells_what_we_installed_and_what_became_of_it():
+def test_packages_installed_by_the_deploy_are_identified_from_apts_history():
     assert reset.find_managed_packages((), HISTORY) == {"mariadb-server", "php", "apache2"}
     assert reset.find_managed_packages((), "") == frozenset()
     assert reset.find_managed_packages(("socat", "php"), HISTORY) == {"mariadb-server", "php", "apache2", "socat"}
@@ -138,17 +138,17 @@ def test_apts_history_tells_what_we_installed_and_what_became_of_it():
         ),
     ],
 )
-def test_what_somebody_removed_or_installed_since_is_not_ours(since):
+def test_package_later_removed_or_reinstalled_by_an_administrator_is_no_longer_managed(since):
     assert reset.find_managed_packages(("apache2",), HISTORY + since) == {"mariadb-server", "php"}
 
 
-def test_an_entry_without_a_command_is_nobodys():
+def test_apt_history_entry_without_a_command_line_is_not_attributed_to_the_deploy():
     assert reset.find_managed_packages(
         (), f"{HISTORY}Start-Date: 2026-11-25\nInstall: nginx:amd64 (1.26)\n"
     ) == reset.find_managed_packages((), HISTORY)
 
 
-def test_a_package_that_a_layer_needs_which_stays_is_not_purged():
+def test_reset_does_not_purge_a_package_that_a_remaining_layer_needs():
     lists = {"galera": ["mariadb-server", "socat"], "cluster": ["corosync", "socat"]}
     assert reset.find_removable_packages(lists, "galera", ("galera",)) == ("mariadb-server",)
     assert reset.find_removable_packages(lists, "galera", reset.LAYERS) == ("mariadb-server", "socat")
@@ -170,12 +170,12 @@ GONE = replace(BARE, installed=False)
         (replace(GONE, purged=True), "note"),
     ],
 )
-def test_of_a_data_directory_goes_what_was_ours(member, what):
+def test_reset_erases_only_the_managed_parts_of_mariadbs_data_directory(member, what):
     done = perform(operations.erase_databases, "drupal", facts={Galera: member})
     assert done.idle if what is None else done.text.endswith(f"webha {what}")
 
 
-def test_a_data_directory_with_somebodys_is_not_erased():
+def test_reset_refuses_to_erase_a_data_directory_with_an_unmanaged_database():
     theirs = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
     assert "(shop)" in perform(operations.erase_databases, "drupal", facts={Galera: theirs}).refused
     assert perform(operations.erase_databases, "drupal", facts={Galera: None}).refused

@@ -30,7 +30,7 @@ from .test_drupal import site
 
 
 @pytest.mark.parametrize("app", APPS.values(), ids=list(APPS))
-def test_closed_settings_are_known_from_open_ones(app, tmp_path):
+def test_site_fact_detects_the_application_and_installer_lockout_from_the_settings_file(app, tmp_path):
     """As they are rendered, by the fact's own question; and whose they are, of each application."""
     values = {
         "database": "d",
@@ -68,7 +68,7 @@ def made(path, *names, top="site"):
 WORDPRESS_FILES = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-includes/version.php")
 
 
-def test_an_archive_of_another_application_is_refused_by_its_name(tmp_path):
+def test_archive_that_does_not_match_the_app_setting_is_refused_with_the_detected_app(tmp_path):
     path = made(tmp_path / "w.tar", *WORDPRESS_FILES)
     verify_archive(path, None, WORDPRESS)
     with pytest.raises(ReleaseError, match=r"is WordPress in site, but the setting app is 'php'"):
@@ -78,7 +78,7 @@ def test_an_archive_of_another_application_is_refused_by_its_name(tmp_path):
     verify_archive(made(tmp_path / "p.tar", "public/index.php", "src/Kernel.php"), None, PHP)
 
 
-def test_debians_package_is_the_release_where_none_is_named(tmp_path):
+def test_wordpress_is_installed_from_debians_package_if_no_archive_is_configured(tmp_path):
     release = choose_release(WISH, 13, None, False, PackageCandidate("6.8.3+dfsg1-0+deb13u1", fresh=True))
     assert release.package_version == "6.8.3+dfsg1-0+deb13u1"
     assert resolve_release(release, False).name.startswith("6.8.3+dfsg1-0+deb13u1-")
@@ -94,7 +94,7 @@ def test_debians_package_is_the_release_where_none_is_named(tmp_path):
     assert choose_release(replace(WISH, archive=str(path)), 13, None, False, None).package_version is None
 
 
-def test_a_docroot_of_ones_own_begins_with_a_page_that_says_so(tmp_path, monkeypatch):
+def test_plain_php_site_without_a_source_starts_with_a_placeholder_release(tmp_path, monkeypatch):
     monkeypatch.setattr(download, "CACHE_DIR", tmp_path)
     release = choose_release(replace(WISH, app=PHP), 13, None, False)
     verify_archive(Path(release.archive), None, PHP)
@@ -105,7 +105,7 @@ def test_a_docroot_of_ones_own_begins_with_a_page_that_says_so(tmp_path, monkeyp
         choose_release(replace(WISH, app=PHP), 13, None, None)
 
 
-def test_a_wordpress_folder_is_packed_without_uploads_and_needs_no_vendor(tmp_path):
+def test_wordpress_folder_is_packed_without_uploads_or_wp_config_and_needs_no_vendor_folder(tmp_path):
     own = ("wp-config.php", "wp-config.local.php", "wp-content/uploads/2026/a.png", "wp-content/themes/x/style.css")
     for name in (*WORDPRESS_FILES, *own):
         (tmp_path / "project" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -119,7 +119,7 @@ def test_a_wordpress_folder_is_packed_without_uploads_and_needs_no_vendor(tmp_pa
         pack_project(tmp_path / "project", tmp_path / "cache")
 
 
-def test_one_application_does_not_become_the_other():
+def test_deploy_refuses_an_app_setting_that_differs_from_the_installed_application():
     (said,) = find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
     assert "the volume has a WordPress site, but the setting app is 'drupal'" in said
     assert find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "wordpress") == []
@@ -127,7 +127,7 @@ def test_one_application_does_not_become_the_other():
 
 
 @pytest.mark.parametrize("app", ["wordpress", "php"])
-def test_what_somebody_unpacked_by_hand_is_no_release(app):
+def test_deploy_refuses_manually_unpacked_code_or_replaced_settings_of_a_non_drupal_site(app):
     (said,) = find_data_conflicts(
         {"a": site(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app
     )
@@ -138,7 +138,7 @@ def test_what_somebody_unpacked_by_hand_is_no_release(app):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_release_of_before_there_was_another_application_is_drupals(suite):
+def test_release_marker_without_an_app_name_is_treated_as_drupal(suite):
     whole = text(suite, "drupal").replace("app drupal\n", "")
     assert SiteInstallation().process(whole.splitlines()).app == "drupal"
     named = whole.replace('"checksum"', '"app": "wordpress", "checksum"', 1)
@@ -147,7 +147,7 @@ def test_a_release_of_before_there_was_another_application_is_drupals(suite):
 
 @pytest.mark.parametrize("app", APPS)
 @pytest.mark.parametrize("proxies", [[], ["10.9.0.0/16"]])
-def test_apaches_files_are_whole_for_each(app, proxies):
+def test_apache_configuration_is_well_formed_for_every_application(app, proxies):
     found = {
         template: text for _, template, _, text in prepare("tasks/apache.py", app=app, trusted_proxies=proxies).rendered
     }
@@ -159,7 +159,7 @@ def test_apaches_files_are_whole_for_each(app, proxies):
     assert ("HTTPS=on" in found["apache/webha.conf.j2"]) == bool(proxies)
 
 
-def test_a_docroot_of_ones_own_is_there_without_tables():
+def test_plain_php_site_counts_as_installed_without_database_tables():
     one = site(tables=0, app="php")
     assert one.is_installed
     assert not one.has_lost_tables
@@ -180,7 +180,7 @@ def test_a_docroot_of_ones_own_is_there_without_tables():
         (("public/index.php", "src/Kernel.php"), PHP, "public"),
     ],
 )
-def test_code_is_known_by_what_lies_in_it(files, app, docroot, tmp_path):
+def test_application_and_docroot_are_detected_from_the_sites_file_names(files, app, docroot, tmp_path):
     assert detect_app_from_paths(files) == (app, docroot)
     for name in files:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -188,14 +188,14 @@ def test_code_is_known_by_what_lies_in_it(files, app, docroot, tmp_path):
     assert known_of(tmp_path) == (app, docroot)
 
 
-def test_what_has_no_index_is_nothing(tmp_path):
+def test_no_application_is_detected_in_code_without_index_php(tmp_path):
     assert detect_app_from_paths(("core/lib/Drupal.php", "readme.txt")) is None
     assert known_of(tmp_path) is None
 
 
 @given(st.sampled_from(sorted(APPS)), st.text(max_size=40), st.text(max_size=40))
 @settings(max_examples=60)
-def test_nothing_of_a_secret_ends_the_string_that_it_stands_in(app, password, salt):
+def test_any_database_password_is_escaped_in_the_php_settings_file(app, password, salt):
     known = {
         "database": "d",
         "user": "u",

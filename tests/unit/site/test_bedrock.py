@@ -74,7 +74,7 @@ def list_existing(folder: Path, names: Iterable[str]) -> list[str]:
 
 
 @pytest.mark.parametrize("suffix", ["", layout.LOCAL_SUFFIX])
-def test_an_update_replaces_the_code_and_keeps_env_and_uploads(root, pack, suffix):
+def test_bedrock_update_replaces_the_code_and_keeps_the_env_file_and_uploads(root, pack, suffix):
     first = add_release(root, pack(PROJECT, BEDROCK), f"first{suffix}")
     first_release.activate_first_release(root, first.name)
     assert layout.detect_app(first) is BEDROCK
@@ -92,7 +92,7 @@ def test_an_update_replaces_the_code_and_keeps_env_and_uploads(root, pack, suffi
     assert not (root / ".env").exists()
 
 
-def test_an_export_has_the_owners_env_but_not_the_clusters_settings(root, pack, tmp_path):
+def test_bedrock_export_includes_the_owners_env_file_but_not_the_clusters_settings(root, pack, tmp_path):
     first_release.activate_first_release(root, add_release(root, pack(PROJECT, BEDROCK), "first").name)
     (root / BEDROCK.settings).write_text("password")
     exporter._pack_code(root, tmp_path / "code.tar.gz")
@@ -103,33 +103,33 @@ def test_an_export_has_the_owners_env_but_not_the_clusters_settings(root, pack, 
 
 
 @pytest.mark.parametrize("files", [PROJECT, dict.fromkeys(CHECKOUT, "")], ids=["built", "checkout"])
-def test_bedrock_given_as_wordpress_is_refused_with_the_right_setting(pack, files):
+def test_bedrock_project_deployed_as_wordpress_is_refused_with_the_correct_app_setting(pack, files):
     with pytest.raises(ReleaseError, match=r"is Bedrock.*set it to 'bedrock'"):
         find_application_root(pack(files, WORDPRESS), WORDPRESS)
 
 
-def test_a_checkout_needs_composer_install(pack):
+def test_unbuilt_bedrock_checkout_is_refused_with_a_hint_to_run_composer_install(pack):
     with pytest.raises(ReleaseError, match="composer install --no-dev"):
         find_application_root(pack(dict.fromkeys(CHECKOUT, ""), BEDROCK), BEDROCK)
 
 
-def test_a_project_that_is_deployed_as_plain_php_stays_plain_php(root, pack):
+def test_bedrock_project_deployed_as_plain_php_is_treated_as_plain_php(root, pack):
     release_dir = add_release(root, pack(PROJECT, PHP), "first", PHP)
     assert layout.detect_app(release_dir) is PHP
     assert not (release_dir / "web/wp-config.php").is_symlink()
 
 
-def test_bedrock_needs_site_source():
+def test_bedrock_deploy_requires_the_site_source_setting():
     with pytest.raises(ReleaseError, match="set site_source"):
         choose_release(replace(WISH, app=BEDROCK), 13, None, False)
 
 
-def test_the_uploads_are_found_in_a_whole_project(tmp_path):
+def test_uploads_import_finds_the_uploads_in_an_archive_of_a_full_bedrock_project(tmp_path):
     for top in ("shop/", "./"):
         assert read_uploads_archive(tar(tmp_path / f"{len(top)}.gz", below(top, PROJECT))).held.names == {"2026/a.jpg"}
 
 
-def test_the_deploys_scripts_load_wordpress_from_its_subfolder(tmp_path):
+def test_bedrock_install_update_and_cron_scripts_load_wordpress_from_its_subfolder(tmp_path):
     plan = prepare("deploy.py", app="bedrock", site_source=str(tar(tmp_path / "site.gz", below("shop/", PROJECT))))
     rendered = {template: text for _, template, _, text in plan.rendered}
     assert "/wp/wp-load.php" in rendered["wordpress/install.php.j2"]
@@ -159,7 +159,7 @@ WP_LOAD = "<?php define('ABSPATH', __DIR__ . '/'); require dirname(ABSPATH) . '/
     ("local", "expected"),
     [("", ["production", "env_"]), ("<?php putenv('WP_ENV=staging'); $table_prefix = 'own_';", ["staging", "own_"])],
 )
-def test_the_clusters_settings_take_precedence_over_env(tmp_path, local, expected):
+def test_cluster_settings_take_precedence_over_bedrocks_env_file(tmp_path, local, expected):
     values = {"database": "site", "user": "u", "password": "it's $1", "hash_salt": "s", "trusted_hosts": []}
     values |= {"server_name": "example.org", "certified": False, "floating_ip_file": None}
     settings = settings_files.render_site_settings(BEDROCK, "/srv", values).raw.decode()
@@ -176,7 +176,7 @@ def test_the_clusters_settings_take_precedence_over_env(tmp_path, local, expecte
 
 
 @needs_apache
-def test_apache_runs_only_wordpress_entry_points():
+def test_apache_runs_only_wordpress_entry_points_in_a_bedrock_site():
     allowed = ("wp/wp-login.php", "wp/wp-admin/index.php", "wp/wp-admin/network/index.php", "app/uploads/a.jpg")
     denied = (
         *("wp-config.php", ".webha-site/.env", "wp/readme.html", "wp/wp-admin/install.php", "wp/wp-includes/load.php"),

@@ -17,7 +17,7 @@ from webha_node.system.sql import hash_native_password
         ("drupal", "*7AFEAE5774E672996251E09B946CB3953FC67656"),
     ],
 )
-def test_a_password_has_mysqls_hash(password, hashed):
+def test_database_password_hash_matches_mysqls_password_function(password, hashed):
     assert hash_native_password(password) == hashed
 
 
@@ -54,11 +54,11 @@ def site(**changes):
         (site(code="none", release=None, primary=False, tables=None), "unpack"),
     ],
 )
-def test_the_release_is_unpacked_once_onto_a_volume_that_holds_nothing_else(one, action):
+def test_first_release_is_unpacked_only_onto_a_mounted_volume_without_other_code(one, action):
     assert decide_unpack(one, "sha256:1").action == action
 
 
-def test_the_reason_names_both_releases():
+def test_mismatch_of_installed_and_configured_release_is_reported_with_both_checksums():
     reason = decide_unpack(site(release="sha256:2"), "sha256:1").reason
     assert "sha256:2" in reason
     assert "sha256:1" in reason
@@ -74,7 +74,9 @@ def test_the_reason_names_both_releases():
         ("11.4.4", "sha256:1", None, "nothing"),
     ],
 )
-def test_another_version_on_the_volume_is_seen_where_it_is_known(there, checksum, version, action):
+def test_installed_drupal_that_differs_from_drupal_version_is_detected_if_its_version_is_known(
+    there, checksum, version, action
+):
     verdict = decide_unpack(site(version=there), checksum, version)
     assert verdict.action == action
     assert action == "nothing" or "has Drupal 11.4.4, but drupal_version is 11.4.7" in verdict.reason
@@ -106,7 +108,7 @@ def test_a_site_is_installed_only_into_a_database_that_is_known_to_be_empty(one,
 LOST = site()  # settings and release on the volume, and no table
 
 
-def test_a_site_whose_database_is_gone_is_not_installed_anew_without_a_word():
+def test_site_whose_database_is_empty_is_not_reinstalled_without_confirmation():
     verdict = decide_install(LOST, "hacloud")
     assert verdict.action == "refuse"
     assert "import its dump; or, also if it was never installed, repeat with --data confirm=hacloud" in verdict.reason
@@ -127,7 +129,7 @@ def test_a_site_whose_database_is_gone_is_not_installed_anew_without_a_word():
         ({"settings": "foreign"}, "nothing"),
     ],
 )
-def test_a_deploy_that_was_cut_off_goes_on_without_a_confirmation(changes, action):
+def test_interrupted_site_installation_resumes_without_confirmation(changes, action):
     one = replace(LOST, **changes)
     assert decide_install(one, "hacloud").action == action
     assert find_data_conflicts({"a": one}, "/r", "hacloud") == []
@@ -140,11 +142,11 @@ def test_a_deploy_that_was_cut_off_goes_on_without_a_confirmation(changes, actio
         ("www.example-site.org", ["wwwxexample-site.org", "www.example-site.org.evil"]),
     ],
 )
-def test_a_trusted_host_matches_itself_alone(name, others):
+def test_trusted_host_pattern_matches_only_the_exact_host_name(name, others):
     (pattern,) = build_trusted_host_patterns([name], [])
     assert re.search(pattern, name)
     assert not any(re.search(pattern, other) for other in others)
 
 
-def test_trusted_hosts_are_listed_once_without_empty_ones_and_patterns_stay_as_they_are():
+def test_trusted_hosts_drop_duplicates_and_empty_names_and_keep_custom_patterns():
     assert build_trusted_host_patterns(["a", "", "b", "a"], [r".*\.x$"]) == ["^a$", "^b$", r".*\.x$"]

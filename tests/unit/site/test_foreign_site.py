@@ -21,7 +21,7 @@ def said(monkeypatch):
 
 @pytest.mark.parametrize("install", [True, False])
 @pytest.mark.parametrize("tables", [0, 70])
-def test_settings_of_somebodys_stay_and_ours_are_put_beside_them(said, install, tables):
+def test_unmanaged_settings_php_is_kept_and_cluster_settings_go_into_a_separate_file(said, install, tables):
     done = installed(site(settings="foreign", tables=tables, made=False), ABSENT, install)
     assert len(done.commands) == 1, "neither installed nor replaced"
     assert VALUES.path in done.text
@@ -34,12 +34,12 @@ def test_settings_of_somebodys_stay_and_ours_are_put_beside_them(said, install, 
     ).idle
 
 
-def test_nothing_is_asked_of_somebody_whose_settings_include_ours(said):
+def test_no_include_hint_is_shown_if_settings_php_already_includes_the_cluster_settings(said):
     installed(site(settings="foreign", included=True, tables=70))
     assert said == []
 
 
-def test_an_account_of_somebodys_keeps_its_password():
+def test_deploy_refuses_to_change_the_password_of_an_unmanaged_database_account():
     theirs = replace(DONE, made=False, settings="absent", release=None, password_hash="*00")
     assert "account drupal@localhost has another password" in database(theirs).refused
     before_the_mark = replace(theirs, settings="ours", release="sha256:1")

@@ -35,7 +35,7 @@ def database(one, **named):
     return perform(drupal.database, facts={SiteInstallation: one}, password=PASSWORD, **NAMED | named)
 
 
-def test_a_database_with_its_user_is_left_alone():
+def test_existing_site_database_and_account_are_left_unchanged():
     assert database(DONE).idle
 
 
@@ -54,7 +54,7 @@ def test_a_database_with_its_user_is_left_alone():
         ({"privileges": False}, "GRANT ALL PRIVILEGES ON `drupal`.* TO 'drupal'@localhost"),
     ],
 )
-def test_only_what_is_missing_is_stated_on_standard_input(changes, statement):
+def test_database_setup_sends_only_the_missing_statement_and_no_secret_on_the_command_line(changes, statement):
     done = database(replace(DONE, **changes))
     assert done.stdin.startswith(statement)
     assert done.stdin.count(";") == 1
@@ -64,13 +64,13 @@ def test_only_what_is_missing_is_stated_on_standard_input(changes, statement):
 
 
 @pytest.mark.parametrize("one", [None, site(primary=False)])
-def test_without_a_primary_component_no_database_is_made(one):
+def test_site_database_is_not_created_without_a_galera_primary_component(one):
     assert "primary component" in database(one).refused
 
 
 @pytest.mark.parametrize("name", ["", "1a", "a-b", "a;b", "a`b", "a'b", "a" * 33, "a\n"])
 @pytest.mark.parametrize("which", ["database", "user"])
-def test_a_name_that_could_be_more_than_a_name_is_an_error(which, name):
+def test_invalid_database_or_user_name_is_rejected(which, name):
     with pytest.raises(OperationError, match="cannot be the name"):
         database(DONE, **{which: name})
 
@@ -80,7 +80,7 @@ def local(tmp_path):
     return Release(str(archive(tmp_path / "drupal.tar.gz")), None)
 
 
-def test_a_release_is_fetched_once_and_kept_only_when_it_is_the_right_one(local, tmp_path, monkeypatch):
+def test_release_is_downloaded_once_and_cached_only_if_its_checksum_matches(local, tmp_path, monkeypatch):
     content = Path(local.archive).read_bytes()
     fetches = []
 
@@ -100,7 +100,7 @@ def test_a_release_is_fetched_once_and_kept_only_when_it_is_the_right_one(local,
     assert len(list((tmp_path / "cache").iterdir())) == 1
 
 
-def test_an_unreachable_server_says_what_to_do(tmp_path, monkeypatch):
+def test_unreachable_download_server_gives_an_error_that_suggests_a_manual_download(tmp_path, monkeypatch):
     def urlopen(*_arguments, **_named):
         raise OSError("Network is unreachable")
 
@@ -133,7 +133,7 @@ def installed(one, file=ABSENT, install=True, confirm=None):
     )
 
 
-def test_a_site_is_installed_behind_closed_settings_and_no_secret_is_on_a_command_line():
+def test_site_is_installed_with_temporary_settings_and_no_password_on_the_command_line():
     done = installed(site())
     assert len(done.texts) == 3
     assert done.texts[1].endswith("webha drupal /lib/install.php")
@@ -143,7 +143,7 @@ def test_a_site_is_installed_behind_closed_settings_and_no_secret_is_on_a_comman
 
 
 @pytest.mark.parametrize("install", [True, False])
-def test_an_installed_site_is_left_alone_and_its_settings_kept_right(install):
+def test_installed_site_is_not_reinstalled_but_its_missing_settings_file_is_restored(install):
     assert installed(site(tables=70), IN_PLACE, install).idle
     done = installed(site(tables=70), ABSENT, install)
     assert len(done.commands) == 1
@@ -158,14 +158,14 @@ def with_looked_for(one, state, file):
     return perform(drupal.site, facts={SiteInstallation: one, Files: states}, **files, **others, **NAMED)
 
 
-def test_what_every_page_looks_for_is_made_once_and_only_beside_settings_of_ours():
+def test_placeholder_sites_php_is_created_only_if_missing_and_the_settings_are_managed():
     file = File("/srv/www/sites/sites.php", "<?php")
     assert [file.path in text for text in with_looked_for(site(tables=70), ABSENT, file).texts] == [True]
     assert with_looked_for(site(tables=70), FileState("600", "ana:ana", "edited"), file).idle
     assert file.path not in with_looked_for(site(tables=70, settings="foreign"), ABSENT, file).text
 
 
-def test_a_link_of_somebodys_to_nothing_is_not_taken_for_a_missing_file(tmp_path):
+def test_placeholder_settings_file_does_not_replace_a_dangling_symlink(tmp_path):
     file = File(str(tmp_path / "settings.local.php"), "<?php", owner=f"{os.getuid()}:{os.getgid()}")
     [command] = with_looked_for(site(tables=70), ABSENT, file).commands
     Path(file.path).symlink_to("/etc/on-another-node.php")
@@ -176,7 +176,7 @@ def test_a_link_of_somebodys_to_nothing_is_not_taken_for_a_missing_file(tmp_path
     assert Path(file.path).read_text() == "<?php"
 
 
-def test_the_installer_is_left_to_the_user_where_the_data_says_so():
+def test_only_the_settings_file_is_written_if_automatic_site_installation_is_off():
     assert len(installed(site(), install=False).commands) == 1
     assert installed(site(), IN_PLACE, install=False).idle
 
@@ -191,17 +191,17 @@ def test_the_installer_is_left_to_the_user_where_the_data_says_so():
         (site(), None),
     ],
 )
-def test_an_unknown_database_is_not_installed_into(one, file):
+def test_site_installation_is_refused_if_the_database_code_or_settings_state_is_uncertain(one, file):
     assert installed(one, file).refused
 
 
-def test_a_site_that_lost_its_database_is_left_until_a_person_says_so():
+def test_installer_refuses_a_site_that_lost_its_database_until_the_operator_confirms():
     assert "--data confirm=hacloud" in installed(site(), IN_PLACE, confirm="hacloud").refused
     assert installed(site(), IN_PLACE, install=False, confirm="hacloud").idle
     assert len(installed(site(), IN_PLACE).commands) == 3
 
 
-def test_an_installer_that_finds_tables_of_somebodys_drops_nothing(tmp_path):
+def test_site_installer_drops_nothing_if_the_database_has_unmanaged_tables(tmp_path):
     fake_program(
         tmp_path, "mariadb", 'echo "$*" >> "$0.log"; case "$*" in *table_name*) echo 0;; *COUNT*) echo 70;; esac'
     )
@@ -213,7 +213,7 @@ def test_an_installer_that_finds_tables_of_somebodys_drops_nothing(tmp_path):
     assert not re.search("DROP|CREATE", said)
 
 
-def test_an_installer_that_finds_an_import_under_way_drops_nothing(tmp_path):
+def test_site_installer_fails_and_drops_nothing_during_an_unfinished_import(tmp_path):
     fake_program(tmp_path, "mariadb", 'echo "$*" >> "$0.log"; echo 1')
     text = installed(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
     done = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
@@ -221,7 +221,7 @@ def test_an_installer_that_finds_an_import_under_way_drops_nothing(tmp_path):
     assert not re.search("DROP|CREATE", (tmp_path / "mariadb.log").read_text())
 
 
-def test_writable_directories_are_made_where_they_differ():
+def test_writable_directories_are_fixed_only_if_missing_or_with_wrong_owner_or_mode():
     right = "2775 www-data:www-data"
     done = perform(
         drupal.writable_directories,
@@ -233,7 +233,7 @@ def test_writable_directories_are_made_where_they_differ():
     assert perform(drupal.writable_directories, ["/a"], facts={Directories: None}).refused
 
 
-def test_the_local_cache_is_made_once():
+def test_template_cache_directory_is_created_only_if_missing():
     assert perform(drupal.template_cache, "/c", facts={Directories: {"/c": "750 www-data:www-data"}}).idle
     assert "systemd-tmpfiles" in perform(drupal.template_cache, "/c", facts={Directories: {"/c": None}}).text
     assert perform(drupal.template_cache, "/c", facts={Directories: None}).refused
@@ -248,7 +248,7 @@ def test_the_local_cache_is_made_once():
         (site(code="none"), synced(), 1),
     ],
 )
-def test_of_a_site_is_erased_what_is_there(one, member, count):
+def test_reset_erases_only_the_parts_of_the_site_that_exist(one, member, count):
     assert len(erased(one, member).commands) == count
 
 
@@ -257,13 +257,13 @@ def erased(one, member, *others):
     return perform(reset.erase_site, peers, facts={SiteInstallation: one, Galera: member}, peers=peers, **NAMED)
 
 
-def test_what_proves_the_site_ours_may_be_seen_from_another_node():
+def test_reset_erases_the_site_database_if_another_node_confirms_that_it_is_managed():
     unseen = site(mounted=False, tables=70, made=False, settings="absent", release=None, password_hash=HASH)
     assert erased(unseen, synced()).refused
     assert len(erased(unseen, synced(), replace(unseen, settings="ours", release="sha256:1")).commands) == 1
 
 
-def test_no_site_is_no_work_and_an_unknown_one_is_not_erased():
+def test_reset_skips_an_absent_site_and_refuses_a_site_in_an_unknown_state():
     none = site(mounted=False, database=False, password_hash=None)
     assert erased(none, synced()).idle
     assert erased(replace(none, password_hash=HASH), synced()).idle, "an account without the database may be somebody's"

@@ -27,7 +27,7 @@ def site(tmp_path):
     return look
 
 
-def test_uploads_on_the_volume_are_where_they_belong(site):
+def test_upload_paths_on_the_shared_volume_are_not_reported_as_node_local(site):
     (site.default / "settings.php").write_text(
         "$settings['file_private_path'] = 'sites/default/private';\n"
         f"$settings['file_public_path'] = '{site.default}/files';\n"
@@ -38,7 +38,7 @@ def test_uploads_on_the_volume_are_where_they_belong(site):
     assert site() == ()
 
 
-def test_a_link_to_a_larger_disk_is_named_with_what_brings_the_files_back(site):
+def test_uploads_symlinked_to_a_local_disk_are_reported_with_a_command_that_moves_them_back(site):
     (site.default / "files").rmdir()
     (site.default / "files").symlink_to(site.disk)
     (found,) = site()
@@ -52,7 +52,7 @@ def test_a_link_to_a_larger_disk_is_named_with_what_brings_the_files_back(site):
 
 @pytest.mark.parametrize("quote", ["'", '"'])
 @pytest.mark.parametrize(("path", "leads"), [("{}/private", "disk/private"), ("../private", "private")])
-def test_private_files_outside_of_the_docroot_are_named(site, tmp_path, path, leads, quote):
+def test_drupal_private_files_path_outside_the_shared_volume_is_reported(site, tmp_path, path, leads, quote):
     named = path.format(site.disk)
     (site.default / "settings.local.php").write_text(
         f"<?php\n  $settings[{quote}file_private_path{quote}] = {quote}{named}{quote}; // outside\n"
@@ -81,13 +81,13 @@ def write_old_file(path, age=86400):
     os.utime(path, (time.time() - age,) * 2)
 
 
-def test_a_file_copied_into_the_release_is_found_although_it_keeps_its_old_time(site, release):
+def test_file_copied_into_a_release_is_detected_despite_its_old_mtime(site, release):
     assert site() == ()
     write_old_file(release / "patch.php")
     assert [(found.kind, found.leads) for found in site()] == [("code", str(release / "patch.php"))]
 
 
-def test_a_release_on_a_copied_disk_is_unchanged_until_it_is_edited(site, release):
+def test_release_on_a_cloned_disk_is_not_reported_as_modified_until_it_is_edited(site, release):
     write_old_file(site.disk / "1.0-local.json", age=3600)
     time.sleep(0.02)
     write_old_file(release / "index.php")

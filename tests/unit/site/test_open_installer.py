@@ -18,5 +18,5 @@ from .test_drupal import site
         (None, False, False),
     ],
 )
-def test_the_owner_is_told_to_shut_it(one, shut, said):
+def test_owner_is_warned_if_drupals_web_installer_is_still_open_after_installation(one, shut, said):
     assert bool(describe_exposed_installer(one, shut)) == said

@@ -30,7 +30,7 @@ def placed(volume, one: RequestedRelease):
     return perform(site.unpack_release, one, WHERE, facts={SiteReleases: volume, SiteInstallation: SITE})
 
 
-def test_a_release_is_sent_and_unpacked_once(tmp_path: Path):
+def test_release_archive_is_uploaded_and_unpacked_only_once(tmp_path: Path):
     path = archive(tmp_path / "drupal-11.2.10.tar.gz")
     one = resolve_release(Release(str(path), None), local=False)
     assert one.name == f"site-{compute_file_checksum(path).partition(':')[2][:8]}"
@@ -42,7 +42,7 @@ def test_a_release_is_sent_and_unpacked_once(tmp_path: Path):
     assert placed(None, one).refused
 
 
-def test_another_archive_than_the_one_that_was_meant_reaches_no_node(tmp_path: Path):
+def test_release_archive_with_a_wrong_checksum_is_not_uploaded_to_any_node(tmp_path: Path):
     path = archive(tmp_path / "d.tar.gz")
     done = placed(FLAT, RequestedRelease(Release(str(path), "sha256:" + "0" * 64), NEW, None))
     assert "has the checksum" in done.texts[-1]
@@ -56,7 +56,7 @@ def test_another_archive_than_the_one_that_was_meant_reaches_no_node(tmp_path: P
         ("https://d.org/project.tar.gz", "sha256:89abcdef01", "site-89abcdef"),
     ],
 )
-def test_a_release_is_named_before_it_is_fetched(url, checksum, name):
+def test_release_name_is_derived_from_the_url_and_checksum_without_a_download(url, checksum, name):
     assert resolve_release(Release(url, checksum), local=False).name == name
     assert resolve_release(Release(url, checksum), local=True).name == f"{name}-local"
 
@@ -100,7 +100,7 @@ def run(operation, volumes, *arguments, **named):
     return outcome
 
 
-def test_the_holder_changes_and_the_others_follow(monkeypatch: pytest.MonkeyPatch):
+def test_site_update_runs_on_the_active_node_and_then_all_nodes_switch_release(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {"running": NEW, "before": OLD, "why": ""})
     (command,) = run(site.activate_release, of(FLAT), WANTED, NAMES, WHERE)
     assert hasattr(command, "function")
@@ -108,14 +108,14 @@ def test_the_holder_changes_and_the_others_follow(monkeypatch: pytest.MonkeyPatc
     assert sorted(cluster.asked[1:]) == [(name, {"do": "follow"}) for name in NAMES]
 
 
-def test_a_change_that_went_back_fails_the_run_after_all_nodes_followed(monkeypatch: pytest.MonkeyPatch):
+def test_rolled_back_site_update_fails_the_run_after_all_nodes_are_synced(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {"running": OLD, "before": NEW, "why": "update 3 failed"})
     _, refusal = run(site.activate_release, of(FLAT), WANTED, NAMES, WHERE)
     assert f"the site is unchanged and runs the release {OLD}: update 3 failed" in refusal.get_raw_value()
     assert len(cluster.asked) == 1 + len(NAMES)
 
 
-def test_where_the_release_runs_only_those_are_told_that_know_another(monkeypatch: pytest.MonkeyPatch):
+def test_nodes_are_resynced_to_the_active_release_only_if_one_serves_another_release(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {})
     run(site.activate_release, of(RUNS, told=OLD), WANTED, NAMES, WHERE)
     assert sorted(cluster.asked) == [(name, {"do": "follow"}) for name in NAMES]
@@ -132,13 +132,13 @@ def test_where_the_release_runs_only_those_are_told_that_know_another(monkeypatc
         (replace(RUNS, unfinished=True), False, {"do": "return"}),
     ],
 )
-def test_the_way_back_is_the_holders(monkeypatch: pytest.MonkeyPatch, volume, confirmed, asked):
+def test_site_rollback_is_sent_to_the_active_node(monkeypatch: pytest.MonkeyPatch, volume, confirmed, asked):
     cluster = Cluster(monkeypatch, {"running": OLD, "before": NEW, "why": ""})
     run(site.rollback, of(volume), None, NAMES, WHERE, confirmed=confirmed)
     assert cluster.asked[0] == ("nodoha", asked)
 
 
-def test_releases_that_are_too_many_go(monkeypatch: pytest.MonkeyPatch):
+def test_releases_beyond_the_retention_count_are_pruned(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(remote, "get_operation_privileges", dict)
     volume = replace(RUNS, placed=(NEW, OLD, "a", "b"))
     peers = dict.fromkeys(NAMES, volume)
@@ -148,7 +148,7 @@ def test_releases_that_are_too_many_go(monkeypatch: pytest.MonkeyPatch):
     assert perform(site.prune_releases, 2, NAMES, WHERE, peers=peers | {NAMES[0]: None}).idle
 
 
-def test_each_node_removes_what_lies_on_its_own_disk(monkeypatch: pytest.MonkeyPatch):
+def test_pruning_a_local_release_removes_it_on_every_node(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {})
     volume = replace(RUNS, placed=(NEW, OLD, "a", "b-local"), here=("b-local",))
     commands = run(site.prune_releases, of(volume), 2, NAMES, WHERE)
@@ -156,7 +156,7 @@ def test_each_node_removes_what_lies_on_its_own_disk(monkeypatch: pytest.MonkeyP
     assert cluster.asked == [(name, {"do": "remove", "releases": ["b-local"]}) for name in NAMES[1:]]
 
 
-def test_a_release_of_the_nodes_disks_is_on_all_of_them_before_one_runs_it(monkeypatch: pytest.MonkeyPatch):
+def test_local_release_is_unpacked_on_all_nodes_before_the_site_update_starts(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {"running": f"{NEW}-local", "before": OLD, "why": ""})
     local = RequestedRelease(WANTED.release, f"{NEW}-local", None)
     run(site.activate_release, of(RUNS), local, NAMES, WHERE)
@@ -164,7 +164,7 @@ def test_a_release_of_the_nodes_disks_is_on_all_of_them_before_one_runs_it(monke
     assert cluster.asked[3][1]["do"] == "update"
 
 
-def test_the_first_release_of_the_nodes_disks(monkeypatch: pytest.MonkeyPatch):
+def test_first_local_release_is_unpacked_on_all_nodes_before_it_is_activated(monkeypatch: pytest.MonkeyPatch):
     cluster = Cluster(monkeypatch, {})
     local = RequestedRelease(WANTED.release, f"{NEW}-local", None)
     monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
@@ -178,7 +178,9 @@ def test_the_first_release_of_the_nodes_disks(monkeypatch: pytest.MonkeyPatch):
 
 
 @pytest.mark.parametrize("release", [NEW, f"{NEW}-local"])
-def test_the_others_follow_the_first_release_later_where_it_does_not_wait(monkeypatch: pytest.MonkeyPatch, release):
+def test_first_release_activated_without_waiting_is_synced_to_all_nodes_in_a_later_step(
+    monkeypatch: pytest.MonkeyPatch, release
+):
     cluster = Cluster(monkeypatch, {})
     one = RequestedRelease(WANTED.release, release, None)
     monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
@@ -204,7 +206,7 @@ def begun(one, wanted=WANTED, **named):
     )
 
 
-def test_a_mark_that_was_taken_away_is_written_again_and_only_of_our_own_site(tmp_path: Path):
+def test_deleted_release_marker_file_is_recreated_only_for_a_managed_site(tmp_path: Path):
     lost = drupal(release=None, unmarked=True, settings="ours", made=True)
     assert decide_unpack(lost, "sha256:1").action == "mark"
     for one in (replace(lost, made=False), replace(lost, settings="foreign"), replace(lost, unmarked=False)):
@@ -216,7 +218,7 @@ def test_a_mark_that_was_taken_away_is_written_again_and_only_of_our_own_site(tm
     assert '"checksum": "unknown"' in (tmp_path / ".webha-release").read_text()
 
 
-def test_another_release_than_the_one_that_runs_is_said_and_left_to_the_update(monkeypatch: pytest.MonkeyPatch):
+def test_deploy_does_not_switch_to_a_different_release_but_suggests_the_update_task(monkeypatch: pytest.MonkeyPatch):
     said: list[str] = []
     monkeypatch.setattr(site, "add_final_note", said.append)
     assert begun(drupal(release="sha256:old"), None, named=Release("/srv/new.tar", "sha256:new")).idle
@@ -225,11 +227,13 @@ def test_another_release_than_the_one_that_runs_is_said_and_left_to_the_update(m
     assert len(said) == 2
 
 
-def test_a_release_that_goes_while_the_run_looks_is_not_chosen_anew():
+def test_site_code_that_disappears_during_a_deploy_gives_an_error_that_asks_for_a_rerun():
     assert "run this again" in begun(drupal(code="none"), None).refused
 
 
-def test_by_its_former_name_a_first_release_runs_on_the_volume(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):
+def test_deprecated_drupal_release_operation_still_installs_the_first_release(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+):
     with pytest.warns(DeprecationWarning, match="webha.drupal"):
         from webha.drupal.operations import release as former_release  # noqa: PLC0415 (importing it warns)
     hosts = [SimpleNamespace(name=name) for name in NAMES]

@@ -30,7 +30,7 @@ def php(folder: Path, code: str) -> subprocess.CompletedProcess[str]:
 
 
 @PHP
-def test_the_reason_of_a_failed_update_is_told(tmp_path):
+def test_drupal_update_script_reports_the_error_of_a_failed_database_update(tmp_path):
     whole = re.search(r"function whole\(.*?\n}\n", text(DRUPAL, "drupal-update.php"), re.DOTALL)
     assert whole is not None
     # As update_do_one() leaves it for an exception.
@@ -57,7 +57,7 @@ namespace { class Drupal {
 
 
 @PHP
-def test_drupals_cron_knows_the_sites_address_and_waits_its_turn(tmp_path):
+def test_drupal_cron_uses_the_site_url_skips_if_locked_and_fails_on_an_exception(tmp_path):
     (tmp_path / "index.php").write_text("")
     (tmp_path / "autoload.php").write_text(DRUPAL_CORE)
     run = php(tmp_path, text(DRUPAL, "drupal-cron.php", tmp_path))
@@ -84,7 +84,7 @@ foreach ($GLOBALS['wp_filter']['plugins_loaded'][0] ?? [] as $one) { $one['funct
 
 
 @PHP
-def test_wordpress_plugins_see_cron_while_they_load_and_a_closed_site_has_none(tmp_path):
+def test_wordpress_cron_sets_doing_cron_before_plugins_load_and_skips_in_maintenance_mode(tmp_path):
     for name, content in {"index.php": "", "wp-cron.php": WP_CRON, "wp-load.php": WP_LOAD}.items():
         (tmp_path / name).write_text(content)
     program = text(WORDPRESS, "wordpress-cron.php", tmp_path)
@@ -94,11 +94,11 @@ def test_wordpress_plugins_see_cron_while_they_load_and_a_closed_site_has_none(t
 
 
 @pytest.mark.parametrize(("https", "url"), [("files", URL), ("self-signed", URL.replace("https", "http"))])
-def test_the_sites_address_is_the_one_that_visitors_can_open(https, url):
+def test_site_url_uses_https_with_certificate_files_and_http_if_self_signed(https, url):
     assert written.build_site_url("www.example.org", https) == url
 
 
-def test_drush_makes_links_to_the_sites_name_or_to_what_is_said():
+def test_drush_uri_defaults_to_the_virtual_ip_unless_one_is_given():
     def uris(*words):
         line = drush_runner.build_drush_command(Path("/d"), Path("/srv"), "10.0.0.250", words)
         return [one for one in line if one.startswith("--uri")]

@@ -36,7 +36,7 @@ def of(one: ReleaseState, **first):
     ("version", "checksum", "name"),
     [("11.2.10", "sha256:bbbbbbbb12", NEW), (None, "md5:0123456789", "site-01234567")],
 )
-def test_a_release_has_a_name_that_says_where_it_lies(version, checksum, name):
+def test_release_name_consists_of_version_checksum_prefix_and_optional_local_suffix(version, checksum, name):
     assert build_release_name(version, checksum) == name
     assert build_release_name(version, checksum, local=True) == f"{name}-local"
 
@@ -52,7 +52,7 @@ def test_a_release_has_a_name_that_says_where_it_lies(version, checksum, name):
         (FLAT, None, "refuse"),
     ],
 )
-def test_the_first_release_is_for_a_volume_that_holds_none(volume, site, action):
+def test_first_release_is_unpacked_only_if_the_volume_has_no_complete_or_unmanaged_code(volume, site, action):
     assert decide_unpack_first_release(volume, site, "another").action == action
 
 
@@ -74,11 +74,11 @@ def test_the_first_release_is_for_a_volume_that_holds_none(volume, site, action)
         (FLAT, replace(SITE, settings="foreign", included=True), "place"),
     ],
 )
-def test_a_release_is_placed_beside_a_site_of_ours(volume: ReleaseState, site: SiteState, action: str):
+def test_update_is_unpacked_only_for_a_fully_installed_managed_site(volume: ReleaseState, site: SiteState, action: str):
     assert decide_unpack_update(volume, site, NEW, "sha256:bbbbbbbb").action == action
 
 
-def test_the_release_at_the_volumes_top_is_not_placed_again():
+def test_update_to_the_release_already_installed_directly_in_the_docroot_does_nothing():
     assert decide_unpack_update(FLAT, SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
     assert decide_activation(of(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
 
@@ -102,7 +102,7 @@ def test_the_release_at_the_volumes_top_is_not_placed_again():
         ),
     ],
 )
-def test_a_release_runs_on_all_nodes(volumes, action, words):
+def test_release_activation_updates_resyncs_or_refuses_depending_on_the_nodes_state(volumes, action, words):
     local = any(one is not None and one.running == DISK.running for one in volumes.values())
     verdict = decide_activation(volumes, SITE, DISK.running if local else NEW, "sha256:bbbbbbbb")
     assert verdict.action == action
@@ -126,7 +126,9 @@ def test_a_release_runs_on_all_nodes(volumes, action, words):
         (FLAT, None, True, "refuse", "there is none"),
     ],
 )
-def test_the_way_back(one, release, confirmed, action, words):
+def test_site_rollback_needs_a_previous_release_and_confirmation_to_restore_the_database(
+    one, release, confirmed, action, words
+):
     verdict = decide_rollback(of(one), SITE, release, confirmed)
     assert verdict.action == action
     assert words in verdict.reason
@@ -136,7 +138,7 @@ def test_the_way_back(one, release, confirmed, action, words):
     ("keep", "before", "gone"),
     [(2, "d", ("c",)), (1, "d", ("b", "c")), (0, "d", ("a", "b", "c")), (0, None, ("a", "b", "c", "d")), (9, None, ())],
 )
-def test_releases_of_before_go_but_for_the_newest_and_the_one_that_was_left(keep, before, gone):
+def test_pruning_keeps_the_newest_releases_and_the_previously_active_one(keep, before, gone):
     volume = replace(RUNS, placed=(NEW, "a", "b", "c", "d"), before=before)
     assert select_releases_to_prune(volume, keep) == gone
     assert select_releases_to_prune(replace(volume, unfinished=True), keep) == ()
@@ -156,12 +158,12 @@ def test_releases_of_before_go_but_for_the_newest_and_the_one_that_was_left(keep
         (of(FLAT) | {"nodoha2": None}, ["nodoha2: unknown, which release"]),
     ],
 )
-def test_what_is_wrong_with_the_release_is_said(volumes, words):
+def test_status_reports_a_missing_or_outdated_release_on_a_node_and_an_interrupted_update(volumes, words):
     found = find_release_problems(volumes)
     assert len(found) == len(words)
     assert all(one.startswith(word) for one, word in zip(found, words, strict=True)), found
 
 
-def test_the_status_shows_the_release():
+def test_status_shows_the_name_of_the_active_release():
     assert format_active_releases(of(RUNS).values()) == NEW
     assert format_active_releases([FLAT, None]) == ""

@@ -37,25 +37,25 @@ def files(tmp_path, monkeypatch):
     return run_probe(SiteFiles(), root="/volume", brick=str(tmp_path / "brick"), folders=folders, seconds=60)
 
 
-def test_the_files_are_found_under_the_paths_that_visitors_use(files):
+def test_htaccess_files_are_listed_under_their_url_paths(files):
     assert set(files.code) == {".", "wp-content/plugins/a"}
     assert set(files.writable) == {"wp-content/uploads", "wp-content/uploads/for members?", "wp-content/cache/a"}
     assert files.is_complete
 
 
-def test_a_stray_script_a_user_ini_and_ignored_directives_are_named(files):
+def test_stray_php_script_user_ini_and_ignored_htaccess_directives_are_reported(files):
     scripts, user_ini, ignored = describe_code_files(files, WORDPRESS)
     assert "can run adminer.php at the top" in scripts
     assert "ignores .user.ini" in user_ini
     assert "in .htaccess (Options +Indexes, php_value):" in ignored
 
 
-def test_of_a_plain_php_sites_scripts_only_known_tools_are_named():
+def test_plain_php_site_is_warned_only_about_known_admin_scripts_like_adminer():
     (note,) = describe_code_files(ServedFiles(scripts=("contact.php", "index.php", "adminer-5.php")), PHP)
     assert "can run adminer-5.php at" in note
 
 
-def test_an_upgrade_announces_the_lost_caching_and_the_folders_that_it_closes(files):
+def test_upgrade_warns_about_lost_page_caching_and_folders_that_htaccess_now_blocks(files):
     caching, closed, restricted = describe_upgrade(Settings(SETTINGS), WebTier("fpm", 5), files)
     assert "set page_cache_public = True" in caching
     assert "applied here: wp-content/uploads/for members? (" in closed
@@ -66,15 +66,15 @@ def test_an_upgrade_announces_the_lost_caching_and_the_folders_that_it_closes(fi
     ("settings", "seconds"),
     [({"page_cache_public": True}, 5), ({"page_cache_public": False}, 5), ({"app": "php"}, 5), ({}, 0)],
 )
-def test_an_upgrade_is_silent_if_the_caching_does_not_change_or_was_chosen(settings, seconds):
+def test_upgrade_does_not_warn_if_page_caching_is_unchanged_or_set_explicitly(settings, seconds):
     assert describe_upgrade(Settings(settings), WebTier("fpm", seconds), ServedFiles()) == []
 
 
-def test_an_upgrade_says_so_if_it_could_not_search_everything():
+def test_upgrade_warns_if_not_all_htaccess_files_could_be_read():
     (note,) = describe_upgrade(Settings({}), WebTier("mod_php"), ServedFiles(is_complete=False))
     assert "Not all .htaccess files could be read" in note
 
 
-def test_an_extensions_guard_that_has_no_effect_is_named():
+def test_plugins_htaccess_access_rule_that_has_no_effect_is_reported():
     files = {"wp-content/plugins/a/data": b"RewriteRule . - [F]", "wp-content/plugins/b": b"deny from all"}
     assert describe_open_guards(files, WORDPRESS).endswith('"all" and deploy: wp-content/plugins/a/data')

@@ -36,7 +36,7 @@ WELL = site(tables=70)
         ({"code": "partial"}, "the code on the volume is partial: run tasks/drupal.py"),
     ],
 )
-def test_each_is_said_alone(changes, words):
+def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_status_message(changes, words):
     (said,) = find_site_problems(replace(WELL, **changes), ROOT)
     assert words in said
 
@@ -51,11 +51,11 @@ def test_each_is_said_alone(changes, words):
     ],
     ids=["well", "somebody's code", "somebody's site, writable as its owner wants it", "not mounted: gluster says so"],
 )
-def test_of_these_nothing_is_said(one):
+def test_no_site_problem_is_reported_for_a_healthy_unmanaged_or_unmounted_site(one):
     assert find_site_problems(one, ROOT) == []
 
 
-def test_the_status_names_the_node():
+def test_status_names_the_node_on_which_settings_php_is_missing():
     assert found(with_(B, drupal=replace(SITE, settings="absent"))) == {
         "drupal": [f"{B}: the site's settings.php is gone: run tasks/drupal.py"]
     }
@@ -71,7 +71,7 @@ def settings_said(root):
     return probe.parse_answers(done.stdout.splitlines())["settings"].lines
 
 
-def test_the_volume_says_what_it_lost_and_what_the_web_server_may_write(tmp_path):
+def test_site_fact_reports_a_missing_release_marker_and_world_writable_code(tmp_path):
     for folder in ("sites/default", "core"):
         (tmp_path / folder).mkdir(parents=True)
     for name in ("index.php", "sites/default/settings.php", ".webha-release", ".webha-ready.nodoha"):
@@ -89,7 +89,7 @@ def test_the_volume_says_what_it_lost_and_what_the_web_server_may_write(tmp_path
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="gives a folder away")
-def test_what_belongs_to_the_web_server_is_writable(tmp_path):
+def test_site_fact_reports_code_owned_by_www_data_as_writable(tmp_path):
     (tmp_path / "core").mkdir(mode=0o755)
     shutil.chown(tmp_path / "core", "www-data")
     assert "writable core" in settings_said(tmp_path)

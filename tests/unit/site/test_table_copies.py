@@ -30,25 +30,25 @@ def copies(server):
     return read_copies(server, f"INSERT INTO {NAME} VALUES (1, 1), (2, 2)")
 
 
-def test_equal_tables_are_no_problem(server, copies):
+def test_tables_with_equal_rows_on_all_nodes_are_not_reported(server, copies):
     same = read_copies(server, f"INSERT INTO {NAME} VALUES (2, 2), (1, 1)")
     assert describe_differing_tables({"a": copies, "b": same}, "drupal") == []
 
 
 @pytest.mark.parametrize(("rows", "counts"), [("(1, 1)", "2 on a, 1 on b"), ("(1, 1), (2, 3)", "2 on a, 2 on b")])
-def test_missing_and_changed_rows_are_reported(server, copies, rows, counts):
+def test_table_with_missing_or_changed_rows_on_one_node_is_reported(server, copies, rows, counts):
     other = read_copies(server, f"INSERT INTO {NAME} VALUES {rows}")
     (problem,) = describe_differing_tables({"a": copies, "b": other}, "drupal")
     assert f"the table it's a `ñ has different rows on the nodes ({counts})" in problem
 
 
-def test_while_the_site_writes_only_quiet_tables_are_compared(server, copies):
+def test_nodes_at_different_galera_positions_compare_only_tables_without_recent_writes(server, copies):
     later = replace(read_copies(server, "DO 0"), position="8")
     assert describe_differing_tables({"a": copies, "b": later}, "drupal") == []
     quiet = {name: replace(node, recently_changed=frozenset()) for name, node in {"a": copies, "b": later}.items()}
     assert len(describe_differing_tables(quiet, "drupal")) == 1
 
 
-def test_incomplete_output_is_not_compared():
+def test_truncated_table_checksum_output_raises_an_error():
     with pytest.raises(ValueError, match="unpack"):
         parse_table_copies("version\t11.8\nwsrep_last_committed\t7\nrows\tusers\t1\n")

@@ -36,14 +36,14 @@ def found(server):
 
 
 @PRESENT
-def test_tables_with_a_key_are_fit_and_so_are_views_sequences_and_memory_tables(server):
+def test_galera_table_check_accepts_keyed_tables_views_sequences_and_memory_tables(server):
     server.run_query(FIT)
     assert found(server) == ()
 
 
 @PRESENT
 @pytest.mark.parametrize("made", UNFIT.values(), ids=UNFIT)
-def test_the_statement_that_is_named_mends_the_table_and_keeps_its_rows(server, made):
+def test_suggested_sql_fixes_a_table_unsuitable_for_galera_and_keeps_its_rows(server, made):
     server.run_query(f"DROP TABLE IF EXISTS t, t_old; {made}")
     before = server.run_query("SELECT * FROM t")
     seen = found(server)
@@ -54,7 +54,7 @@ def test_the_statement_that_is_named_mends_the_table_and_keeps_its_rows(server, 
     assert server.run_query("SELECT * FROM t") == before
 
 
-def test_few_tables_are_named_with_their_statement_and_the_others_by_name():
+def test_missing_primary_key_report_gives_sql_for_five_tables_and_only_names_the_rest():
     answer = "".join(f"t{number}\tInnoDB\t\t0\n" for number in range(7))
     lines = tables.describe_table_problems(tables.parse_table_problems("drupal", answer))
     assert lines[0].startswith("the table t0 has no primary key: USE `drupal`; ALTER TABLE `t0` ADD COLUMN")

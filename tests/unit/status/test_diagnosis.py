@@ -40,7 +40,7 @@ def list_problem_lines(screen: list[str]) -> list[str]:
     return [line for line in screen if line.startswith("- ")]
 
 
-def test_a_node_that_is_off_is_named_once_with_the_way_to_replace_it():
+def test_status_names_a_powered_off_node_once_with_the_command_to_replace_it():
     screen = format_screen(build_view(C))
     assert screen[0] == f"cause {C} does not answer"
     assert screen[1].endswith(f"tasks/replace.py --data node={C}")
@@ -48,36 +48,36 @@ def test_a_node_that_is_off_is_named_once_with_the_way_to_replace_it():
     assert len(screen) < SCREEN_LINES
 
 
-def test_the_json_still_lists_the_lost_node_under_every_layer():
+def test_status_json_lists_a_lost_node_under_every_layer():
     report = build_report(build_view(C), EXPECTED).to_json()
     assert all(layer["problems"][0].startswith(C) for layer in report["layers"].values())
     assert report["diagnosis"]["absent"] == [C]
 
 
-def test_another_problem_stays_visible_while_a_node_is_off():
+def test_status_still_shows_other_problems_while_a_node_is_off():
     nodes = build_view(C)
     nodes[B] = changed(nodes[B], failed=("x.service",))
     assert list_problem_lines(format_screen(nodes)) == [f"- {B}: x.service has failed: journalctl -u x.service"]
 
 
-def test_a_running_node_without_a_login_is_not_called_lost():
+def test_status_does_not_suggest_replacing_a_running_node_that_ssh_cannot_reach():
     screen = format_screen(whole() | {C: None})
     assert screen[0] == f"cause this machine cannot log in to {C}, which the other nodes still see"
     assert "replace" not in "".join(screen)
 
 
-def test_two_nodes_whose_database_waits_for_the_third_are_told_how_to_start_it():
+def test_status_suggests_galera_new_cluster_if_two_remaining_nodes_are_non_primary():
     outside = member(cluster_status="non-Primary")
     nodes = {name: status and changed(status, galera=outside) for name, status in build_view(C).items()}
     assert any("galera_new_cluster" in line for line in list_problem_lines(format_screen(nodes)))
 
 
-def test_the_last_node_without_quorum_is_sent_to_the_recovery():
+def test_status_suggests_the_recover_task_if_only_one_node_is_left_without_quorum():
     assert format_screen(build_view(B, C, quorate=False))[1].endswith("if lost for good, run tasks/recover.py")
 
 
 @pytest.mark.parametrize("new_machine", [None, NodeStatus()])
-def test_after_a_recovery_the_only_advice_is_to_add_nodes(new_machine):
+def test_status_after_recovery_to_a_single_node_only_advises_adding_nodes(new_machine):
     nodes = build_view(B, C) | {B: new_machine}
     nodes[A] = changed(nodes[A], gluster=build_recovered_volume())
     screen = format_screen(nodes)
@@ -86,14 +86,14 @@ def test_after_a_recovery_the_only_advice_is_to_add_nodes(new_machine):
     assert list_problem_lines(screen) == []
 
 
-def test_an_interrupted_return_to_three_nodes_is_not_healthy():
+def test_status_reports_an_unfinished_rejoin_of_nodes_after_a_recovery():
     screen = format_screen(with_(gluster=build_recovered_volume()))
     assert "not finished joining after a recovery" in screen[0]
     assert screen[1] == "next run tasks/nodes.py"
 
 
 @pytest.mark.parametrize(("new", "step"), [((C,), "run tasks/nodes.py"), ((B, C), "run tasks/recover.py")])
-def test_new_machines_can_join_only_a_majority(new, step):
+def test_status_suggests_adding_one_blank_node_but_recovery_if_two_are_blank(new, step):
     nodes = build_view(*new, quorate=len(new) == 1)
     pool = tuple(replace(member, hostnames=(name,)) for member, name in zip(STORE.pool, (B, C), strict=True))
     nodes[A] = changed(nodes[A], gluster=replace(STORE, pool=pool))
@@ -101,13 +101,13 @@ def test_new_machines_can_join_only_a_majority(new, step):
     assert format_screen(nodes)[1].endswith(step)
 
 
-def test_the_node_with_the_only_filled_brick_is_not_to_be_replaced():
+def test_status_does_not_suggest_replacing_the_node_with_the_only_complete_gluster_brick():
     unfilled = replace(build_recovered_volume(), unfilled=True)
     nodes = {name: status and changed(status, gluster=unfilled) for name, status in build_view(C).items()}
     assert format_screen(nodes)[1] == "next switch it on; if lost for good, restore a backup (docs/backup.md)"
 
 
-def test_a_failed_fencing_comes_before_the_lost_node():
+def test_status_advises_on_failed_fencing_before_advising_on_the_lost_node():
     nodes = build_view(C)
     status = nodes[A].cluster.status
     status = replace(status, fencing_state=replace(status.fencing_state, unfenced_nodes=(C,)))
@@ -127,19 +127,19 @@ def test_a_failed_fencing_comes_before_the_lost_node():
         ),
     ],
 )
-def test_the_most_basic_problem_comes_first(changes, cause, step):
+def test_status_begins_with_the_root_cause_and_the_next_step(changes, cause, step):
     screen = format_screen(with_(B, **changes))
     assert screen[0].startswith(f"cause {cause}")
     assert screen[1].startswith(f"next {step}")
 
 
-def test_the_cause_is_the_stopped_database_and_not_the_nodes_that_miss_it():
+def test_status_blames_the_unsynced_database_node_and_not_its_peers():
     nodes = with_(galera=member(cluster_size="2"))
     nodes[C] = changed(nodes[C], galera=member(local_state_comment="Initialized"))
     assert format_screen(nodes)[0].startswith(f"cause {C}: not Synced")
 
 
-def test_no_answer_at_all_is_one_problem():
+def test_status_shows_a_single_cause_if_no_node_answers():
     screen = format_screen(dict.fromkeys((A, B, C)))
     assert screen[0] == "cause no node answers"
     assert len(screen) == 2
@@ -149,7 +149,9 @@ def test_no_answer_at_all_is_one_problem():
     ("record", "cause", "task"), [("slow_node", "is so slow", "evict"), ("evicted_node", "is evicted", "back")]
 )
 @pytest.mark.parametrize("has_answered", [True, False])
-def test_a_slow_or_evicted_node_is_named_with_its_command_and_not_called_lost(record, cause, task, has_answered):
+def test_status_names_a_slow_or_evicted_node_with_its_command_and_does_not_suggest_replacing_it(
+    record, cause, task, has_answered
+):
     nodes = whole() | ({} if has_answered else {C: None})
     nodes[A] = replace(nodes[A], recorded=replace(nodes[A].recorded, **{record: C}))
     screen = format_screen(nodes)

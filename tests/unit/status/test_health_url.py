@@ -8,7 +8,7 @@ from webha.status.active_node import _find_access_problems
 
 
 @pytest.mark.parametrize(("is_active", "accepted"), [(True, [200]), (False, [404, 503])])
-def test_only_a_passive_node_may_answer_404_during_a_handover(is_active, accepted):
+def test_health_url_must_return_200_on_the_active_node_and_404_or_503_on_passive_nodes(is_active, accepted):
     def find_problems(code):
         status = SimpleNamespace(vip=SimpleNamespace(held=is_active, health_url=code, link_problem=""))
         return _find_access_problems("web1", status, SimpleNamespace(data=SimpleNamespace(active_url_port=8082)))

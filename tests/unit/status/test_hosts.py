@@ -6,7 +6,7 @@ from .healthy_stack import HARDWARE, A, B, found, with_
 from .test_status_fact import CONVERGED, answered
 
 
-def test_a_machine_that_was_replaced_and_is_on_again_is_noticed():
+def test_status_reports_a_second_machine_that_answers_for_a_nodes_ip_address():
     old = "52:54:00:00:00:01"
     (said,) = found(with_(A, neighbour=(HARDWARE[B], old)))["hosts"]
     assert said.startswith(f"{old}, not in the inventory, answers for the address of {B}, too")
@@ -14,7 +14,7 @@ def test_a_machine_that_was_replaced_and_is_on_again_is_noticed():
     assert found(with_(A, neighbour=(HARDWARE[B], HARDWARE[A]))) == {}, "a node with two cards"
 
 
-def test_the_hardware_behind_the_next_nodes_address_is_told_apart():
+def test_status_fact_separates_mac_addresses_of_the_virtual_ip_from_those_of_the_next_node():
     said = "02:00:0A:00:00:85\nnext 02:00:0A:00:00:86\nnext 52:54:00:00:00:01"
     seen = Status().process(answered(CONVERGED[0], claimants=(said, 0)))
     assert seen.vip.claimants == ("02:00:0a:00:00:85",)

@@ -24,7 +24,7 @@ from .test_status_fact import AWAY, SERVES, heal_count, volume_status
         ),
     ],
 )
-def test_the_heal_count_is_the_most_that_a_brick_owes_and_unknown_where_one_is_away(said, code, count):
+def test_gluster_heal_count_is_the_maximum_over_bricks_and_unknown_if_a_brick_is_offline(said, code, count):
     assert parsers.parse_or_none(parsers.parse_heal_count, probe.Answer(said, code)) == count
 
 
@@ -38,7 +38,7 @@ def test_the_heal_count_is_the_most_that_a_brick_owes_and_unknown_where_one_is_a
         ("Connection failed. Please check if gluster daemon is operational.", 0, None),
     ],
 )
-def test_the_bricks_are_those_of_the_nodes_and_not_the_self_heal_daemons(said, code, bricks):
+def test_gluster_brick_status_parser_lists_bricks_and_skips_self_heal_daemons(said, code, bricks):
     assert parsers.parse_or_none(parsers.parse_brick_status, probe.Answer(said, code)) == bricks
 
 
@@ -50,5 +50,5 @@ def test_the_bricks_are_those_of_the_nodes_and_not_the_self_heal_daemons(said, c
         ("/ 41%", 1, None),
     ],
 )
-def test_disks_are_read_with_per_cent_and_without_those_that_have_none(said, code, disks):
+def test_disk_usage_parser_reads_percentages_and_skips_file_systems_without_one(said, code, disks):
     assert parsers.parse_or_none(parsers.parse_disk_usage, probe.Answer(said, code)) == disks

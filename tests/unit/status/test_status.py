@@ -33,11 +33,11 @@ from .healthy_stack import (
 )
 
 
-def test_a_whole_cluster_is_healthy():
+def test_status_finds_no_problems_in_a_healthy_cluster():
     assert found(whole()) == {}
 
 
-def test_the_states_of_a_whole_cluster_say_where_things_are():
+def test_status_of_a_healthy_cluster_summarises_each_layer():
     states = {name: layer.state for name, layer in build_report(whole(), EXPECTED).layers.items()}
     assert states.pop("backup").startswith("last point 0a1b2c3d, ")
     assert states == {
@@ -52,26 +52,26 @@ def test_the_states_of_a_whole_cluster_say_where_things_are():
     }
 
 
-def test_without_a_place_for_restore_points_the_layer_says_so_and_nothing_is_wrong():
+def test_status_shows_backups_as_off_and_healthy_without_a_backup_target():
     judged = build_report(whole(), expecting(backup_target=None)).layers["backup"]
     assert (judged.healthy, judged.state) == (True, "off (backup_target = None)")
 
 
 @pytest.mark.parametrize("size", ["2", "3"])
-def test_a_node_that_was_not_reached_is_unknown_in_every_layer_and_nothing_else_is_wrong(size):
+def test_status_shows_an_unreachable_node_as_unknown_in_every_layer_and_no_other_problem(size):
     nodes = with_(galera=member(cluster_size=size)) | {C: None}
     problems = found(nodes)
     assert problems["hosts"].pop() == f"if the machine of {C} is dead, replace it: tasks/replace.py --data node={C}"
     assert problems == {name: [f"{C}: {NOT_REACHED}"] for name in LAYERS}
 
 
-def test_a_node_that_nothing_was_heard_of_is_as_one_that_was_not_reached():
+def test_status_treats_a_node_missing_from_the_results_as_unreachable():
     nodes = whole()
     del nodes[C]
     assert build_report(nodes, EXPECTED) == build_report(nodes | {C: None}, EXPECTED)
 
 
-def test_without_any_node_every_layer_is_unknown_for_each():
+def test_status_shows_every_layer_as_unknown_if_no_node_is_reachable():
     problems = found(dict.fromkeys(NAMES))
     assert list(problems) == list(LAYERS)
     assert all(lines[:3] == [f"{name}: {NOT_REACHED}" for name in NAMES] for lines in problems.values())
@@ -88,7 +88,7 @@ def test_without_any_node_every_layer_is_unknown_for_each():
         for name in LAYERS
     ],
 )
-def test_no_layer_is_healthy_where_the_nodes_were_reached_and_said_nothing(layer):
+def test_status_shows_no_layer_as_healthy_if_reachable_nodes_return_no_data(layer):
     assert layer in found(dict.fromkeys(NAMES, NodeStatus()))
 
 
@@ -113,7 +113,7 @@ def test_no_layer_is_healthy_where_the_nodes_were_reached_and_said_nothing(layer
         ),
     ],
 )
-def test_what_one_node_did_not_say_is_unknown_in_its_layer_alone(part, layer):
+def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part, layer):
     problems = found(with_(B, **{part: None}))
     assert list(problems) == [layer]
     (line,) = problems[layer]
@@ -128,7 +128,7 @@ def test_what_one_node_did_not_say_is_unknown_in_its_layer_alone(part, layer):
         ("heal", "unknown, no node reported in time whether files need healing"),
     ],
 )
-def test_what_the_volume_does_as_a_whole_one_node_may_say_for_all(part, words):
+def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(part, words):
     assert found(with_(A, B, **{part: None})) == {}
     assert found(with_(**{part: None})) == {"gluster": [words]}
 
@@ -144,18 +144,18 @@ def test_what_the_volume_does_as_a_whole_one_node_may_say_for_all(part, words):
         ({"failed": ("ssh.service",)}, "ssh.service has failed: journalctl -u ssh.service"),
     ],
 )
-def test_a_machine_in_trouble_is_named(changes, words):
+def test_status_names_a_node_with_a_full_disk_read_only_file_system_or_failed_unit(changes, words):
     assert found(with_(B, **changes)) == {"hosts": [f"{B}: {words}"]}
 
 
-def test_a_clock_that_is_off_is_off_from_each_of_the_others():
+def test_status_reports_a_nodes_clock_skew_against_each_other_node():
     ending = "their clocks are 1.5 s apart: check timedatectl on both"
     assert found(with_(B, machine=machine(B, clock_offset=-1.5))) == {
         "hosts": [f"{A} and {B}: {ending}", f"{B} and {C}: {ending}"]
     }
 
 
-def test_clocks_may_be_apart_by_what_the_data_allows():
+def test_status_accepts_clock_skew_up_to_the_configured_maximum():
     assert found(with_(B, machine=machine(B, clock_offset=EXPECTED.data.maximum_clock_skew))) == {}
 
 
@@ -170,13 +170,13 @@ def test_clocks_may_be_apart_by_what_the_data_allows():
         ),
     ],
 )
-def test_a_galera_member_that_differs_is_named(seen, words):
+def test_status_names_a_galera_node_that_is_unsynced_isolated_or_not_replicating(seen, words):
     assert found(with_(B, galera=seen)) == {"galera": [words]}
 
 
 @pytest.mark.parametrize("lost", [(), (C,)])
 @pytest.mark.parametrize("seqno", [7, -1])
-def test_without_a_primary_component_the_words_of_the_bootstrap_say_what_to_do(lost, seqno):
+def test_status_gives_bootstrap_advice_if_galera_has_no_primary_component(lost, seqno):
     grastate = MEMBER.grastate._replace(seqno=seqno, safe_to_bootstrap=False)
     stopped = replace(MEMBER, unit="inactive", status={}, running=None, grastate=grastate)
     nodes = with_(galera=stopped) | dict.fromkeys(lost)
@@ -190,12 +190,12 @@ def test_without_a_primary_component_the_words_of_the_bootstrap_say_what_to_do(l
     assert build_report(nodes, EXPECTED).layers["galera"].state == "primary component of 0"
 
 
-def test_where_no_database_said_anything_it_is_not_said_that_no_write_is_taken():
+def test_status_does_not_claim_that_writes_are_blocked_if_galeras_state_is_unknown():
     lines = found(with_(galera=None))["galera"]
     assert [line for line in lines if "accepts no writes" in line] == []
 
 
-def test_members_that_do_not_see_each_other_are_named_also_while_a_node_is_lost():
+def test_status_reports_isolated_galera_nodes_even_while_another_node_is_unreachable():
     nodes = with_(galera=member(cluster_size="1")) | {C: None}
     assert [line for line in found(nodes)["galera"] if line.startswith((f"{A}:", f"{B}:"))] != []
 
@@ -212,17 +212,17 @@ def test_members_that_do_not_see_each_other_are_named_also_while_a_node_is_lost(
         ),
     ],
 )
-def test_the_health_page_counts_on_every_node(health, words):
+def test_status_reports_a_failing_health_page_on_active_and_passive_nodes(health, words):
     assert found(with_(A, health=health)) == {"apache": [f"{A}: {words}"]}
     assert found(with_(B, health=health)) == {"apache": [f"{B}: {words}"]}
 
 
-def test_a_corosync_key_that_differs_is_named():
+def test_status_names_a_node_whose_corosync_key_differs_from_the_others():
     (words,) = found(with_(B, cluster=replace(PEER, key="other", running_key="other")))["cluster"]
     assert words.startswith(f"{B}: its Corosync key differs from the others'")
 
 
-def test_a_daemon_of_ours_that_does_not_run_is_named():
+def test_status_reports_a_stopped_or_missing_webha_service():
     assert found(with_(B, daemons=UNITS | {"webha-guard.service": UnitStatus(False, "enabled")})) == {
         "cluster": [f"{B}: webha-guard.service does not run: systemctl start webha-guard.service"]
     }
@@ -251,7 +251,7 @@ def everyone(words):
         (replace(PEER, running_configuration=None), "cannot tell which configuration Corosync was started with"),
     ],
 )
-def test_a_cluster_node_that_falls_behind_is_named(seen, words):
+def test_status_names_a_node_with_pacemaker_down_or_corosync_on_an_outdated_configuration(seen, words):
     assert found(with_(B, cluster=seen)) == {"cluster": [f"{B}: {words}"]}
 
 
@@ -263,12 +263,12 @@ def test_a_cluster_node_that_falls_behind_is_named(seen, words):
         (peer(quorate=False), ": no quorum"),
     ],
 )
-def test_what_pacemaker_says_is_wrong_is_said(seen, words):
+def test_status_reports_offline_nodes_unknown_nodes_and_lost_quorum_from_pacemaker(seen, words):
     assert found(with_(cluster=seen)) == {"cluster": everyone(words)}
 
 
 @pytest.mark.parametrize(("changes", "words"), [({"failed": True}, "has failed"), ({"blocked": True}, "is blocked")])
-def test_a_resource_in_trouble_is_said_by_every_node_and_once_with_its_place(changes, words):
+def test_status_reports_a_failed_or_blocked_pacemaker_resource_and_the_node_it_is_on(changes, words):
     (place,) = PEER.status.get_active_nodes("HA_VIP")
     assert found(with_(cluster=resources(**changes))) == {
         "cluster": everyone(f" says: HA_VIP {words}: crm_mon -1rf, then crm resource cleanup"),
@@ -276,7 +276,7 @@ def test_a_resource_in_trouble_is_said_by_every_node_and_once_with_its_place(cha
     }
 
 
-def test_nodes_with_different_coordinators_see_different_clusters():
+def test_status_reports_nodes_that_disagree_about_the_pacemaker_coordinator():
     other = next(name for name in NAMES if name != PEER.status.dc)
     first, second = sorted((other, PEER.status.dc))
     words = f"the nodes see different clusters: coordinator {first}, quorum; coordinator {second}, quorum"

@@ -21,7 +21,9 @@ REFUSED = "mktemp: failed to create file via template '/x/webha.XXXXXX': "
         (f'echo "{REFUSED}No space left on device" >&2; exit 1', ""),  # that is said as such, by df
     ],
 )
-def test_a_disk_is_read_only_where_a_write_is_refused_whatever_its_mount_says(tmp_path, monkeypatch, mktemp, found):
+def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_than_space(
+    tmp_path, monkeypatch, mktemp, found
+):
     scratch = tmp_path / "scratch"
     scratch.mkdir()
     if mktemp is not None:
@@ -47,7 +49,7 @@ echo "Filesystem 1024-blocks Used Available Capacity Mounted on"; echo "$1 100 $
 """
 
 
-def test_of_the_file_systems_those_count_that_system_data_or_logs_lie_on(tmp_path, monkeypatch):
+def test_disk_usage_check_covers_only_file_systems_that_hold_the_system_data_or_logs(tmp_path, monkeypatch):
     """Neither the image that is mounted at /mnt, always full, nor the backup disk at 96 % is asked about at all."""
     fake_program(tmp_path / "bin", "df", f'all=$*; echo "$@" >> {tmp_path}/asked\n{DF}')
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
@@ -62,7 +64,7 @@ def test_of_the_file_systems_those_count_that_system_data_or_logs_lie_on(tmp_pat
     assert asked == {*facts.MONITORED_DIRS, "/srv/brick"}
 
 
-def test_this_machine_says_how_full_its_disks_are(tmp_path):
+def test_disk_usage_script_reports_the_root_file_system_with_the_real_df(tmp_path):
     script = facts.DISK_USAGE_SCRIPT.format(brick=tmp_path / "absent")
     done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
     found = dict(line.rsplit(" ", 1) for line in done.stdout.splitlines())

@@ -91,14 +91,14 @@ def ask(questions, seconds, tmp_path, path=None):
     return probe.split_output(done.stdout.splitlines()), time.monotonic() - start
 
 
-def test_all_questions_are_asked_at_the_same_time(tmp_path):
+def test_status_checks_on_a_node_run_in_parallel(tmp_path):
     answers, took = ask({name: f"sleep 1; echo {name}" for name in ("a", "b", "c")}, 5, tmp_path)
     assert answers == {name: probe.Answer(name, 0) for name in ("a", "b", "c")}
     assert took < 2.5
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_question_that_hangs_ends_in_time_with_what_it_said_and_harms_no_other(tmp_path):
+def test_hanging_status_check_times_out_with_partial_output_and_does_not_affect_the_others(tmp_path):
     answers, took = ask({"first": "echo 1", "hangs": "echo so far; sleep 20", "last": "echo 3; exit 3"}, 1, tmp_path)
     assert answers == {
         "first": probe.Answer("1", 0),
@@ -109,14 +109,14 @@ def test_a_question_that_hangs_ends_in_time_with_what_it_said_and_harms_no_other
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_question_that_does_not_listen_is_killed_in_time(tmp_path):
+def test_status_check_that_ignores_sigterm_is_killed_in_time(tmp_path):
     answers, took = ask({"deaf": "trap '' TERM; while :; do sleep 0.2; done", "other": "echo 1"}, 1, tmp_path)
     assert not answers["deaf"].ok
     assert answers["other"] == probe.Answer("1", 0)
     assert took < 4
 
 
-def test_a_question_that_cannot_be_killed_is_not_waited_for(tmp_path):
+def test_unkillable_status_check_is_not_waited_for(tmp_path):
     """Stands in for a process that waits for a file system: a timeout(1) that does not come back."""
     fake_program(tmp_path / "bin", "timeout", 'shift 3; exec "$@"')
     answers, took = ask({"stuck": "sleep 7", "other": "echo 1"}, 1, tmp_path, tmp_path / "bin")
@@ -124,7 +124,7 @@ def test_a_question_that_cannot_be_killed_is_not_waited_for(tmp_path):
     assert took < 5
 
 
-def test_a_node_that_cannot_make_temporary_files_still_answers(tmp_path):
+def test_status_checks_work_on_a_node_that_cannot_create_temporary_files(tmp_path):
     assert ask({"one": "echo 1"}, 2, tmp_path / "nonexistent")[0]["one"].text == "1"
 
 
@@ -145,12 +145,12 @@ def test_a_node_that_cannot_make_temporary_files_still_answers(tmp_path):
         ),
     ],
 )
-def test_an_answer_comes_out_as_it_was_said(command, said, tmp_path):
+def test_output_of_a_status_check_is_returned_verbatim(command, said, tmp_path):
     answers, _ = ask({"it": command, "after": "echo yes"}, 5, tmp_path)
     assert answers == {"it": probe.Answer(said, 0), "after": probe.Answer("yes", 0)}
 
 
-def test_an_answer_that_is_a_probes_own_output_comes_out_whole(tmp_path):
+def test_output_of_nested_status_checks_is_returned_intact(tmp_path):
     questions = {"one": 'echo 1; echo; echo "it\'s"', "two words": "exit 7", "none": "true"}
     answers, _ = ask({"inner": probe.build_script(questions), "one": "echo outer"}, 5, tmp_path)
     assert probe.parse_answers(answers["inner"].text.splitlines()) == {
@@ -162,12 +162,12 @@ def test_an_answer_that_is_a_probes_own_output_comes_out_whole(tmp_path):
 
 
 @pytest.mark.parametrize("changes", [{}, {"brick": "/data/it's a brick", "root": "/srv/my site", "volume": "x'y"}])
-def test_the_command_is_valid_shell(changes):
+def test_status_command_is_valid_shell_even_with_quotes_and_spaces_in_paths(changes):
     subprocess.run(["sh", "-n", "-c", Status().command(**ARGUMENTS | changes)], check=True)
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_captured_node_is_seen_in_all_its_parts(suite, monkeypatch):
+def test_status_fact_parses_every_section_of_a_real_nodes_captured_output(suite, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
     seen = Status().process(["Welcome to Debian", *answered(suite)])
     assert seen == changed(
@@ -195,7 +195,7 @@ def test_a_captured_node_is_seen_in_all_its_parts(suite, monkeypatch):
     )
 
 
-def test_the_captured_texts_come_through_a_real_shell_unharmed(tmp_path):
+def test_captured_node_output_passes_through_the_parallel_status_script_unchanged(tmp_path):
     files = {name: CAPTURED / CONVERGED[0] / f"{name}.txt" for name in PROBES}
     answers, _ = ask({name: f"cat {quote(str(path))}" for name, path in files.items()}, 5, tmp_path)
     for name, path in files.items():
@@ -209,7 +209,7 @@ FIELDS = {"holds": "held", "read-only": "read_only"}
 
 @pytest.mark.parametrize("name", [*PROBES, *SMALL])
 @pytest.mark.parametrize("said", ["", "half"])
-def test_what_was_cut_off_by_the_time_limit_is_none_and_harms_no_other(name, said, monkeypatch):
+def test_timed_out_status_check_is_unknown_and_does_not_affect_the_others(name, said, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
     suite = CONVERGED[0]
     whole = text(suite, name) if name in PROBES else SMALL[name]
@@ -234,7 +234,7 @@ DAMAGED = {
 
 @pytest.mark.parametrize("name", PROBES)
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_damaged_answer_is_none_and_harms_no_other(suite, name):
+def test_status_check_with_corrupt_output_is_unknown_and_does_not_affect_the_others(suite, name):
     before, after = DAMAGED[name]
     assert before in text(suite, name)
     seen = Status().process(answered(suite, **{name: (text(suite, name).replace(before, after), 0)}))
@@ -246,15 +246,15 @@ def test_a_damaged_answer_is_none_and_harms_no_other(suite, name):
     [[], ["Welcome to Debian"], ["sh: 1: mktemp: not found"], answered(CONVERGED[0])[:-1]],
     ids=["empty", "banner", "error", "cut off"],
 )
-def test_an_output_without_the_frames_is_an_error_and_no_node_without_problems(output):
+def test_empty_or_truncated_status_output_is_an_error_and_not_a_healthy_node(output):
     with pytest.raises(FactProcessError, match=r"Status.*the node did not answer"):
         Status().process(output)
 
 
-def test_what_the_health_page_finds_wrong_is_one_line():
+def test_multi_line_health_page_errors_are_joined_into_one_status_line():
     output = answered(CONVERGED[0], health=("database: gone\ndocroot: gone\n", 0))
     assert Status().process(output).apache.health == "database: gone; docroot: gone"
 
 
-def test_the_time_limit_is_below_the_consoles_patience():
+def test_status_timeout_is_at_most_ten_seconds():
     assert 0 < STATUS_TIMEOUT_SECONDS <= 10

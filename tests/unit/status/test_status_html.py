@@ -26,7 +26,7 @@ def cells(one: StatusPage, node: str) -> set[str]:
     return {one.get_layer_state(layer, node) for layer in one.layers}
 
 
-def test_a_healthy_cluster_is_well_everywhere():
+def test_html_status_page_shows_every_node_of_a_healthy_cluster_as_ok():
     one = shown(whole())
     assert (one.served, one.holder, one.troubles) == (True, A, ())
     assert {cell for node in EXPECTED.names for cell in cells(one, node)} == {STATE_OK}
@@ -35,7 +35,7 @@ def test_a_healthy_cluster_is_well_everywhere():
 
 
 @pytest.mark.parametrize("nodes", [in_trouble(), with_(health=None, failed=("a", "b")), dict.fromkeys(EXPECTED.names)])
-def test_each_problem_of_the_screen_is_on_the_page(nodes):
+def test_html_status_page_shows_every_problem_of_the_text_report(nodes):
     judged, one = build_report(nodes, EXPECTED), shown(nodes)
     said = [(layer, problem) for layer, found in judged.layers.items() for problem in found.problems]
     assert len(one.troubles) == len(said)
@@ -49,13 +49,13 @@ def test_each_problem_of_the_screen_is_on_the_page(nodes):
         )
 
 
-def test_a_command_that_ends_a_sentence_stands_by_itself():
+def test_html_status_page_separates_the_suggested_command_from_the_problem_text():
     (trouble,) = shown(with_(B, galera=replace(whole()[B].galera, keys="a", keys_taken="b"))).troubles
     assert (trouble.nodes, trouble.help) == ((B,), "pyinfra inventory.py tasks/galera.py")
     assert trouble.text.endswith("than those on disk")
 
 
-def test_a_node_that_was_not_reached_is_unknown_in_every_layer():
+def test_html_status_page_shows_an_unreachable_node_as_unknown():
     one = shown(whole() | {C: None})
     assert {one.get_layer_state(layer, C) for layer in one.layers if layer != "hosts"} == {STATE_UNKNOWN}
     assert cells(one, A) == cells(one, B) == {STATE_OK}
@@ -63,13 +63,13 @@ def test_a_node_that_was_not_reached_is_unknown_in_every_layer():
     assert shown(with_(B, failed=("x.service",))).get_layer_state("hosts", B) == STATE_PROBLEM
 
 
-def test_a_sentence_is_about_the_nodes_that_it_names():
+def test_html_status_page_attributes_a_problem_to_every_node_that_it_names():
     one = shown(with_(B, machine=replace(whole()[B].machine, clock_offset=9.0)))
     assert [one.get_layer_state("hosts", name) for name in (A, B, C)] == [STATE_PROBLEM] * 3
     assert {trouble.nodes for trouble in one.troubles} == {(A, B), (B, C)}
 
 
-def test_whether_the_site_is_served_is_known_only_where_a_node_could_ask():
+def test_html_status_page_shows_site_availability_as_unknown_if_no_node_could_check_it():
     down = Answer(503, "hacloud")
     assert shown(with_(page=down)).served is False
     assert shown(with_(B, page=down)).served is True
@@ -78,14 +78,14 @@ def test_whether_the_site_is_served_is_known_only_where_a_node_could_ask():
     assert shown(dict.fromkeys(EXPECTED.names)).served is None
 
 
-def test_failovers_and_planned_work_are_what_the_nodes_told():
+def test_html_status_page_lists_failovers_and_planned_maintenance_reported_by_the_nodes():
     told = Failover(5.0, B, A, "node-away", f"{A} is not in the cluster")
     one = shown(with_(B, failovers=(told,), cluster=replace(PEER, notes={C: "2026-12-20 09:10 new memory"})))
     assert one.failovers == (told,)
     assert one.work == ((C, "2026-12-20 09:10 new memory"),)
 
 
-def test_a_file_that_cannot_be_written_is_refused_with_a_sentence(tmp_path: Path):
+def test_status_output_path_that_is_a_folder_or_in_a_missing_folder_is_refused(tmp_path: Path):
     require_writable_files(None, str(tmp_path / "new.html"))
     for file, words in ((tmp_path, "is a folder"), (tmp_path / "none/x.html", "is not there")):
         with pytest.raises(PyinfraError, match=words):

@@ -24,17 +24,17 @@ f"{MOUNT} is masked, so nothing starts it: systemctl unmask {MOUNT}, then 'syste
         ("webha-cron.timer", "masked-runtime", "webha-cron.timer is masked, so nothing starts it: systemctl unmask"),
     ],
 )  # fmt: skip
-def test_what_a_boot_will_not_start_is_named_while_all_runs(unit, boot, words):
+def test_status_reports_a_running_service_that_will_not_start_at_the_next_boot(unit, boot, words):
     (said,) = found(with_(B, daemons=UNITS | {unit: UNITS[unit]._replace(boot=boot)}))["cluster"]
     assert said.startswith(f"{B}: {words}")
 
 
-def test_of_a_unit_that_is_masked_no_start_is_asked():
+def test_status_suggests_unmasking_instead_of_starting_a_masked_unit():
     (said,) = found(with_(B, daemons=UNITS | {"webha-cron.timer": UnitStatus(False, "masked")}))["cluster"]
     assert "unmask" in said
 
 
-def test_a_configuration_that_waits_for_the_next_start_is_told_before_it():
+def test_status_reports_a_pending_mariadb_config_change_or_an_invalid_apache_config_on_disk():
     assert found(with_(B, galera=replace(MEMBER, configured="another"))) == {
         "galera": [f"{B}: MariaDB was started with another configuration than the one on disk: run tasks/galera.py"]
     }
@@ -67,5 +67,5 @@ BROKEN = (
         ("", 1, None),
     ],
 )  # fmt: skip
-def test_what_apache_refuses_is_told_in_its_own_words(said, code, refused):
+def test_apache_config_test_parser_returns_apaches_own_error_text(said, code, refused):
     assert parsers.parse_apache_config_error(probe.Answer(said, code)) == refused

@@ -30,7 +30,7 @@ OLD = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.or
         ("sh: 1: curl: not found", None),
     ],
 )
-def test_the_page_is_curls_three_digits_and_the_site(said, page):
+def test_status_fact_parses_the_http_code_and_site_name_from_curls_output(said, page):
     assert Status().process(answered(CONVERGED[0], page=(said, 0))).vip.page == page
 
 
@@ -38,7 +38,7 @@ def test_the_page_is_curls_three_digits_and_the_site(said, page):
     ("said", "status", "certificate"),
     [("", 0, ()), ("", 2, None), ("-----BEGIN CERTIFICATE-----\nhalf", 0, None), ("what nobody expects", 0, None)],
 )
-def test_no_certificate_is_none_and_one_that_cannot_be_read_is_unknown(said, status, certificate):
+def test_status_fact_distinguishes_a_missing_certificate_from_an_unreadable_one(said, status, certificate):
     assert Status().process(answered(CONVERGED[0], certificate=(said, status))).apache.certificate == certificate
 
 
@@ -46,7 +46,7 @@ def test_no_certificate_is_none_and_one_that_cannot_be_read_is_unknown(said, sta
     ("page", "words"),
     [(PageResponse(0, None), "does not answer"), (PageResponse(503, "hacloud"), "answers 503"), (None, "unknown")],
 )
-def test_a_page_that_is_not_served_over_tls_is_said_where_it_should_be(page, words):
+def test_status_reports_a_failing_https_page_unless_https_is_off(page, words):
     ((said,),) = found(with_(B, secure=page)).values()
     assert said.startswith(f"{B}: ")
     assert words in said
@@ -54,7 +54,7 @@ def test_a_page_that_is_not_served_over_tls_is_said_where_it_should_be(page, wor
     assert found(with_(B, secure=page, certificate=()), expecting(https="off")) == {}
 
 
-def test_a_certificate_that_is_unknown_lost_another_or_ends_is_said():
+def test_status_reports_an_unreadable_missing_mismatched_or_expiring_certificate():
     assert found(with_(A, certificate=None)) == {"apache": [f"{A}: unknown, cannot read the site's certificate"]}
     said = found(with_(B, certificate=OLD, served=OLD))["apache"]
     assert said[0] == f"{B}: the site's certificates are not the other nodes': run tasks/apache.py"
@@ -62,7 +62,7 @@ def test_a_certificate_that_is_unknown_lost_another_or_ends_is_said():
     assert "are not there" in found(with_(certificate=()))["apache"][0]
 
 
-def test_one_that_is_on_disk_and_not_shown_is_said():
+def test_status_reports_that_apache_serves_a_different_certificate_than_the_one_on_disk():
     assert found(with_(B, served=OTHER)) == {
         "apache": [f"{B}: Apache serves another certificate than the one on disk: run tasks/apache.py"]
     }
@@ -71,7 +71,7 @@ def test_one_that_is_on_disk_and_not_shown_is_said():
 
 
 @pytest.mark.parametrize("public", [True, False])
-def test_one_without_the_certificate_that_signed_it_is_named_and_wrong_where_no_root_can_have(public):
+def test_missing_certificate_chain_is_a_problem_for_a_public_ca_and_a_note_for_a_private_one(public):
     alone = (replace(CERTIFICATE[0], public=public),)
     theirs = expecting(https="files")
     judged = build_report(with_(certificate=alone, served=alone), theirs).layers["apache"]

@@ -17,7 +17,7 @@ def in_trouble():
     }
 
 
-def test_the_report_is_json_with_the_layers_in_their_order():
+def test_status_json_has_the_expected_keys_and_lists_the_layers_in_order():
     judged = build_report(in_trouble(), EXPECTED)
     read = json.loads(json.dumps(judged.to_json()))
     assert read == judged.to_json()
@@ -33,18 +33,18 @@ def test_the_report_is_json_with_the_layers_in_their_order():
     assert all(set(layer) == {"healthy", "problems", "notes", "state"} for layer in read["layers"].values())
 
 
-def test_the_json_of_a_whole_cluster_is_healthy_in_every_layer():
+def test_status_json_of_a_healthy_cluster_marks_every_layer_healthy():
     read = build_report(whole(), EXPECTED).to_json()
     assert [read["healthy"], *(layer["healthy"] for layer in read["layers"].values())] == [True] * (1 + len(LAYERS))
 
 
-def test_the_screen_has_one_line_for_each_healthy_layer():
+def test_status_text_has_one_line_for_each_healthy_layer():
     lines = build_report(whole(), EXPECTED).format_text(NOW).splitlines()
     assert [line.split()[:2] for line in lines] == [[name, "healthy"] for name in LAYERS] + [["lock", "free"]]
     assert lines[2].endswith("primary component of 3")
 
 
-def test_the_screen_has_one_line_for_a_problem_that_several_nodes_have():
+def test_status_text_merges_a_problem_shared_by_several_nodes_into_one_line():
     lines = build_report(with_(health=None, failed=("a", "b")), EXPECTED).format_text(NOW).splitlines()
     assert [line.strip() for line in lines if line.startswith(" ")] == [
         f"- {', '.join(NAMES)}: {problem}"
@@ -56,7 +56,7 @@ def test_the_screen_has_one_line_for_a_problem_that_several_nodes_have():
     ]
 
 
-def test_a_lock_that_is_held_is_said_and_no_problem():
+def test_status_shows_who_holds_the_deploy_lock_and_stays_healthy():
     judged = build_report(with_(runs=held(run())), EXPECTED)
     assert judged.healthy
     assert judged.format_text(NOW).splitlines()[len(LAYERS) :] == [
@@ -67,13 +67,13 @@ def test_a_lock_that_is_held_is_said_and_no_problem():
     assert (copies["lock"]["run"]["pid"], copies["nodes"]) == (4711, list(NAMES))
 
 
-def test_a_node_that_does_not_say_who_holds_the_lock_is_said_so_and_no_problem():
+def test_status_shows_an_unreadable_deploy_lock_as_unknown_and_stays_healthy():
     judged = build_report(with_(B, runs=None), EXPECTED)
     assert judged.healthy
     assert judged.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, no answer"
 
 
-def test_the_last_three_runs_of_all_nodes_journals_are_shown_each_once_the_newest_last():
+def test_status_shows_the_last_three_runs_from_all_nodes_journals_without_duplicates():
     entries = [entry(run(number), until=NOW + number, changed={"Galera: packages": (B,)}) for number in range(5)]
     nodes = with_(B, C, runs=NodeLockState(None, tuple(entries[2:])))
     judged = build_report(nodes | {A: changed(nodes[A], runs=NodeLockState(None, tuple(entries[:3])))}, EXPECTED)

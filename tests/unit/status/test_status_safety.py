@@ -22,7 +22,7 @@ def found(nodes):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_of_a_cluster_that_nobody_touched_nothing_is_said(suite):
+def test_status_finds_no_unsafe_pacemaker_properties_on_an_unmodified_cluster(suite):
     assert find_unsafe_properties(fact(suite, "cluster").status, WANTED) == []
     assert find_unsafe_properties(None, WANTED) == []
     assert found(with_()) == {}
@@ -33,19 +33,19 @@ def having(**changes):
     return peer(properties={**PEER.status.properties, **names})
 
 
-def test_a_minority_that_would_go_on_is_said_once_for_the_cluster():
+def test_status_reports_no_quorum_policy_ignore_once_for_the_whole_cluster():
     (said,) = found(with_(cluster=having(no_quorum_policy="ignore")))["cluster"]
     assert said.startswith(
         "no-quorum-policy is ignore, but the settings say stop (what a node without the majority does): run"
     )
 
 
-def test_what_the_data_want_themselves_is_theirs():
+def test_status_accepts_a_no_quorum_policy_that_matches_the_settings():
     assert find_unsafe_properties(having(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}) == []
     assert find_unsafe_properties(having(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}) == []
 
 
-def test_fencing_without_a_device_starts_nothing():
+def test_status_reports_stonith_enabled_without_a_fencing_device():
     fenced = having(stonith_enabled="true")
     said = found(with_(cluster=fenced))["cluster"]
     assert said[0].startswith("stonith-enabled is true, but the settings say false")
@@ -53,7 +53,7 @@ def test_fencing_without_a_device_starts_nothing():
     assert find_unsafe_properties(replace(fenced.status, fencing=True), {"stonith-enabled": "true"}) == []
 
 
-def test_a_fencing_device_is_known_by_its_agent():
+def test_crm_mon_parser_recognises_a_fencing_device_by_its_stonith_agent():
     one = '<resource id="f" resource_agent="{}" role="Started" active="true" failed="false" blocked="false"/>'
     text = "<pacemaker-result><summary/><nodes/><resources>{}</resources></pacemaker-result>"
     assert parse_crm_mon(text.format(one.format("stonith:fence_xvm"))).fencing
@@ -71,7 +71,7 @@ def test_a_fencing_device_is_known_by_its_agent():
 )),
     ],
 )  # fmt: skip
-def test_a_volume_whose_quorum_was_taken_away_is_said_once(options, words):
+def test_status_reports_disabled_gluster_quorum_once_for_the_whole_cluster(options, words):
     (volume,) = STORE.volumes
     now = {name: value for name, value in {**volume.options, **options}.items() if value is not None}
     (said,) = found(with_(gluster=replace(STORE, volumes=(replace(volume, options=now),))))["gluster"]

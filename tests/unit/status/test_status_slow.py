@@ -32,7 +32,7 @@ FAILED = {"heal": ("Another transaction is in progress", 1)}
 
 
 @pytest.mark.parametrize("pace", [0.1, 2.5])
-def test_a_node_is_asked_again_for_what_it_had_no_time_to_say(pace):
+def test_status_retries_only_the_checks_that_timed_out(pace):
     more = Status().plan_retry(paced(pace, **CUT_OFF), {})
     assert set(more["only"]) == set(CUT_OFF)
     command = Status().command(**ARGUMENTS, **more)
@@ -41,12 +41,12 @@ def test_a_node_is_asked_again_for_what_it_had_no_time_to_say(pace):
     assert more["seconds"] == FIRST_RETRY_SECONDS
 
 
-def test_only_a_slow_node_is_asked_again_for_what_failed():
+def test_status_retries_failed_checks_only_on_a_slow_node():
     assert Status().plan_retry(paced(2.5, **FAILED), {}) == {"only": ("heal",), "seconds": FIRST_RETRY_SECONDS}
     assert Status().plan_retry(paced(0.1, **FAILED), {}) is None
 
 
-def test_a_brick_that_is_down_is_asked_for_again():
+def test_status_rechecks_a_gluster_brick_that_is_reported_down():
     """glusterd calls one down that it is just connecting to again."""
     assert Status().plan_retry(paced(0.1, bricks=(BRICK.format(0), 0)), {}) == {
         "only": ("bricks",),
@@ -54,25 +54,25 @@ def test_a_brick_that_is_down_is_asked_for_again():
     }
 
 
-def test_who_said_all_is_not_asked_again():
+def test_status_does_not_retry_a_slow_node_that_answered_every_check():
     assert Status().plan_retry(paced(2.5), {}) is None
 
 
-def test_it_is_asked_again_for_longer_as_long_as_it_says_more():
+def test_status_retries_a_slow_node_with_doubled_timeouts_while_more_checks_succeed():
     first = Status().plan_retry(paced(2.5, **CUT_OFF), {})
     then = Status().plan_retry(paced(2.5, health=("", 28)), first)
     assert then == {"only": ("health",), "seconds": 2 * FIRST_RETRY_SECONDS}
     assert Status().plan_retry(paced(2.5, health=("", 28)), then) is None
 
 
-def test_a_very_slow_node_gets_the_longest_try_even_without_a_new_answer():
+def test_status_retries_a_very_slow_node_up_to_the_longest_timeout_even_without_progress():
     output, tries = paced(10.8, **CUT_OFF), [{}]
     while more := Status().plan_retry(output, tries[-1]):
         tries.append(more)
     assert [more["seconds"] for more in tries[1:]] == [15, 30, 60]
 
 
-def test_an_ordinary_node_is_asked_again_once_though_it_has_said_more():
+def test_status_retries_a_node_of_normal_speed_only_once():
     """Its database hangs, and the virtual IP has left it meanwhile: the page comes, the rest never will."""
     first = Status().plan_retry(paced(0.1, **CUT_OFF), {})
     assert Status().plan_retry(paced(0.1, health=("", 28)), first) is None
@@ -92,7 +92,7 @@ def time_out_inside(fact, question):
         ("releases", time_out_inside("releases", "placed")),
     ],
 )
-def test_the_volume_is_read_again_only_if_a_peer_is_slow(question, answer):
+def test_status_retries_timed_out_reads_of_the_shared_volume_only_if_another_node_is_slow(question, answer):
     waiting = paced(0.1, **{question: answer})
     assert Status().plan_final_retries({A: paced(2.5), B: waiting}) == {
         B: {"only": (question,), "seconds": LAST_RETRY_SECONDS}
@@ -101,21 +101,21 @@ def test_the_volume_is_read_again_only_if_a_peer_is_slow(question, answer):
     assert Status().plan_final_retries({A: paced(2.5), B: paced(0.1)}) == {}
 
 
-def test_what_it_says_then_stands_beside_what_it_said_before():
+def test_status_merges_the_results_of_a_retry_with_those_of_the_first_attempt():
     later = paced(0.1, health=("ready", 0))
     seen = Status().process(paced(2.5, **CUT_OFF) + later)
     assert (seen.apache.health, seen.vip.page.status) == ("ready", 200)
     assert seen.cluster is not None
 
 
-def test_the_screen_says_how_slow_a_node_is_and_that_is_no_problem():
+def test_status_mentions_a_slow_node_but_stays_healthy():
     hosts = build_report(with_(A, pace=2.5), EXPECTED).layers["hosts"]
     assert hosts.healthy
     assert hosts.state.endswith(f"{A} slowly (2.5 s for 'date')")
 
 
 @pytest.mark.parametrize(("alive", "lines"), [(True, ["late"]), (False, None)])
-def test_a_node_that_is_late_is_waited_for_while_it_answers_a_trivial_command(monkeypatch, alive, lines):
+def test_status_keeps_waiting_for_a_slow_node_while_it_answers_a_trivial_command(monkeypatch, alive, lines):
     def run(command, **_arguments):
         gevent.sleep((0.01 if str(command).endswith("; true") else 1.2) if alive else 60)
         return True, SimpleNamespace(stdout_lines=[*echo_marker(command), "late"])
@@ -126,7 +126,7 @@ def test_a_node_that_is_late_is_waited_for_while_it_answers_a_trivial_command(mo
 
 
 @pytest.mark.parametrize("words", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
-def test_bricks_are_asked_for_until_glusterd_has_its_lock_though_a_refusal_in_xml_ends_with_0(tmp_path, words):
+def test_brick_status_check_retries_if_glusterd_reports_a_lock_conflict_with_exit_code_0(tmp_path, words):
     refusal = f"<cliOutput><opRet>-1</opRet><opErrstr>{words}</opErrstr></cliOutput>"
     once = f"[ -e {tmp_path}/asked ] || {{ : > {tmp_path}/asked; echo '{refusal}'; exit 0; }}"
     fake_program(tmp_path, "gluster", f"{once}; echo '{BRICK.format(1)}'")

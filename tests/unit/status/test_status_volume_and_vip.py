@@ -54,29 +54,29 @@ def pool(**changes):
         (store(reachable=False), "the docroot is mounted and does not answer"),
     ],
 )
-def test_what_is_wrong_with_a_nodes_part_of_the_volume_is_said(seen, words):
+def test_status_reports_each_problem_with_a_nodes_gluster_peers_volume_or_mount(seen, words):
     assert found(with_(C, gluster=seen)) == {"gluster": [f"{C}: {words}"]}
 
 
-def test_another_file_system_at_the_docroot_is_not_said_to_be_silent():
+def test_status_does_not_call_a_non_gluster_mount_at_the_docroot_unresponsive():
     (line,) = found(with_(C, gluster=store(mounted="ext4")))["gluster"]
     assert "does not answer" not in line
 
 
 @pytest.mark.parametrize("who", [(A,), NAMES], ids=["one node says so", "all say so"])
-def test_a_brick_that_does_not_serve_is_said_once_with_the_way_out(who):
+def test_status_reports_a_down_gluster_brick_once_with_the_command_to_start_it(who):
     nodes = with_(*who, bricks=BRICKS | {f"{B}:/gluster": False})
     words = f"{B}:/gluster: the brick is down: gluster volume start fs_ha force"
     assert found(nodes) == {"gluster": [words]}
     assert build_report(nodes, EXPECTED).layers["gluster"].state == "2 of 3 bricks serve"
 
 
-def test_a_brick_that_nobody_lists_is_a_problem():
+def test_status_reports_a_gluster_brick_that_no_node_lists():
     nodes = with_(bricks={brick: True for brick in BRICKS if not brick.startswith(f"{C}:")})
     assert "gluster" in found(nodes)
 
 
-def test_the_most_that_any_node_counts_waits_for_healing():
+def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node():
     nodes = with_(A, heal=3) | {B: changed(whole()[B], heal=12)} | {C: changed(whole()[C], heal=None)}
     assert found(nodes) == {"gluster": ["12 files need healing: gluster volume heal fs_ha info"]}
 
@@ -96,23 +96,23 @@ def test_the_most_that_any_node_counts_waits_for_healing():
         ({"installing": True}, "the site is not installed: run tasks/drupal.py"),
     ],
 )
-def test_a_site_that_is_not_there_or_not_seen_is_said(changes, words):
+def test_status_reports_a_site_that_is_incomplete_not_installed_or_unreadable(changes, words):
     assert found(with_(B, drupal=replace(SITE, **changes))) == {"drupal": [f"{B}: {words}"]}
 
 
-def test_an_address_that_two_nodes_hold_is_a_problem_that_names_both():
+def test_status_names_both_nodes_if_two_have_the_virtual_ip():
     assert found(with_(C, held=True)) == {
         "vip": [f"{A} and {C} both have {VIP}: remove it from one of them (ip address del), and look at crm_mon there"]
     }
 
 
-def test_an_address_that_nobody_holds_is_a_problem():
+def test_status_reports_that_no_node_has_the_virtual_ip():
     nodes = with_(held=False)
     assert found(nodes)["vip"] == [f"no node has {VIP}: crm_mon -1rf"]
     assert build_report(nodes, EXPECTED).layers["vip"].state == f"{VIP} on no node"
 
 
-def test_while_a_node_is_lost_who_holds_the_address_is_unknown():
+def test_virtual_ip_location_is_unknown_if_only_an_unreachable_node_could_have_it():
     nodes = with_(held=False) | {C: None}
     assert found(nodes)["vip"] == [
         f"{C}: {NOT_REACHED}",
@@ -120,24 +120,24 @@ def test_while_a_node_is_lost_who_holds_the_address_is_unknown():
     ]
 
 
-def test_who_holds_the_address_is_unknown_where_no_node_said():
+def test_virtual_ip_location_is_unknown_if_no_node_answered_the_check():
     lines = found(with_(held=None))["vip"]
     assert [line for line in lines if line.startswith("nobody")] == []
     assert any("unknown" in line for line in lines)
 
 
 @pytest.mark.parametrize("where", [(B,), (B, C)])
-def test_a_stranger_that_answers_for_the_address_is_said_once(where):
+def test_status_reports_a_foreign_machine_that_answers_for_the_virtual_ip_only_once(where):
     nodes = whole() | {name: replace(whole()[name], machine=machine(name, vip_holder=STRANGER)) for name in where}
     assert found(nodes) == {"vip": [f"{STRANGER}, not in the inventory, answers for {VIP}"]}
 
 
-def test_the_hardware_of_a_node_that_was_not_reached_is_not_called_a_strangers():
+def test_status_does_not_report_an_unreachable_nodes_mac_address_as_a_foreign_machine():
     nodes = with_(B, held=True, machine=machine(B, vip_holder=HARDWARE[A])) | {A: None}
     assert found(nodes)["vip"] == [f"{A}: {NOT_REACHED}"]
 
 
-def test_the_hardware_of_a_node_whose_machine_is_unknown_is_not_called_a_strangers():
+def test_status_reports_no_virtual_ip_conflict_if_the_active_nodes_mac_address_is_unknown():
     assert "vip" not in found(with_(A, machine=None))
 
 
@@ -160,24 +160,24 @@ def test_the_hardware_of_a_node_whose_machine_is_unknown_is_not_called_a_strange
         ),
     ],
 )
-def test_a_page_that_is_not_served_is_said_with_the_node_that_asked(page, words):
+def test_status_reports_a_failing_front_page_with_the_node_that_requested_it(page, words):
     assert found(with_(B, page=page)) == {"vip": [f"{B}: {words}"]}
 
 
 @pytest.mark.parametrize("page", [200, 302, 403, 404])
-def test_a_page_that_is_answered_for_is_served(page):
+def test_status_counts_http_200_302_403_and_404_as_a_served_site(page):
     assert found(with_(page=PageResponse(page, "hacloud"))) == {}
 
 
-def test_a_resource_that_is_stopped_runs_nowhere():
+def test_status_reports_a_stopped_virtual_ip_resource():
     assert found(with_(cluster=resources(nodes=()))) == {"vip": ["HA_VIP runs nowhere: crm_mon -1rf"]}
 
 
-def test_an_address_that_pacemaker_runs_twice_names_both():
+def test_status_names_both_nodes_if_pacemaker_runs_the_virtual_ip_twice():
     assert found(with_(cluster=resources(nodes=(A, B)))) == {"vip": [f"HA_VIP runs on {A} and {B}: crm_mon -1rf"]}
 
 
-def test_a_web_server_that_is_missing_on_one_node_is_a_problem_though_the_address_is_served():
+def test_status_reports_a_web_server_stopped_on_one_node_even_if_the_site_is_served():
     kept = tuple(one for one in PEER.status.resources if one.id != "WebServer" or one.nodes != (C,))
     assert len(kept) == len(PEER.status.resources) - 1
     assert found(with_(cluster=peer(resources=kept))) == {"vip": [f"WebServer does not run on {C}: crm_mon -1rf"]}
@@ -191,18 +191,18 @@ def test_a_web_server_that_is_missing_on_one_node_is_a_problem_though_the_addres
         ([], ["HA_VIP", "WebServer"]),
     ],
 )
-def test_a_resource_that_is_not_configured_names_the_task(kept, missing):
+def test_status_suggests_the_vip_task_if_a_pacemaker_resource_is_not_configured(kept, missing):
     assert found(with_(cluster=peer(resources=tuple(kept)))) == {
         "vip": [f"{one} is configured nowhere: run tasks/vip.py" for one in missing]
     }
 
 
-def test_resources_are_not_said_to_be_missing_where_pacemaker_was_not_seen():
+def test_status_does_not_report_missing_resources_if_pacemakers_state_is_unknown():
     assert found(with_(cluster=None)).keys() == {"cluster"}
     assert not any("configured" in line for line in found(dict.fromkeys(NAMES, NodeStatus()))["vip"])
 
 
-def test_a_brick_directory_that_lost_its_identity_is_said_with_the_way_out():
+def test_status_suggests_replacing_a_node_whose_gluster_brick_was_wiped():
     (words,) = found(with_(B, gluster=replace(STORE, brick="empty")))["gluster"]
     assert words.startswith(f"{B}: /gluster is not the brick it was")
     assert f"tasks/replace.py --data node={B}" in words

@@ -5,7 +5,7 @@ from webha_node.site import layout
 from .volume import OLD, volume
 
 
-def test_a_drupal_of_today_keeps_the_file_that_its_index_asks_for(tmp_path):
+def test_moving_drupal_code_into_a_release_folder_keeps_autoload_runtime_php(tmp_path):
     root = volume(tmp_path)
     (root / "autoload_runtime.php").write_text("of 11.4")
     layout.move_flat_code_to_release(

@@ -34,7 +34,7 @@ def begun(root, release, names, more=()):
 
 
 @pytest.mark.parametrize("local", ["", layout.LOCAL_SUFFIX])
-def test_settings_and_uploads_are_those_of_all_releases(root, local):
+def test_wordpress_settings_and_uploads_are_shared_by_all_releases(root, local):
     begun(root, OLD + local, CODE, ("wp-config.php", "wp-content/uploads/2026/a.png"))
     shared = root / ".webha-site"
     assert sorted(one.name for one in shared.iterdir()) == ["uploads"]
@@ -60,7 +60,7 @@ MINE = (
 )
 
 
-def test_what_is_no_cores_comes_along_to_a_core_alone(root):
+def test_wordpress_core_update_carries_over_the_owners_plugins_and_languages(root):
     begun(root, OLD, CODE, (*MINE, "wp-content/plugins/akismet/old.php"))
     what = {"checksum": NEW, "version": NEW, "archive": "debian:6.8.4"}
     release_store.add_release(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
@@ -70,21 +70,21 @@ def test_what_is_no_cores_comes_along_to_a_core_alone(root):
     assert not (home / "wp-content/plugins/akismet").exists()
 
 
-def test_and_not_to_a_folder_of_ones_own_from_which_it_was_taken(root):
+def test_plugins_removed_from_the_owners_wordpress_project_are_not_carried_over(root):
     begun(root, OLD, CODE, MINE)
     what = {"checksum": NEW, "version": NEW, "archive": "project-1.tar"}
     release_store.add_release(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
     assert not any((layout.get_release_dir(root, NEW) / name).exists() for name in MINE)
 
 
-def test_settings_beside_ours_come_in_and_those_in_their_place_do_not(root):
+def test_first_release_installs_wp_config_local_php_but_not_the_archives_wp_config_php(root):
     begun(root, OLD, CODE, ("wp-config.php", "wp-config.local.php"))
     assert (root / ".webha-site/wp-config.local.php").read_text().startswith(OLD)
     assert not (root / ".webha-site/wp-config.php").exists()
     assert (root / ".webha-site/wp-config.local.php").stat().st_mode & 0o777 == 0o640
 
 
-def test_what_a_docroot_of_ones_own_has_in_the_place_of_ours_is_left(root):
+def test_php_sites_own_webha_php_is_not_taken_for_managed_settings_and_is_exported(root):
     begun(root, OLD, ("index.php", "webha.php", "sites/a.php"))
     assert not (root / ".webha-site/webha.php").exists()
     assert exporter._list_exportable_names(layout.get_release_dir(root, OLD), apps.PHP) == [
@@ -95,7 +95,7 @@ def test_what_a_docroot_of_ones_own_has_in_the_place_of_ours_is_left(root):
     ]
 
 
-def test_a_docroot_of_ones_own_is_served_from_public(root):
+def test_php_site_with_a_public_folder_serves_only_that_folder(root):
     begun(root, OLD, ("public/index.php", "src/Kernel.php", "public/files/a.png"))
     assert (root / "index.php").read_text() == f"{OLD} public/index.php"
     assert not (root / "src").exists()

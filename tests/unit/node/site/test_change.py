@@ -40,7 +40,7 @@ def changed(site):
     return change.change_release(site, NEW, OLD, lambda _: None)
 
 
-def test_the_new_release_runs_with_its_database(root):
+def test_site_update_switches_the_code_and_updates_the_database_in_maintenance_mode(root):
     site = Site(root)
     runs(root, OLD)
     assert changed(site).phase == "done"
@@ -51,14 +51,14 @@ def test_the_new_release_runs_with_its_database(root):
     assert (root / layout.RELEASES_DIR / NEW / "sites/default/settings.php").read_text() == "ours"
 
 
-def test_without_updates_the_site_is_not_closed(root):
+def test_site_update_without_database_updates_skips_maintenance_mode(root):
     site = Site(root, updates=0, fails="close")
     assert changed(site).phase == "done"
     runs(root, NEW)
 
 
 @pytest.mark.parametrize("updates", [0, 1])
-def test_a_site_that_somebody_closed_stays_closed(root, updates):
+def test_site_that_was_in_maintenance_mode_stays_in_it_after_an_update(root, updates):
     site = Site(root, updates=updates)
     site.closed = True
     assert changed(site).phase == "done"
@@ -66,7 +66,7 @@ def test_a_site_that_somebody_closed_stays_closed(root, updates):
 
 
 @pytest.mark.parametrize("step", ["settle", "dump", "update", "updated", f"rebuild {NEW}", "answers", "close"])
-def test_what_fails_goes_back_and_says_why(root, step):
+def test_failed_site_update_step_rolls_back_and_reports_the_reason(root, step):
     site = Site(root, fails=step)
     ended = changed(site)
     assert (ended.phase, ended.why) == ("returned", f"{step} failed")
@@ -74,7 +74,7 @@ def test_what_fails_goes_back_and_says_why(root, step):
     assert (site.database, site.closed) == ("old", False)
 
 
-def test_code_that_cannot_run_here_changes_nothing(root):
+def test_site_update_changes_nothing_if_the_new_code_has_unmet_requirements(root):
     site = Site(root)
     site.check_database = lambda _: application.DatabaseCheck([], ["PHP is too old"], closed=False)
     with pytest.raises(layout.ChangeError, match="cannot run here: PHP is too old"):
@@ -84,7 +84,7 @@ def test_code_that_cannot_run_here_changes_nothing(root):
 
 
 @pytest.mark.parametrize("restored", [True, False])
-def test_going_back_on_purpose(root, restored):
+def test_requested_rollback_returns_the_site_to_the_old_release_and_database(root, restored):
     site = Site(root, updates=3 if restored else 0)
     changed(site)
     if restored:
@@ -98,7 +98,7 @@ def test_going_back_on_purpose(root, restored):
 
 
 @pytest.mark.parametrize("broken", ["look", "close"])
-def test_code_that_does_not_run_any_more_can_be_left(root, broken):
+def test_site_rollback_works_when_the_current_release_is_broken(root, broken):
     site = Site(root)
     changed(site)
     site.fails = broken
@@ -107,7 +107,7 @@ def test_code_that_does_not_run_any_more_can_be_left(root, broken):
     assert (site.database, site.closed) == ("old", False)
 
 
-def test_there_is_no_way_back_to_a_database_that_was_not_kept(root):
+def test_site_rollback_is_refused_if_the_old_database_dump_is_missing(root):
     site = Site(root)
     changed(site)
     change.get_dump_path(root, OLD).unlink()
@@ -118,7 +118,7 @@ def test_there_is_no_way_back_to_a_database_that_was_not_kept(root):
 
 @given(st.integers(1, LONGEST), st.integers(1, LONGEST), st.sampled_from([0, 3]))
 @settings(deadline=None)
-def test_wherever_the_power_goes_the_next_run_ends_in_one_release_with_its_database(
+def test_site_update_cut_by_power_loss_at_any_step_recovers_with_matching_code_and_database(
     tmp_path_factory, first, second, updates
 ):
     root = placed(tmp_path_factory.mktemp("v"))
@@ -141,7 +141,7 @@ def test_wherever_the_power_goes_the_next_run_ends_in_one_release_with_its_datab
     assert site.rows == site.acknowledged
 
 
-def test_once_visitors_come_again_nothing_of_theirs_is_given_up(root):
+def test_site_update_interrupted_after_leaving_maintenance_mode_loses_no_visitor_writes(root):
     """The power goes when the site is open and before that is written down."""
     site = Site(root)
     placed_steps = [
@@ -173,7 +173,7 @@ def test_once_visitors_come_again_nothing_of_theirs_is_given_up(root):
 
 @given(st.integers(1, LONGEST), st.integers(1, LONGEST))
 @settings(deadline=None)
-def test_wherever_the_power_goes_on_the_way_back_the_next_run_ends_in_one_release_with_its_database(
+def test_site_rollback_cut_by_power_loss_at_any_step_ends_with_the_old_code_and_database(
     tmp_path_factory, first, second
 ):
     root = placed(tmp_path_factory.mktemp("v"))
@@ -196,7 +196,7 @@ def test_wherever_the_power_goes_on_the_way_back_the_next_run_ends_in_one_releas
     assert (site.database, site.closed) == ("old", False)
 
 
-def test_a_way_back_that_cannot_begin_opens_the_site_again(root):
+def test_site_rollback_whose_dump_fails_changes_nothing_and_leaves_maintenance_mode(root):
     site = Site(root)
     changed(site)
     site.fails = "dump"
@@ -207,7 +207,7 @@ def test_a_way_back_that_cannot_begin_opens_the_site_again(root):
     assert not journal.read_entry(root).is_unfinished
 
 
-def test_an_adoption_that_was_cut_off_is_seen_and_finished(root, monkeypatch):
+def test_interrupted_move_of_site_code_into_a_release_folder_is_detected_and_finished(root, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(change, "convert_flat_layout", lambda *_: (_ for _ in ()).throw(Cut))
         with pytest.raises(Cut):

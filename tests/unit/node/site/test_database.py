@@ -22,7 +22,7 @@ def programs(tmp_path, monkeypatch):
     return folder
 
 
-def test_a_volume_that_fills_up_ends_the_dump(programs, tmp_path):
+def test_database_dump_to_a_full_disk_fails_and_leaves_no_partial_file(programs, tmp_path):
     fake_program(programs, "mariadb-dump", MUCH)
     fake_program(programs, "gzip", "echo 'No space left on device' >&2; exit 1")
     with pytest.raises(database.DatabaseError, match="No space left"):
@@ -31,13 +31,13 @@ def test_a_volume_that_fills_up_ends_the_dump(programs, tmp_path):
     assert not list(tmp_path.glob(".d.sql.gz*"))
 
 
-def test_a_dump_that_fails_late_is_none(programs, tmp_path):
+def test_database_dump_fails_if_mariadb_dump_exits_with_an_error_after_partial_output(programs, tmp_path):
     fake_program(programs, "mariadb-dump", f"{MUCH}; echo 'lost connection' >&2; exit 3")
     with pytest.raises(database.DatabaseError, match="lost connection"):
         database.dump_database("drupal", tmp_path / "d.sql.gz")
 
 
-def test_the_sites_account_is_let_in_again_whatever_becomes_of_a_restore(monkeypatch, tmp_path):
+def test_site_database_account_is_unlocked_after_a_failed_restore(monkeypatch, tmp_path):
     said = []
     path = tmp_path / "d.sql.gz"
     with gzip.open(path, "wb") as file:
@@ -50,7 +50,7 @@ def test_the_sites_account_is_let_in_again_whatever_becomes_of_a_restore(monkeyp
     assert said[-1] == "ALTER USER 'web'@localhost ACCOUNT UNLOCK"
 
 
-def test_a_statement_that_is_refused_ends_the_restore(programs, tmp_path):
+def test_database_restore_fails_with_the_error_of_a_rejected_statement(programs, tmp_path):
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(bytes(300000)))
     fake_program(
@@ -60,7 +60,7 @@ def test_a_statement_that_is_refused_ends_the_restore(programs, tmp_path):
         database.restore_database("drupal", path)
 
 
-def test_nothing_is_removed_for_a_broken_dump(programs, tmp_path):
+def test_restore_of_a_truncated_dump_does_not_touch_the_database(programs, tmp_path):
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(os.urandom(5000))[:-20])
     fake_program(programs, "mariadb", f"touch {tmp_path}/asked; cat > /dev/null")
@@ -69,7 +69,7 @@ def test_nothing_is_removed_for_a_broken_dump(programs, tmp_path):
     assert not (tmp_path / "asked").exists()
 
 
-def test_requests_of_before_are_waited_for_and_not_for_ever(programs, tmp_path, monkeypatch):
+def test_waiting_for_open_database_connections_ends_when_they_close_or_at_the_timeout(programs, tmp_path, monkeypatch):
     (tmp_path / "seen").write_text("7 8")
     fake_program(programs, "mariadb", f"cat >/dev/null; cat {tmp_path}/seen; echo 9 > {tmp_path}/seen")
     database.wait_for_open_connections("drupal")

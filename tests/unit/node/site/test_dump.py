@@ -28,7 +28,7 @@ def taken(*lines: bytes) -> list[bytes]:
     return list(rewrite_dump(lines, make_collation_mapper(BEFORE_10_10.__contains__)))
 
 
-def test_a_dump_of_mysql_8_is_taken():
+def test_mysql_8_dump_is_rewritten_for_mariadb():
     text = b"".join(rewrite_dump(MYSQL8.open("rb"), make_collation_mapper(BEFORE_10_10.__contains__)))
     assert b"`name` varchar(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_unicode_520_ci NOT NULL" in text
     assert b"`value` varchar(255) COLLATE utf8mb4_bin" in text
@@ -51,7 +51,7 @@ def test_a_dump_of_mysql_8_is_taken():
         ("gb18030_chinese_ci", None, None),
     ],
 )
-def test_a_collation_becomes_the_nearest_that_the_server_takes(name, older, newer):
+def test_unsupported_collation_in_a_dump_is_mapped_to_the_nearest_supported_one_or_refused(name, older, newer):
     for known, expected in ((BEFORE_10_10, older), (NEWER, newer)):
         named = make_collation_mapper(known.__contains__)
         if expected is None:
@@ -61,7 +61,7 @@ def test_a_collation_becomes_the_nearest_that_the_server_takes(name, older, newe
             assert named(name.encode()) == expected.encode()
 
 
-def test_a_server_that_cannot_be_asked_is_not_one_that_says_no():
+def test_database_error_during_a_collation_lookup_is_not_treated_as_an_unsupported_collation():
     def silent(_name: str) -> bool:
         raise DatabaseError("ERROR 2002")
 
@@ -136,7 +136,7 @@ def test_a_server_that_cannot_be_asked_is_not_one_that_says_no():
         ),
     ],
 )
-def test_a_line_becomes(line, becomes):
+def test_dump_import_keeps_rewrites_or_drops_each_kind_of_sql_statement(line, becomes):
     assert taken(line) == ([] if becomes is None else [becomes])
 
 
@@ -151,17 +151,17 @@ def test_a_line_becomes(line, becomes):
         ((b"source /etc/passwd\n",), "a command of the mariadb client"),
     ],
 )
-def test_what_is_no_dump_of_one_site_is_refused(lines, words):
+def test_dump_with_several_databases_an_unknown_collation_or_client_commands_is_refused(lines, words):
     with pytest.raises(DumpError, match=words):
         taken(*lines)
 
 
-def test_one_database_may_be_named_in_every_way():
+def test_dump_may_name_its_single_database_with_any_quoting_or_letter_case():
     lines = (b"CREATE DATABASE IF NOT EXISTS shop DEFAULT CHARACTER SET = utf8mb4;\n", b"Use Shop;\n", b'USE "shop";\n')
     assert taken(*lines, b"USE `shop`;\n") == []
 
 
-def test_the_servers_own_databases_are_left_out():
+def test_dump_import_skips_the_mysql_system_database():
     """As mysqldump --all-databases has them around the site's."""
     site = [b"CREATE TABLE `node` (i INT);\n", b"INSERT INTO `node` VALUES (1);\n"]
     accounts = (b"USE `mysql`;\n", b"CREATE TABLE `db` (\n", b"i INT);\n", b"INSERT INTO `db` VALUES\n", b"(1);\n")
@@ -177,7 +177,7 @@ def test_the_servers_own_databases_are_left_out():
         b"CREATE TABLE shop.a (i INT);\n",
     ],
 )
-def test_the_old_databases_name_before_another_name_is_left_out(names):
+def test_dump_import_strips_the_source_database_name_from_qualified_names(names):
     trigger = (
         b"BEGIN INSERT INTO shop.log VALUES (`shop` . `f`(shop.log.i), 'shop.log', \"it's shop.log\", workshop.a); "
         b"END;;\n"
@@ -200,11 +200,11 @@ def test_the_old_databases_name_before_another_name_is_left_out(names):
     ],
     ids=["a table", "an alias", "an alias of another line"],
 )
-def test_what_has_the_databases_name_keeps_it_before_its_columns(lines):
+def test_dump_import_keeps_a_table_or_alias_prefix_that_equals_the_database_name(lines):
     assert taken(b"USE `shop`;\n", *lines) == lines
 
 
-def test_what_is_only_said_of_the_old_database_is_no_alias():
+def test_dump_import_does_not_take_the_database_name_in_a_comment_or_string_for_an_alias():
     body = (
         b"DELIMITER ;;\n",
         b"BEGIN -- as the shop wants it\n",
@@ -221,22 +221,22 @@ def test_what_is_only_said_of_the_old_database_is_no_alias():
         (b"CREATE TRIGGER t AFTER INSERT ON a FOR EACH ROW\n", b"INSERT INTO `shop`.`log` (`shop`) VALUES (1);\n"),
     ],
 )
-def test_a_column_with_the_old_databases_name_is_no_alias(lines):
+def test_dump_import_does_not_take_a_column_named_like_the_database_for_an_alias(lines):
     assert taken(b"USE `shop`;\n", *lines) == [one.replace(b"`shop`.", b"") for one in lines]
 
 
 @pytest.mark.parametrize("name", [b"new", b"old"])
-def test_a_triggers_rows_are_no_database(name):
+def test_dump_import_keeps_new_and_old_in_triggers_if_the_database_has_the_same_name(name):
     trigger = b"CREATE TRIGGER t BEFORE UPDATE ON a FOR EACH ROW SET NEW.i = OLD.i;\n"
     assert taken(b"-- Host: localhost    Database: " + name + b"\n", trigger)[1:] == [trigger]
 
 
-def test_a_dot_within_a_tables_name_names_no_database():
+def test_dump_import_does_not_take_a_dot_in_a_quoted_table_name_for_a_database_prefix():
     lines = [b"CREATE TABLE `2024.orders` (i INT);\n", b'CREATE TABLE "2025.orders" (i INT);\n']
     assert taken(b"USE `shop`;\n", *lines) == lines
 
 
-def test_a_column_of_a_triggers_is_no_engine():
+def test_dump_import_does_not_take_a_triggers_type_column_for_a_storage_engine():
     lines = [b"DELIMITER ;;\n", b"CREATE TRIGGER t BEFORE INSERT ON a FOR EACH ROW SET NEW.type = csv;;\n"]
     assert taken(*lines) == lines
 
@@ -256,7 +256,7 @@ def test_a_column_of_a_triggers_is_no_engine():
     ],
     ids=["columns", "a body", "a comment"],
 )
-def test_a_line_within_a_statement_is_no_statement(lines):
+def test_dump_import_does_not_take_a_continuation_line_for_a_new_statement(lines):
     assert taken(*lines) == list(lines)
 
 
@@ -270,7 +270,7 @@ VALUES = st.binary(max_size=80).map(
     st.lists(VALUES),
     st.booleans(),
 )
-def test_rows_are_never_touched_whatever_they_look_like(begins, rows, escaped):
+def test_dump_import_never_changes_row_data(begins, rows, escaped):
     """As dumps write them, and with line breaks as they are; the statement ends at the first semicolon that is no
     text.
     """
@@ -284,12 +284,12 @@ def test_rows_are_never_touched_whatever_they_look_like(begins, rows, escaped):
 @pytest.mark.parametrize(
     "row", [b"\t(1, 'ROW_FORMAT=FIXED DEFINER=`a`@`b` ')", b"Use the form below", b"\\! ls", b") ENGINE=MyISAM"]
 )
-def test_a_row_that_looks_like_a_statement_is_a_row(row):
+def test_dump_import_keeps_a_data_row_that_looks_like_an_sql_statement(row):
     lines = [b"INSERT INTO `a` VALUES\n", row + b",\n", b"(2);\n"]
     assert taken(*lines) == lines
 
 
-def test_a_statement_that_is_left_out_goes_as_a_whole():
+def test_dump_import_drops_all_lines_of_a_skipped_multi_line_statement():
     assert taken(b"SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\n", b"b:1-7';\n", b"CREATE TABLE x;\n") == [
         b"CREATE TABLE x;\n"
     ]

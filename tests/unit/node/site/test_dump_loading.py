@@ -47,7 +47,7 @@ def count(server):
 
 
 @PRESENT
-def test_a_table_larger_than_a_write_set_comes_back_from_a_dump_of_mariadb_11(server, tmp_path):
+def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11_dump(server, tmp_path):
     assert ROWS * ROW > LARGEST
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(OF_11, 1))
@@ -72,7 +72,7 @@ def test_a_table_larger_than_a_write_set_comes_back_from_a_dump_of_mariadb_11(se
     ],
     ids=["many rows", "one row"],
 )
-def test_the_drill_fails_where_no_write_set_could_carry_a_statement(server, tmp_path, statement):
+def test_restore_drill_fails_if_a_statement_exceeds_galeras_write_set_limit(server, tmp_path, statement):
     path = tmp_path / "d.sql"
     path.write_bytes(TABLE % (b"", statement, b""))
     with pytest.raises(BackupError, match="raise wsrep_max_ws_size"):
@@ -80,7 +80,7 @@ def test_the_drill_fails_where_no_write_set_could_carry_a_statement(server, tmp_
 
 
 @PRESENT
-def test_a_row_comes_back_whose_text_is_longer_than_the_packet_that_wrote_it(server, tmp_path):
+def test_database_restore_handles_a_row_whose_escaped_text_exceeds_max_allowed_packet(server, tmp_path):
     server.run_query(f"SET GLOBAL max_allowed_packet={1 << 20}")
     server.run_query("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
@@ -91,7 +91,7 @@ def test_a_row_comes_back_whose_text_is_longer_than_the_packet_that_wrote_it(ser
 
 @PRESENT
 @pytest.mark.usefixtures("server")
-def test_what_was_refused_is_said_without_all_of_the_statement(tmp_path):
+def test_database_restore_error_shows_the_sql_error_without_the_long_statement(tmp_path):
     path = tmp_path / "d.sql"
     path.write_bytes(b"INSERT INTO nowhere VALUES ('" + b"x" * 100_000 + b"');\n")
     with pytest.raises(database.DatabaseError, match=r"ERROR 1146 .*nowhere' doesn't exist$"):
@@ -99,7 +99,7 @@ def test_what_was_refused_is_said_without_all_of_the_statement(tmp_path):
 
 
 @PRESENT
-def test_a_function_comes_back_that_may_say_something_else_each_time(server, tmp_path):
+def test_database_restore_recreates_a_non_deterministic_stored_function(server, tmp_path):
     server.run_query("CREATE FUNCTION dice() RETURNS INT RETURN 4")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
     server.run_query("SET GLOBAL log_bin_trust_function_creators=0")
@@ -109,7 +109,7 @@ def test_a_function_comes_back_that_may_say_something_else_each_time(server, tmp
 
 
 @PRESENT
-def test_one_view_comes_back_whole_and_one_table_brings_nothing_else_along(server, tmp_path):
+def test_restoring_a_single_table_or_view_restores_no_other_database_objects(server, tmp_path):
     server.run_query(
         "CREATE TABLE a (i INT); CREATE TABLE z (i INT); INSERT INTO a VALUES (1); "
         "CREATE VIEW b AS SELECT i + 1 AS j FROM a; CREATE SEQUENCE s; CREATE PROCEDURE p() SELECT 1"
@@ -125,7 +125,7 @@ def test_one_view_comes_back_whole_and_one_table_brings_nothing_else_along(serve
     assert server.run_query("SELECT j FROM b").strip() == "2"
 
 
-def test_what_begins_a_transaction_is_dropped_and_bodies_are_left_alone():
+def test_dump_loading_strips_transaction_starts_except_inside_stored_procedures():
     body = [
         b"DELIMITER ;;\n",
         b"CREATE PROCEDURE p() BEGIN\n",
@@ -152,7 +152,7 @@ def test_what_begins_a_transaction_is_dropped_and_bodies_are_left_alone():
 
 
 @PRESENT
-def test_what_came_after_a_dump_is_gone_when_it_is_restored(server, tmp_path):
+def test_database_restore_drops_objects_created_after_the_dump(server, tmp_path):
     database.drop_all_objects("drupal")
     server.run_query("CREATE TABLE kept (i INT)")
     database.dump_database("drupal", tmp_path / "d.sql.gz")
@@ -166,7 +166,7 @@ def test_what_came_after_a_dump_is_gone_when_it_is_restored(server, tmp_path):
     assert server.run_query("SELECT name FROM mysql.proc WHERE db='drupal' UNION SELECT name FROM mysql.event") == ""
 
 
-def test_a_client_that_says_much_before_it_reads_on_is_heard_to_its_end():
+def test_dump_loading_does_not_deadlock_when_the_sql_client_writes_a_lot_to_stderr():
     """With -B it repeats a statement of megabytes, and dumps go on after it."""
     says = (
         "head -c 1000000 /dev/zero | tr '\\0' x >&2; cat > /dev/null; "

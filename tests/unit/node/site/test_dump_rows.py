@@ -49,7 +49,7 @@ def filter_dump(dump):
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_rows_are_unchanged_and_the_schema_after_them_is_rewritten(seed):
+def test_dump_filters_keep_random_rows_unchanged_and_rewrite_the_schema_after_them(seed):
     generator = random.Random(seed)  # noqa: S311
     for _ in range(50):
         inserts = [generate_insert(generator) for _ in range(4)]
@@ -63,6 +63,6 @@ def test_rows_are_unchanged_and_the_schema_after_them_is_rewritten(seed):
         assert rest.endswith(b"ENGINE=InnoDB;\n"), dump
 
 
-def test_a_columns_default_is_data_too():
+def test_dump_filters_do_not_rewrite_sql_keywords_inside_a_columns_default_value():
     table = b"CREATE TABLE t (a text DEFAULT 'DEFINER=a@b COLLATE utf8mb4_bin ROW_FORMAT=COMPACT');\n"
     assert filter_dump(table) == table

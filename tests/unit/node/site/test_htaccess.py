@@ -48,7 +48,7 @@ CLOSED = (
         ),
     ],
 )  # fmt: skip
-def test_what_has_no_effect_is_named(app, files, found, tmp_path):
+def test_htaccess_directives_that_have_no_effect_on_the_cluster_are_listed(app, files, found, tmp_path):
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)

@@ -55,7 +55,7 @@ def as_the_site(statement: str, password: str = PASSWORD) -> str:
 @pytest.mark.parametrize(
     "form", ["mariadb-dump 10.11.8", "phpMyAdmin", "Adminer", "HeidiSQL", "Navicat", "line ends of Windows"]
 )
-def test_a_dump_of_every_program_arrives_with_its_letters_and_its_key(root, tmp_path, form, capsys):
+def test_dumps_from_common_tools_import_with_accents_and_auto_increment_intact(root, tmp_path, form, capsys):
     take(root, tmp_path, TAKEN[form])
     assert as_the_site("SELECT title FROM node WHERE nid=1") == "Peña año"
     assert as_the_site("INSERT INTO node (title) VALUES ('new'); SELECT MAX(nid) FROM node") == "3"
@@ -64,13 +64,13 @@ def test_a_dump_of_every_program_arrives_with_its_letters_and_its_key(root, tmp_
 
 
 @pytest.mark.parametrize("collation", ["utf8_unicode_ci", "utf8_general_ci", "utf8_bin"])
-def test_a_collation_is_taken_under_its_older_name(root, tmp_path, collation):
+def test_dump_import_accepts_collations_under_their_old_utf8_names(root, tmp_path, collation):
     """The server lists it as utf8mb3_… alone."""
     take(root, tmp_path, mysqldump(table("utf8", collation) + sample_dumps.ROWS))
     assert as_the_site("SELECT title FROM node WHERE nid=1") == "Peña año"
 
 
-def test_views_and_triggers_belong_to_the_sites_own_account_and_work(server, root, tmp_path, capsys):
+def test_imported_views_and_triggers_work_and_are_owned_by_the_sites_database_account(server, root, tmp_path, capsys):
     take(root, tmp_path, SHOP)
     assert capsys.readouterr().out.strip() == "imported: 1 table, 1 view, 1 trigger"
     assert as_the_site("INSERT INTO node (title) VALUES ('señal'); SELECT title FROM published WHERE nid=3") == "SEÑAL"
@@ -78,7 +78,7 @@ def test_views_and_triggers_belong_to_the_sites_own_account_and_work(server, roo
     assert server.run_query(DEFINERS.format("triggers", "trigger")).strip() == "web@localhost"
 
 
-def test_the_site_logs_in_afterwards_with_its_own_password_alone(server, root, tmp_path):
+def test_site_database_account_is_unchanged_after_a_successful_or_failed_import(server, root, tmp_path):
     before = server.run_query("SHOW CREATE USER web@localhost")
     take(root, tmp_path, SHOP)
     assert server.run_query("SHOW CREATE USER web@localhost") == before
@@ -114,7 +114,7 @@ CREATE DEFINER=owner@localhost EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL cle
 """  # noqa: E501
 
 
-def test_a_shop_that_a_real_server_dumped_works_here(server, root, tmp_path, capsys):
+def test_real_mariadb_dump_with_views_triggers_routines_and_events_works_after_import(server, root, tmp_path, capsys):
     dumped = real(server, MADE)
     take(root, tmp_path, dumped)
     said = capsys.readouterr().out.splitlines()
@@ -128,7 +128,9 @@ def test_a_shop_that_a_real_server_dumped_works_here(server, root, tmp_path, cap
 
 
 @pytest.mark.parametrize("last", ["2038-01-19 03:14:07", "2106-02-07 06:28:15"], ids=["before 11.5", "since 11.5"])
-def test_rows_with_their_history_hold_still_whichever_version_dumped_them(server, root, tmp_path, last):
+def test_system_versioned_table_imports_with_its_history_from_old_and_new_mariadb_versions(
+    server, root, tmp_path, last
+):
     made = (
         "CREATE TABLE t (i INT PRIMARY KEY, a TEXT) WITH SYSTEM VERSIONING; INSERT INTO t VALUES (1,'x'),(2,'y'); "
         "UPDATE t SET a='z' WHERE i=1"
@@ -142,13 +144,13 @@ def test_rows_with_their_history_hold_still_whichever_version_dumped_them(server
 
 
 @pytest.mark.parametrize("end", ["", " SEQUENCE=1"], ids=["phpMyAdmin", "MySQL's mysqldump"])
-def test_a_sequence_that_was_written_as_a_table_goes_on_where_it_was(root, tmp_path, end):
+def test_sequence_dumped_as_a_table_continues_from_its_last_value_after_import(root, tmp_path, end):
     take(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + sample_dumps.SEQUENCE.format(end=end)))
     assert as_the_site("SELECT NEXTVAL(node_seq); SELECT NEXTVAL(node_seq)").split() == ["1100", "1105"]
     assert "nocache" in as_the_site("SHOW CREATE SEQUENCE node_seq")
 
 
-def test_what_cannot_work_here_is_said_and_nothing_is_changed_by_looking(server, root, tmp_path, capsys):
+def test_check_after_import_reports_a_broken_trigger_without_changing_data(server, root, tmp_path, capsys):
     """A trigger and a view that need another database of the old server."""
     server.run_query("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
     dumped = real(
@@ -167,7 +169,7 @@ def test_what_cannot_work_here_is_said_and_nothing_is_changed_by_looking(server,
     assert as_the_site("SELECT GROUP_CONCAT(a) FROM t") == "1,2"
 
 
-def test_values_that_the_server_changed_are_said(root, tmp_path, capsys):
+def test_dump_import_reports_values_that_the_database_server_altered(root, tmp_path, capsys):
     """Here by a dump that lies about its character set in a way that only the server sees."""
     take(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
     assert "LETTERS WERE LOST: " in capsys.readouterr().out
@@ -177,7 +179,7 @@ def test_values_that_the_server_changed_are_said(root, tmp_path, capsys):
     assert "1 values did not fit, and were changed. The first: Out of range" in capsys.readouterr().out
 
 
-def test_a_dump_without_settings_is_taken_as_mysqldump_means_it(root, tmp_path):
+def test_dump_without_a_header_is_imported_with_mysqldumps_session_settings(root, tmp_path):
     """0 stays 0 in a column that counts, and a table may come before the one that it refers to."""
     child = "CREATE TABLE a (i INT PRIMARY KEY, n INT UNSIGNED, FOREIGN KEY (n) REFERENCES node (nid));\n"
     take(
@@ -197,12 +199,12 @@ def test_a_dump_without_settings_is_taken_as_mysqldump_means_it(root, tmp_path):
         ("DELETE FROM crm.log", "mysqldump --databases NAME"),
     ],
 )
-def test_a_statement_that_is_refused_is_said_with_what_helps(root, tmp_path, statement, way):
+def test_dump_import_error_for_a_rejected_statement_includes_advice(root, tmp_path, statement, way):
     with pytest.raises(ChangeError, match=f"ERROR 1.*{way}"):
         take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
 
 
-def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
+def test_imported_dump_runs_with_only_the_privileges_of_the_sites_database_account(server, root, tmp_path):
     """Statements that the reader does not know as such reach the server, and are refused there."""
     server.run_query("CREATE OR REPLACE DATABASE others; CREATE TABLE others.t (i INT)")
     for statement in (
@@ -214,7 +216,7 @@ def test_a_dump_can_do_no_more_than_the_site(server, root, tmp_path):
             take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
 
 
-def test_a_broken_file_leaves_no_second_password(server, root, tmp_path):
+def test_import_of_a_damaged_dump_leaves_no_temporary_password_on_the_database_account(server, root, tmp_path):
     before = server.run_query("SHOW CREATE USER web@localhost")
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(SHOP.encode())[:-12])
@@ -223,7 +225,7 @@ def test_a_broken_file_leaves_no_second_password(server, root, tmp_path):
     assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 
-def test_the_dump_of_mysql_8_that_the_lab_imports_works(root, tmp_path, capsys):
+def test_labs_sample_mysql_8_dump_imports_with_working_views_and_triggers(root, tmp_path, capsys):
     take(root, tmp_path, MYSQL8.read_bytes())
     assert capsys.readouterr().out.strip() == "imported: 4 tables, 1 view, 2 triggers"
     assert as_the_site(

@@ -85,7 +85,7 @@ def take(root: Path, path: Path, updates: int = 0) -> Site:
     return site
 
 
-def test_a_dump_is_run_by_the_web_server_and_noted(root, asked, tmp_path):
+def test_database_import_runs_its_steps_in_order_and_records_the_dumps_checksum(root, asked, tmp_path):
     take(root, dump(tmp_path))
     assert (tmp_path / "sql").read_text().startswith("CREATE TABLE x (a int);\nINSERT INTO x VALUES (1);\n")
     text = " ".join(asked["statements"])
@@ -100,7 +100,7 @@ def test_a_dump_is_run_by_the_web_server_and_noted(root, asked, tmp_path):
     assert importer.read_import_checksums(root) == {"database": "sha256:1"}
 
 
-def test_a_database_that_was_filled_meanwhile_is_left_alone(root, asked, tmp_path):
+def test_database_import_refuses_a_non_empty_database_unless_an_earlier_import_was_interrupted(root, asked, tmp_path):
     asked["tables"] = 3
     with pytest.raises(change.ChangeError, match="is not empty any more"):
         take(root, dump(tmp_path))
@@ -120,7 +120,9 @@ def test_a_database_that_was_filled_meanwhile_is_left_alone(root, asked, tmp_pat
         (b"CREATE TABLE x;\n", "ERROR 1064 at line 1: near x", "ERROR 1064 at line 1: near x"),
     ],
 )
-def test_what_fails_takes_the_password_back_and_is_not_noted(root, asked, tmp_path, line, fails, words):  # noqa: PLR0917 (fixtures)
+def test_failed_database_import_removes_the_temporary_password_and_is_not_recorded(  # noqa: PLR0917 (fixtures)
+    root, asked, tmp_path, line, fails, words
+):
     if fails:
         (tmp_path / "fails").write_text(fails)
     with pytest.raises(change.ChangeError, match=words):
@@ -130,7 +132,7 @@ def test_what_fails_takes_the_password_back_and_is_not_noted(root, asked, tmp_pa
     assert importer.read_import_checksums(root) == {}
 
 
-def test_a_broken_dump_is_said(root, asked, tmp_path):
+def test_database_import_reports_a_truncated_dump_as_damaged(root, asked, tmp_path):
     path = dump(tmp_path)
     path.write_bytes(path.read_bytes()[:-12])
     with pytest.raises(change.ChangeError, match="the dump could not be imported: it is damaged"):
@@ -147,7 +149,9 @@ def test_a_broken_dump_is_said(root, asked, tmp_path):
         (FOREIGN + "include 'settings.webha.php';\n", False),
     ],
 )
-def test_settings_of_somebodys_include_ours_once(root, asked, tmp_path, before, changes):
+def test_import_adds_the_cluster_settings_include_to_an_unmanaged_settings_php_only_once(
+    root, asked, tmp_path, before, changes
+):
     path = root / DRUPAL.settings
     path.write_text(before)
     for _ in range(2):
@@ -170,7 +174,7 @@ def uploads(tmp_path: Path, **files: str) -> Path:
     return path
 
 
-def test_uploads_land_beside_those_that_are_there(root, tmp_path, capsys):
+def test_uploads_import_adds_new_files_without_overwriting_existing_ones(root, tmp_path, capsys):
     home = root / DRUPAL.uploads
     (home / "a").mkdir()
     (home / "a/x").write_text("mine")
@@ -185,7 +189,7 @@ def test_uploads_land_beside_those_that_are_there(root, tmp_path, capsys):
     assert not (root / "sites/default/.webha-files").exists()
 
 
-def test_uploads_that_did_not_all_arrive_are_not_taken(root, tmp_path):
+def test_uploads_import_adds_nothing_if_files_are_missing_from_the_transfer(root, tmp_path):
     with pytest.raises(change.ChangeError, match="1 of 2 uploads arrived on the volume, so none was imported"):
         importer.import_uploads(root, uploads(tmp_path, x="1"), "sha256:2", files=2)
     assert importer.read_import_checksums(root) == {}
@@ -194,7 +198,9 @@ def test_uploads_that_did_not_all_arrive_are_not_taken(root, tmp_path):
 
 @pytest.mark.parametrize("settings", [OURS, FOREIGN])
 @pytest.mark.parametrize("flat", [True, False])
-def test_a_site_goes_out(root, monkeypatch, tmp_path, settings, flat):
+def test_site_export_contains_code_uploads_and_database_but_no_managed_settings(
+    root, monkeypatch, tmp_path, settings, flat
+):
     monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
     (root / DRUPAL.settings).write_text(settings)
     (root / "sites/default/settings.webha.php").write_text("secrets")
@@ -213,7 +219,7 @@ def test_a_site_goes_out(root, monkeypatch, tmp_path, settings, flat):
     assert gzip.decompress((folder / exporter.DATABASE_ARCHIVE).read_bytes()) == b"CREATE TABLE x;\n"
 
 
-def test_an_export_that_fails_leaves_nothing(root, monkeypatch, tmp_path):
+def test_failed_site_export_leaves_no_temporary_folder(root, monkeypatch, tmp_path):
     monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
     fake_program(tmp_path / "bin", "mariadb-dump", "echo 'disk full' >&2; exit 2")
     with pytest.raises(change.ChangeError, match="disk full"):
@@ -221,7 +227,7 @@ def test_an_export_that_fails_leaves_nothing(root, monkeypatch, tmp_path):
     assert not (tmp_path / "out").exists()
 
 
-def test_drush_is_the_releases_own(root, tmp_path):
+def test_drush_runs_from_the_sites_release_as_www_data(root, tmp_path):
     with pytest.raises(change.ChangeError, match="composer require drush/drush"):
         drush_runner.run_drush(root, "10.0.0.250", ["status"])
     found = root / drush_runner.DRUSH_PATHS[0]
@@ -243,7 +249,7 @@ def test_drush_is_the_releases_own(root, tmp_path):
         ({"bin/drush": "sh"}, None),
     ],
 )
-def test_php_is_never_given_drushs_shell_launcher(tmp_path, scripts, entry_point):
+def test_drush_lookup_picks_the_php_entry_point_and_never_the_shell_launcher(tmp_path, scripts, entry_point):
     for name, interpreter in scripts.items():
         path = tmp_path / "vendor" / name
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -251,7 +257,7 @@ def test_php_is_never_given_drushs_shell_launcher(tmp_path, scripts, entry_point
     assert drush_runner.find_drush(tmp_path) == (entry_point and tmp_path / "vendor" / entry_point)
 
 
-def test_the_note_of_what_was_taken_is_json(root):
+def test_checksums_of_imported_database_and_uploads_are_recorded_as_json(root):
     importer.record_import(root, "database", "sha256:1")
     importer.record_import(root, "files", "sha256:2")
     assert json.loads((root / importer.IMPORT_RECORD_FILE).read_text()) == {"database": "sha256:1", "files": "sha256:2"}

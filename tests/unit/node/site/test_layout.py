@@ -25,7 +25,7 @@ def place(root, tmp_path, release=NEW, **more):
     return root / layout.RELEASES_DIR / release
 
 
-def test_a_placed_release_changes_nothing_that_is_served(root, tmp_path):
+def test_unpacking_a_new_release_does_not_change_the_served_site(root, tmp_path):
     home = place(root, tmp_path)
     assert layout.has_flat_layout(root)
     assert (root / "index.php").read_text().startswith(OLD)
@@ -33,14 +33,14 @@ def test_a_placed_release_changes_nothing_that_is_served(root, tmp_path):
     assert [path for path in home.rglob("*") if not path.is_symlink() and path.stat().st_mode & 0o022] == []
 
 
-def test_what_is_placed_is_not_placed_again(root, tmp_path):
+def test_already_unpacked_release_is_not_unpacked_again(root, tmp_path):
     home = place(root, tmp_path)
     (home / "index.php").write_text("as it is")
     place(root, tmp_path)
     assert (home / "index.php").read_text() == "as it is"
 
 
-def test_what_was_cut_off_is_placed_anew(root, tmp_path):
+def test_partly_unpacked_release_is_unpacked_again(root, tmp_path):
     home = place(root, tmp_path)
     (home / "core/lib/Drupal.php").unlink()
     (root / layout.RELEASES_DIR / f"{NEW}.json").unlink()
@@ -48,7 +48,7 @@ def test_what_was_cut_off_is_placed_anew(root, tmp_path):
     assert (home / "core/lib/Drupal.php").exists()
 
 
-def test_of_a_release_that_does_not_fit_nothing_stays(root, tmp_path, monkeypatch):
+def test_release_that_does_not_fit_on_the_volume_leaves_no_files(root, tmp_path, monkeypatch):
     def full(path, *_):
         path.touch()
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
@@ -60,7 +60,7 @@ def test_of_a_release_that_does_not_fit_nothing_stays(root, tmp_path, monkeypatc
 
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
-def test_a_projects_folder_is_served_and_the_rest_is_not(root, tmp_path, docroot):
+def test_composer_project_is_served_from_its_web_or_docroot_folder(root, tmp_path, docroot):
     archive(tmp_path / "a.tar.gz", NEW, docroot=docroot)
     place(root, tmp_path, docroot=docroot)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
@@ -69,7 +69,7 @@ def test_a_projects_folder_is_served_and_the_rest_is_not(root, tmp_path, docroot
     assert (root / layout.RELEASES_DIR / NEW / docroot / "sites").resolve() == root / "sites"
 
 
-def test_what_is_no_drupal_is_refused(root, tmp_path):
+def test_release_archive_without_index_php_is_refused(root, tmp_path):
     with pytest.raises(layout.LayoutError, match=r"no index\.php, neither"):
         place(root, tmp_path, names=("readme.txt",))
     assert layout.has_flat_layout(root)
@@ -86,17 +86,17 @@ def test_what_is_no_drupal_is_refused(root, tmp_path):
         {"core/up": "../core", "core/up/x": "../../../y"},
     ],
 )
-def test_an_archive_whose_links_lead_out_of_it_is_refused(root, tmp_path, links):
+def test_release_archive_with_symlinks_that_point_outside_it_is_refused(root, tmp_path, links):
     with pytest.raises(layout.LayoutError, match="leads out of it"):
         place(root, tmp_path, links=links)
 
 
-def test_links_within_a_release_are_kept(root, tmp_path):
+def test_symlinks_within_a_release_archive_are_kept(root, tmp_path):
     home = place(root, tmp_path, links={"vendor/bin/drush": "../autoload.php"})
     assert (home / "vendor/bin/drush").read_text() == f"{NEW} vendor/autoload.php"
 
 
-def test_what_is_not_the_releases_stays_at_the_top(root, tmp_path):
+def test_owners_own_file_in_the_docroot_survives_a_release_switch(root, tmp_path):
     (root / "google1.html").write_text("proof")
     place(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
@@ -105,7 +105,7 @@ def test_what_is_not_the_releases_stays_at_the_top(root, tmp_path):
     assert not (root / "google1.html").is_symlink()
 
 
-def test_a_name_of_somebodys_is_not_taken_from_him(root, tmp_path):
+def test_release_switch_does_not_overwrite_a_robots_txt_that_the_owner_replaced(root, tmp_path):
     place(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     (root / "robots.txt").unlink()
@@ -114,7 +114,7 @@ def test_a_name_of_somebodys_is_not_taken_from_him(root, tmp_path):
     assert (root / "robots.txt").read_text() == "mine"
 
 
-def test_modules_that_come_along_are_code(root, tmp_path):
+def test_modules_carried_over_to_a_new_release_lose_world_write_and_setuid_bits(root, tmp_path):
     """Nobody else may write them, and none of them becomes somebody."""
     tree(root, "mine", ("modules/x/x.module", "modules/x/bin/x"))
     (root / "modules/x").chmod(0o777)
@@ -125,26 +125,26 @@ def test_modules_that_come_along_are_code(root, tmp_path):
     assert (home / "modules/x/x.module").stat().st_mode & 0o7777 == 0o644
 
 
-def test_large_files_are_written_as_they_are_read(root, tmp_path, monkeypatch):
+def test_release_files_larger_than_the_buffer_limit_are_unpacked_correctly(root, tmp_path, monkeypatch):
     monkeypatch.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 4)
     home = place(root, tmp_path)
     assert (home / "core/lib/Drupal.php").read_text() == f"{NEW} core/lib/Drupal.php"
 
 
-def test_modules_come_along_to_a_release_that_is_core_alone(root, tmp_path):
+def test_drupal_core_update_carries_over_the_installed_modules_and_themes(root, tmp_path):
     tree(root, "mine", ("modules/contrib/x/x.module", "themes/y/y.theme"))
     home = place(root, tmp_path)
     assert (home / "modules/contrib/x/x.module").read_text().startswith("mine")
     assert (home / "themes/y/y.theme").exists()
 
 
-def test_a_project_with_modules_is_whole_as_it_is(root, tmp_path):
+def test_release_with_its_own_modules_does_not_inherit_the_previous_releases_modules(root, tmp_path):
     tree(root, "mine", ("modules/contrib/x/x.module",))
     home = place(root, tmp_path, names=(*CODE, "modules/contrib/z/z.module"))
     assert not (home / "modules/contrib/x").exists()
 
 
-def test_names_that_only_one_release_has_come_and_go(root, tmp_path):
+def test_file_that_only_one_release_has_is_served_only_while_that_release_is_active(root, tmp_path):
     place(root, tmp_path, names=(*CODE, "new.txt"))
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
@@ -154,7 +154,7 @@ def test_names_that_only_one_release_has_come_and_go(root, tmp_path):
     assert json.loads((root / layout.RELEASE_MARKER_FILE).read_text())["version"] == "11.1.9"
 
 
-def test_a_link_of_somebodys_in_our_place_is_refused(root):
+def test_unmanaged_folder_in_place_of_the_current_release_symlink_is_refused(root):
     (root / layout.CURRENT_LINK).mkdir()
     with pytest.raises(layout.LayoutError, match="is not a link from pyinfra-webha"):
         layout.get_current_release(root)
@@ -162,7 +162,7 @@ def test_a_link_of_somebodys_in_our_place_is_refused(root):
 
 @given(st.integers(0, 40))
 @settings(deadline=None)
-def test_an_adoption_that_is_cut_off_goes_on(tmp_path_factory, moves):
+def test_move_of_site_code_into_a_release_folder_resumes_after_an_interruption_at_any_rename(tmp_path_factory, moves):
     """At each rename; what is served meanwhile is the old release, or one name of it is missing."""
     path = tmp_path_factory.mktemp("v")
     (path / "www").mkdir()
@@ -193,7 +193,7 @@ def test_an_adoption_that_is_cut_off_goes_on(tmp_path_factory, moves):
     assert list(root.glob(".webha-new*")) == []
 
 
-def test_a_release_that_does_not_run_is_removed_whole_and_the_running_one_never(root, tmp_path):
+def test_inactive_release_is_removed_with_its_dump_but_the_active_release_cannot_be_removed(root, tmp_path):
     place(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)

@@ -36,7 +36,7 @@ def another_node():
     shutil.rmtree(layout.LOCAL_RELEASES_DIR)
 
 
-def test_a_release_of_the_nodes_disks_runs_from_there(root):
+def test_local_release_is_served_from_the_nodes_disk_and_archived_on_the_shared_volume(root):
     home = place(root)
     assert home.parent == layout.LOCAL_RELEASES_DIR
     assert (root / layout.RELEASES_DIR / f"{LOCAL}.tar.gz").exists()
@@ -47,7 +47,7 @@ def test_a_release_of_the_nodes_disks_runs_from_there(root):
     assert not layout.has_flat_layout(root)
 
 
-def test_and_goes_back_to_the_volume_and_returns(root):
+def test_site_can_switch_between_a_release_on_local_disk_and_one_on_the_shared_volume(root):
     site = Site(root, updates=0)
     place(root)
     changed(site)
@@ -57,7 +57,7 @@ def test_and_goes_back_to_the_volume_and_returns(root):
     assert layout.get_current_release(root) == LOCAL
 
 
-def test_another_node_unpacks_the_same_bytes_once(root):
+def test_second_node_unpacks_an_identical_copy_of_a_local_release_only_once(root):
     tree(root, "mine", ("modules/contrib/x/x.module",))
     home = place(root)
     before = {path.relative_to(home): path.read_bytes() for path in home.rglob("*") if path.is_file()}
@@ -72,7 +72,7 @@ def test_another_node_unpacks_the_same_bytes_once(root):
     assert (home / "index.php").read_text() == "as it is"
 
 
-def test_what_was_cut_off_there_is_unpacked_anew(root):
+def test_partly_unpacked_release_on_the_local_disk_is_unpacked_again(root):
     home = place(root)
     (layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").unlink()
     (home / "index.php").unlink()
@@ -80,7 +80,7 @@ def test_what_was_cut_off_there_is_unpacked_anew(root):
     assert (home / "index.php").exists()
 
 
-def test_a_release_that_the_volume_has_lost_is_said(root):
+def test_local_release_whose_archive_is_missing_from_the_shared_volume_is_an_error(root):
     place(root)
     another_node()
     local_releases.get_archive_path(root, LOCAL).unlink()
@@ -89,7 +89,7 @@ def test_a_release_that_the_volume_has_lost_is_said(root):
         local_releases.ensure_local_copy(root, LOCAL)
 
 
-def test_one_that_cannot_be_unpacked_leaves_nothing(root):
+def test_corrupt_release_archive_leaves_no_files_on_the_local_disk(root):
     place(root)
     another_node()
     local_releases.get_archive_path(root, LOCAL).write_text("broken")
@@ -98,7 +98,7 @@ def test_one_that_cannot_be_unpacked_leaves_nothing(root):
     assert [one.name for one in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
 
 
-def test_removed_it_is_gone_from_both(root):
+def test_removing_a_local_release_deletes_it_from_the_disk_and_the_shared_volume(root):
     place(root)
     release_store.remove_release(root, LOCAL)
     assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
@@ -118,7 +118,7 @@ SITES = (*CODE, "sites/default/settings.php", "sites/default/files/a.png")
 
 @pytest.mark.parametrize("release", [NEW, LOCAL])
 @pytest.mark.parametrize("docroot", ["", "web"])
-def test_the_first_release_of_an_empty_volume(empty, release, docroot):
+def test_first_release_on_an_empty_volume_is_served_with_shared_settings_and_uploads(empty, release, docroot):
     place(empty, release, names=SITES, docroot=docroot)
     first_release.activate_first_release(empty, release)
     assert (empty / "index.php").read_text() == f"{release} index.php"
@@ -132,7 +132,7 @@ def test_the_first_release_of_an_empty_volume(empty, release, docroot):
     assert not (empty / first_release.STAGING_DIR).exists()
 
 
-def test_a_beginning_that_was_cut_off_goes_on(empty, monkeypatch):
+def test_interrupted_activation_of_the_first_release_can_be_resumed(empty, monkeypatch):
     place(empty, names=SITES)
     with monkeypatch.context() as patch:
         patch.setattr(layout, "switch_release", lambda *_: (_ for _ in ()).throw(OSError("cut")))
@@ -148,7 +148,7 @@ def test_a_beginning_that_was_cut_off_goes_on(empty, monkeypatch):
     ("begun", "words"),
     [(False, "during this run: robots.txt"), (True, "already exists")],
 )
-def test_a_name_of_somebodys_stops_it(empty, begun, words):
+def test_first_release_is_refused_if_an_unmanaged_file_in_the_docroot_is_in_the_way(empty, begun, words):
     place(empty)
     (empty / "robots.txt").write_text("mine")
     if begun:
@@ -159,7 +159,7 @@ def test_a_name_of_somebodys_stops_it(empty, begun, words):
     assert not os.path.lexists(empty / layout.CURRENT_LINK)
 
 
-def test_what_version_03_had_half_moved_to_the_top_is_begun_anew(empty):
+def test_first_release_half_installed_by_version_0_3_is_installed_again(empty):
     """It wrote a release into the staging folder, noted that it was whole, and moved it name after name."""
     place(empty)
     staging = empty / first_release.STAGING_DIR
@@ -171,7 +171,7 @@ def test_what_version_03_had_half_moved_to_the_top_is_begun_anew(empty):
     assert not staging.exists()
 
 
-def test_a_daemons_own_mask_takes_nothing_from_the_web_server(root):
+def test_local_release_is_world_readable_even_if_unpacked_with_a_strict_umask(root):
     place(root)
     another_node()
     before = os.umask(0o077)
@@ -187,7 +187,7 @@ def test_a_daemons_own_mask_takes_nothing_from_the_web_server(root):
         assert path.stat().st_mode & 0o777 == 0o755
 
 
-def test_another_release_of_the_same_name_is_not_taken_for_it(root):
+def test_local_copy_of_a_release_with_the_same_name_but_another_checksum_is_outdated(root):
     """A node that was away while it was removed, and placed anew with other modules."""
     home = place(root)
     before = json.loads((layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").read_text())
@@ -201,26 +201,26 @@ def test_another_release_of_the_same_name_is_not_taken_for_it(root):
     assert home.exists()
 
 
-def test_what_is_kept_of_another_place_is_roots_alone(root):
+def test_release_archive_and_its_bundled_settings_are_accessible_only_to_root(root):
     home = place(root, names=(*CODE, "sites/default/settings.php"))
     assert (home / layout.BUNDLED_SHARED_DIR).stat().st_mode & 0o777 == 0o700
     assert local_releases.get_archive_path(root, LOCAL).stat().st_mode & 0o777 == 0o600
 
 
 @pytest.mark.parametrize("name", ["../x", "a/b", ".x-local", "/etc"])
-def test_no_name_of_a_release_leads_elsewhere(root, name):
+def test_release_name_with_a_slash_or_leading_dot_is_rejected(root, name):
     with pytest.raises(layout.LayoutError, match="is not a valid name of a release"):
         layout.get_release_dir(root, name)
 
 
-def test_a_releases_own_sites_is_not_served(root):
+def test_sites_folder_bundled_in_a_release_archive_is_not_served(root):
     place(root, names=(*CODE, "sites/default/default.settings.php"))
     changed(Site(root, updates=0))
     assert (layout.get_release_dir(root, LOCAL) / layout.BUNDLED_SHARED_DIR).is_dir()
     assert not os.path.lexists(root / layout.BUNDLED_SHARED_DIR)
 
 
-def test_unpacking_records_its_progress_and_a_damaged_archive_is_an_error(root, monkeypatch):
+def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archive(root, monkeypatch):
     place(root)
     another_node()
     written = []
@@ -237,7 +237,7 @@ def test_unpacking_records_its_progress_and_a_damaged_archive_is_an_error(root, 
 
 
 @pytest.mark.parametrize("fetching", [False, True])
-def test_the_keeper_leaves_unpacking_to_a_unit_without_its_time_limit(root, monkeypatch, fetching):
+def test_mount_service_starts_a_separate_systemd_unit_to_unpack_a_missing_release(root, monkeypatch, fetching):
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", root.parent / "note")
     monkeypatch.setattr(web_server, "APACHE_PID_FILE", root.parent / "no-apache")
     place(root)

@@ -46,7 +46,7 @@ def place(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_whatever_modes_and_owners_an_archive_has_the_release_has_those_of_code(place, tmp_path, form):
+def test_unpacked_release_gets_standard_modes_and_owner_regardless_of_the_archive(place, tmp_path, form):
     long = f"closed/{'ñ' * 90}.txt"
     home = place(
         form,
@@ -77,14 +77,14 @@ def test_whatever_modes_and_owners_an_archive_has_the_release_has_those_of_code(
         [link("p/q/d", "../.."), link("x", "p/q/d/../../../outside")],
     ],
 )
-def test_what_reaches_out_or_is_no_file_is_refused_and_nothing_of_it_stays(place, tmp_path, form, members):
+def test_release_archive_with_path_traversal_or_special_files_is_refused_and_cleaned_up(place, tmp_path, form, members):
     with pytest.raises(layout.LayoutError):
         place(form, *members)
     assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
     assert not list(tmp_path.rglob("outside"))
 
 
-def test_a_disk_that_is_full_is_said_by_the_first_thing_that_failed(place, tmp_path, monkeypatch):
+def test_unpacking_a_release_on_a_full_disk_reports_tars_first_error(place, tmp_path, monkeypatch):
     lines = (
         "tar: core: Cannot mkdir: No space left on device",
         "tar: core/a: Cannot open: No such file or directory",

@@ -67,7 +67,7 @@ def ask(node, capsys, monkeypatch):
     return lambda **what: asked(node, capsys, monkeypatch, **what)
 
 
-def test_an_update_and_the_way_back(node, ask):
+def test_node_updates_the_site_and_rolls_it_back_with_its_database(node, ask):
     assert ask(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
     assert web_server.SERVED_RELEASE_FILE.read_text() == layout.get_current_release(node) == NEW
     done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
@@ -84,7 +84,7 @@ def test_an_update_and_the_way_back(node, ask):
     )
 
 
-def test_a_failed_update_is_told_with_its_words(node, ask):
+def test_failed_database_update_rolls_back_and_reports_the_applications_error(node, ask):
     (node.parent / "notes/update").write_text('{"wrong": ["system 1: no such table"], "closed": true}')
     assert ask(do="update", release=NEW, before=OLD) == {
         "running": OLD,
@@ -106,7 +106,7 @@ def test_a_failed_update_is_told_with_its_words(node, ask):
     ],
     ids=["well", "does nothing", "fails"],
 )
-def test_its_own_drush_updates_the_database(node, ask, does, why):
+def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails(node, ask, does, why):
     notes = node.parent / "notes"
     (notes / "updatedb").write_text(does.format(notes=notes))
     own = layout.get_release_dir(node, NEW) / "vendor/bin/drush"
@@ -122,7 +122,7 @@ def test_its_own_drush_updates_the_database(node, ask, does, why):
     assert "update" not in done
 
 
-def test_code_that_dies_changes_nothing_and_its_first_words_are_told(node, ask):
+def test_php_fatal_error_in_a_new_release_is_reported_and_changes_nothing(node, ask):
     (node.parent / "notes/look").write_text("PHP Fatal error: too old in x.php\n#0 main\n")
     with pytest.raises(
         SystemExit, match=r"^the code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
@@ -131,7 +131,7 @@ def test_code_that_dies_changes_nothing_and_its_first_words_are_told(node, ask):
     assert layout.has_flat_layout(node)
 
 
-def test_a_dump_that_fails_opens_the_site_again(node, ask):
+def test_failed_database_dump_before_an_update_takes_the_site_out_of_maintenance_mode(node, ask):
     fake_program(node.parent / "bin", "mariadb-dump", "echo 'disk full' >&2; exit 2")
     assert ask(do="update", release=NEW, before=OLD)["why"] == "the database drupal could not be dumped: disk full"
     done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
@@ -139,14 +139,14 @@ def test_a_dump_that_fails_opens_the_site_again(node, ask):
     assert list((node / layout.RELEASES_DIR).glob("*.sql.gz*")) == []
 
 
-def test_what_was_cut_off_is_gone_back_from_first(node, ask):
+def test_node_reverts_an_interrupted_site_update_only_once(node, ask):
     ask(do="update", release=NEW, before=OLD)
     journal.write_entry(node, journal.Journal(OLD, NEW, "updating", schema=True, closed=True))
     assert ask(do="return") == {"running": OLD, "before": NEW, "why": ""}
     assert ask(do="return") == {}
 
 
-def test_apache_reads_anew_once(ask, monkeypatch):
+def test_apache_is_reloaded_only_once_per_release_change(ask, monkeypatch):
     told = []
     monkeypatch.setattr(os, "kill", lambda pid, number: told.append((pid, number)))
     web_server.APACHE_PID_FILE.write_text("77\n")
@@ -158,7 +158,7 @@ def test_apache_reads_anew_once(ask, monkeypatch):
     assert told == [(77, signal.SIGUSR1)] * 2
 
 
-def test_another_process_is_waited_for_and_not_for_ever(ask, monkeypatch, capsys):
+def test_site_update_is_refused_if_another_run_holds_the_lock_past_the_timeout(ask, monkeypatch, capsys):
     monkeypatch.setattr(program, "LOCK_TIMEOUT_SECONDS", 0)
 
     def busy(*_):
@@ -170,14 +170,14 @@ def test_another_process_is_waited_for_and_not_for_ever(ask, monkeypatch, capsys
     assert capsys.readouterr().err.startswith("refused: another run is still changing the site's release")
 
 
-def test_a_failed_drush_passes_on_its_status_and_names_it(ask, monkeypatch, capsys):
+def test_failed_drush_command_prints_and_returns_its_exit_status(ask, monkeypatch, capsys):
     monkeypatch.setattr(program.drush_runner, "run_drush", lambda *_: 3)
     with pytest.raises(SystemExit, match=r"^3$"):
         ask(do="drush", words=["status"])
     assert capsys.readouterr().err == "drush exited with status 3\n"
 
 
-def test_an_imported_site_has_to_serve_a_page_where_a_web_server_runs(node, monkeypatch):
+def test_front_page_is_checked_after_an_import_only_if_apache_is_running(node, monkeypatch):
     def broken(*_, **__):
         raise ChangeError("this node's page answers 500: no such table")
 

@@ -9,7 +9,9 @@ from webha_node.site import application
 
 
 @pytest.mark.parametrize("mode", [0o700, 0o770])
-def test_the_web_server_can_read_it_whoever_has_made_its_folder(tmp_path, monkeypatch, mode):
+def test_marker_file_of_a_running_database_restore_is_world_readable_and_removed_afterwards(
+    tmp_path, monkeypatch, mode
+):
     note = tmp_path / "site.restoring"
     monkeypatch.setattr(application, "RESTORE_PID_FILE", note)
     tmp_path.chmod(mode)

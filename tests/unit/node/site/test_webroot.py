@@ -34,14 +34,14 @@ def lies(name):
     return (webroot.get_document_root() / name).resolve()
 
 
-def test_a_file_of_the_release_comes_from_the_disk_and_an_upload_from_the_volume(root):
+def test_document_root_serves_code_from_the_local_disk_and_uploads_from_the_shared_volume(root):
     webroot.update_document_root(root)
     assert lies("core/lib/Drupal.php") == layout.LOCAL_RELEASES_DIR / LOCAL / "core/lib/Drupal.php"
     assert lies("sites/default/files/a.png") == root / "sites/default/files/a.png"
     assert not [one.name for one in webroot.get_document_root().iterdir() if one.name.startswith(".webha")]
 
 
-def test_what_an_owner_puts_into_the_docroot_is_served_and_wins_over_the_release(root):
+def test_file_that_the_owner_adds_to_the_docroot_is_served_and_overrides_the_release(root):
     webroot.update_document_root(root)
     assert served("robots.txt") == f"{LOCAL} robots.txt"
     (root / "proof.html").write_text("proof")
@@ -56,7 +56,7 @@ def test_what_an_owner_puts_into_the_docroot_is_served_and_wins_over_the_release
     assert not (webroot.get_document_root() / "proof.html").is_symlink()
 
 
-def test_it_follows_the_release_that_runs_and_comes_back(root):
+def test_document_root_follows_each_switch_of_the_active_release(root):
     place(root, NEXT, docroot="web")
     for release in (NEXT, LOCAL, NEXT):
         layout.switch_release(root, release)
@@ -65,7 +65,7 @@ def test_it_follows_the_release_that_runs_and_comes_back(root):
         assert [one.name for one in (layout.LOCAL_RELEASES_DIR / webroot.LINK_DIRS_NAME).iterdir()] == [release]
 
 
-def test_of_code_on_the_volume_it_is_the_docroot(root):
+def test_document_root_points_to_the_shared_volume_if_the_release_is_stored_there(root):
     webroot.update_document_root(root)
     place(root, NEW)
     layout.switch_release(root, NEW)
@@ -74,7 +74,7 @@ def test_of_code_on_the_volume_it_is_the_docroot(root):
     assert all((webroot.get_document_root() / name).exists() for name in CODE)
 
 
-def test_a_release_that_is_not_on_this_disk_leaves_it_as_it_is(root):
+def test_document_root_is_unchanged_if_the_active_release_is_missing_from_the_local_disk(root):
     webroot.update_document_root(root)
     layout.replace_symlink(root / layout.CURRENT_LINK, str(layout.LOCAL_RELEASES_DIR / NEXT))
     with pytest.raises(layout.LayoutError):

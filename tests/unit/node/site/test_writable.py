@@ -50,7 +50,7 @@ def activate(root, release=None):
     return webroot.get_document_root()
 
 
-def test_a_running_release_gets_folders_on_the_volume_that_start_with_its_files(root, configure):
+def test_writable_folders_are_created_on_the_shared_volume_with_the_releases_files(root, configure):
     configure(FOLDERS)
     served = activate(root)
     targets = {name: root / writable.get_volume_path(WORDPRESS, name, kind) for name, kind in FOLDERS.items()}
@@ -59,7 +59,7 @@ def test_a_running_release_gets_folders_on_the_volume_that_start_with_its_files(
     assert run_probe(WritableLinks(), root=str(root)) == {name: str(target) for name, target in targets.items()}
 
 
-def test_only_folders_that_are_backed_up_are_in_the_shared_directory():
+def test_public_and_private_writable_folders_are_stored_apart_from_cache_and_backup_folders():
     parents = {kind: writable.get_volume_path(WORDPRESS, "a", kind).split("/")[0] for kind in writable.KINDS}
     assert parents == {
         "public": ".webha-site",
@@ -69,7 +69,7 @@ def test_only_folders_that_are_backed_up_are_in_the_shared_directory():
     }
 
 
-def test_written_files_survive_an_update_and_a_change_of_the_kind(root, configure):
+def test_files_in_a_writable_folder_survive_a_site_update_and_a_change_of_folder_type(root, configure):
     configure(FOLDERS)
     (activate(root) / "wp-content/wflogs/config.php").write_text("written")
     add_release(root, "2-local")
@@ -77,7 +77,7 @@ def test_written_files_survive_an_update_and_a_change_of_the_kind(root, configur
     assert (activate(root, "2-local") / "wp-content/wflogs/config.php").read_text() == "written"
 
 
-def test_a_folder_that_is_no_longer_listed_is_code_again(root, configure):
+def test_folder_removed_from_writable_folders_reverts_to_the_releases_content(root, configure):
     configure(FOLDERS)
     (activate(root) / "wp-content/wflogs/uploaded.php").write_text("")
     configure({})
@@ -87,7 +87,7 @@ def test_a_folder_that_is_no_longer_listed_is_code_again(root, configure):
     assert run_probe(WritableLinks(), root=str(root)) == {}
 
 
-def test_a_project_can_have_a_folder_beside_its_docroot(root, configure):
+def test_writable_folder_can_be_outside_the_docroot_of_a_project(root, configure):
     add_release(root, "2-local", docroot="public")
     configure({"../storage": "private"})
     activate(root, "2-local")
@@ -96,13 +96,13 @@ def test_a_project_can_have_a_folder_beside_its_docroot(root, configure):
 
 
 @pytest.mark.parametrize("folder", ["../storage", "index.php"])
-def test_a_path_that_cannot_be_a_folder_of_the_release_is_refused(root, configure, folder):
+def test_writable_folder_that_is_a_file_or_outside_the_release_is_refused(root, configure, folder):
     configure({folder: "private"})
     with pytest.raises(LayoutError, match=f"writable_folders has {folder}"):
         activate(root)
 
 
-def test_an_export_has_the_files_that_are_backed_up_and_no_links(root, configure, tmp_path):
+def test_site_export_includes_writable_folders_except_caches_and_has_no_symlinks(root, configure, tmp_path):
     configure(FOLDERS)
     served = activate(root)
     for name in FOLDERS:
@@ -114,7 +114,7 @@ def test_an_export_has_the_files_that_are_backed_up_and_no_links(root, configure
     assert written == {"site/wp-content/wflogs/written", "site/exports/written"}
 
 
-def test_apache_gets_the_top_level_htaccess_only_if_it_has_rules_of_the_owner(root):
+def test_apache_gets_the_top_level_htaccess_only_if_it_has_custom_rules(root):
     add_release(root, "2-local", (*CODE, ".htaccess"))
     original = layout.LOCAL_RELEASES_DIR / "2-local/.htaccess"
     original.write_text(STANDARD_RULES)
@@ -136,12 +136,12 @@ def test_the_adapted_htaccess_keeps_every_line_of_the_original_in_order(text):
     assert all(line in lines for line in text.splitlines())
 
 
-def test_drupals_own_htaccess_is_recognised_despite_comments_and_line_endings():
+def test_drupals_stock_htaccess_is_recognised_despite_comments_and_line_endings():
     template = "# Settings\nRewriteEngine on\nRewriteRule ^ index.php [L]\n"
     assert adapt_top_level_file("RewriteEngine  on\r\n# mine\r\nRewriteRule ^ index.php [L]", template, DRUPAL) is None
 
 
-def test_an_empty_folder_takes_the_files_of_a_later_release(root, configure):
+def test_empty_writable_folder_is_filled_with_the_files_of_a_later_release(root, configure):
     configure(FOLDERS)
     activate(root)
     add_release(root, "2-local", (*CODE, "exports/a.csv"))
@@ -149,7 +149,7 @@ def test_an_empty_folder_takes_the_files_of_a_later_release(root, configure):
     assert (webroot.get_document_root() / "exports/a.csv").is_file()
 
 
-def test_a_symlink_of_the_owner_keeps_its_files_and_comes_back(root, configure):
+def test_symlink_listed_in_writable_folders_keeps_its_files_and_is_restored_when_unlisted(root, configure):
     link = layout.get_release_dir(root, layout.get_current_release(root)) / "wp-content/gallery"
     link.symlink_to("plugins/a")
     configure({"wp-content/gallery": "public"})

@@ -25,12 +25,12 @@ COMPLETE = ("index.php", "core/", "core/install.php", "core/lib/Drupal.php", "ve
 @pytest.mark.parametrize(
     ("archive", "checksum"), [("/root/d.tar.gz", None), ("/root/d.tar.gz", "sha256:1"), ("https://x/d.tgz", "sha256:1")]
 )
-def test_somebodys_release_is_taken(archive, checksum):
+def test_drupal_archive_setting_accepts_a_local_file_or_a_url_with_a_checksum(archive, checksum):
     assert build_configured_release(archive, checksum) == Release(archive, checksum)
 
 
 @pytest.mark.parametrize("archive", ["https://x/d.tar.gz", "http://x/d.tar.gz"])
-def test_a_url_needs_a_checksum(archive):
+def test_drupal_archive_url_without_a_checksum_is_refused(archive):
     with pytest.raises(ReleaseError, match="set drupal_checksum"):
         build_configured_release(archive, None)
 
@@ -38,7 +38,7 @@ def test_a_url_needs_a_checksum(archive):
 @pytest.mark.parametrize(
     ("archive", "url"), [("http://x/d", True), ("https://x/d", True), ("/http/d", False), ("d.tar.gz", False)]
 )
-def test_only_http_is_fetched(archive, url):
+def test_only_http_and_https_release_archives_count_as_urls(archive, url):
     assert Release(archive, None).is_url is url
 
 
@@ -63,7 +63,7 @@ def release(path, mode="w:gz"):
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
 @pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
-def test_the_right_archive_is_taken_by_its_checksum(tmp_path, mode, algorithm):
+def test_release_archive_with_a_matching_checksum_is_accepted_in_any_compression(tmp_path, mode, algorithm):
     path = release(tmp_path / "d.tar", mode)
     checksum = f"{algorithm}:{hashlib.new(algorithm, path.read_bytes()).hexdigest()}"
     assert verify_archive(path, checksum) == checksum
@@ -71,31 +71,31 @@ def test_the_right_archive_is_taken_by_its_checksum(tmp_path, mode, algorithm):
     assert compute_file_checksum(path, algorithm) == checksum
 
 
-def test_an_archive_without_a_checksum_is_named_by_its_sha256(tmp_path):
+def test_release_archive_without_a_configured_checksum_is_identified_by_its_sha256(tmp_path):
     path = release(tmp_path / "d.tar.gz")
     assert verify_archive(path, None) == compute_file_checksum(path, "sha256")
 
 
 @pytest.mark.parametrize("checksum", ["sha256:" + "0" * 64, "sha512:" + "0" * 128, "sha256:", "sha256"])
-def test_another_checksum_is_refused(tmp_path, checksum):
+def test_release_archive_with_a_wrong_checksum_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="has the checksum sha"):
         verify_archive(release(tmp_path / "d.tar.gz"), checksum)
 
 
 @pytest.mark.parametrize("checksum", ["md4:00", "00", "", ":00"])
-def test_an_unknown_kind_of_checksum_is_refused(tmp_path, checksum):
+def test_release_checksum_with_an_unknown_algorithm_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="expected sha256"):
         verify_archive(release(tmp_path / "d.tar.gz"), checksum or "none")
 
 
 @pytest.mark.parametrize("name", ["missing.tar.gz", "."])
-def test_a_missing_file_is_refused(tmp_path, name):
+def test_missing_release_archive_is_refused(tmp_path, name):
     with pytest.raises(ReleaseError, match="no such file"):
         verify_archive(tmp_path / name, None)
 
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
-def test_a_truncated_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
+def test_truncated_release_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
     whole = release(tmp_path / "whole", mode).read_bytes()
     for part in (0.02, 0.3, 0.6):
         path = tmp_path / "cut"
@@ -105,7 +105,7 @@ def test_a_truncated_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
 
 
 @pytest.mark.parametrize("packed", [gzip.compress, lzma.compress, bz2.compress], ids=["gz", "xz", "bz2"])
-def test_an_archive_damaged_anywhere_is_refused(tmp_path, packed):
+def test_release_archive_corrupted_at_any_offset_is_refused(tmp_path, packed):
     plain = io.BytesIO()
     with tarfile.open(fileobj=plain, mode="w") as tar:
         for number in range(8):
@@ -131,12 +131,12 @@ def test_an_archive_damaged_anywhere_is_refused(tmp_path, packed):
         ([], "is empty"),
     ],
 )
-def test_what_is_no_complete_release_in_one_folder_is_refused(tmp_path, names, words):
+def test_incomplete_drupal_archive_or_one_with_path_traversal_is_refused(tmp_path, names, words):
     with pytest.raises(ReleaseError, match=words):
         verify_archive(archive(tmp_path / "d.tar.gz", names), None)
 
 
-def test_names_that_only_look_like_a_way_out_are_taken(tmp_path):
+def test_release_archive_may_contain_harmless_file_names_with_consecutive_dots(tmp_path):
     names = ["drupal/", *(f"drupal/{name}" for name in COMPLETE), "drupal/core/a..b", "drupal/core/..."]
     assert verify_archive(archive(tmp_path / "d.tar.gz", names), None).startswith("sha256:")
 
@@ -145,7 +145,7 @@ def test_names_that_only_look_like_a_way_out_are_taken(tmp_path):
     ("content", "version"),
     [(b"<?php class Drupal { const VERSION = '11.4.7';", "11.4.7"), (b"<?php", None), (None, None)],
 )
-def test_the_version_is_what_the_archives_code_says(tmp_path, content, version):
+def test_drupal_version_is_read_from_core_lib_drupal_php_in_the_archive(tmp_path, content, version):
     path = tmp_path / "d.tar.gz"
     with tarfile.open(path, "w:gz") as tar:
         for name in ("d/core/tests/core/lib/Drupal.php", "d/core/lib/Drupal.php"):
@@ -158,7 +158,7 @@ def test_the_version_is_what_the_archives_code_says(tmp_path, content, version):
 
 
 @pytest.mark.parametrize("version", ["../../x", "/etc/x", "11.2.10 x", ""])
-def test_a_version_that_is_none_names_no_release(tmp_path, version):
+def test_malformed_version_string_in_a_drupal_archive_is_ignored(tmp_path, version):
     path = tmp_path / "d.tar"
     with tarfile.open(path, "w") as tar:
         text = f"const VERSION = '{version}';".encode()
@@ -168,7 +168,7 @@ def test_a_version_that_is_none_names_no_release(tmp_path, version):
     assert read_archive_version(path) is None
 
 
-def test_an_archive_that_ends_within_the_file_of_its_version_is_called_broken(tmp_path):
+def test_archive_truncated_inside_drupals_version_file_is_reported_as_broken(tmp_path):
     path = tmp_path / "d.tar"
     with tarfile.open(path, "w") as tar:
         info = tarfile.TarInfo("d/core/lib/Drupal.php")
@@ -179,13 +179,13 @@ def test_an_archive_that_ends_within_the_file_of_its_version_is_called_broken(tm
         verify_archive(path, None)
 
 
-def test_a_broken_archive_is_judged_where_it_is_verified(tmp_path):
+def test_reading_the_version_of_a_corrupt_archive_returns_none_instead_of_failing(tmp_path):
     (tmp_path / "d.tar.gz").write_bytes(b"\x1f\x8b\x08" + bytes(4000))
     assert read_archive_version(tmp_path / "d.tar.gz") is None
 
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
-def test_a_project_that_composer_has_built_is_a_release(tmp_path, docroot):
+def test_composer_built_drupal_project_is_accepted_as_a_release_archive(tmp_path, docroot):
     names = [f"p/{one}" if one.startswith("vendor") else f"p/{docroot}/{one}" for one in COMPLETE]
     path = archive(tmp_path / "p.tar.gz", names)
     assert verify_archive(path, None) == compute_file_checksum(path)

@@ -40,7 +40,7 @@ def checksum_of(tmp_path: Path) -> str:
     return compute_file_checksum(tmp_path / "www" / "release.tar", "sha512")
 
 
-def test_is_fetched_once_and_then_taken_from_the_cache(url: str, tmp_path: Path) -> None:
+def test_release_is_downloaded_once_and_then_taken_from_the_cache(url: str, tmp_path: Path) -> None:
     release = Release(url, checksum_of(tmp_path))
     first = download.download_release(release)
     assert verify_archive(first, release.checksum) == release.checksum
@@ -48,13 +48,13 @@ def test_is_fetched_once_and_then_taken_from_the_cache(url: str, tmp_path: Path)
     assert _Quiet.asked == 1
 
 
-def test_is_not_kept_when_it_is_another_one(url: str, tmp_path: Path) -> None:
+def test_downloaded_release_with_a_wrong_checksum_is_not_cached(url: str, tmp_path: Path) -> None:
     with pytest.raises(ReleaseError, match="has the checksum"):
         download.download_release(Release(url, "sha512:" + "0" * 128))
     assert list((tmp_path / "cache").iterdir()) == []
 
 
-def test_that_is_not_there_is_an_error_that_says_what_to_do(url: str, tmp_path: Path) -> None:
+def test_missing_release_url_gives_an_error_that_suggests_a_manual_download(url: str, tmp_path: Path) -> None:
     with pytest.raises(ReleaseError, match="download it and set drupal_archive to the file"):
         download.download_release(Release(url + ".no", checksum_of(tmp_path)))
 
@@ -85,7 +85,9 @@ def answers(monkeypatch: pytest.MonkeyPatch, answer: bytes | Exception) -> None:
     download._fetch_feed.cache_clear()
 
 
-def test_the_release_is_the_lists(monkeypatch: pytest.MonkeyPatch, said: list[str]) -> None:
+def test_drupal_version_is_chosen_from_drupal_orgs_release_feed(
+    monkeypatch: pytest.MonkeyPatch, said: list[str]
+) -> None:
     answers(monkeypatch, LIST)
     release = download.choose_release(WISH, 13, ASKED, has_release=False)
     assert release is not None
@@ -101,7 +103,7 @@ def test_the_release_is_the_lists(monkeypatch: pytest.MonkeyPatch, said: list[st
         (b"<html/>", "could not be asked (updates.drupal.org did not answer with a list"),
     ],
 )
-def test_without_the_list_the_default_is_taken_and_said(
+def test_unavailable_release_feed_falls_back_to_the_default_drupal_with_a_notice(
     monkeypatch: pytest.MonkeyPatch, said: list[str], answer: bytes | Exception, why: str
 ) -> None:
     answers(monkeypatch, answer)
@@ -112,7 +114,9 @@ def test_without_the_list_the_default_is_taken_and_said(
     assert "the newest on 2026-07-15" in said[0]
 
 
-def test_the_list_is_not_asked_without_need(monkeypatch: pytest.MonkeyPatch, said: list[str]) -> None:
+def test_drupal_release_feed_is_not_fetched_if_disabled_or_a_release_is_already_known(
+    monkeypatch: pytest.MonkeyPatch, said: list[str]
+) -> None:
     answers(monkeypatch, AssertionError("asked"))
     assert download.choose_release(WISH, 13, ASKED, has_release=True) is None
     assert download.choose_release(replace(WISH, archive="/d.tar"), 13, ASKED, has_release=False) == Release(
@@ -123,7 +127,7 @@ def test_the_list_is_not_asked_without_need(monkeypatch: pytest.MonkeyPatch, sai
     assert "drupal_feed is not set" in said[0]
 
 
-def test_two_names_for_the_release_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_setting_both_drupal_archive_and_drupal_version_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     answers(monkeypatch, AssertionError("asked"))
     with pytest.raises(ReleaseError, match="both say which release"):
         download.choose_release(replace(WISH, archive="/d.tar", version="11.4.7"), 13, ASKED, has_release=False)

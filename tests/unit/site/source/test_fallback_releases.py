@@ -32,7 +32,7 @@ def outdated(releases: dict[str, Any] | None, today: date) -> list[str]:
     ]  # fmt: skip
 
 
-def test_no_default_is_three_months_older_than_the_project():
+def test_no_default_drupal_release_is_insecure_or_three_months_older_than_the_last_commit():
     asked = subprocess.run(["git", "log", "-1", "--format=%cs"], cwd=ROOT, capture_output=True, text=True, check=False)
     released = date.fromisoformat(asked.stdout.strip()) if asked.returncode == 0 else date.today()  # a copy without git
     assert outdated(DEFAULTS["drupal_releases"], released) == []
@@ -46,7 +46,7 @@ def test_no_default_is_three_months_older_than_the_project():
         *((one, False) for one in ("11.4.14", "10.6.23", "11.3.23", "11.5.0", "12.0.0", None)),
     ],
 )
-def test_the_hole_of_november_2026_is_known_without_the_list(number, is_holed):
+def test_drupal_versions_with_the_november_2026_vulnerability_are_known_offline(number, is_holed):
     assert feed.is_known_insecure(number) == is_holed
 
 
@@ -54,32 +54,32 @@ def wish(**changes: Any) -> feed.ReleaseSettings:
     return feed.ReleaseSettings(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip  # noqa: E501
 
 
-def test_without_the_list_and_a_default_the_run_says_what_to_set():
+def test_without_a_release_feed_or_default_drupal_the_error_says_to_set_drupal_archive():
     with pytest.raises(ReleaseError, match="fetch a release and set drupal_archive"):
         feed.choose_fallback_release(wish(), "no", TODAY)
     named = feed.choose_fallback_release(wish(version="11.4.14", checksum=SUM), "no", TODAY)
     assert named[0] == Release("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", SUM)
 
 
-def test_a_default_that_somebody_keeps_is_taken_and_its_hole_said():
+def test_insecure_default_drupal_kept_in_old_settings_is_used_with_a_warning():
     release, notes = feed.choose_fallback_release(wish(default=OF_BEFORE["13"]), "no", TODAY)
     assert release == Release(*OF_BEFORE["13"][:2])
     assert "Drupal 11.4.4 is INSECURE" in notes[-1]
 
 
-def test_bare_nodes_are_left_alone_where_no_release_is_known():
+def test_first_drupal_deploy_is_refused_before_any_change_if_no_release_is_known():
     with pytest.raises(PyinfraError, match="set drupal_archive"):
         prepare("tasks/drupal.py", drupal_releases=None)
     assert "Drupal: site settings and installation" in prepare("tasks/drupal.py", drupal_releases=OF_BEFORE).operations
 
 
-def test_a_restore_needs_no_release_for_the_site_brings_its_own():
+def test_restore_from_backup_needs_no_configured_drupal_release():
     there = {"drupal_releases": None, "backup_target": "/mnt/points", "confirm": "hacloud"}
     assert "Drupal: site settings and installation" in prepare("tasks/restore.py", **there).operations
 
 
 @pytest.mark.parametrize("left_out", ["mdhash", "md5"])
-def test_the_archives_sum_is_read_where_the_list_has_it(left_out):
+def test_drupal_checksum_is_read_from_either_md5_field_of_the_release_feed(left_out):
     text = (ROOT / "tests/unit/site/source/current.xml").read_text()
     without = text.replace(f"<{left_out}>", "<other>").replace(f"</{left_out}>", "</other>")
     release, _ = feed.choose_from_feed(feed.parse_feed(without.encode()), wish(), 13)

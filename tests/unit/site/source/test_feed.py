@@ -35,18 +35,18 @@ def chosen(debian, *changes, **asked):
 
 
 @pytest.mark.parametrize(("debian", "archive"), [(13, "drupal-11.4.7.tar.gz"), (12, "drupal-10.6.17.tar.gz")])
-def test_the_newest_supported_release_that_the_php_runs_is_taken(debian, archive):
+def test_newest_supported_drupal_that_runs_on_debians_php_is_chosen(debian, archive):
     assert chosen(debian) == (archive, [])
 
 
-def test_it_comes_with_the_lists_checksum():
+def test_drupal_release_uses_the_feeds_checksum_unless_one_is_configured():
     release, _ = feed.choose_from_feed(listed(), wish(), 13)
     assert release.is_url
     assert release.checksum.startswith("md5:")
     assert feed.choose_from_feed(listed(), wish("11.4.7", SUM), 13)[0].checksum == SUM
 
 
-def test_a_release_that_turns_out_insecure_is_passed_over():
+def test_drupal_releases_marked_insecure_in_the_feed_are_skipped():
     insecure = ("<value>Security update</value></term></terms>", "<value>Insecure</value></term></terms>")
     gone = (
         "drupal-10.5.12.tar.gz",
@@ -64,13 +64,13 @@ def test_a_release_that_turns_out_insecure_is_passed_over():
     assert chosen(13, insecure, last, insecure=True)[0] == "drupal-11.4.7.tar.gz"
 
 
-def test_after_the_end_of_drupal_10_debian_12_gets_the_last_one_and_is_told():
+def test_after_drupal_10_end_of_life_debian_12_gets_its_last_release_with_a_warning():
     archive, notes = chosen(12, ("<supported_branches>10.6.,", "<supported_branches>"))
     assert archive == "drupal-10.6.17.tar.gz"
     assert "gets no security fixes" in notes[0]
 
 
-def test_an_insecure_version_is_refused_by_name_until_it_is_meant():
+def test_insecure_drupal_version_is_refused_unless_drupal_insecure_is_set():
     with pytest.raises(ReleaseError) as refused:
         chosen(13, version="11.4.4")
     assert "drupal.org calls Drupal 11.4.4 (drupal_version) insecure" in str(refused.value)
@@ -81,7 +81,7 @@ def test_an_insecure_version_is_refused_by_name_until_it_is_meant():
     assert "drupal.org calls Drupal 11.4.4 INSECURE" in notes[0]
 
 
-def test_a_version_that_is_not_supported_any_more_is_said():
+def test_unsupported_drupal_version_is_accepted_with_a_warning():
     archive, notes = chosen(12, version="10.5.12")
     assert archive == "drupal-10.5.12.tar.gz"
     assert notes == ["Drupal 10.5.x is not supported any more; 10.6.17 is the newest that is supported here"]
@@ -95,13 +95,13 @@ def test_a_version_that_is_not_supported_any_more_is_said():
         (13, "12.0.0", "has no Drupal 12.0.0"),
     ],
 )
-def test_a_version_that_cannot_be_is_refused_with_one_that_can(debian, version, words):
+def test_unknown_or_incompatible_drupal_version_is_refused_with_a_supported_alternative(debian, version, words):
     with pytest.raises(ReleaseError, match=words) as refused:
         chosen(debian, version=version)
     assert "is the newest that is supported here" in str(refused.value)
 
 
-def test_a_release_is_stable_published_and_comes_over_tls():
+def test_only_stable_published_drupal_releases_with_https_links_are_considered():
     assert {str(one.version) for one in listed().releases} == {
         *("11.4.7", "11.4.6", "11.4.5", "11.4.4", "11.3.17", "11.3.16", "10.6.17", "10.6.15", "10.5.12", "10.5.4")
     }
@@ -111,7 +111,7 @@ def test_a_release_is_stable_published_and_comes_over_tls():
     assert chosen(13, clear)[0] == "drupal-11.3.17.tar.gz"
 
 
-def test_a_release_without_a_checksum_is_refused():
+def test_drupal_release_without_a_checksum_in_the_feed_is_refused():
     text = LIST.decode()
     begin = text.index("<mdhash>", text.index("<version>11.4.7<"))
     end = text.index("</release>", begin)
@@ -131,12 +131,12 @@ def test_a_release_without_a_checksum_is_refused():
         b"\xff\xfe\x00",
     ],
 )
-def test_what_is_no_list_is_an_error(text):
+def test_malformed_drupal_release_feed_is_an_error(text):
     with pytest.raises(ReleaseError, match="did not answer with a list"):
         feed.parse_feed(text)
 
 
-def test_where_the_list_cannot_be_asked_the_default_is_taken_and_its_age_told():
+def test_fallback_to_the_default_drupal_release_reports_its_age():
     release, notes = feed.choose_fallback_release(wish(), "updates.drupal.org could not be asked (timed out)", TODAY)
     assert release == Release(*DEFAULT[:2])
     assert notes == [
@@ -148,13 +148,13 @@ def test_where_the_list_cannot_be_asked_the_default_is_taken_and_its_age_told():
     assert feed.choose_fallback_release(wish("11.4.14"), "no", TODAY)[0] == Release(*DEFAULT[:2])
 
 
-def test_a_default_of_ones_own_needs_no_day():
+def test_custom_default_drupal_release_needs_no_date():
     release, notes = feed.choose_fallback_release(wish(default=("/srv/site.tar", SUM)), "no", TODAY)
     assert release == Release("/srv/site.tar", SUM)
     assert notes == ["no: this pyinfra-webha knows Drupal /srv/site.tar; a newer one may be out"]
 
 
-def test_where_the_list_cannot_be_asked_a_version_needs_its_checksum():
+def test_drupal_version_needs_a_configured_checksum_if_the_release_feed_is_unavailable():
     with pytest.raises(ReleaseError, match=r"no, so cannot check Drupal 11\.4\.16: set drupal_checksum"):
         feed.choose_fallback_release(wish("11.4.16"), "no", TODAY)
     release, notes = feed.choose_fallback_release(wish("11.4.16", SUM), "no", TODAY)
@@ -174,7 +174,7 @@ _FEEDS = st.builds(
 
 
 @given(_FEEDS, st.sampled_from([12, 13]))
-def test_without_a_version_nothing_insecure_or_too_new_is_ever_taken(listed, debian):
+def test_automatic_choice_never_picks_a_drupal_that_is_insecure_or_too_new_for_php(listed, debian):
     runs = [
         one
         for one in listed.releases

@@ -41,7 +41,9 @@ def list_tables(*prefixes: str) -> list[str]:
         ("drupal", list_tables("wp_"), "is a dump of WordPress"),
     ],
 )
-def test_unusable_tables_stop_the_run_before_its_first_step(tmp_path, monkeypatch, app, tables, message):
+def test_import_of_a_dump_whose_tables_do_not_fit_the_application_is_refused_up_front(
+    tmp_path, monkeypatch, app, tables, message
+):
     monkeypatch.setattr("webha.site.source.download.CACHE_DIR", tmp_path)
     (tmp_path / "site.sql").write_text(build_dump(tables))
     with pytest.raises(PyinfraError, match=message):
@@ -57,7 +59,7 @@ def test_unusable_tables_stop_the_run_before_its_first_step(tmp_path, monkeypatc
         (PHP, ["orders"]),
     ],
 )
-def test_usable_tables_are_accepted_among_others(tmp_path, app, tables):
+def test_import_accepts_a_dump_with_the_applications_tables_among_unrelated_ones(tmp_path, app, tables):
     (tmp_path / "site.sql").write_text(build_dump(tables))
     dump = dumps.prepare_dump(tmp_path / "site.sql", tmp_path)
     assert dump.tables == set(tables)
@@ -74,7 +76,7 @@ def test_usable_tables_are_accepted_among_others(tmp_path, app, tables):
         ({".env": "DB_PREFIX=b_", "wp-config.local.php": "<?php\n$table_prefix = 'c_';\n"}, "c_"),
     ],
 )
-def test_a_dump_with_several_sites_needs_one_of_their_prefixes_in_the_settings(tmp_path, files, configured):
+def test_dump_with_several_wordpress_sites_needs_one_of_their_table_prefixes_configured(tmp_path, files, configured):
     for name, text in files.items():
         (tmp_path / name).write_text(text)
     fact = dump_tables.TablePrefixSettings()
@@ -97,12 +99,12 @@ def test_a_dump_with_several_sites_needs_one_of_their_prefixes_in_the_settings(t
         "CREATE TABLE IF NOT EXISTS`a`",
     ],
 )
-def test_a_table_is_found_however_it_is_created(tmp_path, create):
+def test_table_names_in_a_dump_are_found_in_every_create_table_syntax(tmp_path, create):
     (tmp_path / "site.sql").write_text(f"{create} (id INT);\nINSERT INTO a VALUES (1);\n")
     assert dumps.prepare_dump(tmp_path / "site.sql", tmp_path).tables == {"a"}
 
 
-def test_the_import_task_checks_the_nodes_settings_for_a_dump_with_several_sites(tmp_path, monkeypatch):
+def test_import_of_a_dump_with_several_sites_is_refused_if_no_table_prefix_matches(tmp_path, monkeypatch):
     monkeypatch.setattr("webha.site.source.download.CACHE_DIR", tmp_path)
     monkeypatch.setattr(dump_tables.TablePrefixSettings, "process", lambda *_: "$table_prefix = 'c_'")
     (tmp_path / "site.sql").write_text(build_dump(list_tables("a_", "b_")))
@@ -118,7 +120,7 @@ def read_prefix(path: Path) -> str:
 @PRESENT
 @pytest.mark.parametrize("app", [WORDPRESS, BEDROCK], ids=["wordpress", "bedrock"])
 @pytest.mark.parametrize("local", [None, "<?php\n$table_prefix = 'old_'; // mine", "<?php define('A', 1); ?>\n"])
-def test_the_import_sets_the_dumps_prefix(root, tmp_path, monkeypatch, capsys, *, app, local):
+def test_wordpress_import_configures_the_table_prefix_of_the_dump(root, tmp_path, monkeypatch, capsys, *, app, local):
     monkeypatch.setattr(importer, "detect_current_app", lambda _: app)
     path = root / app.shared / "wp-config.local.php"
     path.parent.mkdir()
@@ -133,7 +135,7 @@ def test_the_import_sets_the_dumps_prefix(root, tmp_path, monkeypatch, capsys, *
 
 @PRESENT
 @pytest.mark.parametrize("app", ["wordpress", "bedrock"])
-def test_the_restore_drill_finds_a_missing_upload_with_any_prefix(server, root, tmp_path, app):
+def test_restore_drill_finds_a_missing_wordpress_upload_with_any_table_prefix(server, root, tmp_path, app):
     server.run_query("CREATE TABLE x_postmeta SELECT '_wp_attached_file' AS meta_key, 'a.jpg' AS meta_value")
     (root / WORDPRESS.uploads).mkdir(parents=True)
     (root / WORDPRESS.uploads / "a.jpg").touch()

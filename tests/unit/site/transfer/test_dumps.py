@@ -83,7 +83,7 @@ def refused(tmp_path: Path, content: bytes | Path) -> str:
 
 
 @pytest.mark.parametrize("form", TAKEN)
-def test_a_dump_of_every_program_is_taken_with_its_rows(tmp_path, form):
+def test_sql_dumps_from_common_tools_are_accepted_with_their_rows(tmp_path, form):
     text = sent(tmp_path, TAKEN[form].encode()).replace("\r\n", "\n")
     assert "CREATE TABLE `node`" in text
     assert "'Peña año')" in text
@@ -92,29 +92,29 @@ def test_a_dump_of_every_program_is_taken_with_its_rows(tmp_path, form):
 
 
 @pytest.mark.parametrize("packing", PACKED)
-def test_a_dump_is_taken_however_it_is_packed(tmp_path, packing):
+def test_sql_dump_is_accepted_in_any_supported_compression(tmp_path, packing):
     if packing == "zstd" and shutil.which("zstd") is None:
         pytest.skip("no zstd here")
     assert "'Peña año')" in sent(tmp_path, PACKED[packing](PLAIN.encode()), "named.otherwise")
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
-def test_text_in_utf_16_is_taken_with_its_letters(tmp_path, encoding):
+def test_sql_dump_in_utf_16_is_converted_with_its_accents_intact(tmp_path, encoding):
     mark = "" if encoding != "utf-16-be" else "\ufeff"
     assert "'Peña año')" in sent(tmp_path, (mark + PLAIN).encode(encoding))
 
 
 @pytest.mark.parametrize("page", ["cp850", "cp437"])
-def test_letters_that_powershell_changed_are_refused_with_the_way_round_it(tmp_path, page):
+def test_sql_dump_garbled_by_powershell_is_refused_with_a_workaround(tmp_path, page):
     said = refused(tmp_path, ("\ufeff" + PLAIN.encode().decode(page)).encode("utf-16-le"))
     assert "where 'ñ' was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql" in said
 
 
-def test_a_dump_that_an_editor_saved_in_another_code_page_is_refused(tmp_path):
+def test_sql_dump_resaved_as_windows_1252_is_refused_with_an_iconv_hint(tmp_path):
     assert "iconv -f windows-1252 -t utf-8" in refused(tmp_path, PLAIN.encode("cp1252"))
 
 
-def test_a_dump_that_says_its_character_set_and_one_with_binary_values_are_taken(tmp_path):
+def test_sql_dump_declared_as_latin1_or_with_binary_values_is_accepted(tmp_path):
     latin = PLAIN.replace("NAMES utf8mb4", "NAMES latin1").encode("latin1")
     (tmp_path / "l.sql").write_bytes(latin)
     assert dumps.prepare_dump(tmp_path / "l.sql", tmp_path / "cache")
@@ -126,7 +126,7 @@ def test_a_dump_that_says_its_character_set_and_one_with_binary_values_are_taken
 
 
 @pytest.mark.parametrize("form", [one for one in TAKEN if one != "--compact"])
-def test_a_dump_that_was_cut_off_anywhere_is_refused(tmp_path, form):
+def test_truncated_sql_dump_is_refused_as_incomplete(tmp_path, form):
     """In the middle of the rows, and behind them, where phpMyAdmin's keys are still missing."""
     text = TAKEN[form].encode()
     rows = text.index(b"Pe\xc3")
@@ -134,7 +134,7 @@ def test_a_dump_that_was_cut_off_anywhere_is_refused(tmp_path, form):
         assert "is incomplete" in refused(tmp_path, text[:size])
 
 
-def test_a_compact_dump_that_ends_within_a_statement_is_refused(tmp_path):
+def test_compact_sql_dump_that_ends_within_a_statement_is_refused(tmp_path):
     assert "ends within a statement" in refused(tmp_path, TAKEN["--compact"].encode()[:-6])
 
 
@@ -177,7 +177,7 @@ OTHERS = {
 
 
 @pytest.mark.parametrize("what", OTHERS)
-def test_what_is_no_dump_is_named_for_what_it_is(tmp_path, what):
+def test_file_that_is_not_a_usable_sql_dump_is_refused_with_its_detected_type_or_defect(tmp_path, what):
     assert what in refused(tmp_path, OTHERS[what])
 
 
@@ -216,7 +216,7 @@ SCRIPTS = {
 
 
 @pytest.mark.parametrize(("server", "text"), [(server, text) for server, texts in SCRIPTS.items() for text in texts])
-def test_a_script_for_another_server_is_named_with_the_way_here(tmp_path, server, text):
+def test_sql_script_for_another_database_product_is_refused_with_migration_advice(tmp_path, server, text):
     said = refused(tmp_path, text.encode())
     assert (
         f"is a script for {server}, not for MariaDB or MySQL: copy that database into a MariaDB or MySQL first" in said
@@ -224,7 +224,7 @@ def test_a_script_for_another_server_is_named_with_the_way_here(tmp_path, server
 
 
 @pytest.mark.parametrize("before", [table(), "CREATE TABLE node (nid INT, title TEXT);\n"])
-def test_words_of_another_server_in_rows_change_nothing(tmp_path, before):
+def test_postgresql_keywords_in_row_data_do_not_get_a_mysql_dump_refused(tmp_path, before):
     rows = "INSERT INTO `node` VALUES (3,'PostgreSQL: CREATE TABLE public.a (b VARCHAR2(9));');\n"
     assert rows in sent(tmp_path, (before + rows).encode())
 
@@ -240,7 +240,7 @@ def test_words_of_another_server_in_rows_change_nothing(tmp_path, before):
         (["mysite.sql"], "is a folder: name the dump in it"),
     ],
 )
-def test_a_folder_is_named_for_what_it_is(tmp_path, names, what):
+def test_folder_given_as_a_database_dump_is_refused_with_advice_for_its_contents(tmp_path, names, what):
     folder = tmp_path / "folder"
     folder.mkdir()
     for name in names:
@@ -248,7 +248,7 @@ def test_a_folder_is_named_for_what_it_is(tmp_path, names, what):
     assert what in refused(tmp_path, folder)
 
 
-def test_databases_and_archives_of_real_programs_are_named(tmp_path):
+def test_sqlite_database_or_tar_without_an_sql_file_is_refused_as_a_dump(tmp_path):
     with sqlite3.connect(tmp_path / "site.sqlite") as database:
         database.execute("CREATE TABLE node (nid INT)")
     assert "a database of SQLite" in refused(tmp_path, tmp_path / "site.sqlite")
@@ -257,16 +257,16 @@ def test_databases_and_archives_of_real_programs_are_named(tmp_path):
     assert "an archive without a .sql file" in refused(tmp_path, tmp_path / "site.tar.gz")
 
 
-def test_a_machine_without_zstd_says_so(tmp_path, monkeypatch):
+def test_zstd_dump_without_zstd_installed_gives_an_install_hint(tmp_path, monkeypatch):
     monkeypatch.setattr(shutil, "which", lambda _: None)
     assert "apt-get install zstd" in refused(tmp_path, b"\x28\xb5\x2f\xfdx")
 
 
-def test_a_file_that_is_not_there_is_said(tmp_path):
+def test_missing_dump_file_is_reported(tmp_path):
     assert "no such file" in refused(tmp_path, tmp_path / "none")
 
 
-def test_a_dump_is_read_once_for_all_nodes(tmp_path, monkeypatch):
+def test_sql_dump_is_read_only_once_for_all_nodes(tmp_path, monkeypatch):
     (tmp_path / "d.sql").write_text(PLAIN)
     found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
     monkeypatch.setattr(dumps, "open_decompressed", None)

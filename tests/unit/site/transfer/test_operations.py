@@ -25,7 +25,7 @@ MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
 EMPTY = replace(SITE, tables=0)
 
 
-def test_what_is_not_there_is_said():
+def test_site_import_requires_a_database_or_uploads_argument():
     with pytest.raises(ReleaseError, match="say what to import"):
         inputs.parse_import_paths(None, None)
     assert inputs.parse_import_paths("/d.sql", None) == (Path("/d.sql"), None)
@@ -52,11 +52,11 @@ def test_what_is_not_there_is_said():
         (FLAT, None, "files", "refuse"),
     ],
 )
-def test_a_site_comes_in_once_and_over_none(volume, found, what, action):
+def test_site_import_runs_once_and_never_overwrites_an_existing_database(volume, found, what, action):
     assert decide_import(volume, found, what, "sha256:1").action == action
 
 
-def test_settings_of_somebodys_and_ours_are_both_taken():
+def test_database_import_is_allowed_for_a_site_with_unmanaged_settings():
     assert decide_import(FLAT, replace(EMPTY, settings="foreign"), "database", "sha256:1").action == "bring"
 
 
@@ -96,7 +96,7 @@ def run(operation, *arguments, found=SITE, volumes=None, **named):
     return done
 
 
-def test_a_dump_goes_to_the_holder_and_in(monkeypatch, tmp_path):
+def test_database_dump_is_uploaded_to_the_active_node_and_imported_there(monkeypatch, tmp_path):
     nodes = Nodes(monkeypatch, "2 updates of the database\n")
     one = inputs.ImportFile(MYSQL8, "sha256:1")
     run(operations.import_data, "database", one, NAMES, WHERE, found=EMPTY)
@@ -118,7 +118,7 @@ def test_a_dump_goes_to_the_holder_and_in(monkeypatch, tmp_path):
     assert tmp_path.is_dir()
 
 
-def test_every_node_has_room_for_the_database(monkeypatch):
+def test_database_import_checks_free_space_on_every_node(monkeypatch):
     nodes = Nodes(monkeypatch)
     run(
         operations.import_data,
@@ -131,7 +131,7 @@ def test_every_node_has_room_for_the_database(monkeypatch):
     assert sorted(nodes.asked[:4]) == sorted([("nodoha", "room"), *((name, "room") for name in NAMES)])
 
 
-def test_a_site_is_fetched_in_pieces_into_a_new_folder(monkeypatch, tmp_path):
+def test_site_export_is_downloaded_in_chunks_into_a_new_folder(monkeypatch, tmp_path):
     nodes = Nodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
     nodes.pieces = [base64.b64encode(one).decode() for one in (b"co", b"de", b"db")]
     nodes.sizes = [4, 2, 0]
@@ -148,20 +148,20 @@ def test_a_site_is_fetched_in_pieces_into_a_new_folder(monkeypatch, tmp_path):
     assert run(operations.export_site, str(tmp_path / "b"), "hacloud", NAMES, WHERE, found=EMPTY).refused
 
 
-def test_an_archive_that_does_not_come_whole_is_said(monkeypatch, tmp_path):
+def test_incomplete_download_of_an_export_archive_is_an_error(monkeypatch, tmp_path):
     nodes = Nodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
     nodes.sizes = [4]
     with pytest.raises(PyinfraError, match=r"nodoha: /x/code\.tar\.gz has 4 bytes, but only 0 arrived"):
         operations._download_file("nodoha", "/x/code.tar.gz", tmp_path / "out", remote.NodeRunner())
 
 
-def test_what_a_node_says_instead_is_not_removed(monkeypatch, tmp_path):
+def test_site_export_does_not_delete_an_unexpected_path_returned_by_the_node(monkeypatch, tmp_path):
     nodes = Nodes(monkeypatch, "/etc\n")
     run(operations.export_site, str(tmp_path / "out"), "hacloud", NAMES, WHERE)
     assert nodes.asked == [("nodoha", {"do": "export"})]
 
 
-def test_drush_gets_its_words(monkeypatch):
+def test_drush_arguments_are_split_like_a_shell_and_sent_to_the_active_node(monkeypatch):
     nodes = Nodes(monkeypatch, "ok\n")
     run(operations.drush, "sql:query 'SELECT 1'", NAMES, WHERE)
     assert nodes.asked == [("nodoha", {"do": "drush", "words": ["sql:query", "SELECT 1"]})]
@@ -169,7 +169,7 @@ def test_drush_gets_its_words(monkeypatch):
     assert run(operations.drush, None, NAMES, WHERE).refused
 
 
-def test_a_folder_of_somebodys_becomes_the_same_release_every_time(tmp_path):
+def test_packing_a_project_folder_is_repeatable_and_omits_git_and_uploads(tmp_path):
     folder = tmp_path / "mine"
     for name in (
         "web/index.php",
@@ -191,6 +191,6 @@ def test_a_folder_of_somebodys_becomes_the_same_release_every_time(tmp_path):
     assert verify_archive(path, None) == compute_file_checksum(path)
 
 
-def test_a_folder_that_composer_has_not_built_is_refused(tmp_path):
+def test_drupal_project_folder_without_composer_install_is_refused(tmp_path):
     with pytest.raises(ReleaseError, match="composer install"):
         pack_project(tmp_path, tmp_path / "cache")

@@ -32,12 +32,12 @@ def seen(monkeypatch):
     return shown
 
 
-def test_a_file_that_is_sent_is_measured_under_its_name_of_the_moment(seen, tmp_path):
+def test_import_progress_shows_the_percentage_sent_from_the_temporary_files_size(seen, tmp_path):
     (tmp_path / "dump.aB3dE6").write_bytes(bytes(30))
     assert seen(tmp_path / "dump", 120) == "25 % sent"
 
 
-def test_a_dump_that_is_read_notes_how_much_of_it(seen, tmp_path):
+def test_import_progress_shows_a_percentage_while_the_dump_is_read(seen, tmp_path):
     path = tmp_path / "dump"
     path.write_bytes(gzip.compress(b"x\n"))
     with path.open("rb") as packed, gzip.open(packed) as lines:
@@ -48,7 +48,7 @@ def test_a_dump_that_is_read_notes_how_much_of_it(seen, tmp_path):
     assert [one.name for one in tmp_path.iterdir()] == ["dump"]
 
 
-def test_uploads_that_are_unpacked_note_how_much_of_them(seen, tmp_path):
+def test_import_progress_shows_a_percentage_while_uploads_are_unpacked(seen, tmp_path):
     path = tar(tmp_path / "files.gz", {f"files/{number}": "x" for number in range(3)})
     (tmp_path / "into").mkdir()
     shown = []

@@ -40,17 +40,17 @@ def arrived(path):
         *("wp-content/uploads/", "./web/sites/default/files/", "./wp-content/uploads/", "./default/files/"),
     ],
 )
-def test_the_folder_of_uploads_is_found(tmp_path, folder):
+def test_uploads_folder_is_found_in_common_archive_layouts(tmp_path, folder):
     assert arrived(tar(tmp_path / "f.gz", below(folder, FILES))) == FILES
 
 
-def test_one_of_the_documented_form_is_sent_as_it_is(tmp_path):
+def test_uploads_archive_in_the_documented_layout_is_sent_without_repacking(tmp_path):
     path = tar(tmp_path / "f.gz", below("files/", FILES))
     with read_uploads_archive(path).prepare_for_transfer(tmp_path / "cache") as sent:
         assert sent == path
 
 
-def test_a_macs_notes_hard_links_and_a_zip_are_no_trouble(tmp_path):
+def test_uploads_import_handles_macos_metadata_files_hard_links_and_zip_archives(tmp_path):
     files = below("files/", FILES)
     assert arrived(tar(tmp_path / "mac.gz", {"._files": "x", "files/._b.txt": "x"} | files)) == FILES
     assert arrived(tar(tmp_path / "hard.gz", files, same={"files/c.txt": "files/b.txt"})) == FILES | {"c.txt": "text"}
@@ -71,7 +71,7 @@ def test_a_macs_notes_hard_links_and_a_zip_are_no_trouble(tmp_path):
         ({}, {}, "is empty"),
     ],
 )
-def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, links, words):
+def test_unusable_uploads_archive_is_refused_with_the_reason_or_packing_advice(tmp_path, files, links, words):
     with pytest.raises(ReleaseError, match=words):
         read_uploads_archive(tar(tmp_path / "f.gz", files, links))
 
@@ -87,12 +87,12 @@ def test_what_has_no_uploads_is_refused_with_how_to_pack_them(tmp_path, files, l
     ],
     ids=lambda names: names[0],
 )
-def test_a_site_without_a_folder_of_uploads_is_refused(tmp_path, folder, site):
+def test_uploads_import_refuses_a_site_archive_without_an_uploads_folder(tmp_path, folder, site):
     with pytest.raises(ReleaseError, match=r"contains a site, not only uploads \(it has .+\).*pack it with"):
         read_uploads_archive(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
 
 
-def test_a_plain_php_application_is_refused(tmp_path):
+def test_uploads_import_refuses_an_archive_of_a_plain_php_application(tmp_path):
     with pytest.raises(ReleaseError, match=r"it has config\.php"):
         read_uploads_archive(tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""}))
 
@@ -102,11 +102,11 @@ def test_a_plain_php_application_is_refused(tmp_path):
     [{"index.php": "", "plugin/index.php": "", "plugin/settings.php": "", "a.jpg": ""}, {"2026/files/a.jpg": ""}],
     ids=["plugin files", "a subfolder named files"],
 )
-def test_uploads_that_only_resemble_a_site_arrive_unchanged(tmp_path, files):
+def test_uploads_that_only_resemble_a_site_are_imported_unchanged(tmp_path, files):
     assert arrived(tar(tmp_path / "f.gz", below("./", files))) == files
 
 
-def test_names_that_pages_may_miss_are_kept_and_said(tmp_path):
+def test_upload_names_in_latin1_or_macos_unicode_form_are_kept_with_a_warning(tmp_path):
     latin = tar(tmp_path / "latin.tar", {"files/peña.png": "1"}, form=0, encoding="cp1252")
     found = read_uploads_archive(latin)
     assert [name.encode(errors="surrogateescape") for name in found.held.names] == [b"pe\xf1a.png"]
@@ -120,7 +120,7 @@ def test_names_that_pages_may_miss_are_kept_and_said(tmp_path):
     assert describe_filename_problems(read_uploads_archive(tar(tmp_path / "f.gz", below("files/", FILES))).held) == []
 
 
-def test_a_zip_with_names_in_an_unnamed_code_page_is_not_guessed(tmp_path):
+def test_uploads_zip_with_file_names_in_an_unknown_code_page_is_refused(tmp_path):
     path = tmp_path / "f.zip"
     with zipfile.ZipFile(path, "w") as out:
         out.writestr("files/pe_a.png", "1")
@@ -133,7 +133,7 @@ def test_a_zip_with_names_in_an_unnamed_code_page_is_not_guessed(tmp_path):
     assert read_uploads_archive(path).held.names == {"peña.pn"}
 
 
-def test_what_is_sent_is_what_the_nodes_program_imports_and_counts(monkeypatch, tmp_path, capsys):
+def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_node(monkeypatch, tmp_path, capsys):
     """From the archive on the control machine to the volume, with the node's own program; only the way between is
     not there.
     """
