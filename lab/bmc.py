@@ -1,13 +1,11 @@
 """A management controller for each node: OpenIPMI's ipmi_sim, whose power commands cut and boot the node.
 
-ipmi_sim runs in the hub's namespaces, where it cannot start a node. It therefore only exchanges files with this
-module's own process. A file ``NODE.delay`` slows each answer by that many seconds, and ``NODE.dead`` fails it.
+ipmi_sim runs in the hub's namespaces, where it cannot start a node. It therefore only exchanges files with
+:mod:`lab.bmc_power`. A file ``NODE.delay`` slows each answer by that many seconds, and ``NODE.dead`` fails it.
 """
 
 import shutil
-import subprocess
 import sys
-import time
 
 from lab.cgroup import Cgroup
 from lab.layout import GATEWAY, HUB_NAMESPACE, NODES, RUN_DIR, LabError, Node
@@ -53,29 +51,9 @@ def start_controllers() -> None:
         )
         simulator = ("ipmi_sim", "-n", "-p", "-c", str(config), "-f", f"{DIRECTORY}/commands", "-s", str(DIRECTORY))
         _CGROUP.start("ip", "netns", "exec", HUB_NAMESPACE, *simulator, log=DIRECTORY / "log")
-    _CGROUP.start(sys.executable, "-P", "-m", "lab.bmc", log=DIRECTORY / "log")
+    _CGROUP.start(sys.executable, "-P", "-m", "lab.bmc_power", log=DIRECTORY / "log")
 
 
 def stop_controllers() -> None:
     _CGROUP.kill()
     shutil.rmtree(DIRECTORY, ignore_errors=True)
-
-
-def follow_requests() -> None:
-    """Publish each node's power state and carry out the requests, until the lab kills this process."""
-    from lab.node import is_on  # noqa: PLC0415 (lab.node imports this module through lab.topology)
-
-    while True:
-        for node in NODES:
-            (DIRECTORY / "power").write_text(str(int(is_on(node))))
-            (DIRECTORY / "power").replace(DIRECTORY / f"{node.name}.power")
-            if (request := DIRECTORY / f"{node.name}.request").exists():
-                verb = "boot" if request.read_text().strip() == "1" else "cut"
-                request.unlink()
-                print(f"{time.strftime('%T')} {verb} {node.name}", flush=True)
-                subprocess.Popen((sys.executable, "-P", "-m", "lab", verb, node.name))
-        time.sleep(0.2)
-
-
-if __name__ == "__main__":
-    follow_requests()
