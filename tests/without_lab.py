@@ -1,6 +1,4 @@
-"""What needs no lab: the linter, the type checker and the unit tests; all of them, or those that are worth waiting
-for after an edit.
-"""
+"""The checks that need no lab: the linters, the type checker, and all unit tests or only the fast ones."""
 
 import subprocess
 import sys
@@ -12,7 +10,8 @@ from tests.lab import change_distance
 
 BIN = Path(sys.executable).parent
 UNIT = change_distance.ROOT / "tests/unit"
-CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",))
+CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",), ("shellcheck",))
+SHELL_SCRIPTS = ("*.sh", "script/*", ".ci/run")  # git pathspecs
 # These start MariaDB, restic, pip or whole runs, wait for real seconds, or simulate days: more than half of the time.
 SLOW = (
     *("cloud/test_without_openstack.py", "lock/test_runs.py", "machine/test_clocks.py", "site/test_tables.py"),
@@ -47,6 +46,13 @@ def unconcerned(changed: frozenset[Path]) -> list[str]:
     return [name for name in SLOW if change_distance.distance(UNIT / name, changed) > NEAR]
 
 
+def list_shell_scripts() -> list[str]:
+    """Return the repository's shell scripts, including new ones that git does not ignore."""
+    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", *SHELL_SCRIPTS]
+    names = subprocess.check_output(command, cwd=change_distance.ROOT, text=True).splitlines()
+    return [name for name in names if (change_distance.ROOT / name).is_file()]
+
+
 def _run(files: Sequence[Path]) -> int:
     """Run the checks and each half of the files side by side, and end with one line that covers all of them.
 
@@ -55,6 +61,8 @@ def _run(files: Sequence[Path]) -> int:
 
     def one(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
         program, *words = command
+        if program == "shellcheck":  # it does not search directories
+            words += list_shell_scripts()
         return subprocess.run(
             [BIN / program, *words], cwd=change_distance.ROOT, capture_output=True, text=True, check=False
         )
@@ -67,5 +75,5 @@ def _run(files: Sequence[Path]) -> int:
             print(done.stdout + done.stderr, end="", flush=True)
             if done.returncode:
                 failed.append(name)
-    print(f"FAILED, see above: {'; '.join(failed)}" if failed else "passed: linter, type checker and unit tests")
+    print(f"FAILED, see above: {'; '.join(failed)}" if failed else "passed: linters, type checker and unit tests")
     return int(bool(failed))

@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# shellcheck shell=bash
 # The cluster of deploy.py as an administrator would script it by hand, on three bare nodes: the yardstick of `script/bench first`.
 # script/lab run lab/yardsticks/by_hand.sh ARCHIVE    ARCHIVE: a Drupal release; the nodes are bare (script/lab reset)
 #

@@ -24,3 +24,20 @@ def test_the_last_line_reports_a_failure_in_the_first_half(tmp_path, monkeypatch
     monkeypatch.setattr(without_lab, "CHECKS", ())
     assert without_lab.everything() == 1
     assert capsys.readouterr().out.splitlines()[-1] == "FAILED, see above: pytest, half 1 of 2"
+
+
+def test_shellcheck_covers_sh_files_the_script_folder_and_the_ci_entry_point():
+    assert {"lab/variants/vm.sh", "script/setup", ".ci/run"} <= set(without_lab.list_shell_scripts())
+
+
+def test_a_shellcheck_finding_fails_the_checks(tmp_path, monkeypatch, capsys):
+    (tmp_path / "unquoted.sh").write_text("#!/bin/sh\necho $1\n")
+    for name in ("test_a.py", "test_b.py"):
+        (tmp_path / name).write_text("def test_passes():\n    pass\n")
+    monkeypatch.setattr(without_lab, "UNIT", tmp_path)
+    monkeypatch.setattr(without_lab, "CHECKS", [check for check in without_lab.CHECKS if "shellcheck" in check])
+    monkeypatch.setattr(without_lab, "list_shell_scripts", lambda: [tmp_path / "unquoted.sh"])
+    assert without_lab.everything() == 1
+    output = capsys.readouterr().out
+    assert "SC2086" in output
+    assert output.splitlines()[-1] == "FAILED, see above: shellcheck"
