@@ -10,12 +10,12 @@ from tests import api_reference
 ENTRIES = list(api_reference.list_entries())
 
 
-def test_the_page_is_current():
+def test_api_reference_page_is_up_to_date():
     assert api_reference.PAGE.read_text() == api_reference.render_page(), "run python -m tests.api_reference"
 
 
 @pytest.mark.parametrize("entry", ENTRIES, ids=lambda entry: f"{entry.module}.{entry.name}")
-def test_every_argument_is_described_and_the_example_fits(entry):
+def test_api_reference_describes_every_argument_and_its_example_matches_the_signature(entry):
     assert set(entry.arguments) == set(entry.signature.parameters)
     calls = [node for node in ast.walk(ast.parse(entry.example)) if isinstance(node, ast.Call)]
     if entry.kind == "fact":
@@ -29,7 +29,7 @@ def test_every_argument_is_described_and_the_example_fits(entry):
     entry.signature.bind(*positional, **keywords)
 
 
-def test_the_examples_name_only_classes_that_exist():
+def test_api_reference_examples_use_only_existing_classes():
     known = {name for module in api_reference.list_modules() for name in vars(module)}
     known |= set(vars(import_module("pathlib")))
     nodes = [node for entry in ENTRIES for node in ast.walk(ast.parse(entry.example))]

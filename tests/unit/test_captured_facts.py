@@ -20,7 +20,7 @@ on_bare = pytest.mark.parametrize("suite", BARE)
 
 
 @on_converged
-def test_a_converged_galera(suite):
+def test_galera_fact_parses_a_synced_cluster_member(suite):
     member = fact(suite, "galera")
     assert member.installed
     assert member.is_synced
@@ -35,7 +35,7 @@ def test_a_converged_galera(suite):
 
 
 @on_bare
-def test_a_bare_galera(suite):
+def test_galera_fact_parses_a_node_without_mariadb(suite):
     member = fact(suite, "galera")
     assert not member.installed
     assert not member.is_running
@@ -44,23 +44,23 @@ def test_a_bare_galera(suite):
 
 
 @on_converged
-def test_an_account_without_privileges_is_there(suite):
+def test_grants_fact_reports_usage_for_a_database_account_without_privileges(suite):
     assert "USAGE" in fact(suite, "account")
 
 
 @on_bare
-def test_without_mariadb_an_account_is_unknown(suite):
+def test_grants_fact_fails_on_a_node_without_mariadb(suite):
     with pytest.raises(FactProcessError, match="mariadb"):
         fact(suite, "account")
 
 
-def test_an_account_that_mariadb_does_not_know_is_none():
+def test_grants_fact_is_empty_for_a_nonexistent_database_account():
     said = "ERROR 1141 (42000) at line 1: No existe permiso definido para usuario 'www-data' en el servidor 'localhost'"
     assert galera.AccountGrants().process(["@@webha-begin grants", said, "", "@@webha-end grants 1"]) == set()
 
 
 @on_converged
-def test_a_converged_cluster(suite):
+def test_cluster_fact_parses_a_healthy_corosync_and_pacemaker_node(suite):
     peer = fact(suite, "cluster")
     assert peer.installed
     assert peer.is_running
@@ -82,7 +82,7 @@ def test_a_converged_cluster(suite):
 
 
 @on_converged
-def test_a_daemon_runs_what_is_on_disk(suite):
+def test_daemon_fact_shows_that_a_deployed_daemon_runs_the_installed_version(suite):
     daemon = fact(suite, "daemon")
     assert (daemon.active, daemon.enabled) == ("active", "enabled")
     assert re.fullmatch(r"[0-9a-f]{64}", daemon.configured)
@@ -90,12 +90,12 @@ def test_a_daemon_runs_what_is_on_disk(suite):
 
 
 @on_bare
-def test_a_bare_node_has_no_daemon(suite):
+def test_daemon_fact_reports_inactive_on_an_undeployed_node(suite):
     assert fact(suite, "daemon") == node.DaemonState("inactive", "", None, None)
 
 
 @on_bare
-def test_a_bare_cluster(suite):
+def test_cluster_fact_parses_a_node_without_corosync_and_pacemaker(suite):
     peer = fact(suite, "cluster")
     assert not peer.installed
     assert not peer.is_running
@@ -104,7 +104,7 @@ def test_a_bare_cluster(suite):
 
 
 @on_converged
-def test_a_live_cib(suite):
+def test_cib_fact_returns_pacemakers_configuration_without_the_status_section(suite):
     cib = fact(suite, "cib")
     assert re.fullmatch(r"\d+\.\d+", cib.version)
     assert cib.configuration.startswith("<configuration>")
@@ -113,13 +113,13 @@ def test_a_live_cib(suite):
 
 
 @on_bare
-def test_without_pacemaker_the_cib_is_unknown(suite):
+def test_cib_fact_fails_on_a_node_without_pacemaker(suite):
     with pytest.raises(FactProcessError, match="cibadmin"):
         fact(suite, "cib")
 
 
 @on_converged
-def test_a_converged_gluster(suite):
+def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
     store = fact(suite, "gluster")
     assert (store.installed, store.glusterd, store.brick) == (True, "active", "used")
     assert (store.mounted, store.reachable, store.sealed) == ("fuse.glusterfs", True, True)
@@ -132,14 +132,14 @@ def test_a_converged_gluster(suite):
 
 
 @on_bare
-def test_a_bare_gluster(suite):
+def test_gluster_fact_parses_a_node_without_glusterfs(suite):
     store = fact(suite, "gluster")
     assert (store.installed, store.pool, store.volumes, store.brick) == (False, None, None, "absent")
     assert (store.mounted, store.reachable, store.sealed) == (None, False, None)
 
 
 @on_converged
-def test_a_converged_apache(suite):
+def test_apache_fact_parses_a_deployed_running_server(suite):
     server = fact(suite, "apache")
     assert server.installed
     assert server.modules >= {"rewrite", "headers", "expires", "status"}
@@ -152,14 +152,14 @@ def test_a_converged_apache(suite):
 
 
 @on_bare
-def test_a_bare_apache(suite):
+def test_apache_fact_parses_a_node_without_apache(suite):
     server = fact(suite, "apache")
     assert (server.installed, server.running, server.loaded_at, server.needs_reload) == (False, False, None, False)
     assert server.modules == server.sites == frozenset()
 
 
 @on_converged
-def test_a_converged_drupal(suite):
+def test_site_fact_parses_an_installed_drupal(suite):
     site = fact(suite, "drupal")
     assert site.mounted
     assert site.primary
@@ -174,14 +174,14 @@ def test_a_converged_drupal(suite):
 
 
 @on_bare
-def test_on_a_bare_node_whether_a_site_exists_is_unknown(suite):
+def test_site_fact_reports_code_and_tables_as_unknown_on_an_undeployed_node(suite):
     site = fact(suite, "drupal")
     assert (site.mounted, site.primary, site.database, site.installing) == (False,) * 4
     assert (site.code, site.tables, site.release, site.password_hash) == (None,) * 4
 
 
 @on_converged
-def test_converged_hosts(suite):
+def test_hosts_fact_shows_the_managed_block_on_a_deployed_node(suite):
     state = fact(suite, "hosts")
     assert state.hosts.endswith("\n")
     assert BEGIN_MARKER in state.hosts.splitlines()
@@ -189,14 +189,14 @@ def test_converged_hosts(suite):
 
 
 @on_bare
-def test_bare_hosts(suite):
+def test_hosts_fact_shows_no_managed_block_on_an_undeployed_node(suite):
     assert BEGIN_MARKER not in fact(suite, "hosts").hosts
 
 
 @pytest.mark.parametrize(
     ("suite", "status"), [*((s, PageResponse(200, "hacloud")) for s in CONVERGED), *((s, None) for s in BARE)]
 )
-def test_the_page_is_served_by_a_converged_cluster(suite, status):
+def test_site_page_fact_returns_200_after_a_deploy_and_fails_before(suite, status):
     if status is None:
         with pytest.raises(FactProcessError):
             fact(suite, "http")
@@ -205,7 +205,7 @@ def test_the_page_is_served_by_a_converged_cluster(suite, status):
 
 
 @pytest.mark.parametrize("suite", SUITES)
-def test_a_machine(suite, monkeypatch):
+def test_machine_fact_parses_release_clock_memory_addresses_and_listening_ports(suite, monkeypatch):
     clock = float(re.search(r"^(\d+\.\d{9})$", text(suite, "machine"), re.MULTILINE).group(1))
     monkeypatch.setattr("time.time", lambda: clock - 2.5)
     machine = fact(suite, "machine")
@@ -222,7 +222,7 @@ def test_a_machine(suite, monkeypatch):
 
 
 @pytest.mark.parametrize("suite", SUITES)
-def test_facts_of_any_machine(suite):
+def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
     bare = suite in BARE
     files = fact(suite, "files")
     assert (files["/etc/hosts"].mode, files["/etc/hosts"].owner) == ("644", "root:root")
@@ -255,7 +255,7 @@ def test_facts_of_any_machine(suite):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_drop_in_that_systemd_has_not_read_makes_its_unit_stale(suite):
+def test_units_fact_marks_a_unit_stale_if_systemd_has_not_loaded_its_drop_in(suite):
     read = "DropInPaths=/etc/systemd/system/corosync.service.d/webha.conf"
     assert read in text(suite, "units")
     units = node.Units().process(text(suite, "units").replace(read, "DropInPaths=").splitlines())
@@ -264,7 +264,7 @@ def test_a_drop_in_that_systemd_has_not_read_makes_its_unit_stale(suite):
 
 
 @on_converged
-def test_a_converged_firewall(suite):
+def test_firewall_fact_parses_a_deployed_node_without_problems(suite):
     state = fact(suite, "firewall")
     assert find_firewall_problems(state, enabled=True) == []
     assert (state.ssh, state.others) == ((22,), ())
@@ -272,7 +272,7 @@ def test_a_converged_firewall(suite):
 
 
 @on_bare
-def test_a_bare_firewall(suite):
+def test_firewall_fact_parses_a_node_without_firewall_rules(suite):
     state = fact(suite, "firewall")
     assert (state.rules, state.loaded, state.in_force, state.unit, state.ssh) == (None, False, None, "", (22,))
     assert find_firewall_problems(state, enabled=False) == []
@@ -280,7 +280,7 @@ def test_a_bare_firewall(suite):
 
 
 @on_converged
-def test_the_connections_of_a_converged_node_are_the_nodes_and_whoever_looks(suite):
+def test_connections_fact_lists_only_cluster_peers_and_the_control_machine(suite):
     nodes = {"10.0.0.133", "10.0.0.134", "10.0.0.135"}
     found = fact(suite, "connections")
     assert {one.peer for one in found} >= nodes - {"10.0.0.133"}

@@ -18,7 +18,7 @@ def resolve_name(dotted):
 
 
 @pytest.mark.parametrize("former", sorted(set(FORMER_NAMES) - MODULES))
-def test_a_former_name_is_its_replacement(former):
+def test_deprecated_api_name_resolves_to_its_replacement_with_a_warning(former):
     replacement = resolve_name(FORMER_NAMES[former])
     advice = "remove the call" if replacement is do_nothing else f"use {FORMER_NAMES[former]}"
     with pytest.warns(DeprecationWarning, match=re.escape(f"{former} is deprecated since 0.4.0: {advice}")):
@@ -26,7 +26,7 @@ def test_a_former_name_is_its_replacement(former):
 
 
 @pytest.mark.parametrize("name", ["credentials", "keys", "rotation", "failover", "inventory", "ports"])
-def test_a_former_module_has_the_names_that_did_not_change(name):
+def test_deprecated_module_still_exports_the_names_of_its_replacement(name):
     former, current = import_module(f"webha.run.{name}"), import_module(FORMER_NAMES[f"webha.run.{name}"])
     public = next(key for key in reversed(vars(current)) if not key.startswith("_"))
     with pytest.warns(DeprecationWarning, match=current.__name__):
@@ -34,12 +34,12 @@ def test_a_former_module_has_the_names_that_did_not_change(name):
 
 
 @pytest.mark.parametrize("dotted", ["webha.galera.operations.typo", "webha.site.moves.typo"])
-def test_an_unknown_name_is_still_an_error(dotted):
+def test_unknown_api_name_still_raises_attribute_error(dotted):
     with pytest.raises(AttributeError, match="typo"):
         resolve_name(dotted)
 
 
-def test_the_warning_points_at_the_callers_line():
+def test_deprecation_warning_points_at_the_callers_line():
     code = "from webha.run import credentials\nfrom webha.drupal.operations import release\ncredentials.secret"
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert re.findall(r"^<string>:(\d): DeprecationWarning: (\S+)", result.stderr, re.MULTILINE)[-2:] == [

@@ -42,11 +42,11 @@ e = [
 '''
 
 
-def test_group_data_is_up_to_date():
+def test_generated_group_data_file_is_up_to_date():
     assert GROUP_DATA_FILE.read_text() == render_group_data(), "run: python -m tests.data_reference"
 
 
-def test_reference_page_is_up_to_date():
+def test_settings_reference_page_is_up_to_date():
     generated = REFERENCE_PAGE.read_text().partition(HANDWRITTEN_MARKER)[0]
     expected = render_reference_page(GROUP_DATA_FILE.read_text()) + "\n"
     assert generated == expected, "run: python -m tests.data_reference"
@@ -59,7 +59,7 @@ def test_every_setting_is_listed_in_order_with_a_description():
     assert [setting.key for setting in data if not setting.meaning] == []
 
 
-def test_description_joins_the_comment_above_and_the_trailing_comment():
+def test_setting_description_joins_the_comment_above_and_the_trailing_comment():
     first, second = parse_sections(SAMPLE)
     assert (first.title, first.text) == ("the first", "Of all of them, in two lines.")
     assert first.data == (
@@ -71,7 +71,7 @@ def test_description_joins_the_comment_above_and_the_trailing_comment():
     assert [(setting.key, setting.meaning) for setting in second.data] == [("d", "Above d.; behind d"), ("e", "")]
 
 
-def test_multi_line_default_is_shown_below_the_table_with_its_comments():
+def test_settings_reference_shows_a_multi_line_default_below_the_table():
     page = render_reference_page(SAMPLE)
     assert "| `d` | below | Above d.; behind d |" in page
     assert '```python\nd = {  # behind d\n    # inside\n    "e": 1,\n}\n```' in page
@@ -86,5 +86,5 @@ def test_multi_line_default_is_shown_below_the_table_with_its_comments():
         ("in secrets/drupal_admin_password", "in secrets/drupal_admin_password"),
     ],
 )
-def test_comment_is_converted_to_markdown(comment, text):
+def test_setting_comment_is_converted_to_markdown(comment, text):
     assert convert_comment_to_markdown(comment) == text

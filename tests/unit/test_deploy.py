@@ -40,7 +40,7 @@ def plan():
     return planned("deploy.py")
 
 
-def test_the_deploy_follows_the_document(plan):
+def test_deploy_runs_its_steps_in_the_order_of_the_original_how_to(plan):
     layers = [layer for layer, _ in groupby(name.split(":")[0] for name in plan.operations)]
     assert layers == LAYERS
 
@@ -51,13 +51,13 @@ def test_a_full_restore_runs_every_operation_of_a_deploy(plan):
 
 
 @pytest.mark.parametrize(("app", "title"), [("wordpress", "WordPress"), ("php", "PHP")])
-def test_the_sites_steps_are_named_after_its_application(tmp_path, app, title):
+def test_site_operations_are_named_after_the_configured_application(tmp_path, app, title):
     (tmp_path / "index.php").write_text("<?php")
     source = {"site_source": str(tmp_path)} if app == "php" else {}
     assert {name.split(":")[0] for name in prepare("tasks/drupal.py", app=app, **source).operations} == {title}
 
 
-def test_the_document_of_a_converged_run_shows_every_operation(plan):
+def test_sample_deploy_output_in_the_docs_lists_every_operation(plan):
     shown = re.findall(r"^    tasks/\w+\.py \| (.+?)  +3 ", (ROOT / "docs/converged-run.md").read_text(), re.MULTILINE)
     assert shown == plan.operations
 
@@ -103,17 +103,17 @@ def test_the_document_of_a_converged_run_shows_every_operation(plan):
         ("VIP: Apache everywhere, address on one node", "VIP: site is reachable"),
     ],
 )
-def test_what_needs_another_step_comes_after_it(plan, first, then):
+def test_deploy_runs_each_operation_after_its_prerequisite(plan, first, then):
     last = len(plan.operations) - 1 - plan.operations[::-1].index(first)
     assert last < plan.operations.index(then)
 
 
-def test_every_node_has_every_operation_so_that_all_wait_for_each_other(plan):
+def test_every_deploy_operation_includes_all_nodes_so_they_stay_in_step(plan):
     assert {name: hosts for name, hosts in plan.hosts.items() if hosts != set(NAMES)} == {}
 
 
 @pytest.mark.parametrize("name", ["Galera: nodes join one by one", "Galera: current configuration is active"])
-def test_rolling_work_is_one_operation_for_each_node(plan, name):
+def test_rolling_galera_steps_have_one_operation_per_node(plan, name):
     assert plan.operations.count(name) == len(NAMES)
 
 
@@ -121,12 +121,12 @@ DUMP = str(Path(__file__).parent / "site" / "mysql8.sql")
 
 
 @pytest.mark.parametrize("task", TASKS)
-def test_every_task_runs_alone(task):
+def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
     data = {"openstack_cloud": "lab", "part": "ca", "database": DUMP, "node": NAMES[0]}
     assert prepare(f"tasks/{task}.py", **data, sbd_nodes=list(NAMES) if task == "sbd" else []).operations
 
 
-def test_the_cloud_comes_last_and_is_all_that_the_control_machine_has():
+def test_openstack_operations_run_last_and_are_the_only_ones_on_the_control_machine():
     """Operations of one host alone would run first: pyinfra orders by what hosts share."""
     plan = prepare("deploy.py", openstack_cloud="lab", openstack_security_group="webha")
     cloud = [name for name in plan.operations if name.startswith("Cloud: ")]
@@ -135,13 +135,13 @@ def test_the_cloud_comes_last_and_is_all_that_the_control_machine_has():
     assert plan.operations[-len(cloud) :] == cloud
 
 
-def test_a_run_without_a_control_machine_does_not_leave_the_cloud_out_unsaid():
+def test_openstack_task_fails_if_the_inventory_has_no_control_machine():
     with pytest.raises(PyinfraError, match="@local"):
         prepare("tasks/cloud.py", control=False, openstack_cloud="lab")
     assert prepare("deploy.py", control=False).operations
 
 
-def test_the_guards_stop_before_anything_and_name_the_machines():
+def test_deploy_refuses_ubuntu_nodes_by_name_before_any_change():
     machine = text(BARE[0], "machine").replace("debian 13", "ubuntu 24.04")
     with pytest.raises(PyinfraError, match="nothing was changed") as stopped:
         prepare("deploy.py", machine=machine)
@@ -152,18 +152,18 @@ def test_the_guards_stop_before_anything_and_name_the_machines():
     ("overrides", "words"), [({"vip": "10.0.1.250"}, "outside"), ({"vip": "10.0.0.133"}, "is the vip")]
 )
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/vip.py"])
-def test_an_impossible_vip_stops_the_deploy_and_every_task(file, overrides, words):
+def test_invalid_vip_stops_the_deploy_and_the_vip_task(file, overrides, words):
     with pytest.raises(PyinfraError, match=words):
         prepare(file, **overrides)
 
 
 @pytest.mark.parametrize("overrides", [{}, {"confirm": "yes"}, {"confirm": "hacloud", "layer": "nonsense"}])
-def test_a_reset_without_its_confirmation_stops(overrides):
+def test_reset_is_refused_without_confirmation_or_with_an_unknown_layer(overrides):
     with pytest.raises(PyinfraError):
         prepare("tasks/reset.py", **overrides)
 
 
-def test_a_reset_takes_the_layers_down_from_the_top():
+def test_reset_removes_the_layers_from_top_to_bottom():
     names = prepare("tasks/reset.py", confirm="hacloud", openstack_cloud="lab").operations
     at = next(number for number, name in enumerate(names) if name.endswith(": packages"))
     layers = [layer for layer, _ in groupby(name.split()[1].rstrip(":") for name in names[:at] + names[at + 2 :])]
@@ -183,13 +183,13 @@ LOCKED = RUNS.replace("\n\n@@webha-end lock 3", f"\n{encoded(run().file_content)
 @pytest.mark.parametrize(
     "task", ["deploy.py", "tasks/guards.py", "tasks/reset.py", *(f"tasks/{one}.py" for one in TASKS if one != "cloud")]
 )
-def test_a_lock_that_another_run_holds_stops_every_task_but_the_clouds(task):
+def test_cluster_lock_of_another_run_blocks_the_deploy_and_every_node_task(task):
     """OpenStack has its own; and nothing on a node is changed by it."""
     with pytest.raises(PyinfraError, match=r"nothing was changed on any node:\n    a run of ana@control from /srv/ha"):
         prepare(task, runs=LOCKED, confirm="hacloud", part="ca", database=DUMP, node=NAMES[0])
 
 
-def test_the_cloud_alone_and_the_status_look_at_no_lock():
+def test_openstack_and_status_tasks_ignore_the_cluster_lock():
     assert prepare("tasks/cloud.py", runs=LOCKED, openstack_cloud="lab").operations
     with pytest.raises(PyinfraError, match=r"^not healthy: hosts"):
         prepare("tasks/status.py", runs=LOCKED)

@@ -49,7 +49,7 @@ def anchors(page):
 
 
 @every_page
-def test_every_link_leads_somewhere(page):
+def test_every_relative_link_and_anchor_in_the_docs_resolves(page):
     for target in re.findall(r"\]\(([^)\s]+)\)", prose(page)):
         if re.match(r"https?://", target):
             continue
@@ -59,7 +59,7 @@ def test_every_link_leads_somewhere(page):
         assert not anchor or anchor in anchors(there), target
 
 
-def test_every_page_is_reached_from_the_start_page():
+def test_every_doc_page_is_reachable_from_the_readme():
     found, more = set(), {START}
     while more:
         page = more.pop()
@@ -70,12 +70,12 @@ def test_every_page_is_reached_from_the_start_page():
 
 
 @every_page
-def test_every_file_that_a_page_names_is_there(page):
+def test_every_repository_path_mentioned_in_the_docs_exists(page):
     names = {name for name in FILE.findall(code(page)) if not re.search(r"NAME|LAYER|VARIANT", name)}
     assert [name for name in sorted(names) if not (ROOT / name).exists()] == []
 
 
-def test_every_page_that_the_code_names_is_there():
+def test_every_doc_page_mentioned_in_the_code_exists():
     """Whoever reads a sentence of a run, a comment or a task's first line finds the page."""
     folders = ("src", "tasks", "templates", "tests", "lab", "script", "group_data")
     files = [
@@ -88,7 +88,7 @@ def test_every_page_that_the_code_names_is_there():
 
 
 @every_page
-def test_every_command_of_the_lab_and_the_benches_is_there(page):
+def test_every_lab_and_benchmark_command_in_the_docs_exists(page):
     verbs = (ROOT / "lab/__main__.py").read_text()
     benches = (ROOT / "script/bench").read_text()
     text = code(page)
@@ -97,7 +97,7 @@ def test_every_command_of_the_lab_and_the_benches_is_there(page):
 
 
 @every_page
-def test_every_setting_that_a_page_gives_a_value_is_there(page):
+def test_every_setting_assigned_in_the_docs_exists(page):
     """A name that is not ours is a daemon's own option, which a template sets."""
     text = code(page)
     templates = "\n".join(path.read_text() for path in ROOT.glob("templates/**/*.j2"))
@@ -116,7 +116,7 @@ def sentences() -> Iterator[str]:
                 yield re.sub(r"\{\w*\}", "…", node.value)
 
 
-def test_every_message_that_the_page_of_errors_explains_is_said_by_the_code():
+def test_every_error_message_in_the_docs_exists_in_the_code():
     said = "\n".join(sentences())
     rows = re.findall(r"^\| (`.+?) \| ", ERRORS.read_text(), re.MULTILINE)
     messages = [message for row in rows for message in re.findall(r"`([^`]+)`", row)]
@@ -125,16 +125,16 @@ def test_every_message_that_the_page_of_errors_explains_is_said_by_the_code():
     assert [part for part in parts if part not in said] == []
 
 
-def test_the_start_page_is_short():
+def test_readme_has_at_most_110_lines():
     assert len(START.read_text().splitlines()) <= 110
 
 
-def test_the_version_heads_the_changes():
+def test_changelog_starts_with_the_current_version():
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
     changes = (ROOT / "CHANGELOG.md").read_text()
     assert re.search(r"^## (.+)$", changes, re.MULTILINE)[1] == version
 
 
-def test_every_difference_that_the_comparison_accepts_has_its_row():
+def test_every_accepted_difference_from_a_single_server_is_documented():
     rows = re.findall(r"^\| (.+?) \| ", (ROOT / "docs/single-server.md").read_text(), re.MULTILINE)
     assert [name for name in RULES if name not in rows] == []

@@ -23,11 +23,11 @@ LAYERS = (
 )
 
 
-def test_every_example_is_tried_here() -> None:
+def test_every_example_deploy_is_covered_by_a_test() -> None:
     assert {path.parent.name for path in EXAMPLES.glob("*/deploy.py")} == {"galera", "whole-stack"}
 
 
-def test_galera_alone_does_what_the_package_does_for_galera() -> None:
+def test_galera_example_plans_the_same_operations_as_the_galera_task() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "galera")
     assert plan.operations == planned("tasks/galera.py").operations
     assert set().union(*plan.hosts.values()) == {"db1", "db2", "db3"}
@@ -40,19 +40,19 @@ def test_galera_alone_does_what_the_package_does_for_galera() -> None:
     assert "gcomm://10.0.0.11,10.0.0.12,10.0.0.13" in shown
 
 
-def test_the_whole_stack_is_the_packages_deploy_with_an_operation_of_ones_own() -> None:
+def test_full_stack_example_is_the_standard_deploy_plus_one_custom_operation() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack")
     own = plan.operations.index("Somewhere for our own reports")
     assert plan.operations[own + 1].startswith("Fencing: ")
     assert plan.operations[:own] + plan.operations[own + 1 :] == planned("deploy.py").operations
 
 
-def test_the_cloud_comes_with_the_virtual_ip_from_the_package() -> None:
+def test_full_stack_example_ends_with_the_openstack_step_if_a_cloud_is_configured() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack", openstack_cloud="lab")
     assert plan.operations[-1].startswith("Cloud: ")
 
 
-def test_a_layer_is_imported_without_pyinfra_and_has_a_deploy() -> None:
+def test_every_layer_package_offers_deploy_without_importing_pyinfra() -> None:
     program = (
         f"import sys, webha\nfor one in {LAYERS}: __import__(f'webha.{{one}}'); assert callable(getattr(webha, "
         "one).deploy)\n"

@@ -46,25 +46,25 @@ ELSEWHERE = {WebConfiguration, NodeResources} | {
 }
 
 
-def test_there_are_captures_of_a_converged_and_of_a_bare_node():
+def test_captured_command_output_exists_for_deployed_and_undeployed_nodes():
     assert CONVERGED
     assert BARE
 
 
 @pytest.mark.parametrize("suite", SUITES)
-def test_every_fact_has_its_capture(suite):
+def test_every_fact_has_captured_output_from_real_nodes(suite):
     assert {one.stem for one in (CAPTURED / suite).iterdir()} == set(FACTS)
     assert all_facts() - ELSEWHERE == {one for one, _ in FACTS.values()}
 
 
 @pytest.mark.parametrize("one", sorted(all_facts(), key=lambda one: one.__name__))
-def test_the_default_of_every_fact_is_the_unknown(one):
+def test_every_fact_defaults_to_none(one):
     assert one.default() is None
     assert one().default() is None
 
 
 @pytest.mark.parametrize("name", FACTS)
-def test_every_facts_command_is_shell(name):
+def test_every_fact_command_has_valid_shell_syntax(name):
     one, arguments = FACTS[name]
     command = one().command(**arguments)
     assert not isinstance(command, StringCommand)
@@ -73,7 +73,7 @@ def test_every_facts_command_is_shell(name):
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
-def test_the_capture_answers_every_question_of_the_facts_command(suite, name):
+def test_captured_output_has_every_section_that_the_fact_queries(suite, name):
     one, arguments = FACTS[name]
     asked = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", one().command(**arguments))  # not those of a probe inside
     assert re.findall(r"^@@webha-begin (.+)$", text(suite, name), re.MULTILINE) == asked
@@ -81,7 +81,7 @@ def test_the_capture_answers_every_question_of_the_facts_command(suite, name):
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
-def test_output_cut_off_anywhere_is_unknown(suite, name):
+def test_truncated_fact_output_never_yields_a_value(suite, name):
     whole = text(suite, name).rstrip("\n")
     one = FACTS[name][0]()
     ends = set(range(0, len(whole), max(1, len(whole) // 60)))
@@ -101,18 +101,18 @@ def test_output_cut_off_anywhere_is_unknown(suite, name):
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_pyinfra_can_show_every_fact(suite, name):
+def test_pyinfra_can_print_every_fact_as_json(suite, name):
     shown = json.dumps(fact(suite, name), default=json_encode)
     assert json.loads(shown) is not None or name == "account"
 
 
-def test_a_password_hash_is_not_shown():
+def test_site_fact_json_omits_the_database_password_hash():
     assert "password_hash" not in json.dumps(fact(CONVERGED[0], "drupal"), default=json_encode)
 
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("output", [[], [""], ["bash: command not found"], ["@@webha-begin x", "@@webha-end x 0"]])
-def test_what_is_no_answer_at_all_is_unknown(name, output):
+def test_every_fact_fails_on_empty_or_unrelated_output(name, output):
     with pytest.raises(FactProcessError):
         FACTS[name][0]().process(output)
 
@@ -132,7 +132,7 @@ def test_what_is_no_answer_at_all_is_unknown(name, output):
 )
 @pytest.mark.parametrize("said", [True, False], ids=["said", "silent"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_question_that_failed_is_unknown_and_not_nothing(suite, name, question, said):
+def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(suite, name, question, said):
     frame = f"@@webha-begin {re.escape(question)}\n(.*?)@@webha-end {re.escape(question)} 0"
     broken, count = re.subn(
         frame,
@@ -149,13 +149,13 @@ def test_a_question_that_failed_is_unknown_and_not_nothing(suite, name, question
 
 @pytest.mark.parametrize("question", ["pool", "volumes"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_glusterd_that_does_not_answer_has_an_unknown_pool_and_not_an_empty_one(suite, question):
+def test_gluster_timeout_makes_peers_and_volumes_unknown_instead_of_empty(suite, question):
     broken = text(suite, "gluster").replace(f"@@webha-end {question} 0", f"@@webha-end {question} 124")
     assert getattr(FACTS["gluster"][0]().process(broken.splitlines()), question) is None
 
 
 @pytest.mark.parametrize("question", ["tables", "status"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_database_that_does_not_answer_has_unknown_tables_and_not_none(suite, question):
+def test_database_timeout_makes_the_sites_table_count_unknown_instead_of_zero(suite, question):
     broken = text(suite, "drupal").replace(f"@@webha-end {question} 0", f"@@webha-end {question} 124")
     assert FACTS["drupal"][0]().process(broken.splitlines()).tables is None

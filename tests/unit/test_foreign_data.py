@@ -49,7 +49,7 @@ MEMBER = (
         (f"{FRESH}\nf mysql-bin.000001\nf mysql-bin.index\nf db1.pid\nf db1.err", True, (), ()),
     ],
 )
-def test_a_data_directory_is_what_is_really_in_it(listing, here, databases, strangers):
+def test_mariadb_datadir_listing_is_split_into_databases_and_foreign_files(listing, here, databases, strangers):
     found = parse_datadir_listing(listing)
     assert (found.here, found.databases, found.strangers) == (here, databases, strangers)
 
@@ -88,7 +88,7 @@ def of(*answers):
         "logs of a member",
     ],
 )
-def test_a_database_that_nobody_else_has_anything_in_is_gone_on_with(members):
+def test_galera_deploy_proceeds_if_no_foreign_data_would_be_lost(members):
     assert galera.find_deploy_blockers(members) == []
 
 
@@ -118,19 +118,19 @@ def test_a_database_that_nobody_else_has_anything_in_is_gone_on_with(members):
         (of(synced(), replace(stopped(Grastate(OTHER, 5, False)), configured=None), BARE), ("nodoha2", OTHER)),
     ],
 )
-def test_a_database_that_would_be_lost_is_named_with_the_way_out(members, words):
+def test_galera_deploy_refuses_to_overwrite_foreign_data_and_says_how_to_proceed(members, words):
     (said,) = galera.find_deploy_blockers(members)
     assert [word for word in words if word not in said] == []
 
 
-def test_the_first_node_brings_nothing_into_a_cluster_that_only_does_not_answer():
+def test_galera_deploy_refuses_a_first_node_with_its_own_databases_if_a_stopped_cluster_exists():
     """Its databases would be erased as soon as the others are primary again."""
     (said,) = galera.find_deploy_blockers(of(SHOP, WAS_MEMBER, WAS_MEMBER))
     assert said.startswith("nodoha: has databases of its own (shop)")
     assert "first in inventory.py" not in said
 
 
-def test_a_database_of_somebodys_under_the_sites_name_is_not_taken_for_the_sites():
+def test_galera_deploy_refuses_a_foreign_database_with_the_sites_database_name():
     brought = replace(SHOP, databases=("drupal",), configured=None)
     assert galera.find_deploy_blockers(of(brought, BARE, BARE), "shop_site") == []
     (said,) = galera.find_deploy_blockers(of(brought, BARE, BARE), "drupal")
@@ -138,18 +138,18 @@ def test_a_database_of_somebodys_under_the_sites_name_is_not_taken_for_the_sites
     assert galera.find_deploy_blockers(of(replace(brought, made=("drupal",)), BARE, BARE), "drupal") == []
 
 
-def test_a_node_that_comes_back_with_the_clusters_history_is_no_stranger():
+def test_galera_deploy_accepts_an_unconfigured_node_with_the_clusters_own_uuid():
     back = replace(stopped(Grastate(OURS, 5, False)), configured=None)
     assert galera.find_deploy_blockers(of(synced(), synced(), back)) == []
 
 
-def test_a_join_asks_again_and_takes_our_own_database_for_ours():
+def test_galera_join_accepts_a_managed_database_but_refuses_foreign_files():
     ours = replace(BARE, databases=("drupal",), made=("drupal",))
     assert decide_join("nodoha3", of(synced(), synced(), ours)).action == "join"
     assert decide_join("nodoha3", of(synced(), synced(), replace(ours, strangers=("x.sql",)))).action == "refuse"
 
 
-def test_somebody_elses_cluster_is_named_before_anything():
+def test_deploy_refuses_a_node_that_belongs_to_another_corosync_cluster():
     shop = ClusterNodeState(True, "active", "active", configuration=configuration("shop"))
     (said,) = cluster.find_foreign_cluster_problems(
         of(ClusterNodeState(False, "inactive", "inactive"), shop, ClusterNodeState(False, "inactive", "inactive")),
@@ -170,7 +170,7 @@ def storage(*stores):
     return gluster.describe_foreign_data(of(*stores), "fs_ha", "/gluster", "/var/www/html/drupal")
 
 
-def test_bare_directories_and_our_own_bricks_are_gone_on_with():
+def test_gluster_deploy_accepts_empty_directories_and_the_volumes_own_bricks():
     assert storage(NOTHING, replace(NOTHING, brick="empty"), NOTHING) == []
     assert storage(BRICK, BRICK, BRICK) == []
     assert storage(BRICK, replace(BRICK, known={}), BRICK) == [], "another node's glusterd knows the id"
@@ -191,26 +191,26 @@ def test_bare_directories_and_our_own_bricks_are_gone_on_with():
         (replace(NOTHING, under=("index.html",)), ("nodoha2: /var/www/html/drupal", "(index.html)")),
     ],
 )
-def test_a_directory_of_somebodys_is_named_with_the_way_out(store, words):
+def test_gluster_deploy_refuses_foreign_files_or_mounts_and_names_them(store, words):
     (said,) = storage(NOTHING, store, NOTHING)
     assert [word for word in words if word not in said] == []
 
 
-def test_a_volume_with_files_of_somebodys_is_named():
+def test_site_deploy_refuses_a_volume_with_foreign_files_or_an_unreadable_node():
     assert len(find_data_conflicts(of(site(), site(), None), "/r")) == 1
     assert find_data_conflicts(of(site(code="none"), site(code="partial"), site()), "/r") == []
     (said,) = find_data_conflicts(of(site(), site(code="foreign"), site()), "/r")
     assert "nodoha2" in said
 
 
-def test_one_node_without_the_volume_does_not_make_an_old_clusters_database_somebodys():
+def test_unmounted_volume_on_one_node_does_not_make_the_sites_database_look_foreign():
     old = site(tables=70, made=False)
     away = site(tables=70, made=False, mounted=False, settings="absent", release=None, code=None)
     assert find_data_conflicts(of(old, away, old), "/r") == []
     assert find_data_conflicts(of(away, away, away), "/r") == []
 
 
-def test_a_database_with_tables_of_somebodys_is_not_taken_for_the_sites():
+def test_site_install_refuses_a_database_with_foreign_tables():
     theirs = site(code="none", release=None, settings="absent", made=False, tables=7)
     (said,) = find_data_conflicts(of(theirs, theirs, theirs), "/r")
     assert "7 tables that pyinfra-webha did not make: set drupal_db to another name" in said
@@ -219,7 +219,7 @@ def test_a_database_with_tables_of_somebodys_is_not_taken_for_the_sites():
     assert find_data_conflicts(of(*[replace(theirs, settings="foreign")] * 3), "/r") == []
 
 
-def test_a_volume_of_other_nodes_or_another_brick_is_said_before_anything_changes():
+def test_gluster_deploy_refuses_an_existing_volume_with_different_bricks():
     volume = Volume("fs_ha", "Started", 3, tuple(f"{name}:/gluster" for name in NAMES))
     stores = of(replace(BRICK, volumes=(volume,)), replace(BRICK, volumes=None), BRICK)
     args = (stores, "fs_ha")

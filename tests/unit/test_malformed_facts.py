@@ -60,7 +60,7 @@ def outputs(draw):
 
 @modest
 @given(outputs())
-def test_whatever_is_said_is_a_value_or_unknown(drawn):
+def test_corrupted_command_output_never_crashes_a_fact_parser(drawn):
     name, lines = drawn
     with suppress(FactProcessError):
         FACTS[name][0]().process(lines)
@@ -84,7 +84,7 @@ def ended(name, question, status, said):
 
 
 @pytest.mark.parametrize(("name", "question"), QUESTIONS)
-def test_a_question_that_ended_otherwise_than_it_may_leaves_nothing_known(name, question):
+def test_unexpected_exit_status_of_any_command_fails_the_fact(name, question):
     for status in {1, 2, 4, 124, 126, 127, 137} - set(FACTS[name][0].statuses.get(question, ())):
         for said in ("", "sh: 1: orden no encontrada"):
             with pytest.raises(FactProcessError, match=re.escape(question)):
@@ -110,7 +110,7 @@ def test_a_question_that_ended_otherwise_than_it_may_leaves_nothing_known(name, 
     ],
 )
 @pytest.mark.parametrize("status", [1, 124, 127])
-def test_what_need_not_be_answered_is_unknown_by_itself(name, question, unknown, status):
+def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, question, unknown, status):
     value = ended(name, question, status, "sh: 1: orden no encontrada")
     assert {key: getattr(value, key) for key in unknown} == unknown
 
@@ -130,18 +130,18 @@ def test_what_need_not_be_answered_is_unknown_by_itself(name, question, unknown,
         ("units", "units"),
     ],
 )
-def test_a_message_after_a_complete_list_is_skipped(name, question):
+def test_facts_ignore_a_stray_message_after_a_complete_list(name, question):
     output, end = text("trixie", name), f"@@webha-end {question} "
     with_message = output.replace(end, f"Failed to open a file of no interest\n{end}")
     assert FACTS[name][0]().process(with_message.splitlines()) == FACTS[name][0]().process(output.splitlines())
 
 
-def test_a_message_instead_of_the_units_leaves_them_unknown():
+def test_units_fact_fails_if_systemctl_prints_a_message_instead_of_units():
     with pytest.raises(FactProcessError, match="no answer from systemd"):
         ended("units", "units", 0, "Running in chroot, ignoring command 'show'")
 
 
-def test_a_site_of_which_mariadb_says_nothing_is_not_taken_for_none():
+def test_site_fact_fails_on_a_mariadb_error_instead_of_reporting_no_site():
     """A reset would leave it, a deploy would make it anew."""
     for question in ("database", "made", "user"):
         with pytest.raises(FactProcessError, match=question):

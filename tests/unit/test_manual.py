@@ -42,7 +42,7 @@ def reader(tmp_path):
     return manual.Reader(tmp_path, SHELL, lambda: os.environ, patience=60)
 
 
-def test_every_command_can_be_typed_where_the_page_says(reader):
+def test_every_command_in_the_manual_works_in_the_documented_order_and_folder(reader):
     reader.types("docs/install.md", "1. Create the cluster's folder", reader.home)
     shutil.rmtree(reader.clone)
     manual.clones(reader)
@@ -58,7 +58,7 @@ def test_every_command_can_be_typed_where_the_page_says(reader):
     assert [start for start in manual.LEFT_OUT if not any(one.text.startswith(start) for one in commands)] == []
 
 
-def test_a_command_that_does_not_work_is_named_with_its_page_and_line(reader, tmp_path, monkeypatch):
+def test_failing_manual_command_is_reported_with_its_page_and_line(reader, tmp_path, monkeypatch):
     monkeypatch.setattr(manual, "ROOT", tmp_path)
     (tmp_path / "page.md").write_text("# Page\n\n```sh\ntrue\npyinfra inventory.py tasks/gone.py\n```\n")
     with pytest.raises(AssertionError, match=r"there is no inventory.py in (?s:.*)\npage.md:5: pyinfra inventory.py"):

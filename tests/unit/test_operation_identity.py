@@ -15,7 +15,7 @@ from .prepared import prepare
 from .stubs import NAMES
 
 
-def test_a_nodes_own_arguments_do_not_take_an_operation_from_the_others() -> None:
+def test_deploy_operations_have_the_same_arguments_on_every_node() -> None:
     """Else each node would do the step in a turn of its own. What only the first node does needs no company."""
     hosts: dict[str, set[str]] = {}
     of_the_first = set()

@@ -65,37 +65,37 @@ def takes(kind: str, module: str, name: str, arguments: list[str]) -> str | None
 
 
 @pytest.mark.parametrize("kind", ["operation", "fact", "function"])
-def test_what_other_peoples_deploys_import_is_there_with_its_arguments(kind: str) -> None:
+def test_released_operations_facts_and_functions_still_accept_their_arguments(kind: str) -> None:
     gone = [takes(kind, module, name, arguments) for module, name, *arguments in offered(kind)]
     assert gone
     assert [one for one in gone if one] == []
 
 
-def test_every_setting_is_known_by_its_name_and_takes_its_value_of_then() -> None:
+def test_released_settings_still_accept_their_old_values() -> None:
     assert prepare("tasks/hosts.py", **values("setting")).operations
 
 
-def test_every_word_for_a_task_is_known() -> None:
+def test_released_task_options_are_still_accepted() -> None:
     assert prepare("tasks/hosts.py", **values("data")).operations
 
 
-def test_every_task_is_there() -> None:
+def test_released_task_files_still_exist() -> None:
     assert [name for (name,) in offered("task") if not (ROOT / "tasks" / name).is_file()] == []
 
 
-def test_every_command_accepts_its_options() -> None:
+def test_released_cli_commands_still_accept_their_options() -> None:
     released = list(offered("cli"))
     assert released
     for name, *options in released:
         assert set(options) <= {option for parameter in cli.commands[name].params for option in parameter.opts}, name
 
 
-def test_the_command_makes_a_folder_with_these_files(own: Path) -> None:
+def test_webha_init_still_creates_the_files_of_earlier_releases(own: Path) -> None:
     ((_, *files),) = offered("command")
     assert [name for name in files if not (own / name).is_file()] == []
 
 
-def test_a_folder_of_then_is_deployed(own: Path) -> None:
+def test_project_folder_from_an_earlier_release_still_deploys(own: Path) -> None:
     """Its deploy.py names fewer steps than today's, its data are those that the release had."""
     ((name, *steps),) = offered("default")
     includes = "\n".join(f'local.include("tasks/{step}.py")' for step in steps)
@@ -113,7 +113,7 @@ def test_a_folder_of_then_is_deployed(own: Path) -> None:
     }
 
 
-def test_the_address_of_a_node_is_another_one_than_that_of_its_login(own: Path) -> None:
+def test_galera_uses_the_inventory_address_instead_of_the_ssh_hostname(own: Path) -> None:
     """The two fields of the inventory that are this package's: ``address`` and, where there is none,
     ``ssh_hostname``.
     """
@@ -128,7 +128,7 @@ def test_the_address_of_a_node_is_another_one_than_that_of_its_login(own: Path) 
     assert "10.9.9" not in written
 
 
-def test_variables_say_how_to_log_in(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_released_environment_variables_still_set_the_ssh_login(monkeypatch: pytest.MonkeyPatch) -> None:
     for variable, _ in offered("login"):
         monkeypatch.setenv(variable, f"of {variable}")
     nodes = runpy.run_path(str(ROOT / "inventory.py"))["nodes"]
@@ -136,13 +136,15 @@ def test_variables_say_how_to_log_in(monkeypatch: pytest.MonkeyPatch) -> None:
         assert {data[field] for _, data in nodes} == {f"of {variable}"}
 
 
-def test_a_variable_names_the_sites_archive(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_released_environment_variable_still_sets_the_drupal_archive(monkeypatch: pytest.MonkeyPatch) -> None:
     ((variable, setting),) = offered("archive")
     monkeypatch.setenv(variable, "/srv/drupal.tar.gz")
     assert runpy.run_path(str(ROOT / "group_data/all.py"))[setting] == "/srv/drupal.tar.gz"
 
 
-def test_a_secret_of_a_variable_is_not_made(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_secret_from_an_environment_variable_is_not_written_to_the_secrets_folder(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     for variable, _ in offered("secret"):
         monkeypatch.setenv(variable, "a secret")
@@ -151,7 +153,7 @@ def test_a_secret_of_a_variable_is_not_made(tmp_path: Path, monkeypatch: pytest.
     assert [name for _, name in offered("secret") if (tmp_path / "secrets" / name).exists()] == []
 
 
-def test_the_status_ends_with_1_where_not_all_is_healthy_and_writes_its_report(own: Path) -> None:
+def test_status_of_an_unhealthy_cluster_exits_1_and_writes_the_released_report_fields(own: Path) -> None:
     """With 0 where all is: run/test_real_command_line.py."""
     (own / "config.py").write_text(SILENT)
     run = ended(Run(own, own, "inventory.py", "tasks/status.py", "--data", f"report={own}/status.json"))

@@ -62,17 +62,17 @@ def setup(tmp_path):
         ("--pictures", "-e HERE[pictures]"),
     ],
 )
-def test_a_first_command_installs_what_it_needs_and_a_second_one_nothing(setup, command, installed):
+def test_setup_script_installs_dependencies_on_the_first_run_only(setup, command, installed):
     assert setup(command) == [installed]
     assert setup(command, "") == []
 
 
-def test_an_old_pip_is_renewed_before_it_has_to_choose(setup):
+def test_setup_script_upgrades_an_old_pip_before_installing(setup):
     (setup.root / "asked.old").touch()
     assert setup("") == ["--upgrade pip", "-e HERE"]
 
 
-def test_the_environment_grows_and_the_project_in_it_is_left_alone(setup):
+def test_setup_script_adds_extra_tools_without_reinstalling_the_project(setup):
     assert setup("") == ["-e HERE"]
     assert setup("--no-lab") == ["tool-of-test"]
     assert setup("--pictures") == ["tool-of-pictures"]
@@ -80,11 +80,11 @@ def test_the_environment_grows_and_the_project_in_it_is_left_alone(setup):
     assert setup("--bench", "--cloud", "--no-lab", "--pictures", "") == []
 
 
-def test_two_at_once_install_once(setup):
+def test_concurrent_setup_scripts_install_only_once(setup):
     assert setup("--no-lab", "--no-lab", "--bench") == ["-e HERE[test]"]
 
 
-def test_a_new_pyproject_renews_what_each_command_needs(setup):
+def test_setup_script_reinstalls_after_pyproject_changes(setup):
     setup("--tests")
     with (setup.root / "pyproject.toml").open("a") as file:
         file.write("# newer\n")
@@ -92,6 +92,6 @@ def test_a_new_pyproject_renews_what_each_command_needs(setup):
     assert setup("--no-lab") == ["tool-of-test"]
 
 
-def test_an_unknown_word_is_refused(setup):
+def test_setup_script_refuses_an_unknown_option(setup):
     done = subprocess.run([setup.root / "script/setup", "--labs"], capture_output=True, text=True, check=False)
     assert (done.returncode, "--labs" in done.stderr) == (1, True)

@@ -20,11 +20,11 @@ Scoreboard: ____W_
 """
 
 
-def test_the_time_of_loading_is_counted_back_from_now():
+def test_apache_start_time_is_now_minus_the_uptime_on_its_status_page():
     assert parse_start_time(STATUS, 1_000_000) == 1_000_000 - 802
 
 
-def test_a_change_to_winter_time_does_not_matter():
+def test_apache_start_time_is_unaffected_by_a_daylight_saving_change():
     text = STATUS.replace("20:00:49 UTC", "21:00:49 CEST").replace("20:14:11 UTC", "20:14:11 CET")
     assert parse_start_time(text, 5000) == 5000 - 802
 
@@ -32,7 +32,7 @@ def test_a_change_to_winter_time_does_not_matter():
 @pytest.mark.parametrize(
     "text", ["", "garbage", STATUS.replace("ServerUptimeSeconds", "Up"), STATUS.replace("802", "long")]
 )
-def test_a_status_page_without_its_times_tells_nothing(text):
+def test_apache_start_time_is_unknown_if_its_status_page_has_no_uptime(text):
     assert parse_start_time(text, 100) is None
 
 
@@ -47,19 +47,19 @@ def test_a_status_page_without_its_times_tells_nothing(text):
         (False, None, 500.0, False),
     ],
 )
-def test_apache_is_stale_when_a_file_is_newer_than_what_it_read(running, loaded_at, changed_at, stale):
+def test_running_apache_needs_a_reload_if_its_config_changed_after_it_was_loaded(running, loaded_at, changed_at, stale):
     server = ApacheState(True, running, frozenset(), frozenset(), loaded_at, changed_at)
     assert server.needs_reload is stale
 
 
 @pytest.mark.parametrize("confirm", [None, "", "yes", "HACLOUD", "hacloud2"])
-def test_nothing_is_reset_without_the_clusters_name(confirm):
+def test_reset_is_refused_unless_confirmed_with_the_cluster_name(confirm):
     plan = reset.plan_reset(None, confirm, "hacloud")
     assert plan.layers == ()
     assert "confirm=hacloud" in plan.refusal
 
 
-def test_everything_is_reset_from_the_top_down():
+def test_full_reset_plans_all_layers_from_top_to_bottom():
     assert reset.plan_reset(None, "hacloud", "hacloud") == reset.ResetPlan(
         ("cloud", "vip", "metrics", "backup", "drupal", "gluster", "cluster", "apache", "galera", "firewall", "hosts")
     )
@@ -74,12 +74,12 @@ def test_everything_is_reset_from_the_top_down():
         ("vip,vip", ("vip",)),
     ],
 )
-def test_named_layers_are_reset_in_the_order_of_taking_down(layer, layers):
+def test_reset_orders_the_selected_layers_from_top_to_bottom(layer, layers):
     assert reset.plan_reset(layer, "hacloud", "hacloud") == reset.ResetPlan(layers)
 
 
 @pytest.mark.parametrize("layer", ["mysql", "vip,mysql", "vip,mysql,galera"])
-def test_an_unknown_layer_is_named_and_nothing_is_reset(layer):
+def test_reset_refuses_an_unknown_layer_by_name(layer):
     plan = reset.plan_reset(layer, "hacloud", "hacloud")
     assert plan.layers == ()
     assert plan.refusal.startswith("no layer mysql:")
@@ -91,14 +91,14 @@ def directory(tmp_path, monkeypatch):
     return tmp_path / "secrets"
 
 
-def test_a_secret_is_made_once_and_kept(directory):
+def test_secret_is_generated_once_and_then_reused(directory):
     first = secrets.get_or_create_secret("drupal_token", directory)
     assert len(first) >= 40
     assert secrets.get_or_create_secret("drupal_token", directory) == first
     assert secrets.get_or_create_secret("other_token", directory) != first
 
 
-def test_nobody_else_can_read_a_secret(directory):
+def test_generated_secret_is_readable_only_by_its_owner(directory):
     before = os.umask(0)
     try:
         secrets.get_or_create_secret("drupal_token", directory)
@@ -109,7 +109,7 @@ def test_nobody_else_can_read_a_secret(directory):
     assert [one.name for one in directory.iterdir()] == ["drupal_token"]
 
 
-def test_the_environments_secret_wins_and_is_not_written_down(directory, monkeypatch):
+def test_secret_from_the_environment_overrides_the_stored_one_without_replacing_it(directory, monkeypatch):
     kept = secrets.get_or_create_secret("drupal_token", directory)
     monkeypatch.setenv("WEBHA_DRUPAL_TOKEN", "from outside")
     assert secrets.get_or_create_secret("drupal_token", directory) == "from outside"
@@ -117,18 +117,18 @@ def test_the_environments_secret_wins_and_is_not_written_down(directory, monkeyp
     assert secrets.get_or_create_secret("drupal_token", directory) == kept
 
 
-def test_an_empty_variable_is_no_secret(directory, monkeypatch):
+def test_secret_is_generated_if_its_environment_variable_is_empty(directory, monkeypatch):
     monkeypatch.setenv("WEBHA_DRUPAL_TOKEN", "")
     assert len(secrets.get_or_create_secret("drupal_token", directory)) >= 40
 
 
-def test_a_secret_put_there_by_hand_is_taken_without_its_newline(directory):
+def test_manually_written_secret_is_read_without_its_trailing_newline(directory):
     directory.mkdir()
     (directory / "drupal_token").write_text("by hand\n")
     assert secrets.get_or_create_secret("drupal_token", directory) == "by hand"
 
 
-def test_a_maker_that_comes_second_takes_the_firsts_secret(directory, monkeypatch):
+def test_process_that_loses_the_race_to_create_a_secret_uses_the_winners_value(directory, monkeypatch):
     link = os.link
 
     def beaten(new, path):
@@ -140,7 +140,7 @@ def test_a_maker_that_comes_second_takes_the_firsts_secret(directory, monkeypatc
     assert [one.name for one in directory.iterdir()] == ["drupal_token"]
 
 
-def test_concurrent_makers_agree(directory):
+def test_concurrent_processes_get_the_same_generated_secret(directory):
     code = (
         "import sys, pathlib; from webha.secrets.credentials import get_or_create_secret as secret; sys.stdin.read(); "
         "print(secret('drupal_token', pathlib.Path(sys.argv[1])))"

@@ -55,7 +55,7 @@ def one(rendered, template, node=NAMES[0]):
 
 
 @pytest.mark.parametrize("template", TEMPLATES)
-def test_every_template_is_rendered_whole_for_every_node(rendered, template):
+def test_every_template_renders_on_every_node_without_leftover_placeholders(rendered, template):
     assert set(rendered[template]) == set(NAMES)
     for texts in rendered[template].values():
         for text in texts:
@@ -66,7 +66,7 @@ def test_every_template_is_rendered_whole_for_every_node(rendered, template):
                 assert not re.search(r"\bNone\b|\bTrue\b|\bFalse\b", ours)
 
 
-def test_behind_a_load_balancer_the_handover_stops_before_pacemaker_and_has_the_grace_time(rendered):
+def test_behind_a_load_balancer_the_handover_unit_stops_before_pacemaker_and_gets_the_grace_time(rendered):
     plan = prepare("tasks/vip.py", vip=None, web_sources=["10.0.0.2"], balancer_grace_seconds=100)
     unit = next(text for _, template, _, text in plan.rendered if template == "vip/webha-handover.service.j2")
     assert "\nAfter=pacemaker.service webha-ready.service" in unit
@@ -76,24 +76,24 @@ def test_behind_a_load_balancer_the_handover_stops_before_pacemaker_and_has_the_
     assert set(graces) >= {"handover", "departure", "docroot-keeper", "upkeep"}
 
 
-def test_no_template_is_a_program_of_pythons():
+def test_no_template_contains_a_python_program():
     """Those are in webha_node, where a type checker sees them; values reach them as JSON."""
     for path in (ROOT / "templates").rglob("*"):
         assert path.is_dir() or (".py" not in path.name and "python" not in path.read_text().splitlines()[0])
 
 
 @pytest.mark.parametrize("template", [name for name in TEMPLATES if "{{" in (ROOT / "templates" / name).read_text()])
-def test_a_template_without_its_values_is_an_error(template):
+def test_rendering_a_template_without_its_variables_fails(template):
     with pytest.raises(UndefinedError):
         render(template)
 
 
 @pytest.mark.parametrize("template", [name for name in TEMPLATES if name not in OWN])
-def test_a_file_is_the_same_on_every_node(rendered, template):
+def test_rendered_files_without_a_node_address_are_identical_on_all_nodes(rendered, template):
     assert len({tuple(texts) for texts in rendered[template].values()}) == 1
 
 
-def test_galera_cnf_differs_in_the_nodes_name_and_address_alone(rendered):
+def test_galera_cnf_differs_between_nodes_only_in_name_and_address(rendered):
     lines = {node: one(rendered, "galera/galera.cnf.j2", node).splitlines() for node in NAMES}
     different = [row for row in zip(*lines.values(), strict=True) if len(set(row)) > 1]
     numbers = (133, 134, 135)
@@ -105,13 +105,13 @@ def test_galera_cnf_differs_in_the_nodes_name_and_address_alone(rendered):
     ]
 
 
-def test_galera_cnf_names_all_members(rendered):
+def test_galera_cnf_lists_all_cluster_members(rendered):
     text = one(rendered, "galera/galera.cnf.j2")
     assert 'wsrep_cluster_address = "gcomm://10.0.0.133,10.0.0.134,10.0.0.135"' in text
     assert 'wsrep_provider_options = "gcache.size=256M;socket.dynamic=no;socket.ssl=yes;' in text
 
 
-def test_corosync_conf_has_one_key_or_brace_a_line(rendered):
+def test_corosync_conf_has_one_key_or_brace_per_line(rendered):
     text = one(rendered, "cluster/corosync.conf.j2")
     for line in text.splitlines():
         assert re.fullmatch(r"\s*(#.*|[a-z_]+ \{|\}|[a-z_0-9]+: \S+)?", line), line
@@ -127,12 +127,12 @@ def test_corosync_conf_lists_every_node(rendered):
     assert "totem.token_coefficient" not in values
 
 
-def test_a_token_coefficient_of_the_data_reaches_corosync_conf():
+def test_token_coefficient_setting_is_written_to_corosync_conf():
     text = prepare("tasks/cluster.py", corosync_token_coefficient=0).rendered[0][3]
     assert parse_dotted_keys(text)["totem.token_coefficient"] == "0"
 
 
-def test_the_closed_settings_answer_503_and_the_open_ones_do_not(rendered):
+def test_drupal_settings_php_returns_503_only_during_installation(rendered):
     texts = rendered["drupal/settings.php.j2"][NAMES[0]]
     assert ["http_response_code(503)" in text for text in texts] == [False, True]
 
@@ -140,7 +140,7 @@ def test_the_closed_settings_answer_503_and_the_open_ones_do_not(rendered):
 SETTINGS = ("drupal/settings.php.j2", "drupal/settings.webha.php.j2", "wordpress/wp-config.php.j2", "php/webha.php.j2")
 
 
-def test_secrets_stand_in_settings_php_alone_and_are_quoted_for_php(rendered):
+def test_secrets_appear_only_in_site_settings_and_backup_env_and_are_quoted_for_php(rendered):
     password = SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]
     assert "'" in password
     quoted = "'" + password.replace("'", "\\'") + "'"
@@ -151,7 +151,7 @@ def test_secrets_stand_in_settings_php_alone_and_are_quoted_for_php(rendered):
 
 
 @pytest.mark.parametrize("template", SETTINGS)
-def test_every_request_goes_through_the_gate_and_stays_away_from_half_a_database(rendered, template):
+def test_site_php_settings_check_the_restore_flag_before_the_request_locks(rendered, template):
     for text in rendered[template][NAMES[0]]:
         gates = [
             text.index(one) for one in ("/run/webha/site.restoring", "/run/webha/pages.gate", "/run/webha/pages.inside")
@@ -163,7 +163,7 @@ def test_every_request_goes_through_the_gate_and_stays_away_from_half_a_database
     ("value", "quoted"),
     [("plain", "'plain'"), ("it's", r"'it\'s'"), ("back\\slash", r"'back\\slash'"), ("\\'", r"'\\\''")],
 )
-def test_php_gets_back_what_was_quoted(value, quoted):
+def test_php_string_quoting_escapes_quotes_and_backslashes(value, quoted):
     from webha.ground.render import _quote_php_string  # noqa: PLC0415
 
     assert _quote_php_string(value) == quoted
@@ -173,13 +173,13 @@ def test_php_gets_back_what_was_quoted(value, quoted):
     "template",
     [name for name in TEMPLATES if any(kind in name for kind in (".service", ".socket", ".timer", ".mount"))],
 )
-def test_every_unit_file_has_sections_and_keys_only(rendered, template):
+def test_every_systemd_unit_has_only_sections_keys_and_comments(rendered, template):
     for text in rendered[template][NAMES[0]]:
         for line in text.splitlines():
             assert re.fullmatch(r"(#.*|\[[A-Z][a-z]+\]|[A-Za-z]+=.*)?", line), line
 
 
-def test_each_daemon_notes_what_it_is_made_of_and_comes_back(rendered):
+def test_daemon_units_always_restart_and_only_the_vip_guard_has_oom_protection(rendered):
     texts = rendered["node/daemon.service.j2"][NAMES[0]]
     for name, text in zip(("aside", "galera-keeper", "watch", "ready", "guard"), texts, strict=True):
         assert f"\nExecStart=/usr/bin/python3 -Iu /usr/local/lib/webha/node.pyz {name} webha-{name}.service\n" in text
@@ -194,14 +194,14 @@ def test_each_daemon_notes_what_it_is_made_of_and_comes_back(rendered):
     ]  # the guard must run when nothing else does
 
 
-def test_the_handover_stops_before_what_the_site_stands_on(rendered):
+def test_vip_handover_unit_stops_before_mariadb_gluster_and_the_network(rendered):
     text = one(rendered, "vip/webha-handover.service.j2")
     (after,) = re.findall(r"^After=(.*)$", text, re.MULTILINE)
     assert {"mariadb.service", "glusterd.service", "var-www-html-drupal.mount", "network.target"} <= set(after.split())
     assert "pacemaker" not in after
 
 
-def test_the_docroots_mount_unit_is_where_systemd_looks_for_it(rendered):
+def test_docroot_mount_unit_mounts_the_gluster_volume_at_the_docroot(rendered):
     text = one(rendered, "gluster/docroot.mount.j2")
     assert "Where=/var/www/html/drupal\n" in text
     assert "What=localhost:/fs_ha\n" in text

@@ -38,7 +38,7 @@ def units():
     return found
 
 
-def test_every_program_with_a_unit_has_rights():
+def test_every_node_program_with_a_systemd_unit_declares_its_capabilities():
     for name in set(PROGRAMS) - WITHOUT_A_UNIT:
         assert rights.get_program_rights(name).capabilities
     with pytest.raises(KeyError):
@@ -46,7 +46,7 @@ def test_every_program_with_a_unit_has_rights():
 
 
 @pytest.mark.parametrize("path", UNITS, ids=[one.name for one in UNITS])
-def test_a_unit_has_the_capabilities_and_sockets_of_its_program_alone(units, path):
+def test_systemd_unit_gets_only_the_capabilities_and_socket_families_of_its_program(units, path):
     for text in units[str(path.relative_to(ROOT / "templates"))]:
         program = re.search(r"node\.pyz (\S+)", text)
         wanted = rights.get_program_rights(program[1]) if program else rights.FIREWALL_RIGHTS
@@ -56,7 +56,7 @@ def test_a_unit_has_the_capabilities_and_sockets_of_its_program_alone(units, pat
         assert ("\nProtectSystem=full\n" in text) == (not wanted.shared)
 
 
-def test_a_tree_of_mounts_is_made_for_daemons_alone(units):
+def test_only_mount_boot_and_shutdown_units_run_without_protectsystem(units):
     """What mounts for all, or runs at a boot or a shutdown, when such a tree may not be made, lives in the
     machine's.
     """

@@ -50,7 +50,7 @@ def files(folder: Path) -> set[str]:
     }
 
 
-def test_the_wheel_has_all_modules_and_what_they_ship_and_nothing_else(wheel: Path) -> None:
+def test_wheel_contains_exactly_the_source_modules_and_shipped_data_files(wheel: Path) -> None:
     shipped = {f"{name}/{one}" for name in SHIPPED for one in files(ROOT / name)} | {
         "inventory.py",
         "config.py",
@@ -60,7 +60,7 @@ def test_the_wheel_has_all_modules_and_what_they_ship_and_nothing_else(wheel: Pa
     assert {one for one in files(wheel) if ".dist-info/" not in one} == wanted
 
 
-def test_the_wheel_says_what_it_is(wheel: Path) -> None:
+def test_wheel_metadata_has_the_license_readme_and_entry_point(wheel: Path) -> None:
     (metadata,) = wheel.glob("*.dist-info/METADATA")
     text = metadata.read_text()
     assert "\nLicense-Expression: MIT\n" in text
@@ -69,13 +69,13 @@ def test_the_wheel_says_what_it_is(wheel: Path) -> None:
     assert "webha = webha.__main__:main" in (metadata.parent / "entry_points.txt").read_text()
 
 
-def test_the_sdist_has_the_tests_and_no_secret(source: Path) -> None:
+def test_sdist_contains_the_tests_and_no_secrets(source: Path) -> None:
     names = {path.name for path in source.iterdir()}
     assert {"tests", "docs", "examples", "script", "LICENSE"} <= names
     assert names & {"secrets", "secrets.before-tests", ".venv"} == set()
 
 
-def test_the_wheel_makes_a_folder_whose_tasks_it_finds_in_itself(wheel: Path, tmp_path: Path) -> None:
+def test_webha_init_works_from_the_wheel_and_uses_its_bundled_tasks(wheel: Path, tmp_path: Path) -> None:
     run("-m", "webha", "init", "own", folder=tmp_path, PYTHONPATH=str(wheel))
     assert len(files(tmp_path / "own/tasks")) == len(files(ROOT / "tasks"))
     place = run(

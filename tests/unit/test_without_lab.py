@@ -6,18 +6,18 @@ from tests import without_lab
 from tests.without_lab import SLOW, UNIT, unconcerned
 
 
-def test_without_an_edit_all_slow_files_are_left_out_and_each_of_them_exists():
+def test_fast_test_run_skips_all_slow_files_if_nothing_was_edited():
     assert unconcerned(frozenset()) == [name for name in SLOW if (UNIT / name).is_file()]
 
 
-def test_an_edit_of_a_slow_test_or_of_what_it_imports_has_it_run():
+def test_fast_test_run_includes_a_slow_file_if_it_or_its_imports_were_edited():
     edited = frozenset({Path("src/webha_node/monitor/alerts/outbox.py"), Path("tests/unit/test_wheel.py")})
     left = unconcerned(edited)
     assert not {"node/monitor/alerts/test_delivery.py", "test_wheel.py"} & set(left)
     assert "node/backup/test_restic.py" in left
 
 
-def test_the_last_line_reports_a_failure_in_the_first_half(tmp_path, monkeypatch, capsys):
+def test_test_runner_summary_reports_a_failure_in_the_first_half_of_the_files(tmp_path, monkeypatch, capsys):
     (tmp_path / "test_a.py").write_text("def test_a():\n    assert False\n")
     (tmp_path / "test_b.py").write_text("def test_b():\n    assert True\n")
     monkeypatch.setattr(without_lab, "UNIT", tmp_path)

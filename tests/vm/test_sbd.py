@@ -101,7 +101,7 @@ def expect_reset_before_fencing_ends() -> Iterator[None]:
     wait_until_all_are_online()
 
 
-def test_a_container_is_refused_before_anything_is_installed(cluster: Cluster) -> None:
+def test_sbd_on_a_container_is_refused_before_anything_is_installed(cluster: Cluster) -> None:
     write_settings({}, list(ADDRESSES))
     assert cluster.start("deploy.py", "-y").wait() == 1
     assert f"{CONTAINERS[0]} is in sbd_nodes, but it is a container" in LOG.read_text()
@@ -121,18 +121,18 @@ def test_sbd_is_turned_on_in_a_running_cluster(cluster: Cluster) -> None:
     assert [on(name, "command -v sbd || :") for name in CONTAINERS] == ["", ""]
 
 
-def test_a_vm_that_is_cut_off_resets_itself_and_rejoins(cluster: Cluster) -> None:
+def test_isolated_vm_is_reset_by_its_watchdog_and_rejoins(cluster: Cluster) -> None:
     isolate_vm_until_it_is_fenced(cluster)
 
 
-def test_sbd_takes_over_from_a_dead_device(cluster: Cluster) -> None:
+def test_sbd_fences_a_node_whose_ipmi_device_is_dead(cluster: Cluster) -> None:
     write_settings(ALL_DEVICES, [VM])
     cluster.run("tasks/fencing.py", "-y")
     DEAD_MARKER.touch()
     isolate_vm_until_it_is_fenced(cluster)
 
 
-def test_sbd_takes_over_from_a_slow_device_that_never_answers(cluster: Cluster) -> None:
+def test_sbd_fences_a_node_whose_ipmi_device_times_out(cluster: Cluster) -> None:
     slow_device = {**ALL_DEVICES[VM], "pcmk_reboot_timeout": "80", "ipmitool_timeout": "60"}
     write_settings({**ALL_DEVICES, VM: slow_device}, [VM])
     cluster.run("tasks/fencing.py", "-y")
@@ -145,7 +145,7 @@ def test_sbd_takes_over_from_a_slow_device_that_never_answers(cluster: Cluster) 
             lab("rejoin", VM)
 
 
-def test_a_node_that_isolates_itself_is_reset_before_it_counts_as_fenced(cluster: Cluster) -> None:
+def test_self_isolated_node_is_reset_before_pacemaker_counts_it_as_fenced(cluster: Cluster) -> None:
     write_settings(CONTAINER_DEVICES, [VM])
     cluster.run("tasks/fencing.py", "-y")
     vm, peer = ADDRESSES[VM], ADDRESSES[CONTAINERS[0]]
@@ -160,7 +160,7 @@ def test_a_node_whose_corosync_crashes_is_reset_before_it_counts_as_fenced() -> 
         eventually(list_fencing_results, 300, "the end of the first attempt")
 
 
-def test_the_documented_detach_resets_no_node() -> None:
+def test_documented_way_to_stop_pacemaker_and_corosync_triggers_no_watchdog_reset() -> None:
     section = (ROOT / "docs/operations.md").read_text().partition("### Stop Pacemaker and Corosync")[2]
     begin, *stops, start, end = re.findall(r"NODE\$ ([^#\n]+)", section.split("```")[1])
     boot_id = on(VM, BOOT_ID)
@@ -177,14 +177,14 @@ def test_the_documented_detach_resets_no_node() -> None:
     assert on(VM, BOOT_ID) == boot_id
 
 
-def test_the_fencing_step_alone_refuses_to_remove_sbd(cluster: Cluster) -> None:
+def test_fencing_task_refuses_to_remove_sbd_without_the_cluster_task(cluster: Cluster) -> None:
     write_settings({}, [])
     assert cluster.start("tasks/fencing.py", "-y").wait() == 1
     assert "SBD is still set up here" in LOG.read_text()
     assert on(VM, "systemctl is-enabled sbd") == "enabled"
 
 
-def test_a_wrong_password_is_refused_before_a_change_of_sbd_suspends_fencing(cluster: Cluster) -> None:
+def test_wrong_fence_password_is_refused_before_an_sbd_change_suspends_fencing(cluster: Cluster) -> None:
     write_settings(ALL_DEVICES, [])
     password_file = FOLDER / f"secrets/fence_password_{VM}"
     password_file.touch(mode=0o600)
@@ -196,7 +196,7 @@ def test_a_wrong_password_is_refused_before_a_change_of_sbd_suspends_fencing(clu
     assert on(CONTAINERS[0], READ_FENCING_STATE).split() == ["true", f"{2 * SBD_TIMEOUT}s"]
 
 
-def test_sbd_is_turned_off_without_a_reset(cluster: Cluster) -> None:
+def test_sbd_is_turned_off_without_rebooting_the_node(cluster: Cluster) -> None:
     write_settings({}, [])
     boot_id = on(VM, BOOT_ID)
     cluster.run(*FENCING_STEPS, "-y")
@@ -208,7 +208,7 @@ def test_sbd_is_turned_off_without_a_reset(cluster: Cluster) -> None:
     assert on(VM, BOOT_ID) == boot_id
 
 
-def test_a_softdog_that_was_loaded_by_hand_is_there_after_a_reboot(cluster: Cluster) -> None:
+def test_manually_loaded_softdog_module_is_loaded_again_after_a_reboot(cluster: Cluster) -> None:
     on(VM, "rmmod i6300esb; modprobe softdog")
     write_settings(CONTAINER_DEVICES, [VM])
     cluster.run(*FENCING_STEPS, "-y")

@@ -51,7 +51,7 @@ def move_address_to_vm() -> None:
 
 
 @pytest.mark.parametrize("cluster", KINDS, indirect=True)
-def test_the_readmes_commands_work(cluster: Cluster) -> None:
+def test_vm_serves_the_site_after_the_readme_deploy_and_a_second_deploy_changes_nothing(cluster: Cluster) -> None:
     whole()
     move_address_to_vm()
     marker = uuid.uuid4().hex
@@ -89,7 +89,7 @@ def cut_power_of_vm() -> None:
 
 @on_trixie_cloud
 @pytest.mark.parametrize("interrupt", [reboot_vm, cut_power_of_vm])
-def test_the_vm_rejoins_by_itself_and_loses_no_write(
+def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
     cluster: Cluster, site: Site, interrupt: Callable[[], None]
 ) -> None:
     move_address_to_vm()
@@ -109,7 +109,7 @@ def test_the_vm_rejoins_by_itself_and_loses_no_write(
 
 
 @on_bookworm_cloud
-def test_an_upgrade_boots_the_new_kernel(cluster: Cluster) -> None:
+def test_upgrade_task_reboots_the_vm_into_the_new_kernel(cluster: Cluster) -> None:
     kernel = on(VM, OFFER_KERNEL)
     assert on(VM, "uname -r") != kernel
     cluster.run("tasks/upgrade.py", "-y")
@@ -118,7 +118,7 @@ def test_an_upgrade_boots_the_new_kernel(cluster: Cluster) -> None:
 
 
 @on_bookworm_cloud
-def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) -> None:
+def test_second_upgrade_run_completes_after_a_power_cut_during_dpkg(cluster: Cluster) -> None:
     on(VM, USE_SMALL_INITRAMFS)
     kernel = on(VM, OFFER_KERNEL)
     run = cluster.start("tasks/upgrade.py", "-y")
@@ -134,7 +134,7 @@ def test_an_upgrade_is_finished_after_a_power_cut_during_dpkg(cluster: Cluster) 
 
 
 @pytest.mark.parametrize("cluster", ["bookworm-installer"], indirect=True)
-def test_an_installer_vm_goes_from_debian_12_to_13(cluster: Cluster) -> None:
+def test_release_upgrade_takes_a_vm_from_debian_12_to_13(cluster: Cluster) -> None:
     on(VM, USE_SMALL_INITRAMFS)
     on(VM, "echo net.core.somaxconn=4000 >> /etc/sysctl.conf")
     cluster.run("tasks/upgrade.py", "-y")  # the release upgrade refuses nodes that lack updates

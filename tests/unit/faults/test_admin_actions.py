@@ -16,7 +16,7 @@ def run(name="logrotate", **more):
     return {"fault": name, "outcome": "whole", "gap_s": 0.2, "errors": 0, "requests": 200, "notes": []} | more
 
 
-def test_an_act_is_as_bad_as_its_worst_run():
+def test_admin_action_benchmark_reports_the_worst_result_of_repeated_runs():
     acts = hands.seen([
         run(),
         run(errors=3, gap_s=1.5, missing={"nodoha": 1}, notes=["masked"]),
@@ -35,11 +35,11 @@ def test_an_act_is_as_bad_as_its_worst_run():
     assert acts["detach"]["failed"] == 0
 
 
-def test_an_act_that_did_not_begin_is_no_success():
+def test_admin_action_that_never_started_is_not_reported_as_a_success():
     assert hands.seen([{"fault": "detach", "outcome": "not begun: x"}])["detach"]["outcome"] == "not begun: x"
 
 
-def test_acts_and_faults_share_no_name():
+def test_admin_actions_and_injected_faults_have_distinct_names():
     assert not set(hands.HANDS) & set(FAULTS)
     assert {"restart-apache", "logrotate", "reinstall-corosync", "reinstall-all", "detach"} <= set(hands.HANDS)
 
@@ -59,21 +59,21 @@ def nodes(monkeypatch):
     return typed
 
 
-def test_what_a_command_said_when_it_failed_is_noted_and_ends_nothing(nodes):
+def test_failed_admin_command_is_noted_without_aborting_the_benchmark(nodes):
     scene = Scene(*SCENE)
     hands.HANDS["restart-apache"].strike(scene)
     assert scene.notes == ["nodoha2: systemctl restart apache2: exit code 1: masked"]
     assert nodes == [("nodoha2", "systemctl restart apache2")]
 
 
-def test_what_an_act_stands_on_must_be_there(nodes):
+def test_failed_prerequisite_command_aborts_the_admin_action(nodes):
     hands.needed("true")(Scene(*SCENE))
     with pytest.raises(NotDoneError, match="masked"):
         hands.needed("apache2 -t")(Scene(*SCENE))
     assert len(nodes) == 2
 
 
-def test_pacemaker_is_out_everywhere_before_it_comes_back_and_maintenance_ends_last(nodes):
+def test_detach_action_stops_pacemaker_on_all_nodes_before_restarting_it_in_maintenance_mode(nodes):
     scene = Scene(*SCENE)
     hands.detached(scene)
     assert scene.notes == []
@@ -85,7 +85,7 @@ def test_pacemaker_is_out_everywhere_before_it_comes_back_and_maintenance_ends_l
     assert {name for name, _ in nodes[1:4]} == {"nodoha", "nodoha2", "nodoha3"}
 
 
-def test_maintenance_ends_although_a_node_stays_away(nodes, monkeypatch):
+def test_detach_action_ends_maintenance_mode_even_if_a_node_stays_offline(nodes, monkeypatch):
     def wait(*_):
         raise NotDoneError("after 120 s still not: all nodes online again")
 
@@ -95,7 +95,7 @@ def test_maintenance_ends_although_a_node_stays_away(nodes, monkeypatch):
     assert nodes[-1][1].endswith("--delete")
 
 
-def test_a_summary_names_the_worst_number_of_errors():
+def test_benchmark_summary_reports_the_highest_error_count_of_all_runs():
     one = {"two_owners_s": 0.0}
     assert summarised([run(errors=2, **one), run(errors=5, **one)])["logrotate"]["errors_worst"] == 5
 
@@ -109,7 +109,7 @@ def test_a_summary_names_the_worst_number_of_errors():
         ({"runs": [run()], "at_the_end": ["x"]}, False),
     ],
 )
-def test_a_course_is_sound_where_all_is_whole_and_nothing_was_found(result, is_sound):
+def test_fault_benchmark_passes_only_if_the_cluster_recovered_and_audits_found_nothing(result, is_sound):
     assert sound(result) is is_sound
 
 
@@ -128,12 +128,12 @@ WELL = {"second_run_changes": 0, "healthy": True, "healthy_again": True, "sound"
         {"lost_writes": 1},
     ],
 )
-def test_a_variant_fares_well_only_where_all_of_it_did(change):
+def test_machine_variant_benchmark_passes_only_if_every_check_passed(change):
     assert variants.well(WELL)
     assert not variants.well(WELL | change)
 
 
-def test_what_ends_a_variant_early_is_in_its_result_with_what_was_seen(nodes, monkeypatch, tmp_path):
+def test_machine_variant_benchmark_records_a_failed_deploy_with_its_partial_results(nodes, monkeypatch, tmp_path):
     monkeypatch.setattr(variants, "run_command", lambda *_: "")
     monkeypatch.setattr(variants, "time_pyinfra_run", lambda *_: (_ for _ in ()).throw(LabError("pyinfra failed")))
     found = variants.measure(VARIANTS["used"], "trixie", "document", tmp_path)
@@ -143,5 +143,5 @@ def test_what_ends_a_variant_early_is_in_its_result_with_what_was_seen(nodes, mo
     assert not variants.well(found)
 
 
-def test_the_plain_machines_are_no_variant_that_is_measured_unasked():
+def test_variant_benchmark_defaults_to_the_hardened_spanish_and_used_machines():
     assert [*variants._DEFAULT, PLAIN] == ["hardened", "spanish", "used", "plain"]

@@ -8,7 +8,7 @@ from tests.faults.told import ALL_OFF, MISSED_LATER, NEEDS_NOBODY, told_rightly
 QUIET = {"outcome": "whole", "messages": [], "signs_of_life": 2, "no_sign_of_life_s": 60}
 
 
-def test_its_faults_are_those_of_the_catalogue():
+def test_alert_benchmark_names_only_faults_from_the_fault_catalogue():
     assert {*ALL_OFF, *NEEDS_NOBODY, *MISSED_LATER} <= set(FAULTS)
 
 
@@ -26,11 +26,11 @@ def test_its_faults_are_those_of_the_catalogue():
         ("vip-claimed-by-stranger", [], 60, False),
     ],
 )
-def test_a_fault_that_needs_a_person_is_told_twice_and_never_missed(name, kinds, silence, right):
+def test_alert_benchmark_expects_one_alert_and_one_recovery_message_if_an_admin_is_needed(name, kinds, silence, right):
     seen = QUIET | {"messages": [{"kind": one} for one in kinds], "no_sign_of_life_s": silence}
     assert told_rightly(name, seen) is right
 
 
 @pytest.mark.parametrize("void", [{"signs_of_life": 0}, {"outcome": "not begun: nodoha does not answer"}])
-def test_silence_is_not_right_where_nobody_could_hear_or_nothing_happened(void):
+def test_alert_benchmark_rejects_a_run_without_heartbeats_or_without_an_injected_fault(void):
     assert not told_rightly("reboot-active", QUIET | void)

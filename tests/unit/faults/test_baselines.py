@@ -45,38 +45,38 @@ Starting session: command for root from 10.0.0.1 port 50000 id 0
 """
 
 
-def test_another_one_begins_each_round():
+def test_benchmark_rotates_which_candidate_runs_first_in_each_round():
     assert list(by_turns(["a", "b", "c"], 3)) == ["a", "b", "c", "b", "c", "a", "c", "a", "b"]
 
 
-def test_a_ratio_is_of_the_medians():
+def test_benchmark_comparison_divides_the_median_times():
     found = compared({"ours": [30.0, 20.0, 90.0], "by hand": [10.0, 11.0, 10.0]}, "by hand")
     assert found["median"] == {"ours": 30.0, "by hand": 10.0}
     assert found["ratio"] == {"ours / by hand": 3.0}
 
 
-def test_what_is_no_other_checkout_is_refused(tmp_path):
+def test_benchmark_refuses_a_baseline_folder_that_is_not_another_checkout(tmp_path):
     with pytest.raises(LabError, match=r"has no deploy\.py"):
         checkout(tmp_path)
     with pytest.raises(LabError, match="is this checkout"):
         checkout(ROOT)
 
 
-def test_only_the_end_of_a_long_failure_is_said():
+def test_format_last_lines_keeps_and_indents_the_end_of_the_output():
     assert format_last_lines("a\nb\nc\n", 2) == "    b\n    c"
 
 
-def test_ansible_says_what_it_changed():
+def test_ansible_output_parser_counts_and_lists_the_changed_tasks():
     assert changes(ANSIBLE) == 3
     assert changing(ANSIBLE) == ["Firewall rules (nodoha2, nodoha3)", "Gluster pool (nodoha)"]
 
 
-def test_an_ansible_that_broke_off_is_no_run_without_changes():
+def test_aborted_ansible_run_is_an_error_instead_of_zero_changes():
     with pytest.raises(LabError, match="no hosts matched"):
         changes("ERROR! no hosts matched")
 
 
-def test_ab_counts_good_answers_alone():
+def test_apachebench_parser_returns_the_request_rate_only_if_all_responses_succeeded():
     assert rate(AB) == 12306.31
     with pytest.raises(LabError, match="Non-2xx"):
         rate(AB + "Non-2xx responses:      61532\n")
@@ -84,11 +84,11 @@ def test_ab_counts_good_answers_alone():
         rate("apr_socket_recv: Connection refused (111)")
 
 
-def test_the_benchs_own_commands_are_not_counted():
+def test_ssh_session_count_excludes_the_benchmarks_own_connection():
     assert requests(SSHD, "50000") == 2
 
 
-def test_the_copy_on_the_disk_has_the_docroots_rules():
+def test_static_file_benchmark_applies_the_docroots_apache_rules_to_its_local_copy():
     vhost = (
         "<VirtualHost *:80>\nDocumentRoot /srv/www\n<Directory /srv/www>\nRewriteCond /srv/www/sites -l\n"
         "</Directory>\n</VirtualHost>"
@@ -99,5 +99,5 @@ def test_the_copy_on_the_disk_has_the_docroots_rules():
     assert "VirtualHost" not in text
 
 
-def test_the_playbook_is_of_ordinary_length():
+def test_baseline_ansible_playbook_has_28_tasks():
     assert PLAYBOOK.read_text().count("    - name: ") - 2 == 28  # two are handlers

@@ -55,7 +55,7 @@ def sentences(numbers=(1001, 1003), of_all=None, **of_the_second):
     return judge(answers(**of_the_second), OF_ALL | (of_all or {}), numbers).sentences
 
 
-def test_a_whole_cluster_has_no_findings():
+def test_audit_of_a_healthy_cluster_has_no_findings():
     assert sentences() == []
 
 
@@ -72,47 +72,47 @@ def test_a_whole_cluster_has_no_findings():
         ({"disk": "95%\n41%"}, "disks are [95, 41] % full"),
     ],
 )
-def test_a_finding_is_a_sentence(wrong, said):
+def test_audit_reports_one_finding_for_each_kind_of_node_problem(wrong, said):
     found = sentences(**wrong)
     assert len(found) == 1
     assert said in found[0]
 
 
-def test_a_node_that_does_not_answer_is_found():
+def test_audit_reports_an_unreachable_node():
     seen = answers() | {"nodoha3": {}}
     assert "nodoha3: does not answer" in judge(seen, OF_ALL, []).sentences
 
 
-def test_an_acknowledged_write_must_be_a_row_and_a_file_on_every_node():
+def test_audit_reports_acknowledged_writes_that_are_missing_on_a_node():
     found = judge(answers(rows="1001"), OF_ALL, [1001, 1003, 1005])
     assert found.missing == {"nodoha": 1, "nodoha2": 2, "nodoha3": 1}
     assert "nodoha2 lacks 2 acknowledged writes, 2 of them as rows and 0 as files" in found.sentences
 
 
-def test_a_number_written_twice_is_found():
+def test_audit_reports_duplicate_database_rows():
     seen = {name: said | {"rows": "1001\n1001\n1003"} for name, said in answers().items()}
     found = judge(seen, OF_ALL, [1001])
     assert found.duplicates == 1
     assert found.sentences == ["1 numbers were written more than once"]
 
 
-def test_healing_and_split_brain_are_found_and_silence_is_not_health():
+def test_audit_reports_pending_heals_and_an_unknown_split_brain_state():
     assert sentences(of_all={"heal": "Number of entries: 3"}) == ["files wait for healing: 3"]
     assert sentences(of_all={"split": ""}) == ["whether files are in split-brain was not told"]
     unconnected = {"split": "Number of entries in split-brain: -"}
     assert sentences(of_all=unconnected) == ["a brick did not tell whether files are in split-brain: -"]
 
 
-def test_answers_are_told_apart():
+def test_audit_output_is_split_into_named_sections():
     assert sections("@@ vip\n1\n@@ rows\n@@ page\n200") == {"vip": "1", "rows": "", "page": "200"}
     assert sections("") == {}
 
 
 class TestResources:
-    def test_a_clone_on_every_node_with_one_address_is_whole(self):
+    def test_apache_on_every_node_and_the_vip_on_one_node_is_healthy(self):
         assert resources_problem(crm()) == ""
 
-    def test_so_is_one_web_server_where_the_address_is(self):
+    def test_single_apache_is_healthy_only_on_the_node_with_the_vip(self):
         assert resources_problem(crm(web=("nodoha",), cloned=False)) == ""
         assert "active" in resources_problem(crm(web=("nodoha2",), cloned=False))
 
@@ -122,17 +122,17 @@ class TestResources:
 "standby"
 ): "true"}],
     )  # fmt: skip
-    def test_anything_less_or_more_is_not(self, shape):
+    def test_missing_apache_missing_or_duplicate_vip_or_inactive_node_is_unhealthy(self, shape):
         assert resources_problem(crm(**shape)) != ""
 
-    def test_a_failed_resource_is_named(self):
+    def test_resource_check_names_a_failed_pacemaker_resource(self):
         assert resources_problem(crm(failed="true")) == "failed: ['WebServer']"
 
-    def test_no_answer_is_not_whole(self):
+    def test_resource_check_reports_a_crm_mon_error_as_unhealthy(self):
         assert resources_problem("crm_mon: Error: cluster is not available") == "crm_mon does not answer"
 
 
-def test_the_command_that_the_status_names_is_understood():
+def test_fault_benchmark_extracts_the_galera_bootstrap_command_from_the_status_output():
     past = {
         name: GaleraNodeState(True, "activating", grastate=Grastate("772159c2", seqno, False))
         for name, seqno in (("nodoha2", 411), ("nodoha3", 412))
@@ -145,25 +145,25 @@ def test_the_command_that_the_status_names_is_understood():
     assert command_of_status("hosts  fine") is None
 
 
-def test_a_status_that_does_not_see_the_fault_is_a_finding():
+def test_fault_benchmark_reports_a_status_that_misses_the_injected_fault():
     assert unsaid("galera", 1, "galera: nodoha3 is down") == []
     assert unsaid("galera", 1, "hosts: down") == ["while the fault lasted the status did not say 'galera'"]
     assert unsaid("galera", 0, "galera ok") == ["while the fault lasted the status found all well"]
 
 
-def test_only_what_two_hold_after_a_resume_is_counted_as_such():
+def test_time_with_two_vip_owners_after_a_paused_node_resumes_is_measured_separately():
     held = {"old": [(0.0, 2.0), (62.0, 62.5)], "new": [(1.5, 90.0)]}
     assert after(held, [62.0]) == 0.5
     assert after(held, []) == 0
 
 
-def test_lost_packets_are_told_in_nfts_words():
+def test_packet_loss_rule_is_rendered_in_nftables_syntax():
     assert LossRule("nodoha", "all").nft_rule == 'iifname "nodoha" drop comment "nodoha all"'
     partial = LossRule("all", "nodoha2", 5405, 5)
     assert partial.nft_rule == 'oifname "nodoha2" udp dport 5405 numgen random mod 100 < 5 drop comment "all nodoha2"'
 
 
-def test_the_rules_of_a_node_are_found_whichever_end_it_is():
+def test_packet_loss_rules_of_a_node_are_found_by_source_or_destination():
     rules = [
         {"rule": {"handle": 2, "comment": "nodoha all"}},
         {"rule": {"handle": 3, "comment": "nodoha3 nodoha"}},

@@ -12,28 +12,28 @@ def request(begin, end=None, kind="read", status=200, number=0):
 STEADY = [request(second / 10) for second in range(100)]
 
 
-def test_a_steady_answer_has_no_gap():
+def test_longest_outage_under_steady_responses_equals_the_request_interval():
     assert longest_gap(STEADY, 0, 10) == pytest.approx(0.1)
 
 
-def test_the_gap_is_between_good_answers_only():
+def test_outage_is_measured_between_successful_responses_only():
     failing = [request(second / 10, status=500 if 20 <= second < 50 else 200) for second in range(100)]
     assert longest_gap(failing, 0, 10) == pytest.approx(3.1)
 
 
-def test_a_late_answer_ends_the_gap_when_it_comes_not_when_it_was_asked_for():
+def test_outage_ends_when_a_slow_response_arrives_not_when_it_was_requested():
     assert longest_gap([request(0), request(1, end=6)], 0, 6.5) == pytest.approx(5.99)
 
 
-def test_an_outage_that_never_ends_lasts_to_the_end():
+def test_outage_without_recovery_lasts_until_the_end_of_the_measurement():
     assert longest_gap(STEADY[:20], 0, 60) == pytest.approx(60 - 1.91)
 
 
-def test_what_was_answered_before_the_fault_says_nothing_of_it():
+def test_responses_before_the_fault_do_not_shorten_the_measured_outage():
     assert longest_gap(STEADY[:20], 5, 9) == 4
 
 
-def test_reads_and_writes_are_told_apart():
+def test_traffic_summary_reports_read_and_write_outages_separately():
     writes = [request(one.begin, kind="write", status=0 if 3 < one.begin < 7 else 200) for one in STEADY]
     said = summary([*STEADY, *writes], 0, 10)
     assert said["gap_s"] == said["read_gap_s"] == 0.1
@@ -43,7 +43,7 @@ def test_reads_and_writes_are_told_apart():
     assert said["acknowledged_writes"] == 61
 
 
-def test_of_no_good_answer_there_is_no_percentile():
+def test_latency_percentile_is_none_without_a_successful_response():
     assert summary([request(1, status=0)], 0, 10)["p99_ms"] is None
 
 
@@ -51,48 +51,48 @@ def answers(*pairs):
     return [Request("read", 0, begin, begin + 0.01, 200, node) for begin, node in pairs]
 
 
-def test_what_two_have_at_the_same_time_is_counted_once():
+def test_time_in_which_several_nodes_own_the_vip_is_counted_once():
     assert shared({"a": [(0, 5)], "b": [(4, 9)], "c": [(8, 8.5)]}) == pytest.approx(1.5)
     assert shared({"a": [(0, 5)], "b": [(1, 2)], "c": [(1, 2)]}) == 1
 
 
-def test_one_after_the_other_is_not_at_the_same_time():
+def test_consecutive_vip_owners_do_not_count_as_overlapping():
     assert shared({"a": [(0, 5), (6, 7)], "b": [(5, 6)]}) == 0
     assert shared({}) == 0
 
 
-def test_a_node_that_stands_still_owns_nothing_meanwhile():
+def test_paused_node_does_not_count_as_a_vip_owner_while_paused():
     assert without([(0, 10)], [(2, 8)]) == [(0, 2), (8, 10)]
     assert without([(0, 10)], []) == [(0, 10)]
     assert without([(3, 4)], [(2, 8)]) == []
     assert shared({"old": without([(0, 10)], [(2, 9)]), "new": [(4, 20)]}) == 1
 
 
-def test_spans_cover_time_once():
+def test_union_of_time_spans_counts_overlaps_once():
     assert union([(0, 2), (1, 3), (5, 6)]) == 4
 
 
-def test_a_move_is_not_two_that_serve():
+def test_clean_failover_does_not_count_as_two_nodes_serving_at_once():
     assert two_served(answers((0, "a"), (0.05, "a"), (3, "b"), (3.05, "b"))) == 0
     assert two_served(answers((0, "a"), (3, "b"), (9, "a"))) == 0, "and back"
 
 
-def test_an_answer_of_the_old_one_after_the_new_one_is_two_that_serve():
+def test_alternating_responses_from_two_nodes_count_as_both_serving_at_once():
     turns = answers(*((second / 10, "ab"[second % 2]) for second in range(100)))
     assert two_served(turns) == pytest.approx(9.9 - 0.11, abs=0.2)
 
 
-def test_a_late_answer_is_not_one_of_two_that_serve():
+def test_slow_response_from_the_old_node_does_not_count_as_two_nodes_serving_at_once():
     slow = [request(0), Request("read", 0, 0.1, 4, 200, "nodoha"), Request("read", 0, 1, 1.1, 200, "nodoha2")]
     assert two_served(slow) == 0, "it was asked for before the other one answered"
 
 
-def test_the_picture_counts_answers_when_they_come_and_errors_when_they_are_asked_for():
+def test_traffic_chart_counts_successes_at_response_time_and_errors_at_request_time():
     requests = [request(9.5), request(10.2, end=12.5), request(10.3, end=15.3, status=0)]
     assert series(requests, zero=10, start=9, stop=13) == {"from": -1, "good": [1, 0, 0, 1], "errors": [0, 1, 0, 0]}
 
 
-def test_corosync_noticed_the_fault_at_its_first_notice_after_it():
+def test_failure_detection_time_is_the_first_corosync_log_entry_after_the_fault():
     notice = "nodoha corosync[812]:   [TOTEM ] A processor failed, forming new configuration: token timed out (1650ms)"
     journal = f"[   90.500000] {notice}\n[  101.700000] {notice}\n[  140.000000] {notice}\n"
     assert noticed(journal, 100) == 1.7

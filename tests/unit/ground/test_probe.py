@@ -15,7 +15,7 @@ def answered(questions):
     return probe.parse_answers(asked(questions).splitlines())
 
 
-def test_several_questions_are_answered_in_one_script():
+def test_probe_script_returns_a_separate_result_for_each_command():
     answers = answered({"one": "echo 1", "two words": "echo 2; echo 3"})
     assert answers["one"] == probe.Answer("1", 0)
     assert answers["two words"] == probe.Answer("2\n3", 0)
@@ -33,35 +33,35 @@ def test_several_questions_are_answered_in_one_script():
         ("false; true", "", 0),
     ],
 )
-def test_an_answer_holds_what_was_printed_and_the_status(command, text, status):
+def test_probe_result_holds_the_commands_output_and_exit_status(command, text, status):
     assert answered({"it": command, "after": "echo yes"}) == {
         "it": probe.Answer(text, status),
         "after": probe.Answer("yes", 0),
     }
 
 
-def test_a_question_that_fails_does_not_fail_the_script_nor_the_next_question():
+def test_failing_probe_command_does_not_stop_the_following_commands():
     answers = answered({"bad": "exit 1", "worse": "cd /nonexistent", "good": "pwd"})
     assert not answers["bad"].ok
     assert not answers["worse"].ok
     assert answers["good"].ok
 
 
-def test_a_question_does_not_change_the_directory_of_the_next():
+def test_cd_in_one_probe_command_does_not_affect_the_next_command():
     assert answered({"one": "cd /usr", "two": "cd /; pwd"})["two"].text == "/"
 
 
-def test_lines_outside_of_frames_are_ignored():
+def test_probe_parser_ignores_login_banners_outside_its_markers():
     output = ["Welcome to Debian", *asked({"one": "echo 1"}).splitlines(), "logout"]
     assert probe.parse_answers(output) == {"one": probe.Answer("1", 0)}
 
 
-def test_an_unanswered_question_raises_rather_than_being_empty():
+def test_missing_probe_result_raises_instead_of_being_empty():
     with pytest.raises(probe.ProbeError, match="'one'"):
         probe.parse_answers([])["one"]
 
 
-def test_every_cut_off_output_lacks_the_question_or_cannot_be_read():
+def test_truncated_probe_output_is_never_parsed_as_a_complete_result():
     whole = asked({"one": "echo some text; echo more"}).rstrip("\n")
     for end in range(len(whole)):
         try:
@@ -71,24 +71,24 @@ def test_every_cut_off_output_lacks_the_question_or_cannot_be_read():
         assert "one" not in answers, whole[:end]
 
 
-def test_a_frame_that_another_one_interrupts_is_not_answered():
+def test_probe_result_without_its_end_marker_is_discarded():
     answers = probe.parse_answers(
         [f"{probe.BEGIN_MARKER} one", "half", f"{probe.BEGIN_MARKER} two", "2", f"{probe.END_MARKER} two 0"]
     )
     assert set(answers) == {"two"}
 
 
-def test_a_closing_line_of_another_question_is_text():
+def test_end_marker_of_another_probe_command_is_treated_as_output():
     lines = [f"{probe.BEGIN_MARKER} one", f"{probe.END_MARKER} other 0", f"{probe.END_MARKER} one 0"]
     assert probe.parse_answers(lines)["one"].text == f"{probe.END_MARKER} other 0"
 
 
 @pytest.mark.parametrize(("text", "word"), [("", None), (" \n", None), ("abc  -\n", "abc"), ("\n x y", "x")])
-def test_the_first_word_of_nothing_is_none(text, word):
+def test_get_first_word_returns_the_first_word_or_none_for_blank_output(text, word):
     assert probe.get_first_word(probe.Answer(text, 0)) == word
 
 
-def test_lines_leave_empty_ones_out():
+def test_probe_result_lines_omit_blank_lines():
     assert probe.Answer("a\n\n  \nb", 0).lines == ["a", "b"]
 
 
@@ -106,11 +106,11 @@ def test_lines_leave_empty_ones_out():
         "[Sat Dec 26 17:00:00 2026] [so:warn] [pid 7] AH01574: module php_module is already loaded, skipping",
     ],
 )
-def test_a_warning_is_no_part_of_the_answer_unless_it_is_on_standard_output(warning):
+def test_probe_result_drops_warnings_on_stderr_but_keeps_the_same_text_on_stdout(warning):
     answers = answered({"warned": f"echo {quote(warning)} >&2; echo 42", "data": f"echo {quote(warning)}"})
     assert answers == {"warned": probe.Answer("42", 0), "data": probe.Answer(warning, 0)}
 
 
-def test_an_error_in_a_pipeline_stays_in_the_answer():
+def test_probe_result_keeps_an_error_message_from_inside_a_pipeline():
     answer = answered({"it": "{ echo 'ls: Input/output error' >&2; echo first; } | head -n 5"})["it"]
     assert answer == probe.Answer("first\nls: Input/output error", 0)

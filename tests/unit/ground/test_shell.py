@@ -30,14 +30,14 @@ def mode(path):
 
 
 @pytest.mark.usefixtures("login")
-def test_files_and_folders_of_a_script_can_be_read_by_others(tmp_path):
+def test_files_created_by_node_scripts_are_world_readable_under_any_login_umask(tmp_path):
     done = execute(shell.build_script('mkdir -p "$1/a/b"; : > "$1/a/b/c"', str(tmp_path)))
     assert (done.returncode, done.stderr) == (0, "")
     assert [mode(tmp_path / one) for one in ("a", "a/b", "a/b/c")] == [0o755, 0o755, 0o644]
 
 
 @pytest.mark.usefixtures("login")
-def test_a_placed_file_has_its_mode_and_its_new_folders_debians(tmp_path):
+def test_written_file_gets_its_mode_and_new_parent_directories_get_755_under_any_umask(tmp_path):
     owner = f"{os.getuid()}:{os.getgid()}"
     done = execute(build_write_command(File(str(tmp_path / "new/deep/file"), "text\n", "640", owner)))
     assert (done.returncode, done.stderr) == (0, "")
@@ -58,13 +58,13 @@ SAYS = 'echo "$LC_ALL ${LANGUAGE-none}"'
     ],
     ids=["script", "until", "probe", "together"],
 )
-def test_whatever_the_login_speaks_programs_answer_in_english(command):
+def test_node_scripts_run_in_the_c_locale_even_if_the_login_is_spanish(command):
     done = subprocess.run(["sh", "-c", command], env=SPANISH, capture_output=True, text=True, check=True)
     assert "C.UTF-8 none" in done.stdout
 
 
 @pytest.mark.parametrize(("overtime", "code"), [("touch {}", 0), ("true", 1), ("touch {}; false", 1)])
-def test_a_wait_checks_once_more_after_successful_overtime(tmp_path, overtime, code):
+def test_timed_out_wait_checks_its_condition_again_if_the_overtime_command_succeeds(tmp_path, overtime, code):
     result = execute(
         shell.build_wait_command(f"[ -e {tmp_path}/done ]", 0, "the file", overtime=overtime.format(tmp_path / "done"))
     )
@@ -73,7 +73,7 @@ def test_a_wait_checks_once_more_after_successful_overtime(tmp_path, overtime, c
 
 
 @pytest.mark.parametrize(("probe_seconds", "pause"), [(0, "0.3"), (1, "0.3"), (4, "4.3"), (30, "10.3")])
-def test_a_slow_probe_is_followed_by_a_long_pause(probe_seconds, pause):
+def test_wait_loop_pauses_longer_after_a_slow_check(probe_seconds, pause):
     clock = (
         'clock_time=0; date() { echo $clock_time; }; sleep() { echo "$1"; clock_time=$((clock_time + ${1%.*})); }; '
         "tries=0; "
@@ -84,7 +84,7 @@ def test_a_slow_probe_is_followed_by_a_long_pause(probe_seconds, pause):
 
 
 @pytest.mark.parametrize("size", [0, 1, BYTES_PER_LINE, 3 * BYTES_PER_LINE + 7])
-def test_a_file_of_any_size_is_sent_for_root_alone(tmp_path, size):
+def test_uploaded_file_of_any_size_arrives_intact_with_mode_600(tmp_path, size):
     content = os.urandom(size)
     (tmp_path / "local").write_bytes(content)
     remote = tmp_path / "remote.tar"
@@ -96,7 +96,7 @@ def test_a_file_of_any_size_is_sent_for_root_alone(tmp_path, size):
     assert {one.name for one in tmp_path.iterdir()} == {"local", "remote.tar"}
 
 
-def test_a_file_is_read_as_it_is_sent(tmp_path):
+def test_upload_streams_the_local_file_in_chunks_at_send_time(tmp_path):
     """By pyinfra's own hand."""
     local = tmp_path / "local"
     local.write_bytes(b"")
@@ -107,7 +107,7 @@ def test_a_file_is_read_as_it_is_sent(tmp_path):
     assert [len(call.args[0]) for call in buffer.write.call_args_list] == [BYTES_PER_LINE * 4 // 3 + 1] * 2
 
 
-def test_a_disk_without_room_is_heard_though_most_was_not_read(tmp_path):
+def test_upload_to_a_full_disk_fails_shows_disk_usage_and_leaves_no_partial_file(tmp_path):
     (tmp_path / "local").write_bytes(os.urandom(4 * BYTES_PER_LINE))
     fake_program(tmp_path / "bin", "base64", "exit 1")
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"

@@ -14,19 +14,19 @@ def logs(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
 
 
-def test_a_run_has_a_time_and_its_output(tmp_path):
+def test_time_command_returns_the_duration_and_standard_output(tmp_path):
     seconds, said = time_command("it", ["sh", "-c", "echo page; echo progress >&2"], tmp_path, os.environ)
     assert (seconds < 60, said) == (True, "page\n")
 
 
-def test_a_failure_says_where_and_with_which_words(tmp_path):
+def test_failed_benchmark_command_reports_its_exit_code_log_file_and_last_output(tmp_path):
     with pytest.raises(
         LabError, match=r"(?s)^it failed with exit code 3 after .*all it said: .*\.log.*step one.*disk full"
     ):
         time_command("it", ["sh", "-c", "echo step one; echo disk full >&2; exit 3"], tmp_path, os.environ)
 
 
-def test_a_json_answer_is_no_last_word(tmp_path):
+def test_failed_benchmark_command_leaves_json_output_out_of_its_error_message(tmp_path):
     with pytest.raises(LabError) as error:
         time_command("it", ["sh", "-c", "echo '{}'; echo refused >&2; exit 1"], tmp_path, os.environ)
     assert str(error.value).endswith("lines:\n    refused")

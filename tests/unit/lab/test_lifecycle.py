@@ -25,13 +25,13 @@ def acts(monkeypatch):
     return done
 
 
-def test_a_saved_cluster_that_does_not_come_back_is_started_once_more(acts, capsys):
+def test_lab_power_cycles_a_restored_cluster_once_if_a_node_is_unreachable(acts, capsys):
     lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], "a save")
     assert [acts.count(f"{one.name} {what}") for one in NODES for what in ("on", "off")] == [2, 1] * 3
     assert "gives no ssh login. All nodes are switched off and on once more" in capsys.readouterr().err
 
 
-def test_bare_nodes_that_do_not_come_up_are_an_error(acts):
+def test_lab_fails_without_a_retry_if_a_fresh_node_is_unreachable(acts):
     with pytest.raises(LabError, match="gives no ssh login"):
         lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], None)
     assert not [one for one in acts if one.endswith("off")]

@@ -8,6 +8,6 @@ from ..stubs import ROOT
 WITHOUT = {"test_lab.py", "test_lab_saves.py", "test_lab_variants.py", "test_cloud.py", "test_cloud_errors.py"}
 
 
-def test_every_file_of_the_labs_tests_names_the_state_that_it_needs():
+def test_every_lab_test_file_declares_the_cluster_state_it_needs():
     files = (ROOT / "tests/lab").glob("test_*.py")
     assert {one.name for one in files if not re.search(r"pytest\.mark\.needs\(", one.read_text())} == WITHOUT

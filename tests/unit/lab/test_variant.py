@@ -18,7 +18,7 @@ def _without_this_machines_lab(tmp_path, monkeypatch):
     monkeypatch.setattr(layout, "RUN_DIR", tmp_path)
 
 
-def test_every_script_is_of_some_variant():
+def test_every_lab_image_script_belongs_to_a_machine_variant():
     named = {name for one in VARIANTS.values() for name in (*one.everywhere, *one.first)}
     named |= {"vm", *(f"vm-{kind}" for kind in vm.KINDS)}
     assert named == {path.stem for path in SCRIPTS}
@@ -26,7 +26,7 @@ def test_every_script_is_of_some_variant():
 
 
 @pytest.mark.parametrize("path", SCRIPTS, ids=lambda path: path.stem)
-def test_a_script_is_one_that_the_shell_can_read(path):
+def test_lab_image_script_has_valid_shell_syntax(path):
     subprocess.run(["sh", "-n"], input=layers._SCRIPT_PRELUDE + path.read_text(), text=True, check=True)
 
 
@@ -49,7 +49,7 @@ def made(tmp_path, monkeypatch):
     return names
 
 
-def test_layers_lie_over_the_image_and_are_made_once(made):
+def test_lab_image_layers_are_stacked_on_the_base_image_and_built_once(made):
     images = layers.ensure_node_images("trixie", VARIANTS["used"])
     assert made == ["used", "used-first"]
     names = [[one.name.rsplit("-", 1)[0] for one in images[node]] for node in NODES]
@@ -59,7 +59,7 @@ def test_layers_lie_over_the_image_and_are_made_once(made):
     assert {len(one) for one in layers.ensure_node_images("trixie", VARIANTS[PLAIN]).values()} == {1}
 
 
-def test_a_vm_has_one_more_layer_and_a_cloud_vm_changes_the_login(made, monkeypatch):
+def test_lab_cloud_vm_gets_an_extra_image_layer_the_debian_user_and_longer_timeouts(made, monkeypatch):
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     vm.set_kinds({NODES[1].name: "cloud"})
     images = layers.ensure_node_images("trixie", VARIANTS["packaged"])
@@ -71,7 +71,7 @@ def test_a_vm_has_one_more_layer_and_a_cloud_vm_changes_the_login(made, monkeypa
     assert vm.get_kinds() == {}
 
 
-def test_a_layer_over_another_image_is_another(made, tmp_path, monkeypatch):
+def test_lab_image_layer_is_rebuilt_for_a_different_base_image(made, tmp_path, monkeypatch):
     over = layers.ensure_node_images("trixie", VARIANTS["hardened"])[NODES[0]][0]
     other = tmp_path / "images/bookworm-4567"
     other.mkdir()
@@ -84,7 +84,9 @@ def test_a_layer_over_another_image_is_another(made, tmp_path, monkeypatch):
     ("name", "given", "user"),
     [(None, None, None), ("spanish", None, None), ("hardened", None, "debian"), ("hardened", "root", "root")],
 )
-def test_who_logs_in_is_the_variants_unless_it_is_given(tmp_path, monkeypatch, name, given, user):
+def test_lab_ssh_user_defaults_to_the_machine_variants_user_unless_set_in_the_environment(
+    tmp_path, monkeypatch, name, given, user
+):
     monkeypatch.setattr(variant, "VARIANT_FILE", tmp_path / "variant")
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     if name:

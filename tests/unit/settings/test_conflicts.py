@@ -46,6 +46,6 @@ def test_consistent_settings_are_accepted(data):
         ({"app": "php", "writable_folders": {"files": "private"}}, "which covers files"),
     ],
 )
-def test_a_conflict_is_explained(data, message):
+def test_conflicting_settings_are_rejected_with_an_explanation(data, message):
     (problem,) = find_setting_conflicts(Settings(data))
     assert message in problem

@@ -24,7 +24,7 @@ from ..stubs import ROOT
 DEFAULTS = {key: value for key, value in runpy.run_path(str(ROOT / "group_data/all.py")).items() if key[0] != "_"}
 
 
-def test_every_datum_has_a_kind_and_its_default_is_of_that():
+def test_every_setting_has_a_validator_that_accepts_its_default():
     assert set(VALIDATORS) == set(DEFAULTS)
     assert find_invalid_value_problems(DEFAULTS) == []
 
@@ -62,7 +62,7 @@ def test_every_datum_has_a_kind_and_its_default_is_of_that():
         ("corosync_token", 5, "a whole number from 100"),
     ],
 )
-def test_a_datum_of_another_type_or_range_is_said_with_what_is_allowed(key, value, allowed):
+def test_setting_of_the_wrong_type_or_range_is_rejected_with_the_allowed_values(key, value, allowed):
     (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
     assert said.startswith(f"{key} is {value!r}: allowed is ")
     assert allowed in said
@@ -86,7 +86,7 @@ def test_a_datum_of_another_type_or_range_is_said_with_what_is_allowed(key, valu
         ("failovers", {**DEFAULTS["failovers"], "mine": DEFAULTS["failovers"]["fast"] | {"corosync_token": 1500}}),
     ],
 )
-def test_what_an_operator_may_write_is_taken(key, value):
+def test_valid_non_default_setting_values_are_accepted(key, value):
     assert find_invalid_value_problems(DEFAULTS | {key: value}) == []
 
 
@@ -107,12 +107,12 @@ def test_what_an_operator_may_write_is_taken(key, value):
         ("domain", "münchen.example", "xn--mnchen-3ya.example"),
     ],
 )
-def test_a_value_in_another_usual_form_is_read(key, value, read):
+def test_setting_in_a_common_alternative_format_is_normalized(key, value, read):
     assert find_invalid_value_problems({key: value}) == []
     assert getattr(Settings({key: value}), key) == read
 
 
-def test_phps_settings_are_merged_key_by_key_over_the_default_and_other_tables_are_not():
+def test_php_settings_are_merged_with_the_defaults_but_backup_keep_replaces_them():
     own = {"php_settings": {"memory_limit": "1G", "upload_max_filesize": None, "x": True}, "backup_keep": {"daily": 1}}
     assert find_invalid_value_problems({"php_settings": own["php_settings"]}) == []
     found = Settings(own)
@@ -121,14 +121,14 @@ def test_phps_settings_are_merged_key_by_key_over_the_default_and_other_tables_a
     assert found.backup_keep == {"daily": 1}
 
 
-def test_a_setting_that_is_not_there_has_its_default_and_none_is_changed():
+def test_settings_fall_back_to_their_defaults_and_are_read_only():
     assert {key: getattr(Settings({}), key) for key in DEFAULTS} == DEFAULTS
     with pytest.raises(AttributeError):
         Settings({}).vip = "10.0.0.1"
 
 
 @pytest.mark.parametrize("value", ["yes", 1, "False", None])
-def test_takeover_is_true_or_false(value):
+def test_takeover_option_accepts_only_booleans(value):
     assert find_invalid_value_problems({"takeover": value}) == [f"takeover is {value!r}: allowed is True or False"]
     assert find_invalid_value_problems({"takeover": True}) == find_invalid_value_problems({"takeover": False}) == []
 
@@ -143,12 +143,12 @@ def test_takeover_is_true_or_false(value):
         {"gluster_options": None},
     ],
 )
-def test_a_column_of_timers_that_does_not_fit_is_said(changes):
+def test_failover_profile_with_an_invalid_timer_is_rejected(changes):
     (said,) = find_invalid_value_problems({"failovers": {"mine": DEFAULTS["failovers"]["fast"] | changes}})
     assert "allowed is columns, each with corosync_token" in said
 
 
-def test_a_column_with_one_timer_is_none():
+def test_failover_profile_with_missing_timers_is_rejected():
     assert find_invalid_value_problems({"failovers": {"mine": {"corosync_token": 1000}}}) != []
 
 
@@ -156,27 +156,27 @@ def test_a_column_with_one_timer_is_none():
     ("key", "near"),
     [("failver", "failover"), ("vipp", "vip"), ("wsrep_slave_thread", "wsrep_slave_threads"), ("comfirm", "confirm")],
 )
-def test_a_key_of_the_command_line_that_nobody_knows_is_refused_with_the_nearest(key, near):
+def test_misspelled_command_line_setting_is_rejected_with_a_suggestion(key, near):
     assert find_unknown_key_problems([key]) == [f"{key}: no such setting, did you mean {near}?"]
 
 
-def test_a_key_that_is_like_none_is_refused_too():
+def test_unknown_setting_without_a_close_match_is_rejected_with_a_link_to_the_docs():
     assert find_unknown_key_problems(["zzz"]) == ["zzz: no such setting; docs/data.md names them all"]
 
 
-def test_a_persons_own_data_stay_theirs_unless_they_are_almost_one_of_ours_that_is_not_there():
+def test_custom_inventory_data_is_accepted_unless_it_looks_like_a_misspelled_setting():
     assert find_unknown_key_problems([], ["backup_host", "mail_relay", "_sudo", "ssh_user", *VALIDATORS]) == []
     assert find_unknown_key_problems([], ["vip", "vip2", "vips", "floating_ip", "floating_ip6"]) == []
     assert find_unknown_key_problems([], ["drupal_dbb"]) == ["drupal_dbb: no such setting, did you mean drupal_db?"]
 
 
-def test_a_key_of_a_persons_own_may_be_set_on_the_command_line():
+def test_custom_inventory_key_can_be_overridden_on_the_command_line():
     assert find_unknown_key_problems(["backup_host", "address"], ["backup_host"]) == []
     assert find_unknown_key_problems(["backup_host"]) != []
 
 
 @pytest.mark.parametrize("key", [*TASK_OPTION_NAMES, *VALIDATORS, "_sudo", "ssh_user"])
-def test_what_is_known_is_known(key):
+def test_every_setting_and_task_option_is_accepted_on_the_command_line(key):
     assert find_unknown_key_problems([key]) == []
 
 
@@ -186,7 +186,7 @@ ANYTHING |= st.lists(ANYTHING, max_size=2) | st.dictionaries(st.text(max_size=3)
 
 
 @given(st.sampled_from(sorted(VALIDATORS)), ANYTHING)
-def test_anything_at_all_fits_or_is_said(key, value):
+def test_arbitrary_setting_value_is_accepted_or_rejected_with_a_message_and_never_crashes(key, value):
     """Whatever it is: never a traceback, and what is said names the key and what is allowed."""
     said = find_invalid_value_problems({key: value})
     assert (
@@ -211,20 +211,20 @@ def test_anything_at_all_fits_or_is_said(key, value):
         ("failovers", {"mine": {"gluster_options": {"a": "1" * 5000}}}, "a text of 5000 characters"),
     ],
 )
-def test_what_is_huge_is_refused_in_a_sentence_that_is_not(key, value, words):
+def test_oversized_setting_is_rejected_with_a_short_message(key, value, words):
     (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
     assert said.startswith(f"{key} holds {words}")
     assert len(said) < 100
 
 
-def test_what_is_as_long_as_it_may_be_is_taken():
+def test_setting_at_the_maximum_size_is_accepted():
     assert (
         find_invalid_value_problems(DEFAULTS | {"drupal_site_name": "x" * 4096, "ssh_sources": ["10.0.0.1"] * 1000})
         == []
     )
 
 
-def test_a_long_command_for_drush_and_a_persons_own_list_are_taken():
+def test_size_limits_do_not_apply_to_drush_commands_or_custom_data():
     assert find_invalid_value_problems({"run": "php:eval " + "x" * 5000, "files": ["/srv/a"] * 2000}) == []
 
 
@@ -232,7 +232,7 @@ COLUMN = DEFAULTS["failovers"]["fast"]
 
 
 @given(st.sampled_from(sorted(COLUMN)), ANYTHING)
-def test_a_column_that_is_let_pass_makes_timers(key, value):
+def test_every_accepted_failover_profile_gives_a_positive_detection_time(key, value):
     table = {"mine": COLUMN | {key: value}}
     if find_invalid_value_problems({"failovers": table}) == []:
         found = failover.adjust_timers_to_token(failover.resolve_profile("mine", table, {}, {}), 3)
@@ -247,7 +247,7 @@ def test_a_column_that_is_let_pass_makes_timers(key, value):
     ],
 )
 @pytest.mark.parametrize("task", ["deploy.py", "tasks/vip.py", "tasks/reset.py", "tasks/cloud.py"])
-def test_a_run_stops_before_it_changes_anything(task, data, words):
+def test_invalid_setting_stops_a_run_before_any_change(task, data, words):
     given_ = {"confirm": "hacloud"} if "reset" in task else {}
     with pytest.raises(PyinfraError) as refused:
         prepare(task, **given_, **data)
@@ -256,24 +256,24 @@ def test_a_run_stops_before_it_changes_anything(task, data, words):
 
 
 @pytest.mark.parametrize("word", ["--serial", "--no-wait"])
-def test_an_order_of_work_that_restarts_two_databases_at_once_is_refused(monkeypatch, word):
+def test_pyinfra_options_serial_and_no_wait_are_refused(monkeypatch, word):
     monkeypatch.setattr("sys.argv", ["pyinfra", word, "inventory.py", "deploy.py"])
     with pytest.raises(PyinfraError, match=f"{word} is not supported: run without it"):
         prepare("tasks/galera.py")
 
 
-def test_a_misspelt_confirmation_is_said_as_that():
+def test_reset_with_a_misspelled_confirm_option_suggests_the_right_spelling():
     with pytest.raises(PyinfraError, match=r"comfirm: no such setting, did you mean confirm\?"):
         prepare("tasks/reset.py", comfirm="hacloud")
 
 
-def test_the_status_looks_whatever_the_data_are():
+def test_status_checks_the_cluster_even_if_a_setting_is_invalid():
     """It changes nothing, and one unfit value of PHP's must not keep a person from seeing the cluster."""
     with pytest.raises(PyinfraError, match=r"^not healthy: hosts"):  # of machines that answer nothing here
         prepare("tasks/status.py", php_settings="nonsense")
 
 
-def test_what_is_pyinfras_own_is_known_and_what_only_looks_like_it_is_not():
+def test_pyinfra_ssh_options_are_accepted_but_misspelled_ssh_keys_are_rejected():
     assert find_unknown_key_problems(["ssh_port", "ssh_connect_retries", "_sudo"]) == []
     assert find_unknown_key_problems(["ssh_source"]) == ["ssh_source: no such setting, did you mean ssh_sources?"]
     assert find_unknown_key_problems(["ssh_prot"]) == ["ssh_prot: no such setting; docs/data.md names them all"]

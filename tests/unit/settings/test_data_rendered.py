@@ -113,7 +113,7 @@ def alike(template, text, before, given_):
 
 @settings(modest, max_examples=25)  # each draws all data anew
 @given(taken())
-def test_what_is_taken_changes_no_template_but_in_its_values(default, data):
+def test_accepted_setting_values_never_change_the_structure_of_a_rendered_file(default, data):
     assert find_invalid_value_problems(data) == []
     shared = fresh(data)
     for template, before in default.items():
@@ -141,7 +141,7 @@ HOSTILE = {
 
 
 @pytest.mark.parametrize("task", ["galera", "apache", "gluster", "drupal"])
-def test_a_whole_step_takes_what_it_is_given(task):
+def test_special_characters_in_settings_do_not_break_the_files_that_a_task_renders(task):
     assert find_invalid_value_problems(DEFAULTS | HOSTILE) == []
     before, after = planned(f"tasks/{task}.py").rendered, prepare(f"tasks/{task}.py", **HOSTILE).rendered
     for (_, template, _, old), (_, _, given_, text) in zip(before, after, strict=True):
@@ -159,7 +159,7 @@ def test_a_whole_step_takes_what_it_is_given(task):
 @example(("apache_packages", ["php-"]))
 @example(("vip", "10.0.0.٣"))
 @example(("drupal_site_name", "\udcff"))
-def test_what_is_refused_is_refused_by_key_and_value(given_):
+def test_error_for_an_invalid_setting_names_its_key_and_value(given_):
     key, value = given_
     said = find_invalid_value_problems(DEFAULTS | {key: value})
     if not VALIDATORS[key].fits(value):
@@ -195,7 +195,7 @@ REFUSED = {
 
 
 @pytest.mark.parametrize(("key", "value"), REFUSED.values(), ids=REFUSED)
-def test_what_would_be_more_than_a_value_is_refused(key, value):
+def test_setting_that_could_inject_config_syntax_or_is_malformed_is_rejected(key, value):
     (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
     assert said.startswith(f"{key} is {value!r}: allowed is ")
 
@@ -213,14 +213,14 @@ def test_what_would_be_more_than_a_value_is_refused(key, value):
         (1.5, "x = 1.5"),
     ],
 )
-def test_php_reads_a_value_and_nothing_else(value, line):
+def test_php_ini_values_are_quoted_only_where_needed(value, line):
     assert find_invalid_value_problems(DEFAULTS | {"php_settings": {"x": value}}) == []
     assert line in render("apache/php.ini.j2", settings={"x": value}).splitlines()
 
 
 @modest
 @given(taken(("resource_defaults", "cluster_properties")))
-def test_what_goes_into_the_cib_is_xml_with_names_that_are_ids(data):
+def test_pacemaker_properties_produce_valid_cib_xml_with_valid_ids(data):
     text, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     root = element(text)
     skeleton.xml_text(root)
@@ -239,7 +239,7 @@ ADDRESS = st.sampled_from(
 
 @modest
 @given(st.lists(st.tuples(NAME, ADDRESS), max_size=3), ADDRESS)
-def test_an_inventory_is_a_cluster_or_what_is_wrong_is_said(default, others, vip):
+def test_random_inventory_is_rejected_or_renders_valid_corosync_and_galera_configs(default, others, vip):
     nodes = (Node("web8", "10.0.0.8", "web8.org"), Node("web9", "10.0.0.9", "web9.org"))
     nodes += tuple(Node(name, address, f"{name}.org") for name, address in others)
     said = find_inventory_problems(nodes, vip, 24)

@@ -24,21 +24,21 @@ def detected(name):
     return adjust_timers_to_token(TABLE[name], len(NAMES))["detection"]
 
 
-def test_the_named_column_is_in_force():
+def test_failover_setting_selects_the_timer_profile_of_that_name():
     assert resolve_profile("slow", SMALL, {}, {}) == SMALL["slow"]
     assert resolve_profile("fast", SMALL, {}, {}) == SMALL["fast"]
 
 
 @pytest.mark.parametrize("value", [0, 7, False, ""])
-def test_a_datum_that_is_set_wins(value):
+def test_explicit_timer_setting_overrides_the_failover_profile(value):
     assert resolve_profile("slow", SMALL, {"token": value, "coefficient": None}, {})["token"] == value
 
 
-def test_a_datum_that_is_none_leaves_the_columns_value():
+def test_timer_set_to_none_keeps_the_failover_profiles_value():
     assert resolve_profile("slow", SMALL, {"token": None}, {})["token"] == 9
 
 
-def test_options_are_set_beside_those_of_the_column_and_win_one_by_one():
+def test_custom_options_are_merged_key_by_key_over_the_failover_profile():
     assert resolve_profile("slow", SMALL, {}, {"options": {"b": "3", "c": "4"}})["options"] == {
         "a": "1",
         "b": "3",
@@ -46,13 +46,13 @@ def test_options_are_set_beside_those_of_the_column_and_win_one_by_one():
     }
 
 
-def test_the_table_itself_is_not_changed():
+def test_overriding_a_timer_does_not_modify_the_failover_profile_table():
     resolve_profile("slow", SMALL, {"token": 7}, {"options": {"b": "3"}})
     assert SMALL["slow"] == {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}
 
 
 @pytest.mark.parametrize("name", ["faster", "", None, "Document"])
-def test_an_unknown_name_is_refused_in_a_sentence_with_those_that_are_known(name):
+def test_unknown_failover_profile_is_rejected_with_the_list_of_valid_names(name):
     with pytest.raises(ValueError, match="must be one of fast, slow") as refused:
         resolve_profile(name, SMALL, {}, {})
     assert f"failover is {name!r}" in str(refused.value)
@@ -71,29 +71,29 @@ def test_an_unknown_name_is_refused_in_a_sentence_with_those_that_are_known(name
         (1000, 500, 4, 4.4),
     ],
 )
-def test_a_lost_node_is_known_after_token_and_consensus(token, coefficient, nodes, seconds):
+def test_failure_detection_time_is_corosync_token_plus_consensus_timeout(token, coefficient, nodes, seconds):
     column = {**TABLE["document"], "corosync_token": token, "corosync_token_coefficient": coefficient}
     assert adjust_timers_to_token(column, nodes)["detection"] == pytest.approx(seconds)
 
 
-def test_the_documents_timers_take_8_seconds_and_the_fast_ones_2():
+def test_default_profile_detects_a_dead_node_in_8_seconds_and_the_fast_profile_in_2():
     assert (detected("document"), detected("fast")) == (pytest.approx(8.03), pytest.approx(2.2))
 
 
-def test_the_documents_timers_are_the_default():
+def test_default_failover_profile_has_the_timers_of_the_original_how_to():
     assert DATA["failover"] == "document"
     assert tuple(TABLE) == COLUMNS
     assert TABLE["document"]["corosync_token"] == 3000
     assert TABLE["document"]["vip_monitor_interval"] == "20s"
 
 
-def test_both_columns_answer_the_same_questions():
+def test_default_and_fast_failover_profiles_define_the_same_timers():
     assert TABLE["document"].keys() == TABLE["fast"].keys()
     assert TABLE["document"][GLUSTER].keys() == TABLE["fast"][GLUSTER].keys()
     assert TABLE["document"][GALERA].keys() <= TABLE["fast"][GALERA].keys()
 
 
-def test_no_default_beside_the_table_hides_it():
+def test_no_default_setting_overrides_a_failover_profiles_timers():
     beside = {key: DATA[key] for key in TABLE["fast"] if key in DATA}
     assert beside.keys() >= {"corosync_token", "corosync_token_coefficient", GALERA, GLUSTER}
     for name, column in TABLE.items():
@@ -106,12 +106,12 @@ def test_no_default_beside_the_table_hides_it():
 
 
 @in_each_profile
-def test_a_node_lets_go_of_the_address_before_the_others_take_it(name):
+def test_isolated_node_releases_the_vip_before_the_others_detect_its_loss(name):
     assert 1 < TABLE[name]["guard_patience"] < detected(name)
 
 
 @in_each_profile
-def test_the_address_does_not_move_for_what_all_nodes_wait_for(name):
+def test_readiness_timeout_outlasts_failure_detection_and_the_gluster_ping_timeout(name):
     """A lost node makes every volume wait for its ping time-out and every write for Galera's."""
     column = TABLE[name]
     assert column["ready_patience"] > detected(name)
@@ -120,13 +120,13 @@ def test_the_address_does_not_move_for_what_all_nodes_wait_for(name):
 
 
 @in_each_profile
-def test_a_volume_gives_a_silent_brick_up_within_the_ready_patience(name):
+def test_gluster_timeouts_are_shorter_than_the_readiness_timeout(name):
     options = TABLE[name][GLUSTER]
     assert set(options) == {"network.ping-timeout", "client.tcp-user-timeout", "server.tcp-user-timeout"}
     assert all(0 < int(value) < TABLE[name]["ready_patience"] for value in options.values())
 
 
-def test_the_fast_column_is_the_faster_one():
+def test_fast_failover_profile_has_shorter_timers_than_the_default():
     fast, document = TABLE["fast"], TABLE["document"]
     for key in ("corosync_token", "ready_interval", "ready_patience", "guard_patience"):
         assert fast[key] < document[key], key
@@ -136,7 +136,7 @@ def test_the_fast_column_is_the_faster_one():
         assert int(fast[key].removesuffix("s")) < int(document[key].removesuffix("s")), key
 
 
-def test_galeras_timers_are_in_the_order_that_galera_asks_for():
+def test_fast_profile_keeps_the_order_of_evs_timeouts_that_galera_requires():
     seconds = {
         key.removeprefix("evs."): float(value.removeprefix("PT").removesuffix("S"))
         for key, value in TABLE["fast"][GALERA].items()
@@ -157,14 +157,14 @@ def rendered(file, template, **overrides):
 
 
 @in_each_profile
-def test_galera_cnf_has_the_columns_options(name):
+def test_galera_cnf_has_the_failover_profiles_provider_options(name):
     for text in rendered("tasks/galera.py", "galera/galera.cnf.j2", failover=name):
         (line,) = [line for line in text.splitlines() if line.startswith("wsrep_provider_options = ")]
         options = line.split(" = ", 1)[1].strip('"').split(";")
         assert sorted(options) == sorted(f"{key}={value}" for key, value in TABLE[name][GALERA].items())
 
 
-def test_an_option_of_galera_is_set_beside_those_of_the_column():
+def test_custom_galera_provider_options_are_merged_with_the_failover_profile():
     own = {"gcache.size": "1G", "gcs.fc_limit": "64"}
     for text in rendered("tasks/galera.py", "galera/galera.cnf.j2", failover="fast", wsrep_provider_options=own):
         assert "gcache.size=1G" in text
@@ -174,20 +174,20 @@ def test_an_option_of_galera_is_set_beside_those_of_the_column():
 
 
 @in_each_profile
-def test_corosync_conf_has_the_columns_token(name):
+def test_corosync_conf_has_the_failover_profiles_token_timeout(name):
     for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover=name):
         values = parse_dotted_keys(text)
         assert values["totem.token"] == str(TABLE[name]["corosync_token"])
         assert values.get("totem.token_coefficient") == (None if name == "document" else "0")
 
 
-def test_a_token_of_the_data_wins_in_corosync_conf():
+def test_corosync_token_setting_overrides_the_failover_profile_in_corosync_conf():
     for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover="fast", corosync_token=1500):
         assert parse_dotted_keys(text)["totem.token"] == "1500"
 
 
 @in_each_profile
-def test_the_daemons_have_the_columns_patience(name):
+def test_vip_guard_and_readiness_daemons_get_the_failover_profiles_timeouts(name):
     column = TABLE[name]
     values = prepare("tasks/vip.py", failover=name).values
     assert len(values) == 3
@@ -199,13 +199,13 @@ def test_the_daemons_have_the_columns_patience(name):
 
 
 @pytest.mark.parametrize("task", ["galera", "cluster", "gluster", "vip"])
-def test_every_task_refuses_a_failover_that_is_not_known(task):
+def test_tasks_refuse_an_unknown_failover_profile(task):
     with pytest.raises(PyinfraError, match="failover is 'faster', but must be one of balanced, document, fast"):
         prepare(f"tasks/{task}.py", failover="faster")
 
 
 @in_each_profile
-def test_a_column_of_the_table_fits_its_own_token(name):
+def test_built_in_failover_profiles_need_no_timer_adjustment_for_their_own_corosync_token(name):
     assert adjust_timers_to_token(TABLE[name], 3) == {
         "ready_hang_timeout": TABLE[name]["ready_patience"],
         **TABLE[name],
@@ -213,7 +213,7 @@ def test_a_column_of_the_table_fits_its_own_token(name):
     }
 
 
-def test_the_guard_and_readiness_follow_a_token_of_ones_own():
+def test_vip_guard_and_readiness_timeouts_adapt_to_a_custom_corosync_token():
     short = adjust_timers_to_token(resolve_profile("document", TABLE, {"corosync_token": 1000}, {}), 3)
     assert short["guard_patience"] == pytest.approx(0.75 * 3.63, abs=0.01)
     assert short["ready_patience"] == 20
@@ -224,7 +224,7 @@ def test_the_guard_and_readiness_follow_a_token_of_ones_own():
 
 
 @pytest.mark.parametrize(("name", "token"), [("balanced", "2300"), ("mine", "1234")])
-def test_a_users_table_of_an_earlier_release_works_beside_the_packages_profiles(name, token):
+def test_custom_failover_profiles_work_alongside_the_built_in_ones(name, token):
     own = {"failover": name, "failovers": {"mine": TABLE["fast"] | {"corosync_token": 1234}}}
     for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", **own):
         assert parse_dotted_keys(text)["totem.token"] == token
@@ -233,10 +233,10 @@ def test_a_users_table_of_an_earlier_release_works_beside_the_packages_profiles(
 @pytest.mark.parametrize(
     ("name", "token", "seconds"), [("document", 3000, 20), ("balanced", 2300, 6), ("balanced", 5000, 12.65)]
 )
-def test_the_hang_timeout_outlasts_a_tolerated_pause(name, token, seconds):
+def test_readiness_hang_timeout_outlasts_a_pause_that_corosync_tolerates(name, token, seconds):
     assert adjust_timers_to_token(TABLE[name] | {"corosync_token": token}, 3)["ready_hang_timeout"] == seconds
 
 
-def test_a_new_folder_selects_the_balanced_profile(tmp_path):
+def test_webha_init_selects_the_balanced_failover_profile(tmp_path):
     create_project_folder(tmp_path)
     assert runpy.run_path(str(tmp_path / "group_data/all.py"))["failover"] == "balanced"

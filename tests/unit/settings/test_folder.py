@@ -27,7 +27,7 @@ def own(tmp_path):
     return tmp_path / "own"
 
 
-def test_a_folder_has_the_data_that_only_its_owner_can_decide(own):
+def test_webha_init_writes_only_the_site_specific_settings_with_placeholders(own):
     data = runpy.run_path(str(own / "group_data/all.py"))
     assert {key for key in data if not key.startswith("_")} == set(folder.INITIAL_SETTINGS)
     assert {key: data[key] for key in folder.INITIAL_SETTINGS if data[key] != getattr(Settings, key)} == PLACEHOLDERS
@@ -35,7 +35,7 @@ def test_a_folder_has_the_data_that_only_its_owner_can_decide(own):
     assert "/secrets/" in (own / ".gitignore").read_text()
 
 
-def test_a_folder_has_every_task_as_a_thin_file(own):
+def test_webha_init_writes_a_short_wrapper_for_every_task(own):
     names = sorted(path.name for path in (ROOT / "tasks").glob("*.py"))
     assert sorted(path.name for path in (own / "tasks").iterdir()) == names
     after_docstrings = [(own / "tasks" / name).read_text().split('"""', 2)[2] for name in names]
@@ -43,7 +43,7 @@ def test_a_folder_has_every_task_as_a_thin_file(own):
 
 
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/galera.py", "tasks/vip.py"])
-def test_a_folder_runs_what_the_repository_runs(own, file):
+def test_project_folder_plans_the_same_operations_and_files_as_the_repository(own, file):
     here, there = planned(file, **PLACEHOLDERS), prepare(file, root=own)
     assert here.operations
     assert (there.operations, there.hosts) == (here.operations, here.hosts)
@@ -51,7 +51,7 @@ def test_a_folder_runs_what_the_repository_runs(own, file):
     assert texts[0] == texts[1]
 
 
-def test_a_folder_has_the_pages_that_its_runs_and_its_pages_name(own):
+def test_webha_init_copies_every_doc_page_that_messages_and_links_refer_to(own):
     sources = [*(ROOT / "tasks").glob("*.py"), *(ROOT / "src/webha").rglob("*.py")]
     named = {name for path in sources for name in re.findall(r"docs/([a-z-]+\.md)", path.read_text())} - {
         "deviations.md"
@@ -63,7 +63,7 @@ def test_a_folder_has_the_pages_that_its_runs_and_its_pages_name(own):
     assert not any("(why)" in text for text in pages.values()), "a link in brackets goes with them"
 
 
-def test_a_datum_of_the_folder_wins_over_the_packages(own):
+def test_setting_in_the_project_folder_overrides_the_package_default(own):
     with (own / "group_data/all.py").open("a") as file:
         file.write("corosync_port = 5999\n")
     plan = prepare("tasks/cluster.py", root=own)
@@ -71,7 +71,7 @@ def test_a_datum_of_the_folder_wins_over_the_packages(own):
     assert "mcastport: 5999" in text
 
 
-def test_an_operation_of_ones_own_reads_a_default_in_the_hosts_data(own):
+def test_custom_operation_can_read_a_default_setting_from_host_data(own):
     (own / "ours.py").write_text(
         "from pyinfra import host, local\nfrom pyinfra.operations import files\n\n"
         'local.include("tasks/hosts.py")\nfiles.directory(name=f"Ours in {host.data.drupal_root}", path="/srv/ours")\n'
@@ -79,14 +79,14 @@ def test_an_operation_of_ones_own_reads_a_default_in_the_hosts_data(own):
     assert prepare("ours.py", root=own).operations[-1] == f"Ours in {Settings.drupal_root}"
 
 
-def test_a_folder_that_is_there_is_not_written_over(own):
+def test_webha_init_does_not_overwrite_an_existing_project_folder(own):
     (own / "inventory.py").write_text("mine")
     with pytest.raises(FileExistsError, match=r"has inventory\.py, .* nothing was written"):
         folder.create_project_folder(own)
     assert (own / "inventory.py").read_text() == "mine"
 
 
-def test_the_command_makes_a_folder_once_and_says_what_to_do(tmp_path):
+def test_webha_init_prints_the_next_step_and_refuses_a_second_run(tmp_path):
     words = ["init", str(tmp_path / "x")]
     first = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
     assert first.returncode == 0
