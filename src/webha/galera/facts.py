@@ -8,6 +8,7 @@ from webha.galera.flow_control import ROW_SEARCH_QUERY, SCHEMA_CHANGE_QUERY
 from webha.galera.state import GaleraNodeState, parse_grants, parse_grastate, parse_status
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha.ground.scripts import load_script
 from webha.machine.state import parse_active_states
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
 from webha_node.galera.grastate import parse_start_position as parse_position
@@ -28,54 +29,18 @@ _QUERIED_VARIABLES = (
     "wsrep_cluster_name wsrep_cluster_address wsrep_on wsrep_OSU_method innodb_flush_log_at_trx_commit log_bin "
     "sync_binlog wsrep_provider_options log_bin_trust_function_creators"
 )
-# If root cannot log in, query as the state transfer account. Its output follows MariaDB's error message for root.
-_STATUS_SCRIPT = f"""
-systemctl is-active -q mariadb || exit 0
-ask="SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN \
-({", ".join(f"'{name}'" for name in _QUERIED_VARIABLES.split())}); \
-{ROW_SEARCH_QUERY}; {LOCK_WAIT_QUERY}; {SCHEMA_CHANGE_QUERY}"
-said=$({SQL_COMMAND} "$ask" 2>&1); code=$?
-printf '%s\\n' "$said"
-! printf '%s\\n' "$said" | grep -qE '{sql.LOGIN_DENIED_PATTERN}' || \
-{{ timeout 10 {join(sql.build_mysql_user_command(connect_timeout=5))} -e "$ask"; code=$?; }}
-exit $code"""
-# List the directories outside the standard one in which mariadbd keeps data. A running server's working directory is
-# its data directory, whatever its option files say by now. (Until the unit is active, its main process may be the shell
-# of ExecStart=, which runs in /.) For the next start, use mariadbd's own reading of its option files, or grep them as a
-# fallback, plus the options in its unit. The directories of InnoDB, Aria and the binary log are listed too, because a
-# state transfer also empties them.
-_FIND_DATA_LOCATIONS_SCRIPT = """
-here=$(readlink -m {0})
-say() { while read -r place; do case $place in /*) place=$(readlink -m "$place"); [ "$place" = "$here" ] || \
-echo "$1 $place";; esac; done; }
-! systemctl is-active -q mariadb.service || readlink /proc/$(systemctl show -p MainPID --value mariadb.service)/cwd \
-| say data
-if said=$(timeout 5 mariadbd --verbose --help 2>/dev/null); then
-  value() { printf '%s\\n' "$said" | sed -n "s/^$1  *//p"; }
-else
-  value() { grep -rhsiE "^[[:space:]]*(loose[-_])?$1[[:space:]]*=" /etc/my.cnf /etc/mysql | sed \
-'s/^[^=]*=[[:space:]]*//; s/[[:space:]]*$//; s/"//g'; }
-fi
-value datadir | say data
-for name in innodb[-_]data[-_]home[-_]dir innodb[-_]log[-_]group[-_]home[-_]dir innodb[-_]undo[-_]directory \
-aria[-_]log[-_]dir[-_]path; do
-  value "$name" | say other
-done
-value 'log[-_]bin' | sed -n 's#/[^/]*$##p' | say other
-systemctl show -p ExecStart -p Environment mariadb.service | grep -oE -e \
-'--(datadir|defaults-file|defaults-extra-file)=[^ ;]+' | sed 's/^/option /'
-systemctl list-units --all --plain --no-legend 'mariadb@*' 'mysql@*' | sed 's/ .*//; s/^/instance /'
-:
-""".replace("{0}", datadir.DATADIR)
-# The trailing slash makes find follow a symlink. The "test" database counts as MariaDB's own as long as it is empty.
-_LIST_DATADIR_SCRIPT = """
-[ -d {0} ] || { [ ! -L {0} ] || echo "l $(readlink {0})"; exit 0; }
-mountpoint -q {0} || [ -L {0} ] || echo "d ."
-list() { find -L {0}/ -mindepth 1 -maxdepth 1 ! -name test -printf '%y %f\\n'; }
-# find fails if a file disappears while it runs, so try a second time.
-list 2>/dev/null || list
-[ ! -e {0}/test ] || [ -z "$(find -L {0}/test ! -path {0}/test ! -name db.opt -print -quit)" ] || echo "d test"
-""".replace("{0}", datadir.DATADIR)
+_STATUS_SCRIPT = load_script(
+    "galera/query_status",
+    ROOT_CLIENT=SQL_COMMAND,
+    FALLBACK_CLIENT=f"timeout 10 {join(sql.build_mysql_user_command(connect_timeout=5))}",
+    LOGIN_DENIED_PATTERN=sql.LOGIN_DENIED_PATTERN,
+    QUERY=(
+        "SHOW GLOBAL STATUS LIKE 'wsrep%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN "
+        f"({', '.join(map(repr, _QUERIED_VARIABLES.split()))}); "
+        f"{ROW_SEARCH_QUERY}; {LOCK_WAIT_QUERY}; {SCHEMA_CHANGE_QUERY}"
+    ),
+)
+_FIND_DATA_LOCATIONS_SCRIPT = load_script("galera/find_data_locations", DATADIR=datadir.DATADIR)
 
 
 class Galera(Probe[GaleraNodeState]):
@@ -104,7 +69,7 @@ class Galera(Probe[GaleraNodeState]):
                     "systemctl show-environment; } 2>/dev/null | grep -im 1 wsrep_start_position || true"
                 ),
                 "keeper": f"[ ! -e {KEEPER_MESSAGE_PATH} ] || cat {KEEPER_MESSAGE_PATH}",
-                "databases": _LIST_DATADIR_SCRIPT,
+                "databases": load_script("galera/list_datadir", DATADIR=datadir.DATADIR),
                 "made": (
                     f"grep -ls '^comment={datadir.MANAGED_DATABASE_COMMENT}' {datadir.DATADIR}/*/db.opt | xargs -r -n "
                     "1 dirname | xargs -r -n 1 basename"

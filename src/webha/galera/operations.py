@@ -27,6 +27,7 @@ from webha.galera.facts import (
     Galera,
 )
 from webha.ground import shell
+from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, managed_files
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
@@ -218,18 +219,6 @@ def account(account_name: str, grants: str) -> Commands:
     yield shell.build_script(f'{SQL_COMMAND} "{statements}"', account_name, grants)
 
 
-# On both Debian releases, mariadb.service passes MYSQLD_OPTS to mariadbd. The chown is for a new disk mounted at the
-# data directory, which is owned by root.
-_JOIN_SCRIPT = f"""
-systemctl reset-failed mariadb.service || :
-[ ! -d {DATADIR}/ ] || chown mysql: {DATADIR}/
-if [ -n "$1" ]; then
-  systemctl set-environment "MYSQLD_OPTS=--wsrep-sst-donor=$1"; trap 'systemctl unset-environment MYSQLD_OPTS' EXIT
-fi
-systemctl start mariadb.service
-"""
-
-
 @operation()
 def join_cluster(
     node: str,
@@ -260,7 +249,8 @@ def join_cluster(
         return
     vip_devices = get_fact_from_hosts(VipDevices, nodes, vip=vip) if vip else {}
     yield shell.build_script(
-        _JOIN_SCRIPT, choose_sst_donors(node, members, [name for name, devices in vip_devices.items() if devices])
+        load_script("galera/join", DATADIR=DATADIR),
+        choose_sst_donors(node, members, [name for name, devices in vip_devices.items() if devices]),
     )
     yield _build_synced_wait_command(2, seconds)
 

@@ -19,6 +19,7 @@ from webha.ground import shell
 from webha.ground.base64_stream import Base64Lines
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, PROGRAM_DIR, RUNTIME_DIR, UNIT_DIR
+from webha.ground.scripts import load_script
 from webha.machine import apt
 from webha.machine.decisions import is_masked
 from webha.machine.facts import Daemon, Files, ManagedPrograms, Packages, Units
@@ -62,18 +63,7 @@ class File:
         return (state.mode, state.owner, state.sha256) != (self.mode, self.owner, self.digest)
 
 
-# The content arrives on standard input. The file gets its final name only when it is complete and has its final mode,
-# so an interrupted run leaves the old file, and a secret is never readable by others.
-_WRITE_FILE_SCRIPT = """
-directory=$(dirname "$1"); mkdir -p "$directory"; rm -f "$directory"/.webha.??????
-umask 077; new=$(mktemp "$directory/.webha.XXXXXX"); trap 'rm -f "$new"' EXIT
-base64 -d > "$new"; chown "$3" "$new"; chmod "$2" "$new"
-mv -f "$new" "$1" || {
-  case $(lsattr -d "$1" 2>/dev/null | cut -d' ' -f1) in *i*) echo "refused: $1 is immutable: chattr -i $1, \
-then run this again" >&2;; esac; exit 1
-}
-trap - EXIT
-"""
+_WRITE_FILE_SCRIPT = load_script("machine/write_file")
 
 
 def build_write_command(file: File) -> StringCommand:
@@ -86,7 +76,7 @@ def build_write_if_absent_command(file: File) -> StringCommand:
 
     Use it for files that belong to the user once they exist.
     """
-    script = f'if [ -e "$1" ] || [ -L "$1" ]; then cat > /dev/null; exit 0; fi{_WRITE_FILE_SCRIPT}'
+    script = f'if [ -e "$1" ] || [ -L "$1" ]; then cat > /dev/null; exit 0; fi\n{_WRITE_FILE_SCRIPT}'
     return shell.build_script(script, file.path, file.mode, file.owner, stdin=b64encode(file.raw).decode())
 
 
@@ -108,22 +98,12 @@ def build_upload_command(local: Path, remote: str) -> StringCommand:
 
 
 SCRATCH_DIR = "/var/tmp"  # noqa: S108  # only for root's own files, named by mktemp or after a checksum
-_FREE_SPACE_SCRIPT = """
-what=$1; shift
-while [ $# -gt 0 ]; do
-  free=$(df -Pk "$1" | awk 'NR == 2 { print $4 }')
-  if [ "$free" -lt "$2" ]; then
-    echo "refused: $1 has $((free / 1024)) MB free, $what needs $(($2 / 1024)) MB there: free some" >&2; exit 1
-  fi
-  shift 2
-done
-"""
 
 
 def require_free_space(bytes_by_directory: Mapping[str, int], purpose: str) -> StringCommand:
     """Return a command that fails if a directory has fewer free bytes than ``purpose`` needs there."""
     return shell.build_script(
-        _FREE_SPACE_SCRIPT,
+        load_script("machine/require_free_space"),
         purpose,
         *(word for path, size in bytes_by_directory.items() for word in (path, str(size // 1024))),
     )
@@ -305,16 +285,15 @@ def daemon(unit: str, program: str) -> Commands:
         )
 
 
-# A directory is removed together with its last file.
-_REMOVE_PROGRAMS_SCRIPT = f"""
-rm -f -- "$@"; systemctl daemon-reload
-for path do
-  case $path in {UNIT_DIR}/*) rm -f "{RUNTIME_DIR}/${{path##*/}}.sha256";; \
-{NODE_ARCHIVE}) rm -rf {BYTECODE_CACHE_DIR};; esac
-done
-for folder in {PROGRAM_DIR} {NODE_VALUES_FILE.rpartition("/")[0]}; do [ ! -d "$folder" ] || \
-rmdir --ignore-fail-on-non-empty "$folder"; done
-"""
+_REMOVE_PROGRAMS_SCRIPT = load_script(
+    "machine/remove_programs",
+    UNIT_DIR=UNIT_DIR,
+    DIGEST_DIR=RUNTIME_DIR,
+    NODE_ARCHIVE=NODE_ARCHIVE,
+    BYTECODE_CACHE_DIR=BYTECODE_CACHE_DIR,
+    PROGRAM_DIR=PROGRAM_DIR,
+    VALUES_DIR=NODE_VALUES_FILE.rpartition("/")[0],
+)
 
 
 @operation()

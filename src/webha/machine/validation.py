@@ -11,6 +11,7 @@ from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
 from webha.ground import shell
+from webha.ground.scripts import load_script
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File
 from webha.run.fact_cache import operation
@@ -34,21 +35,11 @@ class ConfigValidator:
     arguments: tuple[str, ...] = ()
 
 
-_VALIDATE_SCRIPT = """
-daemon=$1 name=$2 try=$3; shift 3
-folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
-base64 -d > "$folder/$name"
-if ! said=$(sh -euc "$try" "$daemon" "$folder/$name" "$@" 2>&1 < /dev/null); then
-  printf '%s refuses this configuration, nothing was changed:\\n%s\\n' "$daemon" "$said" >&2; exit 1
-fi
-"""
-
-
 def build_validation_command(validator: ConfigValidator, content: bytes) -> StringCommand:
     """Return a command that fails with the daemon's own error message if it rejects ``content``."""
     name = PurePosixPath(validator.path).name
     return shell.build_script(
-        _VALIDATE_SCRIPT,
+        load_script("machine/validate_config"),
         validator.daemon,
         name,
         validator.script,

@@ -1,0 +1,14 @@
+#!/bin/sh
+# Variables and functions that precede acquire.sh and release.sh.
+# $LOCK_DIR: the directory of the lock and the journal
+# $LOCK_FILE: the lock
+# $MUTEX_DIR: the parent of that directory, on which a script holds a flock until it exits
+# $MAX_LOCK_BYTES: how much of the lock is read
+enter_mutex() {
+  exec 9< "$MUTEX_DIR"
+  flock -w 8 9 || {
+    echo "another program has been changing the cluster's lock for 8 s: run this again" >&2
+    exit 1
+  }
+}
+has_digest() { [ "$(head -c "$MAX_LOCK_BYTES" "$LOCK_FILE" | sha256sum | cut -d ' ' -f 1)" = "$1" ]; }
