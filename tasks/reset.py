@@ -34,7 +34,7 @@ from webha.reset import decisions as reset
 from webha.reset import manifest, operations
 from webha.reset.facts import ErasableLayers
 from webha.run import context, deploy_lock, summary, survey
-from webha.site.manifest import HEALTH_ACCOUNT, SCRIPTS
+from webha.site.manifest import HEALTH_ACCOUNT, MOUNT_WITH_LOCAL_RELEASES, SCRIPTS
 from webha.vip import manifest as vip
 from webha.vip.operations import remove_address
 
@@ -116,7 +116,7 @@ if context.is_cluster_node():
         )
 
     if "gluster" in plan.layers:
-        operations.remove_part(name=f"Reset gluster: {gluster.DOCROOT_MOUNT.name}", part=gluster.DOCROOT_MOUNT)
+        operations.remove_part(name=f"Reset gluster: {gluster.DOCROOT_MOUNT.name}", part=MOUNT_WITH_LOCAL_RELEASES)
 
         operations.unmount_volume(
             name="Reset gluster: volume unmounted",

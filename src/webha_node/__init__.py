@@ -13,7 +13,7 @@ PROGRAMS = {
     "aside": "webha_node.failover.self_isolation",
     "join-check": "webha_node.failover.join_check",
     "departure": "webha_node.failover.departure",
-    "docroot-keeper": "webha_node.gluster.docroot",
+    "docroot-keeper": "webha_node.site.docroot_service",
     "galera-keeper": "webha_node.galera.keeper",
     "guard": "webha_node.failover.guard",
     "handover": "webha_node.failover.handover",

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from tests.faults import reach
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, get_active_address, resources_problem
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 FOLDER = f"{DOCROOT}/.webha-faults"  # whatever application the site is
 NUMBERS_PER_FOLDER = 1000

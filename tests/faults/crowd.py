@@ -24,8 +24,8 @@ from tests.faults.scenarios import holder
 from tests.faults.static import session
 from tests.faults.turns import compared, measured, slowness, told_in_one_line
 from tests.lab.nodes import ROOT, VIP, lab, on
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 from webha_node.site.webroot import get_document_root
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 FOLDER = "/run/webha-crowd"
 IDLE_MB = 850  # of a VM, with its kernel (docs/performance.md)

@@ -21,7 +21,7 @@ from urllib.parse import urlencode
 from lab import visitor
 from tests.faults.report import machine, told
 from tests.lab.nodes import ROOT, VIP
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 SCHEMES = ("http", "https")
 BELOW = 0.9  # of http's pages a second: less is said

@@ -17,8 +17,8 @@ from testinfra.host import Host
 from lab import access, network, topology
 from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import scale_timeout
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 from webha_node.system.vip import MARKER_ADDRESS
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 ROOT = Path(__file__).parents[2]
 ADDRESSES = {one.name: one.address for one in NODES}

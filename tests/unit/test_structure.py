@@ -86,6 +86,13 @@ def test_imports_go_down_only_and_no_layer_uses_anothers_operations():
     assert wrong == []
 
 
+@pytest.mark.parametrize("package", ["webha/gluster", "webha_node/gluster", "webha_node/sql", "webha_node/web"])
+def test_the_volume_sql_and_web_server_packages_do_not_import_the_site(package):
+    imports = [name for path in (ROOT / "src" / package).rglob("*.py") for name in list_imports(path)]
+    assert imports
+    assert [name for name in imports if name.startswith(("webha.site.", "webha_node.site."))] == []
+
+
 def list_imports(path):
     """Return the dotted names that a file imports, with the imported name as the last part."""
     nodes = list(ast.walk(ast.parse(path.read_text())))

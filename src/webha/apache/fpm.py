@@ -10,8 +10,8 @@ from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site import state_folders
-from webha_node.site.fpm import SOCKET
 from webha_node.site.layout import RELEASES_DIR
+from webha_node.web.fpm import SOCKET
 
 # A reload with an invalid configuration terminates the master process. A master without the site's socket was also
 # started without the drop-in, so it is restarted.

@@ -10,9 +10,10 @@ from webha.machine.sizing import Sizes
 from webha.settings.schema import Settings
 from webha_node.failover import stall_probe
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
-from webha_node.site import fpm, state_folders
+from webha_node.site import state_folders
 from webha_node.site.apps import APPS
 from webha_node.site.webroot import get_document_root
+from webha_node.web import fpm
 
 # Limits for web requests that would break the installer, updates and drush.
 _WEB_ONLY_SETTINGS = ("memory_limit", "open_basedir", "disable_functions", "auto_prepend_file", "auto_append_file")

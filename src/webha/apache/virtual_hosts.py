@@ -17,9 +17,10 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
-from webha_node.site import fpm, htaccess, writable
+from webha_node.site import htaccess, writable
 from webha_node.site.apps import APPS
 from webha_node.site.webroot import get_document_root
+from webha_node.web import fpm
 
 _AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
 

@@ -8,7 +8,7 @@ from webha.cluster import cib, state
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.machine.state import parse_active_states
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 AUTHKEY_PATH = "/etc/corosync/authkey"
 COROSYNC_CONF_PATH = "/etc/corosync/corosync.conf"

@@ -20,7 +20,7 @@ from typing import IO, Any, Literal
 from webha.formats.compression import ZIP_MAGIC, ZSTD_MAGIC, open_decompressed
 from webha.formats.errors import ReleaseError
 from webha.formats.unsupported_sites import PLUGIN_FORMATS
-from webha_node.site.dump import DumpError
+from webha_node.sql.dump import DumpError
 
 CHUNK_BYTES = 1 << 20
 ARCHIVE_READ_ERRORS = (

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from webha.formats.errors import ReleaseError
-from webha_node.site.dump import DumpError
+from webha_node.sql.dump import DumpError
 
 READ_CHUNK_BYTES = 1 << 16
 _MAX_COMPRESSION_LAYERS = 4  # a dump may be compressed by hand and again by the browser that downloaded it

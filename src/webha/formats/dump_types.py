@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from webha.formats import sql_dialects
 from webha.formats.unsupported_sites import PLUGIN_FORMATS
-from webha_node.site.dump import HARMLESS_MESSAGE_PATTERN
+from webha_node.sql.dump import HARMLESS_MESSAGE_PATTERN
 
 DUMP_COMMAND = "mysqldump --single-transaction --routines DATABASE | gzip > site.sql.gz"
 _START_SERVER_HINT = "start that server, and dump it"

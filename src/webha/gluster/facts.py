@@ -7,11 +7,10 @@ from typing import ClassVar
 from webha.gluster import state
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha.ground.ownership import LIST_MARKS_SCRIPT
 from webha.machine.state import parse_active_states
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
-from webha.site.state import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
 from webha_node.gluster import docroot, verification
-from webha_node.site.apps import APPS
 
 _LSATTR_FLAGS_PATTERN = re.compile(r"[-A-Za-z]{15,}")  # the flags column of lsattr
 
@@ -42,7 +41,6 @@ older client "^/usr/sbin/glusterfs .* {root}$"
 older client '^/usr/sbin/glusterfs .*glustershd'
 """
 
-_APP_SETTINGS_FILES = " ".join(app.settings for app in APPS.values())
 MAX_LISTED_FILES = 5  # enough file names to show an administrator what is there
 GLUSTER_CLI = "timeout 20 gluster --mode=script"
 # A shell function for gluster commands that change something. They get the CLI's own two-minute timeout and are
@@ -125,12 +123,7 @@ class Gluster(Probe[state.GlusterNodeState]):
                     f"[ ! -d {quoted_brick} ] || ls -A {quoted_brick}/. | grep -vxE "
                     f"'lost\\+found|\\.glusterfs(-.*)?|\\.trashcan|\\.webha-.*' | head -n {MAX_LISTED_FILES} || :"
                 ),
-                "brick site": (
-                    f"cd {quoted_brick} 2>/dev/null || exit 0; [ ! -e {RELEASE_MARKER} ] || echo release; "
-                    f"[ ! -e {STAGING_DIR} ] || echo unpack; "
-                    f"for one in {_APP_SETTINGS_FILES}; do [ ! -e $one ] || {{ head -n 3 $one | grep -qF "
-                    f"{quote(SETTINGS_HEADER)} && echo settings; }} || echo own-settings; done"
-                ),
+                "brick site": f"cd {quoted_brick} 2>/dev/null || exit 0; {LIST_MARKS_SCRIPT}",
                 # Read from files, because glusterd may be stopped. A volume's id never changes.
                 "known": (
                     "grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info "

@@ -21,11 +21,6 @@ from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_
 from webha_node.gluster.docroot import TIMER_UNIT
 from webha_node.gluster.former_port import PORT_PATH
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH, HEAL_REPORT_PATH
-from webha_node.site.code_repair import SET_ASIDE_DIR
-from webha_node.site.fetch import FETCH_UNIT
-from webha_node.site.layout import LOCAL_RELEASES_DIR
-from webha_node.site.local_releases import PROGRESS_FILE
-from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 KEEPER_SERVICE, KEEPER_TIMER = "webha-docroot.service", TIMER_UNIT
 GLUSTERD_DROP_IN = get_drop_in_path("glusterd.service")
@@ -35,16 +30,13 @@ LOG_DIRECTORIES = {"/var/log/glusterfs": "0755 root root", "/var/log/glusterfs/b
 
 DOCROOT_MOUNT = Component(
     "the mount",
-    # As long as it runs, the docroot keeper copies releases to this node's disk and records that. It is therefore
-    # removed together with those files.
     files=(
         f"{RUNTIME_DIR}/gluster-clients",
         *map(str, (HEAL_REPORT_PATH, COMPLETE_MARKER_PATH, PORT_PATH)),
-        *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
     ),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),
-    stop=f"systemctl stop {KEEPER_SERVICE} || :; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
+    stop=f"systemctl stop {KEEPER_SERVICE} || :",
 )
 GLUSTERD = Component(
     "glusterd",
@@ -67,4 +59,3 @@ GLUSTERD = Component(
     stop="systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha",
     folders=(GLUSTERD_DROP_IN.rpartition("/")[0],),
 )
-PARTS = (DOCROOT_MOUNT, GLUSTERD)

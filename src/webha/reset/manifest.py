@@ -23,7 +23,7 @@ def get_parts_by_layer(debian: int) -> dict[str, tuple[Component, ...]]:
         "metrics": metrics.PARTS,
         "backup": backup.PARTS,
         "drupal": site.PARTS,
-        "gluster": gluster.PARTS,
+        "gluster": (site.MOUNT_WITH_LOCAL_RELEASES, gluster.GLUSTERD),
         "cluster": (FENCING_PART, *cluster.PARTS),
         "apache": (apache.ACME_PART, apache.build_apache_manifest(debian)),
         "galera": galera.PARTS,

@@ -18,6 +18,7 @@ from webha.gluster.facts import Gluster
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER, PROGRAM_DIR, RUNTIME_DIR, Component
+from webha.ground.ownership import RELEASE_MARKER
 from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE, LEGACY_INSTALL_DIR
 from webha.machine.facts import INSTALLED_PACKAGES_FILE
 from webha.machine.operations import Commands
@@ -27,7 +28,6 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import get_fact_from_hosts
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.facts import SiteInstallation
-from webha.site.state import RELEASE_MARKER
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
 # Apt decides which packages are unneeded: the managed packages are marked as automatic, and only what becomes

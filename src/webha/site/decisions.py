@@ -2,8 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 
+from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.verdict import Action, Verdict, refuse
-from webha.site.state import RELEASE_MARKER, SiteState
+from webha.site.state import SiteState
 from webha_node.site.apps import APPS
 
 IMPORT_INTERRUPTED_MESSAGE = (

@@ -10,6 +10,7 @@ from webha.galera.facts import SQL_COMMAND
 from webha.galera.state import GaleraNodeState, parse_status
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, Probe
+from webha.ground.ownership import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
 from webha.site.source.archive import PackageCandidate
 from webha.site.state import (
     CLUSTER_SETTINGS_FILE,
@@ -19,9 +20,6 @@ from webha.site.state import (
     MAINTENANCE_STATEMENT,
     MARKER_TABLES,
     NO_NATIVE_PASSWORD,
-    RELEASE_MARKER,
-    SETTINGS_HEADER,
-    STAGING_DIR,
     ReleaseState,
     SiteState,
 )
@@ -29,9 +27,9 @@ from webha_node.site import layout
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.change import REASON_REQUESTED
 from webha_node.site.htaccess import METADATA_KEY
-from webha_node.site.importer import IMPORT_RECORD_FILE
 from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
+from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 

@@ -3,11 +3,18 @@
 The site itself is stored on the volume and in the database.
 """
 
+from dataclasses import replace
 from typing import Any
 
+from webha.gluster.manifest import DOCROOT_MOUNT
 from webha.ground.manifest import PROGRAM_DIR, Component
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
+from webha_node.site.code_repair import SET_ASIDE_DIR
+from webha_node.site.fetch import FETCH_UNIT
+from webha_node.site.layout import LOCAL_RELEASES_DIR
+from webha_node.site.local_releases import PROGRESS_FILE
+from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 CRON_SERVICE, CRON_TIMER = "webha-cron.service", "webha-cron.timer"
 TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", "/var/cache/webha-twig"
@@ -40,3 +47,9 @@ SCRIPTS = Component(
     companions=(CRON_SERVICE,),
 )
 PARTS = (SCRIPTS,)
+# As long as the mount's service runs, it copies releases to the node's disk. They are therefore removed together.
+MOUNT_WITH_LOCAL_RELEASES = replace(
+    DOCROOT_MOUNT,
+    files=(*DOCROOT_MOUNT.files, *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE))),
+    stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
+)

@@ -11,6 +11,7 @@ from pyinfra.context import host
 from webha.formats import normalized_tar
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.verdict import Action, Verdict
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
 from webha.run.fact_cache import operation
@@ -46,7 +47,7 @@ from webha.site.source.archive import (
 )
 from webha.site.source.download import CACHE_DIR, download_release
 from webha.site.source.requested import RequestedRelease
-from webha.site.state import RELEASE_MARKER, SiteLocation, SiteState
+from webha.site.state import SiteLocation, SiteState
 from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
 

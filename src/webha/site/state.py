@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass, field
 
-from webha.ground import manifest
 from webha.ground.conversions import JsonSerializable
-from webha_node.site import importer, layout
+from webha_node.site import layout
 from webha_node.site.apps import APPS
+from webha_node.site.transfer import importer
 
 INSTALLING_TABLE = importer.INSTALL_MARKER_TABLE  # marker table that exists while the installer runs
 IMPORTING_TABLE = importer.IMPORT_MARKER_TABLE  # marker table that exists while a dump is imported
@@ -81,14 +81,11 @@ class SiteState(JsonSerializable):
         return self.mounted and self.code == "complete" and was_live and is_empty
 
 
-RELEASE_MARKER = layout.RELEASE_MARKER_FILE  # identifies the release on the volume; written once it is complete
 CLUSTER_SETTINGS_FILE = "settings.webha.php"
 # Entries allowed on an empty volume. The readiness check writes there until the release marker is gone.
 EMPTY_VOLUME_PATTERN = r'"lost\+found|\.webha-.*"'
-SETTINGS_HEADER = f"// {manifest.MANAGED_HEADER}"  # first comment of every managed settings.php
 # settings.php contains this while the installer runs (templates/drupal/settings.php.j2).
 MAINTENANCE_STATEMENT = "http_response_code(503)"
-STAGING_DIR = ".webha-unpack"  # directory in which a release is unpacked before it is moved into place
 
 
 @dataclass(frozen=True)

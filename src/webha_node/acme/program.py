@@ -16,9 +16,9 @@ from pathlib import Path
 from webha_node.acme import dehydrated, dns_check, missing_names, report, schedule
 from webha_node.acme.bundle import Bundle, format_bundle, parse_bundle, read_bundle
 from webha_node.acme.schedule import OrderState
-from webha_node.site import web_server
 from webha_node.system import files, vip
 from webha_node.system.commands import run
+from webha_node.web import apache
 
 LOCAL_BUNDLE_PATH = Path("/var/lib/webha/acme/site.pem")
 SHARED_DIR_NAME = ".webha-acme"
@@ -165,13 +165,13 @@ class CertificateManager:
         if self._reloaded_for == current:
             return
         try:
-            is_outdated = web_server.fetch_served_certificate(self.names[0]) != current.der
+            is_outdated = apache.fetch_served_certificate(self.names[0]) != current.der
         except OSError:
             return  # Apache reads the file when it starts.
         if is_outdated:
             if run("apache2ctl", "-t", seconds=30).returncode != 0:
                 return  # A reload would stop Apache. The status reports the broken configuration.
-            web_server.reload_apache()
+            apache.reload_apache()
         self._reloaded_for = current
 
 

@@ -11,9 +11,9 @@ from webha_node.acme import program
 from webha_node.acme.bundle import read_bundle
 from webha_node.acme.dehydrated import OrderError
 from webha_node.acme.program import Values
-from webha_node.site import web_server
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
+from webha_node.web import apache
 
 FINGERPRINT_PREFIX = "fingerprint "
 DISTRIBUTION_TIMEOUT_SECONDS = 90.0
@@ -39,6 +39,6 @@ def _is_served(values: Values, fingerprint: str) -> bool:
     if bundle is None or bundle.fingerprint != fingerprint:
         return False
     try:
-        return web_server.fetch_served_certificate(values.names.split()[0]) == bundle.der
+        return apache.fetch_served_certificate(values.names.split()[0]) == bundle.der
     except OSError as error:
         return isinstance(error, ConnectionRefusedError)  # A stopped Apache reads the file when it starts.

@@ -16,7 +16,7 @@ from webha_node.backup.repository import BackupError
 from webha_node.backup.scratch_database import ScratchDatabase
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
 from webha_node.site.apps import APPS
-from webha_node.site.table_prefix import find_prefixes
+from webha_node.site.transfer.table_prefix import find_prefixes
 from webha_node.system import sql
 from webha_node.system.commands import run
 

@@ -12,9 +12,8 @@ from contextlib import suppress
 from webha_node.backup import binlog, coordinator, drill, gate, record, repository, restore
 from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError
-from webha_node.site.layout import ChangeError
 from webha_node.system import files
-from webha_node.system.refusal import exit_with_error
+from webha_node.system.refusal import ChangeError, exit_with_error
 
 __all__ = ["Values", "main"]
 

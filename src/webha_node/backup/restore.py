@@ -20,8 +20,9 @@ from webha_node.backup import point_in_time, record, repository
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS, Values, hold_backup_lock
 from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
 from webha_node.backup.staging import BACKUP_WORK_DIR, CLUSTER_LOCAL_PATHS, STAGING_DIR, run_rsync
-from webha_node.site import apps, database
+from webha_node.site import apps
 from webha_node.site.application import block_pages_during_restore
+from webha_node.sql import database
 from webha_node.system.sql import build_client_command
 
 RESTORE_DIR = BACKUP_WORK_DIR / "back"

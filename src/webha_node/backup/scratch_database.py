@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from webha_node.backup.repository import BackupError
-from webha_node.site.database import DUMP_OPTIONS, LOAD_VARIABLES, pipe_dump_to_client
+from webha_node.sql.database import DUMP_OPTIONS, LOAD_VARIABLES, pipe_dump_to_client
 from webha_node.system.commands import run
 
 _START_TIMEOUT_SECONDS = 120.0

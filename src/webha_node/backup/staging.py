@@ -22,7 +22,7 @@ from webha_node.backup.listing import compare_listings, scan_tree
 from webha_node.backup.repository import BackupError, LocalBackupError, require_free_space
 from webha_node.gluster.verification import UNFILLED_MARKER_PATH
 from webha_node.site import apps, journal, layout, state_folders
-from webha_node.site.database import build_dump_command
+from webha_node.sql.database import build_dump_command
 from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.sql import build_client_command

@@ -23,10 +23,11 @@ from pathlib import Path, PurePosixPath
 from webha_node.failover import hangs, slow_node, stall_probe
 from webha_node.failover.public_link import describe_link_problem
 from webha_node.gluster import verification
-from webha_node.site import fpm, layout, webroot
+from webha_node.site import layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
 from webha_node.system.vip import is_handover_requested, is_vip_local
+from webha_node.web import fpm
 
 MYSQL_DATA_DIR = "/var/lib/mysql"
 MIN_FREE_MB = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.

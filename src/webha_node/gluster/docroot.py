@@ -1,6 +1,6 @@
 """Repair of the local Gluster mount and brick in cases where Gluster does not recover by itself.
 
-webha-docroot.timer runs this program, which does the following:
+webha-docroot.timer runs the keeper (through :mod:`webha_node.site.docroot_service`), which does the following:
 
 - It mounts the docroot if the mount is missing or its client has died ("Transport endpoint is not connected"). A client
   without a majority of bricks reports the same error and is left alone. So is a slow client, which may be waiting for a
@@ -16,8 +16,6 @@ webha-docroot.timer runs this program, which does the following:
 - It restarts a client (the mount or the self-heal daemon) that still does not connect to a running brick. Otherwise
   every write would leave a pending heal for that brick, and nothing would heal it. The active node hands over the
   virtual IP before it remounts, because visitors must not see an empty docroot.
-- It fetches the current release if this node's disk lacks it, and reloads Apache if an interrupted release switch did
-  not.
 - It keeps the docroot unmounted while this node's brick is down and the other bricks are still being filled.
 - It counts the files that the other bricks lack (:mod:`webha_node.gluster.heal_report`).
 """
@@ -29,12 +27,12 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node.gluster import former_port, heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
-from webha_node.site import fetch, layout, local_releases, web_server
 from webha_node.system import commands, maintenance, vip
 from webha_node.values import NODE_CONFIG_PATH
 
@@ -294,19 +292,6 @@ class DocrootKeeper:
         if brick_pids and has_id and not lacks_port and len(clients) == len(self.client_patterns):
             self._healthy_clients, self._brick_pid = clients, brick_pids[-1]
 
-    def switch_to_current_release(self) -> None:
-        """Make this node serve the release that is marked as current on the volume."""
-        root = Path(self.values.root)
-        if not self.is_mounted() or self.stat_docroot().returncode != 0:
-            return
-        try:
-            if local_releases.needs_local_copy(root, layout.get_current_release(root)):
-                fetch.start_fetch_unit(TIMER_UNIT, self.run_command)
-            else:
-                web_server.follow_current_release(root)
-        except (layout.LayoutError, OSError) as error:
-            print(f"cannot switch to the current release: {error}")
-
 
 def read_counter(key: str) -> int:
     counter_file = STATE_DIR / key
@@ -347,8 +332,8 @@ def start_background_checks(values: Values) -> None:
     ).start()
 
 
-def main(values: Values) -> None:
-    """Run a check every ten seconds, while the timer is active and nothing new has been deployed.
+def run_checks(values: Values, after_check: Callable[[DocrootKeeper], None]) -> None:
+    """Run a check and ``after_check`` every ten seconds, while the timer is active and nothing new has been deployed.
 
     The timer starts the next process. Nothing is done in maintenance mode, because an administrator may have unmounted
     or stopped something on purpose.
@@ -366,4 +351,4 @@ def main(values: Values) -> None:
             if iteration and keeper.run_command("systemctl", "is-active", "-q", TIMER_UNIT).returncode != 0:
                 return
             keeper.check_and_repair()
-        keeper.switch_to_current_release()
+        after_check(keeper)

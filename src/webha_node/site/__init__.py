@@ -1,1 +1,1 @@
-"""Node-side management of the site's releases: storing, switching, importing and exporting them."""
+"""The site on a node: its application, and its releases, which are stored, switched and served."""

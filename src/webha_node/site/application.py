@@ -10,10 +10,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from webha_node.site import apps, database, drush_runner, front_page, layout, web_server
-from webha_node.site.layout import ChangeError
+from webha_node.site import apps, drush_runner, layout, web_server
+from webha_node.sql import database
 from webha_node.system import files
 from webha_node.system.commands import run
+from webha_node.system.refusal import ChangeError
+from webha_node.web import front_page
+from webha_node.web.account import RUN_AS_WEB_SERVER
 
 # Holds the PID of the process that is restoring the database. Pages on this node answer 503 while it runs.
 RESTORE_PID_FILE = Path("/run/webha/site.restoring")
@@ -128,7 +131,7 @@ class Application:
         if not app.program:
             return {"updates": [], "post": [], "wrong": [], "closed": False}
         request = {"root": str(served_dir), "host": self.host, "action": action}
-        command = (*drush_runner.RUN_AS_WEB_SERVER, "php", "-d", "memory_limit=512M", app.program)
+        command = (*RUN_AS_WEB_SERVER, "php", "-d", "memory_limit=512M", app.program)
         process = run(*command, seconds=UPDATE_TIMEOUT_SECONDS, stdin_text=json.dumps(request))
         try:
             result = json.loads(process.stdout.splitlines()[-1])

@@ -17,7 +17,8 @@ from subprocess import SubprocessError
 from webha_node.site import journal, layout
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
-from webha_node.site.layout import ChangeError, ChangeRefusedError, LayoutError
+from webha_node.site.layout import LayoutError
+from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
 CHANGE_ERRORS = (ChangeError, LayoutError, OSError, SubprocessError)
 REASON_INTERRUPTED = "the run that changed it was interrupted"

@@ -5,19 +5,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.site import layout
-from webha_node.site.layout import ChangeError, ChangeRefusedError
+from webha_node.system.refusal import ChangeError, ChangeRefusedError
+from webha_node.web.account import RUN_AS_WEB_SERVER
 
-WEB_SERVER_USER = "www-data"  # owns the uploads
-# The command is killed when this process ends for any reason, so a rollback never starts while the command is still
-# changing the database.
-RUN_AS_WEB_SERVER = (
-    "setpriv",
-    f"--reuid={WEB_SERVER_USER}",
-    f"--regid={WEB_SERVER_USER}",
-    "--init-groups",
-    "--pdeathsig=KILL",
-    "--",
-)
 # Since Drush 13.3, "drush" is a shell script that starts drush.php, and PHP would only print it. Before that, it is PHP
 # that includes drush.php. Composer's wrappers in vendor/bin come first: they tell Drush where the autoloader is.
 DRUSH_PATHS = ("vendor/bin/drush.php", "vendor/bin/drush", "vendor/drush/drush/drush.php", "vendor/drush/drush/drush")

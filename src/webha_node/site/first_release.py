@@ -7,8 +7,8 @@ from pathlib import Path
 
 from webha_node.site import layout
 from webha_node.site.apps import DRUPAL
-from webha_node.site.drush_runner import WEB_SERVER_USER
 from webha_node.site.layout import BUNDLED_SHARED_DIR, CURRENT_LINK, LayoutError
+from webha_node.web.account import WEB_SERVER_USER
 
 STAGING_DIR = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
 UPLOAD_GLOBS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # globs in the shared directory

@@ -24,7 +24,6 @@ from typing import Any
 from webha_node.site import apps
 from webha_node.site.apps import App
 from webha_node.system.files import write_atomically
-from webha_node.system.refusal import RefusedError
 
 RELEASES_DIR = ".webha-releases"
 CURRENT_LINK = ".webha-current"
@@ -42,14 +41,6 @@ DRUPAL_CORE_NAMES = frozenset(
 
 class LayoutError(Exception):
     """A problem that prevents a release from being unpacked or activated."""
-
-
-class ChangeError(Exception):
-    """A failure while changing, importing or exporting the site."""
-
-
-class ChangeRefusedError(ChangeError, RefusedError):
-    """The error of a check that stops a change before it starts."""
 
 
 def detect_app(release_dir: Path) -> App:

@@ -24,9 +24,7 @@ from webha_node.site import (
     change,
     code_repair,
     drush_runner,
-    exporter,
     first_release,
-    importer,
     journal,
     layout,
     local_releases,
@@ -36,8 +34,9 @@ from webha_node.site import (
 )
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
-from webha_node.site.layout import ChangeError, ChangeRefusedError
-from webha_node.system.refusal import exit_with_error
+from webha_node.site.transfer import exporter, importer
+from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
+from webha_node.web import apache
 
 LOCK_FILE = ".lock"
 LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any node
@@ -178,7 +177,7 @@ def fetch_local_release(site: Application, release: str) -> None:
 def serve_current_release(site: Application) -> None:
     """Switch this node's web server to the current release, and empty its page cache."""
     web_server.follow_current_release(site.root)
-    web_server.empty_page_cache()
+    apache.empty_page_cache()
 
 
 def repair_code(site: Application) -> None:
@@ -209,7 +208,7 @@ def verify_imported_front_page(site: Application) -> None:
     The request also fills the caches, so that visitors do not have to wait for that. Does nothing if no web server is
     running.
     """
-    if not web_server.APACHE_PID_FILE.exists():
+    if not apache.APACHE_PID_FILE.exists():
         return
     try:
         site.wait_for_front_page(closed=True)

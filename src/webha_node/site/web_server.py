@@ -1,21 +1,10 @@
-"""Keep this node's web server on the current release.
+"""Keep this node's web server on the current release."""
 
-This is all that the docroot keeper needs to know about the site.
-"""
-
-import os
-import signal
-import socket
-import ssl
-from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import fpm, layout, local_releases, webroot
+from webha_node.site import layout, local_releases, webroot
+from webha_node.web import apache, fpm
 
-APACHE_PID_FILE = Path("/run/apache2/apache2.pid")
-CACHE_MODULE = Path("/etc/apache2/mods-enabled/cache_socache.load")
-# The page cache passes requests with an unknown cookie on to PHP.
-CACHE_BYPASS_COOKIE = "webha-check=1"
 SERVED_RELEASE_FILE = Path("/run/webha/site.release")  # the release that this node's web server was last switched to
 
 
@@ -41,31 +30,7 @@ def reload_with_current_release(root: Path) -> None:
     """
     webroot.update_document_root(root)
     fpm.clear_code_caches()
-    reload_apache()
-
-
-def empty_page_cache() -> None:
-    """Empty this node's page cache, if it has one."""
-    if CACHE_MODULE.exists():
-        reload_apache()
-
-
-def reload_apache() -> None:
-    """Reload Apache gracefully. This closes idle connections and empties the page cache."""
-    with suppress(OSError, ValueError):  # Apache is not running here
-        os.kill(int(APACHE_PID_FILE.read_text()), signal.SIGUSR1)
-
-
-def fetch_served_certificate(name: str, port: int = 443) -> bytes | None:
-    """Return the certificate that the local Apache serves for ``name``, in DER form. Raises OSError."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False  # the certificate is only inspected, not trusted
-    context.verify_mode = ssl.CERT_NONE
-    with (
-        socket.create_connection(("127.0.0.1", port), timeout=10) as plain,
-        context.wrap_socket(plain, server_hostname=name) as encrypted,
-    ):
-        return encrypted.getpeercert(binary_form=True)
+    apache.reload_apache()
 
 
 def record_served_release(root: Path, release: str | None = None) -> None:

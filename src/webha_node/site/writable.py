@@ -15,9 +15,9 @@ from urllib.parse import quote, unquote
 
 from webha_node.site import layout
 from webha_node.site.apps import App
-from webha_node.site.drush_runner import WEB_SERVER_USER
 from webha_node.site.layout import BUNDLED_SHARED_DIR, LayoutError
 from webha_node.site.state_folders import STATE_DIR
+from webha_node.web.account import WEB_SERVER_USER
 
 CONFIG_PATH = Path("/etc/webha/writable-folders.json")
 KINDS = ("public", "private", "cache", "backups")

@@ -1,4 +1,4 @@
-"""The refusal by which a node program tells a run that a check stopped it, rather than that its work failed."""
+"""The errors by which a node program tells a run that a check stopped it, or that its work failed."""
 
 import sys
 from typing import NoReturn
@@ -9,6 +9,14 @@ REFUSED_PREFIX = "refused: "  # a run goes by this prefix, because pyinfra does 
 
 class RefusedError(Exception):
     """The base of the errors that a check raises before the program has changed anything."""
+
+
+class ChangeError(Exception):
+    """A failure while changing, importing or exporting the site."""
+
+
+class ChangeRefusedError(ChangeError, RefusedError):
+    """The error of a check that stops a change before it starts."""
 
 
 def exit_with_error(error: Exception) -> NoReturn:

@@ -10,10 +10,10 @@ import re
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from webha_node.site.web_server import reload_apache
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
 from webha_node.upkeep.values import UpkeepError, Values
+from webha_node.web.apache import reload_apache
 
 IDLE_TIMEOUT_SECONDS = 20.0  # to wait for requests to finish while new ones are still accepted
 FINAL_DRAIN_SECONDS = 0.5  # to wait for requests to finish while new connections are dropped

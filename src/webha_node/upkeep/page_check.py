@@ -3,11 +3,11 @@
 The health page does not reveal a module that fails under a newer PHP.
 """
 
-from webha_node.site.front_page import fetch_front_page
 from webha_node.system import vip
 from webha_node.system.commands import wait_until
 from webha_node.system.reachability import find_active_peer
 from webha_node.upkeep.values import Values
+from webha_node.web.front_page import fetch_front_page
 
 PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
 

@@ -6,10 +6,10 @@ from collections.abc import Collection
 from pathlib import Path
 
 from webha_node.galera import grastate
-from webha_node.site import fpm
 from webha_node.system.commands import capture_stdout, run
 from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
+from webha_node.web import fpm
 
 START_TIMEOUT_SECONDS = 1900.0  # the database may need a full state transfer (SST)
 STOP_TIMEOUT_SECONDS = 300.0

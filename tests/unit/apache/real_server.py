@@ -31,9 +31,9 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
-from webha_node.site.fpm import HEALTH_SOCKET, SOCKET
 from webha_node.site.webroot import get_document_root
 from webha_node.system.vip import HANDOVER_MARKER_PATH
+from webha_node.web.fpm import HEALTH_SOCKET, SOCKET
 
 from ..prepared import SECRETS, prepare
 

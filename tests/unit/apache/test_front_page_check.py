@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import application, front_page
-from webha_node.site.layout import ChangeError
+from webha_node.site import application
+from webha_node.system.refusal import ChangeError
+from webha_node.web import front_page
 
 from .real_server import needs_apache, run_apache
 

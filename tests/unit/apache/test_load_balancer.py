@@ -14,9 +14,9 @@ import pytest
 from webha.apache.manifest import ACTIVE_PAGE_PATH
 from webha.apache.networks import list_direct_networks
 from webha_node.acme.dns_check import CHALLENGE_DIR
-from webha_node.site import front_page
 from webha_node.system import vip
 from webha_node.system.commands import wait_until
+from webha_node.web import front_page
 
 from ..prepared import prepare
 from ..stubs import ROOT

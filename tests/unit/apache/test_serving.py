@@ -13,9 +13,9 @@ import pytest
 
 from webha.apache.manifest import HEALTH_DIR
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
-from webha_node.site import fpm
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 from webha_node.system.commands import wait_until
+from webha_node.web import fpm
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 from .real_server import VOLUME, needs_apache, run_apache
 

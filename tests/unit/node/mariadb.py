@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from webha_node.backup import scratch_database
-from webha_node.site import database
+from webha_node.sql import database
 from webha_node.system import sql
 
 PRESENT = pytest.mark.skipif(

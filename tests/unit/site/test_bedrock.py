@@ -17,8 +17,9 @@ from webha.site.source.archive import build_archive_metadata, find_application_r
 from webha.site.source.composer import pack_project
 from webha.site.source.download import choose_release
 from webha.site.transfer.uploads import read_uploads_archive
-from webha_node.site import exporter, first_release, layout, release_store
+from webha_node.site import first_release, layout, release_store
 from webha_node.site.apps import BEDROCK, PHP, WORDPRESS, App
+from webha_node.site.transfer import exporter
 
 from ..apache.real_server import needs_apache, run_apache
 from ..prepared import prepare

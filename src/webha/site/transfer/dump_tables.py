@@ -14,9 +14,9 @@ from webha.formats.unsupported_sites import OLD_DRUPAL_HINT, RESTORE_FIRST_HINT
 from webha.ground import probe
 from webha.ground.fact import Probe
 from webha.run import survey
-from webha_node.site import table_prefix
 from webha_node.site.apps import DRUPAL, WORDPRESS, App
-from webha_node.site.layout import ChangeError
+from webha_node.site.transfer import table_prefix
+from webha_node.system.refusal import ChangeError
 
 
 class TablePrefixSettings(Probe[str]):

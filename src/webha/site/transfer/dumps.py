@@ -26,8 +26,8 @@ from webha.formats.unsupported_sites import reject_updraft_part
 from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer.inputs import ImportFile
-from webha_node.site.database import MAX_PACKET_BYTES
-from webha_node.site.dump import (
+from webha_node.sql.database import MAX_PACKET_BYTES
+from webha_node.sql.dump import (
     CREATE_TABLE_PATTERN,
     DATA_PATTERN,
     DELIMITER_PATTERN,

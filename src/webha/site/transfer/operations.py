@@ -27,7 +27,7 @@ from webha.site.state import ReleaseState, SiteLocation
 from webha.site.transfer.inputs import ImportFile
 from webha.site.transfer.report import collect_table_warnings, show_import_progress
 from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
-from webha_node.site.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
+from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
 
 # Long enough to transfer a whole site over a slow link, or to write half a million uploads to the volume. A node that
 # dies is detected earlier.

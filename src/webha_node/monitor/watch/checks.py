@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
-from webha_node.site.web_server import fetch_served_certificate
 from webha_node.system.commands import capture_stdout, run
+from webha_node.web.apache import fetch_served_certificate
 
 T = TypeVar("T")
 # The directories that hold the system, the database, the logs and the volume.

@@ -154,10 +154,10 @@ def test_a_forced_renewal_replaces_the_certificate_or_says_why_not(node, tmp_pat
     second = node.bundle
     assert (second != first, second.names) == (True, first.names)
     assert capsys.readouterr().out.endswith(f"{renewal.FINGERPRINT_PREFIX}{second.fingerprint}\n")
-    monkeypatch.setattr(renewal.web_server, "fetch_served_certificate", lambda _: first.der)
+    monkeypatch.setattr(renewal.apache, "fetch_served_certificate", lambda _: first.der)
     with pytest.raises(SystemExit, match="does not serve the new certificate"):
         request(fingerprint=second.fingerprint)
-    monkeypatch.setattr(renewal.web_server, "fetch_served_certificate", lambda _: second.der)
+    monkeypatch.setattr(renewal.apache, "fetch_served_certificate", lambda _: second.der)
     request(fingerprint=second.fingerprint)
     node.hide_alias_from_ca()
     with pytest.raises(SystemExit, match=f"was not replaced: the CA refused {ALIAS}"):

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from webha_node.gluster import docroot
+from webha_node.site import docroot_service
 from webha_node.system import vip
 
 A, B, C = "10.0.0.133", "10.0.0.134", "10.0.0.135"
@@ -267,20 +268,20 @@ def test_another_process_with_a_longer_number_is_not_taken_for_it(node):
 )
 def test_the_release_that_runs_is_followed_where_the_volume_answers(node, monkeypatch, running, answers, follows):
     followed = []
-    monkeypatch.setattr(docroot.layout, "get_current_release", lambda _: running)
-    monkeypatch.setattr(docroot.web_server, "follow_current_release", followed.append)
+    monkeypatch.setattr(docroot_service.layout, "get_current_release", lambda _: running)
+    monkeypatch.setattr(docroot_service.web_server, "follow_current_release", followed.append)
     node.keeper.stat_docroot = lambda: node.result(code=0 if answers else 124)
-    node.keeper.switch_to_current_release()
+    docroot_service.switch_to_current_release(node.keeper)
     assert bool(followed) is follows
 
 
 def test_a_release_that_cannot_be_followed_is_said(node, monkeypatch, capsys):
     def running(_):
-        raise docroot.layout.LayoutError("no link of ours")
+        raise docroot_service.layout.LayoutError("no link of ours")
 
-    monkeypatch.setattr(docroot.layout, "get_current_release", running)
+    monkeypatch.setattr(docroot_service.layout, "get_current_release", running)
     node.keeper.stat_docroot = node.result
-    node.keeper.switch_to_current_release()
+    docroot_service.switch_to_current_release(node.keeper)
     assert "cannot switch to the current release: no link of ours" in capsys.readouterr().out
 
 

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from webha_node.gluster import docroot
+from webha_node.site import docroot_service
 
 from .test_docroot import VALUES
 
@@ -20,9 +21,9 @@ def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
     looked = []
     monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: on)
     monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: looked.append(1))
-    monkeypatch.setattr(docroot.DocrootKeeper, "switch_to_current_release", lambda _: looked.append(2))
+    monkeypatch.setattr(docroot_service, "switch_to_current_release", lambda _: looked.append(2))
     monkeypatch.setattr(docroot, "CHECKS_PER_PROCESS", 1)
-    docroot.main(VALUES)
+    docroot_service.main(VALUES)
     assert bool(looked) is not on
 
 
@@ -48,6 +49,6 @@ def test_one_process_looks_again_until_something_says_otherwise(monkeypatch, tmp
         lambda *words: subprocess.CompletedProcess(words, 3 if "timer stopped" in happened else 0),
     )
     monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: looked.append(1))
-    monkeypatch.setattr(docroot.DocrootKeeper, "switch_to_current_release", lambda _: None)
-    docroot.main(VALUES)
+    monkeypatch.setattr(docroot_service, "switch_to_current_release", lambda _: None)
+    docroot_service.main(VALUES)
     assert len(looked) == looks

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from webha_node.site import apps, exporter, first_release, importer, layout, release_store
+from webha_node.site import apps, first_release, layout, release_store
+from webha_node.site.transfer import exporter, importer
 
 from .volume import archive
 

@@ -7,6 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from webha_node.site import application, change, journal, layout, release_store
+from webha_node.system.refusal import ChangeError
 
 from .volume import NEW, OLD, Cut, Site, archive, volume
 
@@ -77,7 +78,7 @@ def test_failed_site_update_step_rolls_back_and_reports_the_reason(root, step):
 def test_site_update_changes_nothing_if_the_new_code_has_unmet_requirements(root):
     site = Site(root)
     site.check_database = lambda _: application.DatabaseCheck([], ["PHP is too old"], closed=False)
-    with pytest.raises(layout.ChangeError, match="cannot run here: PHP is too old"):
+    with pytest.raises(ChangeError, match="cannot run here: PHP is too old"):
         changed(site)
     assert journal.read_entry(root) is None
     assert layout.has_flat_layout(root)
@@ -111,7 +112,7 @@ def test_site_rollback_is_refused_if_the_old_database_dump_is_missing(root):
     site = Site(root)
     changed(site)
     change.get_dump_path(root, OLD).unlink()
-    with pytest.raises(layout.ChangeError, match=r"the database of the release .* was not saved"):
+    with pytest.raises(ChangeError, match=r"the database of the release .* was not saved"):
         change.roll_back_with_database(site, OLD)
     runs(root, NEW)
 
@@ -200,7 +201,7 @@ def test_site_rollback_whose_dump_fails_changes_nothing_and_leaves_maintenance_m
     site = Site(root)
     changed(site)
     site.fails = "dump"
-    with pytest.raises(layout.ChangeError, match="nothing was changed: dump failed"):
+    with pytest.raises(ChangeError, match="nothing was changed: dump failed"):
         change.roll_back_with_database(site, OLD)
     runs(root, NEW)
     assert (site.database, site.closed) == ("new", False)

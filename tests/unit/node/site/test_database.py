@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from webha_node.site import database
+from webha_node.sql import database
 
 from ...stubs import fake_program
 

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from webha_node.site.collations import make_collation_mapper
-from webha_node.site.database import DatabaseError
-from webha_node.site.dump import DumpError, rewrite_dump
+from webha_node.sql.collations import make_collation_mapper
+from webha_node.sql.database import DatabaseError
+from webha_node.sql.dump import DumpError, rewrite_dump
 
 BEFORE_10_10 = {
     "utf8mb4_general_ci",

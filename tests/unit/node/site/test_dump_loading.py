@@ -8,8 +8,8 @@ import pytest
 
 from webha_node.backup import restore
 from webha_node.backup.repository import BackupError
-from webha_node.site import database
-from webha_node.site.dump import strip_transaction_starts
+from webha_node.sql import database
+from webha_node.sql.dump import strip_transaction_starts
 
 from ..mariadb import LARGEST, PRESENT, server
 

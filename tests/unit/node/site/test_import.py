@@ -11,9 +11,10 @@ from tests.unit.site import sample_dumps
 from tests.unit.site.sample_dumps import mysqldump, table
 from tests.unit.site.transfer.test_dumps import MYSQL8, TAKEN
 from webha.site.transfer import dumps
-from webha_node.site import import_checks, importer
-from webha_node.site.layout import ChangeError
+from webha_node.site.transfer import importer
+from webha_node.sql import import_checks
 from webha_node.system import sql
+from webha_node.system.refusal import ChangeError
 
 from ..mariadb import PRESENT, server
 from .volume import Site, volume

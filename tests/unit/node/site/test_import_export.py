@@ -11,8 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import change, database, drush_runner, exporter, importer, layout, release_store
+from webha_node.site import change, drush_runner, layout, release_store
 from webha_node.site.apps import DRUPAL
+from webha_node.site.transfer import exporter, importer
+from webha_node.sql import database
 
 from ...stubs import fake_program
 from .volume import OLD, Site, volume

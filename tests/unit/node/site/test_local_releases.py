@@ -8,7 +8,17 @@ from types import SimpleNamespace
 import pytest
 
 from webha_node.gluster import docroot
-from webha_node.site import change, fetch, first_release, layout, local_releases, release_store, web_server
+from webha_node.site import (
+    change,
+    docroot_service,
+    fetch,
+    first_release,
+    layout,
+    local_releases,
+    release_store,
+    web_server,
+)
+from webha_node.web import apache
 
 from .volume import CODE, NEW, OLD, Site, archive, tree, volume
 
@@ -239,7 +249,7 @@ def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archi
 @pytest.mark.parametrize("fetching", [False, True])
 def test_mount_service_starts_a_separate_systemd_unit_to_unpack_a_missing_release(root, monkeypatch, fetching):
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", root.parent / "note")
-    monkeypatch.setattr(web_server, "APACHE_PID_FILE", root.parent / "no-apache")
+    monkeypatch.setattr(apache, "APACHE_PID_FILE", root.parent / "no-apache")
     place(root)
     changed(Site(root, updates=0))
     another_node()
@@ -253,7 +263,7 @@ def test_mount_service_starts_a_separate_systemd_unit_to_unpack_a_missing_releas
         docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}, "web1")
     )
     keeper.run_command, keeper.is_mounted = run, lambda: True
-    keeper.switch_to_current_release()
+    docroot_service.switch_to_current_release(keeper)
     assert not local_releases.is_on_local_disk(root, LOCAL)
     assert [words[-1] for words in commands if words[0] == "systemd-run"] == ([] if fetching else ["release"])
     fetch.main(fetch.Values(str(root)))

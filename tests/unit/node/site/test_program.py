@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 from webha_node.site import application, journal, layout, program, web_server
-from webha_node.site.layout import ChangeError
+from webha_node.system.refusal import ChangeError
+from webha_node.web import apache
 
 from ...stubs import fake_program
 from .volume import NEW, OLD, archive, volume
@@ -47,7 +48,7 @@ def node(tmp_path, monkeypatch):
     fake_program(programs, "mariadb", MARIADB.format(notes=notes))
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", tmp_path / "run" / "site.release")
-    monkeypatch.setattr(web_server, "APACHE_PID_FILE", tmp_path / "apache2.pid")
+    monkeypatch.setattr(apache, "APACHE_PID_FILE", tmp_path / "apache2.pid")
     monkeypatch.setattr(application.Application, "wait_for_front_page", lambda *_: None)
     return root
 
@@ -149,7 +150,7 @@ def test_node_reverts_an_interrupted_site_update_only_once(node, ask):
 def test_apache_is_reloaded_only_once_per_release_change(ask, monkeypatch):
     told = []
     monkeypatch.setattr(os, "kill", lambda pid, number: told.append((pid, number)))
-    web_server.APACHE_PID_FILE.write_text("77\n")
+    apache.APACHE_PID_FILE.write_text("77\n")
     ask(do="update", release=NEW, before=OLD)
     assert told == [(77, signal.SIGUSR1)]
     web_server.SERVED_RELEASE_FILE.write_text(OLD)
@@ -184,6 +185,6 @@ def test_front_page_is_checked_after_an_import_only_if_apache_is_running(node, m
     monkeypatch.setattr(application.Application, "wait_for_front_page", broken)
     site = program.Application(node, "10.0.0.250", "drupal", "web")
     program.verify_imported_front_page(site)  # none runs
-    web_server.APACHE_PID_FILE.touch()
+    apache.APACHE_PID_FILE.touch()
     with pytest.raises(ChangeError, match="the database is imported, but this node"):
         program.verify_imported_front_page(site)

@@ -7,10 +7,11 @@ import tarfile
 import pytest
 
 from webha.site.writable_folders import WritableLinks
-from webha_node.site import exporter, first_release, layout, release_store, webroot, writable
+from webha_node.site import first_release, layout, release_store, webroot, writable
 from webha_node.site.apps import DRUPAL, WORDPRESS
 from webha_node.site.htaccess import adapt_top_level_file
 from webha_node.site.layout import LayoutError
+from webha_node.site.transfer import exporter
 
 from ...apache.test_htaccess_rules import STANDARD_RULES
 from ...stubs import run_probe

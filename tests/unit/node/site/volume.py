@@ -7,7 +7,7 @@ from pathlib import Path
 
 from webha_node.site import layout
 from webha_node.site.application import DatabaseCheck
-from webha_node.site.layout import ChangeError
+from webha_node.system.refusal import ChangeError
 
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
 CODE = ("index.php", "core/lib/Drupal.php", "modules/README.txt", "vendor/autoload.php", "robots.txt")

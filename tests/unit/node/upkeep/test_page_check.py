@@ -2,8 +2,8 @@
 
 import pytest
 
-from webha_node.site.front_page import Page
 from webha_node.upkeep import page_check
+from webha_node.web.front_page import Page
 
 from .test_debian import VALUES
 

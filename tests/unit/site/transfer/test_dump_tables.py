@@ -14,8 +14,8 @@ from tests.unit.prepared import prepare
 from tests.unit.site.sample_dumps import mysqldump
 from webha.site.transfer import dump_tables, dumps
 from webha_node.backup import drill
-from webha_node.site import importer, table_prefix
 from webha_node.site.apps import BEDROCK, DRUPAL, PHP, WORDPRESS
+from webha_node.site.transfer import importer, table_prefix
 
 __all__ = ["root", "server"]
 

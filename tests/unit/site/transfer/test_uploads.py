@@ -15,7 +15,8 @@ from webha.machine.operations import SCRATCH_DIR
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer import operations
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
-from webha_node.site import importer, program
+from webha_node.site import program
+from webha_node.site.transfer import importer
 
 from .test_operations import Nodes, run
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from typing import Literal
 
-from webha_node.site.sql_lexer import StatementLexer
+from webha_node.sql.lexer import StatementLexer
 
 DATA_PATTERN = re.compile(rb"[ \t]*(INSERT|REPLACE)\b", re.IGNORECASE)
 CREATE_TABLE_PATTERN = re.compile(rb"[ \t]*CREATE\s+(OR\s+REPLACE\s+)?TABLE\b", re.IGNORECASE)
@@ -37,7 +37,7 @@ _ENGINE_PATTERN, _ENGINE_IN_BODY_PATTERN = (
 _SEQUENCE_CACHE_PATTERN = re.compile(rb"^(CREATE SEQUENCE\b.*?)\bcache [1-9]\d*", re.IGNORECASE)
 # Table options to remove. The default row format accepts keys of any length, whereas a COMPACT table fails with "Index
 # column size too large". A sequence that was dumped as a table is converted after the import
-# (webha_node.site.sequences).
+# (webha_node.sql.sequences).
 _REMOVED_OPTIONS_PATTERN = re.compile(
     rb"\s+(?:ROW_FORMAT\s*=\s*(?:FIXED|PAGE|COMPACT|REDUNDANT|TOKUDB_\w+)|SEQUENCE\s*=\s*1)\b", re.IGNORECASE
 )

@@ -15,25 +15,17 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from webha_node.site import (
-    apps,
-    database,
-    import_checks,
-    layout,
-    progress,
-    release_store,
-    sequences,
-    system_versioning,
-    table_prefix,
-)
+from webha_node.site import apps, layout, progress, release_store
 from webha_node.site.application import Application
 from webha_node.site.apps import App
-from webha_node.site.collations import make_collation_mapper
-from webha_node.site.drush_runner import WEB_SERVER_USER
-from webha_node.site.dump import rewrite_dump
-from webha_node.site.layout import ChangeError, ChangeRefusedError
-from webha_node.site.login import Login, open_temporary_login
+from webha_node.site.transfer import table_prefix
+from webha_node.sql import database, import_checks, sequences, system_versioning
+from webha_node.sql.collations import make_collation_mapper
+from webha_node.sql.dump import rewrite_dump
+from webha_node.sql.login import Login, open_temporary_login
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
+from webha_node.system.refusal import ChangeError, ChangeRefusedError
+from webha_node.web.account import WEB_SERVER_USER
 
 IMPORT_RECORD_FILE = ".webha-releases/imported.json"
 # The session settings that mysqldump writes first. Dumps without them (--compact, DBeaver) still rely on them: 0 stays

@@ -7,10 +7,11 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from webha_node.site import apps, database, layout, writable
+from webha_node.site import apps, layout, writable
 from webha_node.site.apps import App
-from webha_node.site.importer import UPLOADS_STAGING_DIR, detect_current_app, has_managed_header, list_uploads
-from webha_node.site.layout import ChangeError
+from webha_node.site.transfer.importer import UPLOADS_STAGING_DIR, detect_current_app, has_managed_header, list_uploads
+from webha_node.sql import database
+from webha_node.system.refusal import ChangeError
 
 CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE = "code.tar.gz", "database.sql.gz", "files.tar.gz"
 EXPORT_DIR_PREFIX = "webha-export."

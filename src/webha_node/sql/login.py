@@ -10,11 +10,11 @@ from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from webha_node.site import database
-from webha_node.site.drush_runner import RUN_AS_WEB_SERVER
-from webha_node.site.layout import ChangeError
+from webha_node.sql import database
 from webha_node.system.commands import run
+from webha_node.system.refusal import ChangeError
 from webha_node.system.sql import build_client_command, hash_native_password
+from webha_node.web.account import RUN_AS_WEB_SERVER
 
 # A password hash of an account. An account that uses another authentication method has none.
 _PASSWORD_HASH_PATTERN = re.compile(r"\*[0-9A-F]{40}")

@@ -9,8 +9,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-from webha_node.site.dump import DumpError, strip_transaction_starts
-from webha_node.site.layout import ChangeError
+from webha_node.sql.dump import DumpError, strip_transaction_starts
+from webha_node.system.refusal import ChangeError
 from webha_node.system.sql import SOCKET_PATH, build_client_command
 
 _STDERR_TAIL_BYTES = 1 << 16

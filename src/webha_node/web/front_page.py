@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from subprocess import CompletedProcess
 
-from webha_node.site.web_server import CACHE_BYPASS_COOKIE
 from webha_node.system.commands import run
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 PORTS = {"http": 80, "https": 443}
 REQUEST_TIMEOUT_SECONDS = 30  # for the first page with empty caches

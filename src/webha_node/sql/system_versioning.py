@@ -8,7 +8,7 @@ would look empty.
 import re
 from collections.abc import Iterable, Iterator
 
-from webha_node.site import database
+from webha_node.sql import database
 
 # Either maximum timestamp, in whatever time zone the dump was made.
 _MAX_TIMESTAMP_PATTERN = re.compile(rb"(?<=[,(])'(?:2038-01-1[89]|2106-02-0[67]) \d\d:\d\d:(?:07|15)\.999999'(?=[,)])")

@@ -6,9 +6,9 @@ from collections.abc import Collection
 from pathlib import Path
 
 from webha_node.site.apps import App
-from webha_node.site.drush_runner import WEB_SERVER_USER
-from webha_node.site.layout import ChangeError
 from webha_node.system.files import rewrite_keeping_permissions
+from webha_node.system.refusal import ChangeError
+from webha_node.web.account import WEB_SERVER_USER
 
 LOCAL_SETTINGS_FILE = "wp-config.local.php"
 SETTINGS_FILES = (".env", ".env.local", LOCAL_SETTINGS_FILE)  # in the shared directory; a later one takes precedence

@@ -3,9 +3,9 @@
 import re
 from collections.abc import Iterable
 
-from webha_node.site import database
-from webha_node.site.dump import decode_for_display
-from webha_node.site.login import Login
+from webha_node.sql import database
+from webha_node.sql.dump import decode_for_display
+from webha_node.sql.login import Login
 from webha_node.system.sql import quote_identifier
 
 MAX_LISTED_PROBLEMS = 5  # problems that are reported in full

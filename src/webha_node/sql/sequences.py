@@ -3,7 +3,7 @@
 phpMyAdmin and MySQL's mysqldump do not know about sequences, and dump their contents as a table.
 """
 
-from webha_node.site import database
+from webha_node.sql import database
 from webha_node.system.sql import quote_identifier
 
 _SEQUENCE_COLUMNS = (

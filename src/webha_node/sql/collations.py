@@ -7,8 +7,8 @@ import re
 from collections.abc import Callable, Iterator
 from functools import cache
 
-from webha_node.site import database
-from webha_node.site.dump import DumpError
+from webha_node.sql import database
+from webha_node.sql.dump import DumpError
 
 UNKNOWN_COLLATION_ERROR = "ERROR 1273 "  # ER_UNKNOWN_COLLATION; 1253 means it exists, but for another character set
 # MySQL 8's collations follow Unicode 9, and those of MariaDB 10.10 and later follow Unicode 14, both without padding.
