@@ -84,7 +84,7 @@ if context.is_cluster_node():
     )
 
     fpm.create_state_folders(
-        name="Apache: sessions folder on the volume", root=data.drupal_root, _if=context.is_first_node
+        name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
     )
 
     active_page = (
@@ -102,7 +102,7 @@ if context.is_cluster_node():
             php.render_prepend_script(data, tier, sizes),
             machine.File(RESOURCE_AGENT_PATH, render("apache/agent.sh.j2"), mode="755"),
             machine.File(
-                f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.drupal_root)
+                f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.volume_mount)
             ),
             *active_page,
             machine.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
@@ -140,10 +140,10 @@ if context.is_cluster_node():
             files=[machine.File(manifest.STATUS_HTPASSWD_PATH, status_htpasswd, mode="640", owner="root:www-data")],
         )
 
-    apache.webroot(name="Apache: web root", docroot=data.drupal_root)
+    apache.webroot(name="Apache: web root", docroot=data.site.root)
 
     writable_folders.unlink_removed_folders(
-        name="Apache: removed writable folders unlinked", folders=data.all_writable_folders, root=data.drupal_root
+        name="Apache: removed writable folders unlinked", folders=data.site.writable_folders, root=data.site.root
     )
 
     configuration: dict[str, Any] = {
@@ -209,7 +209,7 @@ if context.is_cluster_node():
 
     # The nodes link these folders only now that Apache protects them.
     machine.managed_files(
-        name="Apache: list of writable folders", files=[writable_folders.render_folder_list(data.all_writable_folders)]
+        name="Apache: list of writable folders", files=[writable_folders.render_folder_list(data.site.writable_folders)]
     )
 
     if data.https == "acme":
@@ -222,7 +222,7 @@ if context.is_cluster_node():
                     "acme",
                     task="apache",
                     description="Order, renew and distribute the site's certificate",
-                    docroot=data.drupal_root,
+                    docroot=data.volume_mount,
                 ),
             ],
         )

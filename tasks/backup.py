@@ -8,7 +8,6 @@ from pyinfra import local
 from webha.backup import operations
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
-from webha.site.state import SiteLocation
 
 tolerate_absent_nodes()
 
@@ -21,6 +20,6 @@ if context.is_cluster_node():
         name="Backup: new restore point",
         target=data.backup_target,
         nodes=[node.name for node in context.get_run_hosts()],
-        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+        where=data.site,
         _if=context.is_first_node,
     )

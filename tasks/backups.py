@@ -13,7 +13,6 @@ from webha.programs import rights
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.secrets.credentials import describe_password_location, get_or_create_secret
-from webha.site.state import SiteLocation
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -65,7 +64,7 @@ if context.is_cluster_node():
                             action=action,
                             program=build_program_command("backup"),
                             rights=rights.get_program_rights("backup"),
-                            docroot=data.drupal_root,
+                            docroot=data.volume_mount,
                         ),
                     )
                     for unit, description, action in (
@@ -114,7 +113,7 @@ if context.is_cluster_node():
             name="Backup: repository exists",
             target=data.backup_target,
             nodes=[node.name for node in context.get_run_hosts()],
-            where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+            where=data.site,
             password=describe_password_location("backup_password").removeprefix("with "),
             second=context.call_or_abort(get_or_create_secret, "backup_second_password")
             if data.backup_second_password

@@ -7,7 +7,6 @@ from webha.backup import operations
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site.state import SiteLocation
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -19,6 +18,6 @@ if context.is_cluster_node():
         name="Drill: try the newest restore point",
         target=data.backup_target,
         nodes=[member.name for member in nodes],
-        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+        where=data.site,
         _if=context.is_first_node,
     )

@@ -25,9 +25,9 @@ from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_C
 from webha.site.source import download
 from webha.site.source.feed import read_release_settings
 from webha.site.source.requested import resolve_release
-from webha.site.state import SiteLocation
 from webha.site.writable_folders import writable_folders
-from webha_node.site.apps import APPS, DRUPAL
+from webha_node.site.apps import DRUPAL
+from webha_node.site.model import Site
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.vip import FLOATING_IP_PATH
 
@@ -35,16 +35,16 @@ if context.is_cluster_node():
     nodes = context.start_run()
     names = [member.name for member in nodes]
     data = context.get_settings()
-    root, app = data.drupal_root, APPS[data.app]
-    account: dict[str, Any] = {"root": root, "database": data.drupal_db, "user": data.drupal_db_user}
-    location = SiteLocation(root, data.active_address, data.drupal_db, data.drupal_db_user)
+    root, app = data.site.root, data.site.app
+    account: dict[str, Any] = {"root": root, "database": data.site.database, "user": data.site.user}
+    location = Site(root, data.active_address, data.site.database, data.site.user)
     password = context.call_or_abort(get_or_create_secret, "drupal_db_password")
     settings = {
-        "database": data.drupal_db,
-        "user": data.drupal_db_user,
+        "database": data.site.database,
+        "user": data.site.user,
         "password": password,
         "hash_salt": context.call_or_abort(get_or_create_secret, "drupal_hash_salt"),
-        "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), data.drupal_trusted_hosts),
+        "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), data.site.trusted_hosts),
         "trusted_proxies": list(map(str, parse_networks(data.http_proxies))),
         "twig_cache": TWIG_CACHE,
         "temporary": f"{root}/{TEMPORARY_DIR}",
@@ -54,7 +54,7 @@ if context.is_cluster_node():
     }
 
     # If the database was lost but the uploads remain, a new site is installed next to them only after confirmation.
-    confirm = None if data.confirm == data.cluster_name or not data.drupal_install else data.cluster_name
+    confirm = None if data.confirm == data.cluster_name or not data.site.install else data.cluster_name
 
     survey.run_preflight_check(
         lambda sites: find_data_conflicts(sites, root, confirm, app.name),
@@ -67,19 +67,19 @@ if context.is_cluster_node():
         site_state = host.get_fact(SiteInstallation, **account)
         debian = context.get_debian_release()
         has_code = (site_state is not None and site_state.code == "complete") or context.is_restore_run()
-        uses_debian_package = app.package and not data.site_source and not has_code
+        uses_debian_package = app.package and not data.site.source and not has_code
         release = context.call_or_abort(
             download.choose_release,
             read_release_settings(data, debian),
             debian,
-            data.drupal_feed,
+            data.site.release.feed,
             has_code,
             host.get_fact(AptCandidate, package=app.package) if uses_debian_package else None,
         )
         if release is not None and site_state is not None and not has_code:
-            first_release = context.call_or_abort(resolve_release, release, data.site_code != "volume")
+            first_release = context.call_or_abort(resolve_release, release, data.site.code_location != "volume")
 
-        if warning := describe_exposed_installer(site_state, data.drupal_install or data.site_source is not None):
+        if warning := describe_exposed_installer(site_state, data.site.is_installer_closed):
             summary.add_final_note(warning)
 
     galera.account(name=f"{app.title}: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
@@ -105,7 +105,7 @@ if context.is_cluster_node():
         nodes=names,
         where=location,
         named=release,
-        version=data.drupal_version if app is DRUPAL else None,
+        version=data.site.release.version if app is DRUPAL else None,
         wait=False,  # the other nodes unpack the release while the installer runs
         _if=context.is_first_node,
     )
@@ -146,14 +146,14 @@ if context.is_cluster_node():
             {
                 "root": root,
                 "host": data.vip or data.server_name,
-                "profile": data.drupal_profile,
-                "site_name": data.drupal_site_name,
-                "mail": data.drupal_admin_mail,
-                "admin": data.drupal_admin,
+                "profile": data.site.profile,
+                "site_name": data.site.title,
+                "mail": data.site.admin_mail,
+                "admin": data.site.admin,
                 "password": context.call_or_abort(get_or_create_secret, "drupal_admin_password"),
             }
         ),
-        install=data.drupal_install and app.tables,
+        install=data.site.install and app.tables,
         confirm=confirm,
         _if=context.is_first_node,
     )
@@ -168,7 +168,7 @@ if context.is_cluster_node():
 
     writable_folders(
         name=f"{app.title}: extensions' writable folders",
-        folders=data.all_writable_folders,
+        folders=data.site.writable_folders,
         app=app.name,
         root=root,
         nodes=names,

@@ -10,7 +10,6 @@ from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site.settings_files import build_site_url
-from webha.site.state import SiteLocation
 from webha.site.transfer import operations
 
 if context.is_cluster_node():
@@ -23,6 +22,6 @@ if context.is_cluster_node():
         name="Site: run drush",
         line=data.run and f"--uri={build_site_url(data.server_name, data.https)} {data.run}",
         nodes=[member.name for member in nodes],
-        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+        where=data.site,
         _if=context.is_first_node,
     )

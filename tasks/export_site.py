@@ -9,7 +9,6 @@ See docs/sites.md.
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site.state import SiteLocation
 from webha.site.transfer import operations
 
 if context.is_cluster_node():
@@ -23,6 +22,6 @@ if context.is_cluster_node():
         into=data.to,
         name_of=data.cluster_name,
         nodes=[member.name for member in nodes],
-        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+        where=data.site,
         _if=context.is_first_node,
     )

@@ -50,7 +50,7 @@ if context.is_cluster_node():
         lambda members: (
             decisions.find_deploy_blockers(
                 members,
-                data.drupal_db,
+                data.site.database,
                 cluster_name=data.galera_cluster_name,
                 addresses=None
                 if context.can_change_membership()

@@ -46,7 +46,7 @@ if context.is_cluster_node():
     require_same_release()
     aliases = {member.name: (member.address, member.fqdn) for member in nodes}
     brick = data.gluster_brick
-    root = data.drupal_root
+    root = data.volume_mount
     mount = get_mount_unit_name(root)
 
     tls = data.gluster_tls

@@ -32,8 +32,8 @@ if context.is_cluster_node():
             Galera(): {},
             WebConfiguration(): {},
             NodeResources(): {"configuration": GALERA_CONF_PATH},
-            Gluster(): {"brick": data.gluster_brick, "root": data.drupal_root},
-            SiteInstallation(): {"root": data.drupal_root, "database": data.drupal_db, "user": data.drupal_db_user},
+            Gluster(): {"brick": data.gluster_brick, "root": data.volume_mount},
+            SiteInstallation(): data.site.storage,
         }
     )
 
@@ -74,7 +74,7 @@ if context.is_cluster_node():
             ClusterMembership(),
             volume=data.gluster_volume,
             brick=data.gluster_brick,
-            root=data.drupal_root,
+            root=data.volume_mount,
             vip=data.active_address,
             addresses=[addresses[name] for name in new_nodes],
         )

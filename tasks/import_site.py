@@ -21,34 +21,32 @@ from webha.run import context
 from webha.site import preflight
 from webha.site.settings_files import render_update_script
 from webha.site.source.download import CACHE_DIR
-from webha.site.state import SiteLocation
 from webha.site.transfer import dumps, inputs, operations
 from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_archive
-from webha_node.site.apps import APPS
 
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
-    location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
+    location = data.site
     dump_path, uploads_path, private_path = context.call_or_abort(
         inputs.parse_import_paths, data.database, data.files, data.private
     )
 
-    if private_path and data.app != "drupal":
+    if private_path and data.site.app.name != "drupal":
         raise PyinfraError(
-            f"only Drupal has private files, but the setting app is {data.app!r}: leave out --data private"
+            f"only Drupal has private files, but the setting app is {data.site.app.name!r}: leave out --data private"
         )
 
     preflight.require_same_application(data)
 
     dump = context.call_or_abort(dumps.prepare_dump, dump_path, CACHE_DIR) if dump_path else None
     if dump_path and dump:
-        require_usable_tables(dump_path, dump.tables, APPS[data.app], data.drupal_root)
+        require_usable_tables(dump_path, dump.tables, data.site.app, data.site.root)
 
     machine.managed_files(
         name="Site: programs on the nodes",
-        files=[*programs.build_program_files(nodes), *render_update_script(APPS[data.app])],
+        files=[*programs.build_program_files(nodes), *render_update_script(data.site.app)],
     )
 
     operations.import_data(

@@ -31,7 +31,7 @@ if context.is_cluster_node():
                 address=context.get_current_node(nodes).address,
                 health_port=data.health_port,
                 rights=rights.EXPORTER_RIGHTS[exporter.name],
-                docroot=data.drupal_root,
+                docroot=data.volume_mount,
             )
             for exporter in EXPORTERS
         ]

@@ -17,7 +17,7 @@ from webha.upkeep.eviction import end_eviction
 if context.is_cluster_node():
     data = context.get_settings()
     names = [node.name for node in context.start_run()]
-    gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.drupal_root)
+    gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.volume_mount)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))
 

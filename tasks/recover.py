@@ -30,7 +30,6 @@ from webha.recover.decisions import parse_node_list
 from webha.recover.preflight import check_survivor
 from webha.run import context, summary
 from webha.secrets import keys, rotation
-from webha.site.state import SiteLocation
 from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
 
 context.exclude_unreachable_nodes()
@@ -78,8 +77,8 @@ if context.is_cluster_node():
         recover.start_volume_alone(
             name="Recover: volume is mounted",
             volume=data.gluster_volume,
-            unit=get_mount_unit_name(data.drupal_root),
-            root=data.drupal_root,
+            unit=get_mount_unit_name(data.volume_mount),
+            root=data.volume_mount,
             is_unverified=data.accept_missing_files,
         )
 
@@ -99,7 +98,7 @@ if context.is_cluster_node():
         address=data.active_address,
         resource=VIP_RESOURCE,
         site=data.cluster_name,
-        empty=not data.drupal_install,
+        empty=not data.site.install,
     )
 
     summary.set_summary_rows(
@@ -117,5 +116,5 @@ if context.is_cluster_node():
             name="Recover: new restore point",
             target=data.backup_target,
             nodes=[host.name],
-            where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+            where=data.site,
         )

@@ -58,9 +58,9 @@ if "cloud" in plan.layers:
 if context.is_cluster_node():
     nodes = context.start_run()
     names = [member.name for member in nodes]
-    root = data.drupal_root
+    root = data.volume_mount
     storage: dict[str, Any] = {"brick": data.gluster_brick, "root": root}
-    site: dict[str, Any] = {"root": root, "database": data.drupal_db, "user": data.drupal_db_user}
+    site: dict[str, Any] = {"root": root, "database": data.site.database, "user": data.site.user}
     apache_part = apache.build_apache_manifest(context.get_debian_release())
     packages_by_layer = packages.get_packages_by_layer(data)
 
@@ -68,7 +68,7 @@ if context.is_cluster_node():
         partial(
             reset.find_foreign_data_problems,
             layers=plan.layers,
-            database=data.drupal_db,
+            database=data.site.database,
             volume=data.gluster_volume,
             cluster_name=data.cluster_name,
             **storage,
@@ -174,7 +174,7 @@ if context.is_cluster_node():
 
     if "galera" in plan.layers:
         # If MariaDB stays installed because other software needs it, its databases stay too.
-        operations.erase_databases(name="Reset galera: databases", database=data.drupal_db)
+        operations.erase_databases(name="Reset galera: databases", database=data.site.database)
 
     if {"vip", "gluster", "cluster", "galera"} & set(plan.layers):
         # This also removes the archive of the node programs, unless a remaining unit runs one of them.

@@ -24,7 +24,6 @@ from webha.run import context
 from webha.run.folder import task
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation
-from webha.site.state import SiteLocation
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
@@ -40,17 +39,17 @@ if context.is_cluster_node():
     nodes = context.start_run()
     names = [node.name for node in context.get_run_hosts()]
     context.get_run_plan().restores_site = True
-    location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
+    location = data.site
 
     machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 
     if is_full_restore:
         installation.database(
             name="Restore: database and user",
-            database=data.drupal_db,
-            user=data.drupal_db_user,
+            database=data.site.database,
+            user=data.site.user,
             password=context.call_or_abort(get_or_create_secret, "drupal_db_password"),
-            root=data.drupal_root,
+            root=data.site.root,
             _if=context.is_first_node,
         )
 

@@ -15,8 +15,6 @@ from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import operations, preflight
 from webha.site.settings_files import render_update_script
-from webha.site.state import SiteLocation
-from webha_node.site.apps import APPS
 
 tolerate_absent_nodes()
 
@@ -27,14 +25,14 @@ if context.is_cluster_node():
     preflight.require_same_application(data)
 
     machine.managed_files(
-        name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(APPS[data.app])]
+        name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(data.site.app)]
     )
 
     operations.rollback(
         name="Site: previous release active on all nodes",
         release=data.release,
         nodes=[node.name for node in context.get_run_hosts()],
-        where=SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user),
+        where=data.site,
         confirmed=data.confirm == data.cluster_name,
         _if=context.is_first_node,
     )

@@ -15,15 +15,13 @@ from webha.site.facts import AptCandidate, SiteReleases
 from webha.site.settings_files import render_update_script
 from webha.site.source import download, requested
 from webha.site.source.feed import read_release_settings
-from webha.site.state import SiteLocation
-from webha_node.site.apps import APPS
 
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
-    location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
+    location = data.site
     debian = context.get_debian_release()
-    app = APPS[data.app]
+    app = data.site.app
 
     preflight.require_same_application(data)
 
@@ -33,7 +31,7 @@ if context.is_cluster_node():
 
     if context.is_first_node():
         package_candidate = (
-            host.get_fact(AptCandidate, package=app.package) if app.package and not data.site_source else None
+            host.get_fact(AptCandidate, package=app.package) if app.package and not data.site.source else None
         )
         desired_release = context.call_or_abort(
             requested.resolve_release,
@@ -41,12 +39,12 @@ if context.is_cluster_node():
                 download.choose_release,
                 read_release_settings(data, debian),
                 debian,
-                data.drupal_feed,
+                data.site.release.feed,
                 None,
                 package_candidate,
             ),
             requested.is_stored_locally(
-                data.site_code, host.get_fact(SiteReleases, root=data.drupal_root, vip=data.active_address)
+                data.site.code_location, host.get_fact(SiteReleases, root=data.site.root, vip=data.active_address)
             ),
         )
 
@@ -61,7 +59,7 @@ if context.is_cluster_node():
 
         operations.prune_releases(
             name="Site: old releases removed",
-            keep=data.site_keep,
+            keep=data.site.releases_to_keep,
             nodes=[member.name for member in nodes],
             where=location,
         )
@@ -69,9 +67,9 @@ if context.is_cluster_node():
         operations.report_code_files(
             name="Site: scripts and settings among the code",
             app=app.name,
-            root=data.drupal_root,
+            root=data.site.root,
             brick=data.gluster_brick,
             _if=context.is_first_node,
         )
 
-    repair_code(name="Site: each node's code matches the release", root=data.drupal_root)
+    repair_code(name="Site: each node's code matches the release", root=data.site.root)

@@ -19,7 +19,6 @@ from webha.machine.releases import is_new_upgrade
 from webha.machine.resources import read_sizes
 from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site.state import SiteLocation
 from webha.upkeep import decisions, next_debian, release_checks, rolling
 
 if context.is_cluster_node():
@@ -42,7 +41,7 @@ if context.is_cluster_node():
     else:
         target_codename = context.call_or_abort(release_checks.parse_target_release, data.release, data.reboot)
         target_version = release_checks.VERSION_BY_CODENAME[target_codename]
-        location = SiteLocation(data.drupal_root, data.active_address, data.drupal_db, data.drupal_db_user)
+        location = data.site
 
         sizes = read_sizes(data, GALERA_CONF_PATH)
 
@@ -82,7 +81,7 @@ if context.is_cluster_node():
                 to=target_codename,
                 volume=data.gluster_volume,
                 brick=data.gluster_brick,
-                root=data.drupal_root,
+                root=data.volume_mount,
                 vip=data.active_address,
                 quorum=data.gluster_options.get(SERVER_QUORUM_OPTION, "none"),
                 _if=context.is_first_node,

@@ -86,7 +86,7 @@ if context.is_cluster_node():
                 "ready",
                 task="vip",
                 description="Whether this node can serve the site",
-                docroot=data.drupal_root,
+                docroot=data.volume_mount,
                 unit_rights=rights.PUBLIC_LINK_RIGHTS if data.vip_interface else None,
             ),
             build_daemon_unit(
@@ -101,7 +101,7 @@ if context.is_cluster_node():
                 render(
                     "vip/webha-handover.service.j2",
                     program=build_program_command("handover"),
-                    mount=get_mount_unit_name(data.drupal_root),
+                    mount=get_mount_unit_name(data.volume_mount),
                     rights=rights.get_program_rights("handover") if data.vip else rights.BALANCED_HANDOVER_RIGHTS,
                     is_balanced=data.vip is None,
                 ),
@@ -190,7 +190,7 @@ if context.is_cluster_node():
         resource=vip.id,
         site=data.cluster_name,
         schemes=("http",) if data.https == "off" else ("http", "https"),
-        empty=not data.drupal_install,
+        empty=not data.site.install,
         active_only=not is_vip_shared,
         _if=lambda: context.is_first_node() or not is_vip_shared,
     )

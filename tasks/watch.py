@@ -28,7 +28,7 @@ if context.is_cluster_node():
                 task="watch",
                 description="What this node sees of itself and of the cluster",
                 after="pacemaker.service",
-                docroot=data.drupal_root,
+                docroot=data.volume_mount,
                 watchdog=180,
             ),
         ],

@@ -10,7 +10,8 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import Any
 
-# Former name to replacement, all deprecated since 0.4.0. A former module also has every name of its replacement.
+# Former name to replacement, deprecated since 0.4.0 or as _DEPRECATED_SINCE says.
+# A former module also has every name of its replacement.
 FORMER_NAMES = {
     "webha.alerts.operations.tested": "webha.alerts.operations.send_test_alert",
     "webha.apache.operations.configuration_in_force": "webha.apache.operations.reload_apache",
@@ -183,7 +184,8 @@ FORMER_NAMES = {
     "webha.site.operations.returned": "webha.site.operations.rollback",
     "webha.site.release": "webha.site.source.requested",
     "webha.site.release.Wanted": "webha.site.source.requested.RequestedRelease",
-    "webha.site.state.Where": "webha.site.state.SiteLocation",
+    "webha.site.state.SiteLocation": "webha_node.site.model.Site",
+    "webha.site.state.Where": "webha_node.site.model.Site",
     "webha.upkeep.facts.Python": "webha.upkeep.facts.PythonWorks",
     "webha.upkeep.facts.Ready": "webha.upkeep.facts.ReleaseUpgradeReadiness",
     "webha.upkeep.facts.Work": "webha.upkeep.facts.PendingUpdates",
@@ -198,6 +200,7 @@ FORMER_NAMES = {
     "webha.vip.operations.address_removed": "webha.vip.operations.remove_address",
     "webha.vip.operations.watched": "webha.vip.operations.support_files",
 }
+_DEPRECATED_SINCE = {"webha.site.state.SiteLocation": "0.5.0"}
 _PARENTS = {name.rpartition(".")[0] for name in FORMER_NAMES}
 
 
@@ -222,7 +225,8 @@ def _resolve_former_name(module: str, name: str) -> Any:
     new_module, _, new_name = replacement.rpartition(".")
     value = getattr(import_module(new_module), new_name)
     advice = "remove the call" if value is do_nothing else f"use {replacement}"
-    warnings.warn(f"{former} is deprecated since 0.4.0: {advice}", DeprecationWarning, stacklevel=2)
+    since = _DEPRECATED_SINCE.get(former, "0.4.0")
+    warnings.warn(f"{former} is deprecated since {since}: {advice}", DeprecationWarning, stacklevel=2)
     return value
 
 

@@ -11,7 +11,7 @@ from webha.site import operations as releases
 from webha.site.decisions import decide_unpack
 from webha.site.source.archive import Release
 from webha.site.source.requested import resolve_release
-from webha.site.state import SiteLocation
+from webha_node.site.model import Site
 
 
 @operation()
@@ -32,7 +32,7 @@ def deploy_first_release(
     if by_links:
         host.noop("the release runs by links")
         return
-    where = SiteLocation(root, context.get_settings().active_address, database, user)
+    where = Site(root, context.get_settings().active_address, database, user)
     first = None if release is None else context.call_or_abort(resolve_release, release, False)
     if release is not None and decide_unpack(releases.read_site_state(where), None).action == Action.UNPACK:
         yield from managed_files._inner(files=build_program_files(context.start_run()))

@@ -109,3 +109,11 @@ def test_the_entries_of_a_package_form_no_import_cycle(package):
     graph.pop("deploys", None)  # each layer's deploy() runs its task, which may import any layer
     assert any(graph.values())
     TopologicalSorter(graph).prepare()  # raises CycleError
+
+
+def test_only_the_settings_package_reads_the_site_settings():
+    """All other code reads ``Settings.site`` or ``Settings.volume_mount``."""
+    paths = [*(ROOT / "src").rglob("*.py"), *(ROOT / "tasks").glob("*.py")]
+    site_setting = re.compile(r"\b(?:data|settings(?:\(\))?)\.(?:drupal_\w+|site_(?:source|code|keep)|app)\b")
+    readers = {path.parent.name for path in paths if site_setting.search(path.read_text())}
+    assert readers == {"settings"}

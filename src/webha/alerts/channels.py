@@ -24,7 +24,7 @@ def render_channels_file(settings: Settings) -> str:
                 "": f"{MANAGED_HEADER} (tasks/watch.py). Root's alone: the addresses may hold secrets.",
                 "cluster": settings.cluster_name,
                 "mail": settings.alert_mail,
-                "sender": mail.sender if mail else settings.drupal_admin_mail,
+                "sender": mail.sender if mail else settings.site.admin_mail,
                 "relay": settings.site_mail_relay,
                 **account,
                 "url": settings.alert_url,

@@ -84,7 +84,9 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
         name for name, node in deployed.items() if node.is_switching or (node.is_running and node.handler != handler)
     )
     # With code on the volume, each lookup of a .htaccess is a round trip.
-    applies_all = all(node.htaccess == "all" for node in deployed.values()) if deployed else data.site_code != "volume"
+    applies_all = (
+        all(node.htaccess == "all" for node in deployed.values()) if deployed else data.site.code_location != "volume"
+    )
     htaccess = data.htaccess or ("all" if applies_all else "access")
     is_upgrade = any(node.htaccess is None for node in deployed.values())
     return WebTier(handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade)

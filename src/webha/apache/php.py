@@ -11,7 +11,6 @@ from webha.settings.schema import Settings
 from webha_node.failover import stall_probe
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site import state_folders
-from webha_node.site.apps import APPS
 from webha_node.site.webroot import get_document_root
 from webha_node.web import fpm
 
@@ -27,7 +26,7 @@ def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) ->
     values = {
         # Symfony Mailer refuses a command without -t.
         **({"sendmail_path": f"{manifest.SENDMAIL_PATH} -t"} if data.site_mail_relay else {}),
-        "session.save_path": f"{data.drupal_root}/{state_folders.SESSIONS_DIR}",
+        "session.save_path": f"{data.site.root}/{state_folders.SESSIONS_DIR}",
         "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,
     }
@@ -35,7 +34,7 @@ def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) ->
         required_paths = (
             manifest.PREPEND_SCRIPT_PATH,
             manifest.PHP_RUNTIME_DIR,
-            f"{data.drupal_root}/{state_folders.STATE_DIR}",
+            f"{data.site.root}/{state_folders.STATE_DIR}",
         )
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
     cli_values = {name: value for name, value in values.items() if name not in _WEB_ONLY_SETTINGS}
@@ -63,7 +62,7 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         is_fpm=tier.is_fpm,
         long_headers=limits.LONG_HEADERS,
         header_joint=limits.HEADER_JOINT,
-        shared=f"{get_document_root()}/{APPS[data.app].shared}",
+        shared=f"{get_document_root()}/{data.site.app.shared}",
     )
     return File(manifest.PREPEND_SCRIPT_PATH, text)
 

@@ -24,6 +24,6 @@ def read_web_tier(data: Settings) -> WebTier:
 def announce_upgrade(data: Settings, tier: WebTier) -> None:
     """Print what this release's Apache rules change for the site, before the run asks for confirmation."""
     folders = list_served_writable_folders(data)
-    files = host.get_fact(SiteFiles, root=data.drupal_root, brick=data.gluster_brick, folders=folders, seconds=120)
+    files = host.get_fact(SiteFiles, root=data.site.root, brick=data.gluster_brick, folders=folders, seconds=120)
     for note in describe_upgrade(data, tier, files):
         logger.warning(note)

@@ -4,7 +4,6 @@ from webha.apache import folder_guards
 from webha.apache.handler import WebTier
 from webha.settings.schema import Settings
 from webha.site.served_files import ServedFiles
-from webha_node.site.apps import APPS
 
 _CACHE_CONDITIONS = {
     "drupal": "if its own maximum age (Configuration, Performance) is above 0",
@@ -15,16 +14,17 @@ _CACHE_CONDITIONS = {
 def describe_upgrade(data: Settings, tier: WebTier, files: ServedFiles | None) -> list[str]:
     """Return the changes that visitors could notice. ``files`` is None if the site's files could not be read."""
     notes = []
-    if tier.cache_seconds and data.page_cache_public is None and data.app in _CACHE_CONDITIONS:
+    if tier.cache_seconds and data.page_cache_public is None and data.site.app.name in _CACHE_CONDITIONS:
         notes.append(
-            f"After this run, {APPS[data.app].title}'s pages are cached only {_CACHE_CONDITIONS[data.app]}. To keep "
+            f"After this run, {data.site.app.title}'s pages are cached only "
+            f"{_CACHE_CONDITIONS[data.site.app.name]}. To keep "
             "caching all anonymous pages, set page_cache_public = True (docs/web-server.md, The page cache)."
         )
     if files is None or not files.is_complete:
         notes.append("Not all .htaccess files could be read. After this run, tasks/status.py names the closed folders.")
     if files is not None:
         # Earlier releases applied no access rules in the application's own directories.
-        unread = folder_guards.select_app_folders(files.code, APPS[data.app])
+        unread = folder_guards.select_app_folders(files.code, data.site.app)
         lists = folder_guards.describe_closed_folders(files.writable), folder_guards.describe_restricted_folders(unread)
         notes += [f"After this run, these folders are {text} (docs/sites.md, .htaccess)." for text in lists if text]
     return notes

@@ -18,7 +18,6 @@ from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
 from webha_node.site import htaccess, writable
-from webha_node.site.apps import APPS
 from webha_node.site.webroot import get_document_root
 from webha_node.web import fpm
 
@@ -34,7 +33,7 @@ def render_sites(
     + redirected: patterns of the host names that are redirected from port 80 to 443, for your own certificate
     + hsts: the max-age of Strict-Transport-Security, or None
     """
-    app = APPS[data.app]
+    app = data.site.app
     own_addresses = (*(node.address for node in nodes), data.active_address, "127.0.0.1", "::1")
     has_directory_rules = re.search(r"(?im)^\s*(<Directory|Include)", rules)  # they would not apply to the brick
     site = render.render(
@@ -42,8 +41,8 @@ def render_sites(
         server_name=data.server_name,
         aliases=data.list_site_hosts(nodes),
         webroot=get_document_root(),
-        volume=data.drupal_root,
-        app=data.app,
+        volume=data.volume_mount,
+        app=data.site.app.name,
         title=app.title,
         site=data.cluster_name,
         node_networks=_list_node_networks(data, nodes),
@@ -125,26 +124,26 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
     )
     protection = render.render(
         "apache/webha-protection.conf.j2",
-        docroots=(get_document_root(), data.drupal_root),
-        app=APPS[data.app].family,
-        core=APPS[data.app].core_dir,
+        docroots=(get_document_root(), data.site.root),
+        app=data.site.app.family,
+        core=data.site.app.core_dir,
         applies_htaccess=tier.htaccess == "all",
         code_directives=htaccess.CODE_DIRECTIVES,
-        unread_folders=dict.fromkeys((*htaccess.UNREAD_DIRS, ".webha-*", APPS[data.app].shared)),
+        unread_folders=dict.fromkeys((*htaccess.UNREAD_DIRS, ".webha-*", data.site.app.shared)),
         writable_folders=_list_writable_folders(data),
         writable_pattern=_build_folder_pattern(_list_writable_folders(data)),
         private_pattern=_build_folder_pattern(
-            folder for folder, kind in data.all_writable_folders.items() if kind not in writable.SERVED_KINDS
+            folder for folder, kind in data.site.writable_folders.items() if kind not in writable.SERVED_KINDS
         ),
-        installed=data.drupal_install or data.site_source is not None,  # an imported site needs no installer either
+        installed=data.site.is_installer_closed,
     )
     return {SERVER_CONF: server, manifest.PROTECTION_CONF: protection}
 
 
 def _list_writable_folders(data: Settings) -> list[str]:
     """Return the uploads and the other writable folders below the DocumentRoot. A "*" stands for any Drupal site."""
-    folders = [folder for folder in data.all_writable_folders if not folder.startswith("../")]
-    return [APPS[data.app].uploads_url.replace("sites/default/", "sites/*/"), *folders]
+    folders = [folder for folder in data.site.writable_folders if not folder.startswith("../")]
+    return [data.site.app.uploads_url.replace("sites/default/", "sites/*/"), *folders]
 
 
 def _build_folder_pattern(folders: Iterable[str]) -> str:

@@ -25,10 +25,11 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_in_parallel, run_or_none, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.site.facts import SiteInstallation, SiteReleases
-from webha.site.state import ReleaseState, SiteLocation
+from webha.site.state import ReleaseState
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
 from webha_node.backup.repository import BEFORE_RESTORE_TAG
+from webha_node.site.model import Site
 
 BACKUP_TIMEOUT_SECONDS = 24 * 3600
 # Retry, because a file server's clients may cache for half a minute that a file does not exist.
@@ -77,9 +78,7 @@ def disable_backups(parts: Iterable[Component], why: str) -> Commands:
 
 
 @operation()
-def restic_repository(
-    target: str, nodes: Iterable[str], where: SiteLocation, password: str, second: str = ""
-) -> Commands:
+def restic_repository(target: str, nodes: Iterable[str], where: Site, password: str, second: str = "") -> Commands:
     """Ensure that a restic repository exists in ``target`` and that all nodes can see it.
 
     Run this on one node only. Nothing happens if the repository exists or if there is no site yet. The operation
@@ -97,7 +96,7 @@ def restic_repository(
         restic_repository(
             target="/mnt/backup/webha",
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
             password="secrets/backup_password",
         )
     """
@@ -143,7 +142,7 @@ def _find_nodes_without_repository(target: str, others: Iterable[str], all_nodes
 
 
 @operation()
-def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def create_backup(target: str | None, nodes: Iterable[str], where: Site) -> Commands:
     """Create a restore point now, on whichever node is best suited.
 
     Run this on one node only.
@@ -157,7 +156,7 @@ def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation)
         create_backup(
             target="/mnt/backup/webha",
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
         )
     """
     names = list(nodes)
@@ -183,7 +182,7 @@ def create_backup(target: str | None, nodes: Iterable[str], where: SiteLocation)
     yield from run_or_refuse(back_up_and_report)
 
 
-def _start_backup_and_wait(names: list[str], where: SiteLocation, all_nodes: NodeRunner) -> dict[str, Any]:
+def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) -> dict[str, Any]:
     """Start the backup service on all nodes and return the backup state once one of them has finished."""
     folder = f"{where.root}/{CONTROL_DIR_NAME}"
     start_script = (
@@ -233,7 +232,7 @@ def restore_backup(
     wish: dict[str, str],
     target: str | None,
     nodes: Iterable[str],
-    where: SiteLocation,
+    where: Site,
     *,
     confirmed: bool,
     before: bool,
@@ -261,7 +260,7 @@ def restore_backup(
             wish={"point": "latest", "part": "database"},
             target="/mnt/backup/webha",
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
             confirmed=True,
             before=True,
             cluster="hacloud",
@@ -306,7 +305,7 @@ def restore_backup(
 
 
 @operation()
-def clear_site_caches(nodes: Iterable[str], where: SiteLocation) -> Commands:
+def clear_site_caches(nodes: Iterable[str], where: Site) -> Commands:
     """Clear the site's caches after a restore, once the site has this cluster's settings.
 
     Run this on one node only; the active node does the work.
@@ -318,7 +317,7 @@ def clear_site_caches(nodes: Iterable[str], where: SiteLocation) -> Commands:
 
         clear_site_caches(
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
         )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
@@ -328,7 +327,7 @@ def clear_site_caches(nodes: Iterable[str], where: SiteLocation) -> Commands:
 
 
 @operation()
-def run_restore_drill(target: str | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> Commands:
     """Test the newest restore point by restoring it into a scratch database and directory.
 
     Run this on one node only. The drill takes place on a node other than the active one, if there is one.
@@ -342,7 +341,7 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: SiteLocat
         run_restore_drill(
             target="/mnt/backup/webha",
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
         )
     """
     if target is None:
@@ -381,7 +380,7 @@ def _report_restore_points(all_nodes: NodeRunner) -> None:
         add_final_note("the repository has no restore points of this cluster yet")
 
 
-def _get_site_fact(where: SiteLocation) -> Any:
+def _get_site_fact(where: Site) -> Any:
     return host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
 
 

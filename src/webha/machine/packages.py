@@ -17,7 +17,7 @@ def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dic
     # rsync has no TLS of its own, so MariaDB's wsrep_sst_rsync script starts stunnel for a state transfer.
     sst_packages = ("stunnel4",) if data.galera_tls and data.wsrep_sst_method == "rsync" else ()
     acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
-    app_packages = ("php-imagick",) if data.app in ("wordpress", "bedrock") else ()  # Site Health asks for it
+    app_packages = ("php-imagick",) if data.site.app.name in ("wordpress", "bedrock") else ()  # Site Health asks for it
     return {
         "firewall": (*data.firewall_packages, "python3"),  # python3 runs the program that follows sshd's port
         "galera": (*data.galera_packages, *sst_packages),

@@ -49,7 +49,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
     If two programs use the same field name for different values, the key is prefixed with the program's name.
     """
     settings, timers = context.get_settings(), context.get_failover_timers()
-    root = str(settings.drupal_root)
+    site = settings.site
     return {
         "name": host.name,
         "nodes": addresses,
@@ -70,16 +70,18 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "directory": settings.acme_directory,
         "volume": settings.gluster_volume,
         "brick": settings.gluster_brick,
-        "root": root,
-        "unit": get_mount_unit_name(root),
+        "root": settings.volume_mount,
+        "site root": site.root,
+        "release root": site.root,
+        "unit": get_mount_unit_name(settings.volume_mount),
         "site": settings.server_name,
-        "hosts": " ".join((settings.server_name, *settings.server_aliases)),
+        "hosts": site.hosts,
         "https": int(settings.https != "off"),
         "page": int(settings.status_page),
         "health_port": int(settings.health_port),
         "rules": RULES_FILE,
-        "database": settings.drupal_db,
-        "user": settings.drupal_db_user,
+        "database": site.database,
+        "user": site.user,
         "detection": timers.detection,
         "window": max(10.0, 3 * timers.detection),
         "confirm": _compute_confirm_seconds(len(addresses), timers.corosync_token),

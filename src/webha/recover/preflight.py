@@ -21,7 +21,7 @@ def check_survivor() -> decisions.SurvivorState:
         Survivor(),
         volume=settings.gluster_volume,
         brick=settings.gluster_brick,
-        root=settings.drupal_root,
+        root=settings.volume_mount,
         vip=settings.active_address,
         addresses=list(lost.values()),
     )

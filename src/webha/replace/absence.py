@@ -20,7 +20,7 @@ def tolerate_absent_nodes() -> None:
         ClusterMembership(),
         volume=settings.gluster_volume,
         brick=settings.gluster_brick,
-        root=settings.drupal_root,
+        root=settings.volume_mount,
         vip=settings.active_address,
     )
     summary.add_final_note(f"This run left out {', '.join(names)}. A node that returns catches up before it serves.")

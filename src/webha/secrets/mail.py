@@ -26,7 +26,7 @@ def read_mail_settings(settings: Settings) -> MailSettings | None:
             raise ValueError("site_mail_user needs a mail server: set site_mail_relay")
         return None
     password = read_supplied_secret(PASSWORD_NAME, "site_mail_user needs its password") if user else ""
-    sender = settings.site_mail_from or (user if "@" in user else settings.drupal_admin_mail)
+    sender = settings.site_mail_from or (user if "@" in user else settings.site.admin_mail)
     return MailSettings(Relay(settings.site_mail_relay, user, password), sender)
 
 

@@ -66,7 +66,7 @@ def _find_acme_conflicts(settings: Settings) -> list[str]:
 
 
 def _find_writable_folder_conflicts(settings: Settings) -> list[str]:
-    app, folders = APPS[settings.app], settings.all_writable_folders
+    app, folders = APPS[settings.app], settings.site.writable_folders
     code = (*app.needs, *app.added, *app.made_of, "vendor", "../vendor")
     problems = []
     for folder in filter(folders.__contains__, settings.writable_folders):

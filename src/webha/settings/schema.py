@@ -6,6 +6,7 @@ from difflib import get_close_matches
 from typing import Annotated, Any, Literal, NoReturn
 
 from webha.ground.inventory import Node, list_certificate_names, list_site_hostnames
+from webha.settings.configured_site import ConfiguredSite, DrupalRelease
 from webha.settings.machines import MachineSettings
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings
@@ -79,6 +80,43 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
             vars(self)["php_settings"] = {key: value for key, value in merged.items() if value is not None}
 
     @property
+    def volume_mount(self) -> str:
+        """The volume's mount point."""
+        return str(self.drupal_root)
+
+    @property
+    def site(self) -> ConfiguredSite:
+        """The site that the settings describe. Its folder is the top of the volume."""
+        folders = {**APPS[self.app].extension_folders, **self.writable_folders}
+        return ConfiguredSite(
+            root=self.volume_mount,
+            vip=self.active_address,
+            database=self.drupal_db,
+            user=self.drupal_db_user,
+            hosts=" ".join((self.server_name, *self.server_aliases)),
+            app=APPS[self.app],
+            source=self.site_source,
+            release=DrupalRelease(
+                archive=self.drupal_archive,
+                checksum=self.drupal_checksum,
+                version=self.drupal_version,
+                insecure=self.drupal_insecure,
+                feed=self.drupal_feed,
+                fallbacks=self.drupal_releases,
+            ),
+            code_location=self.site_code,
+            releases_to_keep=self.site_keep,
+            writable_folders={folder: kind for folder, kind in folders.items() if kind is not None},
+            trusted_hosts=self.drupal_trusted_hosts,
+            cron_minutes=self.drupal_cron_minutes,
+            install=self.drupal_install,
+            profile=self.drupal_profile,
+            title=self.drupal_site_name,
+            admin=self.drupal_admin,
+            admin_mail=self.drupal_admin_mail,
+        )
+
+    @property
     def active_address(self) -> str:
         """The address that Pacemaker puts on the active node: the virtual IP, or a loopback marker without one."""
         return self.vip or MARKER_ADDRESS
@@ -123,12 +161,6 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         """``server_name`` and ``server_aliases`` in lower case, without duplicates and IP addresses."""
         names = dict.fromkeys(name.lower() for name in (self.server_name, *self.server_aliases))
         return [name for name in names if not name.replace(".", "").isdigit()]
-
-    @property
-    def all_writable_folders(self) -> dict[str, str]:
-        """The kind of each writable folder besides the uploads: the application's well-known ones, and the owner's."""
-        folders = {**APPS[self.app].extension_folders, **self.writable_folders}
-        return {folder: kind for folder, kind in folders.items() if kind is not None}
 
     @property
     def local_site_names(self) -> list[str]:

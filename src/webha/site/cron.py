@@ -6,7 +6,6 @@ from webha.ground.manifest import UNIT_DIR
 from webha.run import survey
 from webha.settings.schema import Settings
 from webha.site.manifest import CRON_TIMER
-from webha_node.site.apps import APPS
 
 DEFAULT_MINUTES = 15
 WORDPRESS_MINUTES = 1  # scheduled posts and Action Scheduler wait for cron
@@ -33,6 +32,6 @@ class CronMinutes(Probe[int]):
 
 def choose_cron_minutes(data: Settings) -> int:
     """Return ``drupal_cron_minutes`` or its default. An existing WordPress keeps the interval that its nodes have."""
-    if data.drupal_cron_minutes or APPS[data.app].family != "wordpress":
-        return data.drupal_cron_minutes or DEFAULT_MINUTES
+    if data.site.cron_minutes or data.site.app.family != "wordpress":
+        return data.site.cron_minutes or DEFAULT_MINUTES
     return max(filter(None, survey.query_all_nodes(CronMinutes()).values()), default=WORDPRESS_MINUTES)

@@ -47,15 +47,16 @@ from webha.site.source.archive import (
 )
 from webha.site.source.download import CACHE_DIR, download_release
 from webha.site.source.requested import RequestedRelease
-from webha.site.state import SiteLocation, SiteState
+from webha.site.state import SiteState
 from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
+from webha_node.site.model import Site
 
 RELEASE_CHANGE_TIMEOUT_SECONDS = 7200  # for a release change; database updates can take very long
 
 
 @operation()
-def unpack_release(wanted: RequestedRelease | None, where: SiteLocation, first: bool = False) -> Commands:
+def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = False) -> Commands:
     """Unpack a release onto the volume, beside the active one. Run this on one node only.
 
     A release for the nodes' local disks is unpacked on this node's disk and stored on the volume as a single file for
@@ -73,7 +74,7 @@ def unpack_release(wanted: RequestedRelease | None, where: SiteLocation, first: 
 
         unpack_release(
             wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     if wanted is None:
@@ -127,7 +128,7 @@ def unpack_release(wanted: RequestedRelease | None, where: SiteLocation, first: 
 
 
 @operation()
-def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site) -> Commands:
     """Make an unpacked release the active one on all nodes. Run this on one node only.
 
     The work is done on the active node, see :mod:`webha_node.site.change`. A failed change is rolled back
@@ -143,7 +144,7 @@ def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site
         activate_release(
             wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
@@ -156,7 +157,7 @@ def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site
 
 
 @operation()
-def rollback(release: str | None, nodes: Iterable[str], where: SiteLocation, confirmed: bool) -> Commands:
+def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: bool) -> Commands:
     """Roll all nodes back to an earlier release. Run this on one node only.
 
     If the update changed the database, the database is restored too, which needs confirmation. Data written since the
@@ -172,7 +173,7 @@ def rollback(release: str | None, nodes: Iterable[str], where: SiteLocation, con
         rollback(
             release=None,
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
             confirmed=False,
         )
     """
@@ -190,7 +191,7 @@ def rollback(release: str | None, nodes: Iterable[str], where: SiteLocation, con
 def activate_first_release(
     wanted: RequestedRelease | None,
     nodes: Iterable[str],
-    where: SiteLocation,
+    where: Site,
     *,
     named: Release | None = None,
     version: str | None = None,
@@ -213,7 +214,7 @@ def activate_first_release(
         activate_first_release(
             wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     verdict = decide_unpack(read_site_state(where), named.checksum if named else None, version)
@@ -277,7 +278,7 @@ def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str]) -> Comma
 
 
 @operation()
-def prune_releases(keep: int, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
     """Remove old releases from the volume and the nodes' local disks. Run this on one node only.
 
     The active release and the previous one are always kept. Each node removes its own local copies.
@@ -291,7 +292,7 @@ def prune_releases(keep: int, nodes: Iterable[str], where: SiteLocation) -> Comm
         prune_releases(
             keep=2,
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
@@ -334,7 +335,7 @@ def report_code_files(app: str, root: str, brick: str) -> Commands:
     yield from ()
 
 
-def read_site_state(where: SiteLocation) -> SiteState | None:
+def read_site_state(where: Site) -> SiteState | None:
     site: SiteState | None = host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
     return site
 

@@ -9,9 +9,9 @@ from webha.site.facts import SiteInstallation
 def require_same_application(data: Settings) -> None:
     """Stop the run if the volume holds an application other than the configured one."""
     survey.run_preflight_check(
-        lambda sites: find_app_mismatches(sites, data.app),
+        lambda sites: find_app_mismatches(sites, data.site.app.name),
         SiteInstallation(),
-        root=data.drupal_root,
-        database=data.drupal_db,
-        user=data.drupal_db_user,
+        root=data.site.root,
+        database=data.site.database,
+        user=data.site.user,
     )

@@ -14,7 +14,7 @@ from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
 from webha.settings.schema import Settings
 from webha_node.site import htaccess, writable
-from webha_node.site.apps import APPS, App
+from webha_node.site.apps import App
 from webha_node.site.webroot import get_document_root
 
 _USER_INI = ".user.ini"
@@ -113,10 +113,10 @@ def _unpack_files(answer: probe.Answer) -> dict[str, bytes]:
 
 def list_served_writable_folders(data: Settings) -> tuple[tuple[str, str], ...]:
     """Return the ``folders`` argument of :class:`SiteFiles` for these settings."""
-    app = APPS[data.app]
+    app = data.site.app
     others = [
         (folder, writable.get_volume_path(app, folder, kind))
-        for folder, kind in data.all_writable_folders.items()
+        for folder, kind in data.site.writable_folders.items()
         if kind in writable.SERVED_KINDS and not folder.startswith("../")
     ]
     return (app.uploads_url, app.uploads), *others

@@ -89,16 +89,6 @@ MAINTENANCE_STATEMENT = "http_response_code(503)"
 
 
 @dataclass(frozen=True)
-class SiteLocation:
-    """Location of the site: its docroot, virtual IP, database name and database user."""
-
-    root: str
-    vip: str
-    database: str
-    user: str
-
-
-@dataclass(frozen=True)
 class ReleaseState(JsonSerializable):
     """State of the releases on the volume, as seen from one node."""
 

@@ -20,5 +20,5 @@ def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedS
         tuple(
             find_backup_problems(points_by_node, settings.backup_target, now, settings.backup_max_age, binlog_minutes)
         ),
-        tuple(filter(None, [describe_other_databases(databases, settings.drupal_db)])),
+        tuple(filter(None, [describe_other_databases(databases, settings.site.database)])),
     )

@@ -7,7 +7,6 @@ from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_site_problems
 from webha.site.served_files import describe_code_files
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
-from webha_node.site.apps import APPS
 from webha_node.site.htaccess import describe_ignored_directives
 
 
@@ -19,25 +18,25 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
         if site is None or site.code is None or site.tables is None:
             node_problems.append(f"{name}: unknown, the volume or the database did not answer in time")
             continue
-        node_problems += [f"{name}: {line}" for line in find_site_problems(site, expected.data.drupal_root)]
+        node_problems += [f"{name}: {line}" for line in find_site_problems(site, expected.data.site.root)]
         if status.site.unfit is None or status.site.astray is None:
             node_problems.append(f"{name}: unknown, whether all nodes have all of the site's rows and files")
         node_problems += [f"{name}: {line}" for line in local_files.describe_changed_code(status.site.astray or ())]
         if status.apache.htaccess != "all" and (line := describe_ignored_directives(site.unread)):
             site_problems.append(line)
         if status.apache.htaccess == "access" and status.site.files:
-            line = folder_guards.describe_open_guards(status.site.files.code, APPS[expected.data.app])
+            line = folder_guards.describe_open_guards(status.site.files.code, expected.data.site.app)
             site_problems += filter(None, [line])
         site_problems += [
             *tables.describe_table_problems(status.site.unfit or ()),
-            *local_files.describe_local_paths(status.site.astray or (), expected.data.drupal_root),
+            *local_files.describe_local_paths(status.site.astray or (), expected.data.site.root),
         ]
     copies = {
         name: status.site.table_copies
         for name, status in statuses.items()
         if status.site.table_copies is not None and status.galera is not None and status.galera.is_synced
     }
-    site_problems += table_copies.describe_differing_tables(copies, expected.data.drupal_db)
+    site_problems += table_copies.describe_differing_tables(copies, expected.data.site.database)
     notes = [note for status in statuses.values() for note in _describe_files(status, expected)]
     searches = [status.site.files for status in statuses.values() if status.site.files]
     if searches and not any(files.is_complete for files in searches):
@@ -57,7 +56,7 @@ def _describe_files(status: NodeStatus, expected: ExpectedStack) -> list[str]:
     if files is None:
         return []
     return [
-        *describe_code_files(files, APPS[expected.data.app]),
+        *describe_code_files(files, expected.data.site.app),
         folder_guards.describe_closed_folders(files.writable),
         folder_guards.describe_restricted_folders(files.writable),
         folder_guards.describe_harmless_rules(files.writable),

@@ -17,11 +17,11 @@ from webha.run import summary
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.site.facts import SiteInstallation
-from webha.site.state import SiteLocation
 from webha.upkeep import decisions, jobs, release_checks
 from webha.upkeep.facts import PYTHON_CHECK_COMMAND, PythonWorks, ReleaseUpgradeReadiness
 from webha.upkeep.operations import wait_until_healthy
 from webha.upkeep.rolling import HEAL_TIMEOUT_SECONDS, run_on_nodes_in_order
+from webha_node.site.model import Site
 
 # No services start during this repair, because the interrupted upgrade also left its policy-rc.d in place.
 _REPAIR_PACKAGES_SCRIPT = f"""
@@ -51,7 +51,7 @@ def repair_python() -> Commands:
 
 @operation()
 def assert_ready_for_upgrade(
-    nodes: Iterable[str], to: str, where: SiteLocation, *, safe: bool, cluster: str, dry: bool = False
+    nodes: Iterable[str], to: str, where: Site, *, safe: bool, cluster: str, dry: bool = False
 ) -> Commands:
     """Fail unless all nodes can be upgraded to the given Debian release.
 
@@ -69,7 +69,7 @@ def assert_ready_for_upgrade(
         assert_ready_for_upgrade(
             nodes=["web1", "web2", "web3"],
             to="trixie",
-            where=SiteLocation("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
             safe=True,
             cluster="hacloud",
         )

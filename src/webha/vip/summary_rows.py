@@ -2,7 +2,6 @@
 
 from webha.secrets import credentials, keys, status_page
 from webha.settings.schema import Settings
-from webha_node.site.apps import APPS
 
 _ROW_BREAK = f"\n{'':12}"
 
@@ -13,9 +12,9 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
     secure_url = f"https://{settings.server_name if settings.has_trusted_certificate else host}"
     base_url = f"http://{host}" if settings.https == "off" else secure_url
     rows = {"page": f"http://{host}/{_describe_other_urls(settings, secure_url)}"}
-    if path := APPS[settings.app].login:
+    if path := settings.site.app.login:
         password = credentials.describe_password_location("drupal_admin_password")
-        rows["log_in"] = f"as {settings.drupal_admin} at {base_url}/{path}, {password}"
+        rows["log_in"] = f"as {settings.site.admin} at {base_url}/{path}, {password}"
     if settings.status_page:
         password = credentials.describe_password_location(status_page.PASSWORD_NAME)
         rows["status"] = f"as {status_page.USER} at {base_url}/webha-status/, {password}"

@@ -13,6 +13,7 @@ from typing import IO
 from webha_node.backup import consistency, record, repository, staging
 from webha_node.backup.repository import BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
+from webha_node.site.model import Site
 from webha_node.system import sql, vip
 from webha_node.system.commands import wait_until
 
@@ -59,9 +60,13 @@ class Values:
     log_days: int  # days to keep binary logs; 0 if binary logs are off
     keep: dict[str, str]  # restic's retention rules: period to number of snapshots
 
+    @property
+    def site(self) -> Site:
+        return Site(self.root, self.vip, self.database, self.user)
+
     @cached_property
     def staging_area(self) -> StagingArea:
-        return StagingArea(Path(self.root), Path(self.brick), self.volume, self.database, self.name)
+        return StagingArea(Path(self.site.root), Path(self.brick), self.volume, self.site.database, self.name)
 
     @property
     def control_dir(self) -> Path:

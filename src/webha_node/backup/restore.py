@@ -176,7 +176,7 @@ def _apply_extracted_data(
             shared = apps.APPS[backup_record.app].shared if request.part == "files" else ""
             _restore_directory(folder / record.FILES_DIR_NAME / shared, root / shared)
         if request.part != "files":
-            database.restore_database(database_name, dump, values.user)
+            database.restore_database(database_name, dump, values.site.user)
     return request.part
 
 

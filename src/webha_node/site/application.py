@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.site import apps, drush_runner, layout, web_server
+from webha_node.site.model import Site
 from webha_node.sql import database
 from webha_node.system import files
 from webha_node.system.commands import run
@@ -56,11 +57,12 @@ class Application:
     Its methods raise ChangeError on failure.
     """
 
-    root: Path  # the docroot
-    host: str  # address under which the site is requested
-    database: str  # database name; an application without an update script (App.program) never has updates
-    account: str = ""  # the site's MariaDB account
-    other_hosts: Sequence[str] = ()  # the site's names, to which the front page may redirect
+    site: Site
+
+    @property
+    def root(self) -> Path:
+        """The site's folder on the volume."""
+        return Path(self.site.root)
 
     def check_database(self, release: str) -> DatabaseCheck:
         """Ask a release's code which database updates are pending and what prevents them."""
@@ -76,7 +78,7 @@ class Application:
         app, served_dir = layout.detect_app_and_served_dir(release_dir)
         drush_path = drush_runner.find_drush(release_dir) if app is apps.DRUPAL else None
         if drush_path is not None:
-            drush_runner.run_updatedb(drush_path, served_dir, self.host, UPDATE_TIMEOUT_SECONDS)
+            drush_runner.run_updatedb(drush_path, served_dir, self.site.vip, UPDATE_TIMEOUT_SECONDS)
             if remaining_updates := self.check_database(release).updates:
                 raise ChangeError(f"drush updatedb left {', '.join(remaining_updates)}")
             return
@@ -94,11 +96,11 @@ class Application:
 
     def wait_for_open_requests(self) -> None:
         """Wait until the requests and cron jobs that are using the database have finished."""
-        database.wait_for_open_connections(self.database)
+        database.wait_for_open_connections(self.site.database)
 
     def dump_database(self, path: Path) -> None:
         """Write a compressed dump of the site's database to ``path``."""
-        database.dump_database(self.database, path)
+        database.dump_database(self.site.database, path)
 
     def restore_database(self, path: Path) -> None:
         """Restore the site's database from the dump at ``path``.
@@ -106,7 +108,7 @@ class Application:
         Meanwhile, pages on this node, which is the active node, answer 503.
         """
         with block_pages_during_restore():
-            database.restore_database(self.database, path, self.account)
+            database.restore_database(self.site.database, path, self.site.user)
 
     def reload_web_server(self) -> None:
         """Switch this node's web server to the current release."""
@@ -119,7 +121,7 @@ class Application:
         """
         deadline = time.monotonic() + PAGE_TIMEOUT_SECONDS
         while True:
-            page = front_page.fetch_front_page((self.host, *self.other_hosts))
+            page = front_page.fetch_front_page((self.site.vip, *self.site.hosts.split()))
             if page.is_served or (closed and page.status == http.client.SERVICE_UNAVAILABLE):
                 return
             if time.monotonic() > deadline:
@@ -130,7 +132,7 @@ class Application:
         app, served_dir = layout.detect_app_and_served_dir(layout.get_code_dir(self.root, release))
         if not app.program:
             return {"updates": [], "post": [], "wrong": [], "closed": False}
-        request = {"root": str(served_dir), "host": self.host, "action": action}
+        request = {"root": str(served_dir), "host": self.site.vip, "action": action}
         command = (*RUN_AS_WEB_SERVER, "php", "-d", "memory_limit=512M", app.program)
         process = run(*command, seconds=UPDATE_TIMEOUT_SECONDS, stdin_text=json.dumps(request))
         try:

@@ -30,14 +30,16 @@ def get_dump_path(root: Path, release: str) -> Path:
     return root / layout.RELEASES_DIR / f"{release}.sql.gz"
 
 
-def change_release(site: Application, new: str, before: str, report: Callable[[str], None], why: str = "") -> Journal:
+def change_release(
+    application: Application, new: str, before: str, report: Callable[[str], None], why: str = ""
+) -> Journal:
     """Switch the site to the unpacked release ``new``, and return the final journal entry.
 
     ``before`` is the release name to give to code that is still stored directly at the top of the volume. ``why`` is
     :data:`REASON_REQUESTED` for a manual rollback. Raises ChangeError if the change is refused before it starts.
     """
-    root = site.root
-    check = site.check_database(new)
+    root = application.root
+    check = application.check_database(new)
     if check.wrong:
         raise ChangeRefusedError(f"the release {new} cannot run here: " + "; ".join(check.wrong))
     if layout.has_flat_layout(root):
@@ -52,34 +54,34 @@ def change_release(site: Application, new: str, before: str, report: Callable[[s
     journal.write_entry(root, entry)
     try:
         if entry.closed:
-            site.set_maintenance_mode(old, True)
-            site.wait_for_open_requests()
-        site.dump_database(get_dump_path(root, old))
+            application.set_maintenance_mode(old, True)
+            application.wait_for_open_requests()
+        application.dump_database(get_dump_path(root, old))
         entry = _record_phase(root, entry, "switched")
         layout.switch_release(root, new)
-        site.reload_web_server()
+        application.reload_web_server()
         if changes_schema:
             report(f"{len(check.updates)} updates of the database")
             entry = _record_phase(root, entry, "updating")
-            site.run_database_updates(new)
-        site.rebuild_caches(new)
-        site.wait_for_front_page(changes_schema or check.closed)
+            application.run_database_updates(new)
+        application.rebuild_caches(new)
+        application.wait_for_front_page(changes_schema or check.closed)
     except CHANGE_ERRORS as error:
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
-        return revert_change(site, entry)
-    return finish_change(site, entry)
+        return revert_change(application, entry)
+    return finish_change(application, entry)
 
 
-def finish_change(site: Application, entry: Journal) -> Journal:
+def finish_change(application: Application, entry: Journal) -> Journal:
     """Reopen the site if it was closed for the change, and record the change as done.
 
     From this point on, the change is never rolled back automatically.
     """
     if entry.closed:
-        entry = _record_phase(site.root, entry, "opening")
-        site.set_maintenance_mode(entry.new, False)
-    return _record_phase(site.root, entry, "done")
+        entry = _record_phase(application.root, entry, "opening")
+        application.set_maintenance_mode(entry.new, False)
+    return _record_phase(application.root, entry, "done")
 
 
 def convert_flat_layout(root: Path, entry: Journal) -> None:
@@ -87,74 +89,74 @@ def convert_flat_layout(root: Path, entry: Journal) -> None:
     layout.move_flat_code_to_release(root, entry.old, layout.list_served_names(root, entry.new))
 
 
-def revert_change(site: Application, entry: Journal) -> Journal:
+def revert_change(application: Application, entry: Journal) -> Journal:
     """Return to the previous release, and restore its database if the updates had begun.
 
     This can safely be repeated. A change that only needed the site to be reopened is finished instead. An interrupted
     conversion of a flat layout is also finished, and the release that it creates keeps running.
     """
-    root = site.root
+    root = application.root
     if entry.phase == "opening":
-        return finish_change(site, entry)
+        return finish_change(application, entry)
     if entry.phase == "reopening":
-        return _finish_revert(site, entry)
+        return _finish_revert(application, entry)
     if entry.phase == "adopting":
         convert_flat_layout(root, entry)
         return _record_phase(root, replace(entry, why=entry.why or REASON_INTERRUPTED), "returned")
     if entry.phase != "begun":
         layout.switch_release(root, entry.old)
-        site.reload_web_server()
+        application.reload_web_server()
     if entry.phase == "updating":
-        site.restore_database(get_dump_path(root, entry.old))
+        application.restore_database(get_dump_path(root, entry.old))
     if entry.phase != "begun":
-        site.rebuild_caches(entry.old)
-    return _finish_revert(site, replace(entry, why=entry.why or REASON_INTERRUPTED))
+        application.rebuild_caches(entry.old)
+    return _finish_revert(application, replace(entry, why=entry.why or REASON_INTERRUPTED))
 
 
-def _finish_revert(site: Application, entry: Journal) -> Journal:
+def _finish_revert(application: Application, entry: Journal) -> Journal:
     """Reopen the site after a rollback, and record the change as reverted.
 
     The site is reopened with the current release's code, which is still the newer release if a manual rollback had only
     begun. What visitors write from then on is kept.
     """
     if entry.closed:
-        entry = _record_phase(site.root, entry, "reopening")
-        site.set_maintenance_mode(layout.get_current_release(site.root) or entry.old, False)
-    return _record_phase(site.root, entry, "returned")
+        entry = _record_phase(application.root, entry, "reopening")
+        application.set_maintenance_mode(layout.get_current_release(application.root) or entry.old, False)
+    return _record_phase(application.root, entry, "returned")
 
 
-def roll_back_with_database(site: Application, old: str) -> Journal:
+def roll_back_with_database(application: Application, old: str) -> Journal:
     """Return to an earlier release and to the database dump taken when the site switched away from it.
 
     Data written since then survives only in a new dump. Raises ChangeError if nothing was changed.
     """
-    root = site.root
+    root = application.root
     new = layout.get_current_release(root)
     if new is None or not get_dump_path(root, old).exists():
         raise ChangeRefusedError(f"the database of the release {old} was not saved, so it cannot be restored")
     try:
-        closed = not site.check_database(new).closed
+        closed = not application.check_database(new).closed
     except ChangeError:  # broken code may be the reason for the rollback
         closed = True
     entry = Journal(old, new, "begun", schema=True, closed=closed, why=REASON_REQUESTED)
     journal.write_entry(root, entry)
     try:
-        if entry.closed and _try_enable_maintenance_mode(site, new):
-            site.wait_for_open_requests()
-        site.dump_database(get_dump_path(root, new))
+        if entry.closed and _try_enable_maintenance_mode(application, new):
+            application.wait_for_open_requests()
+        application.dump_database(get_dump_path(root, new))
     except CHANGE_ERRORS as error:
-        revert_change(site, replace(entry, why=str(error)))
+        revert_change(application, replace(entry, why=str(error)))
         raise ChangeError(f"nothing was changed: {error}") from error
-    return revert_change(site, _record_phase(root, entry, "updating"))
+    return revert_change(application, _record_phase(root, entry, "updating"))
 
 
-def _try_enable_maintenance_mode(site: Application, release: str) -> bool:
+def _try_enable_maintenance_mode(application: Application, release: str) -> bool:
     """Close the site to visitors; return False if the release's code fails to do so.
 
     Broken code may be the reason for the rollback, and it lets nobody write anyway.
     """
     try:
-        site.set_maintenance_mode(release, True)
+        application.set_maintenance_mode(release, True)
     except ChangeError:
         return False
     return True

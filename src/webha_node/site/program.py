@@ -15,7 +15,6 @@ import tarfile
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -34,6 +33,7 @@ from webha_node.site import (
 )
 from webha_node.site.application import Application
 from webha_node.site.journal import Journal
+from webha_node.site.model import Site
 from webha_node.site.transfer import exporter, importer
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.web import apache
@@ -42,32 +42,19 @@ LOCK_FILE = ".lock"
 LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any node
 
 
-@dataclass(frozen=True)
-class Values:
-    """The program's configuration.
-
-    ``root`` is the docroot, where the volume is mounted, and ``vip`` is the virtual IP under which the site is
-    requested. ``database`` and ``user`` are the site's database and its MariaDB account. ``hosts`` are the site's
-    names, separated by spaces.
-    """
-
-    root: str
-    vip: str
-    database: str
-    user: str
-    hosts: str
+Values = Site
 
 
-def main(values: Values) -> None:
+def main(site: Site) -> None:
     """Run the action that the JSON request on standard input names."""
     request = json.load(sys.stdin)
-    site = Application(Path(values.root), values.vip, values.database, values.user, values.hosts.split())
+    application = Application(site)
     try:
         if request["do"] in PER_NODE_ACTIONS:
-            PER_NODE_ACTIONS[request.pop("do")](site, **request)
+            PER_NODE_ACTIONS[request.pop("do")](application, **request)
             return
-        with lock_releases(site.root):
-            LOCKED_ACTIONS[request.pop("do")](site, **request)
+        with lock_releases(application.root):
+            LOCKED_ACTIONS[request.pop("do")](application, **request)
     except (*change.CHANGE_ERRORS, tarfile.TarError) as error:
         exit_with_error(error)
 
@@ -96,97 +83,99 @@ def lock_releases(root: Path) -> Generator[None]:
         yield
 
 
-def add_release(site: Application, release: str, archive: str, what: dict[str, Any]) -> None:
+def add_release(application: Application, release: str, archive: str, what: dict[str, Any]) -> None:
     """Unpack a release next to the current one, and delete ``archive`` even if that fails.
 
     ``what`` is the release's metadata.
     """
     try:
-        release_store.add_release(site.root, Path(archive), release, what)
+        release_store.add_release(application.root, Path(archive), release, what)
     finally:
         Path(archive).unlink(missing_ok=True)
 
 
-def activate_release(site: Application, release: str, before: str) -> None:
+def activate_release(application: Application, release: str, before: str) -> None:
     """Make an unpacked release the current one.
 
     ``before`` is the release name to give to code that is still stored directly at the top of the volume.
     """
-    recover_interrupted_change(site)
-    if layout.get_current_release(site.root) != release:
-        writable.create_folders(site.root, release)
-        print_change_result(site, change.change_release(site, release, before, print))
-    web_server.record_served_release(site.root)
+    recover_interrupted_change(application)
+    if layout.get_current_release(application.root) != release:
+        writable.create_folders(application.root, release)
+        print_change_result(application, change.change_release(application, release, before, print))
+    web_server.record_served_release(application.root)
 
 
-def recover_interrupted_change(site: Application, requested: bool = False) -> None:
+def recover_interrupted_change(application: Application, requested: bool = False) -> None:
     """Revert an interrupted release change, or finish it if it was past the point of no return.
 
     ``requested`` means that the user asked for just this, so it is not reported as a failure.
     """
-    entry = journal.read_entry(site.root)
+    entry = journal.read_entry(application.root)
     if entry is not None and entry.is_unfinished:
         for release in (entry.old, entry.new):  # the change may have been started on another node
-            if local_releases.needs_local_copy(site.root, release):
-                local_releases.ensure_local_copy(site.root, release)
-        print_change_result(site, change.revert_change(site, entry), requested)
-    web_server.record_served_release(site.root)
+            if local_releases.needs_local_copy(application.root, release):
+                local_releases.ensure_local_copy(application.root, release)
+        print_change_result(application, change.revert_change(application, entry), requested)
+    web_server.record_served_release(application.root)
 
 
-def roll_back_release(site: Application, release: str, restore: bool) -> None:
+def roll_back_release(application: Application, release: str, restore: bool) -> None:
     """Return to a release that is still stored; with ``restore``, restore its database as well."""
-    recover_interrupted_change(site)
-    if layout.get_current_release(site.root) != release:
-        writable.create_folders(site.root, release)
+    recover_interrupted_change(application)
+    if layout.get_current_release(application.root) != release:
+        writable.create_folders(application.root, release)
         entry = (
-            change.roll_back_with_database(site, release)
+            change.roll_back_with_database(application, release)
             if restore
-            else change.change_release(site, release, release, print, change.REASON_REQUESTED)
+            else change.change_release(application, release, release, print, change.REASON_REQUESTED)
         )
-        print_change_result(site, entry, requested=restore)
-    web_server.record_served_release(site.root)
+        print_change_result(application, entry, requested=restore)
+    web_server.record_served_release(application.root)
 
 
-def remove_releases(site: Application, releases: list[str]) -> None:
+def remove_releases(application: Application, releases: list[str]) -> None:
     for release in releases:
-        release_store.remove_release(site.root, release)
+        release_store.remove_release(application.root, release)
 
 
-def activate_first_release(site: Application, release: str) -> None:
+def activate_first_release(application: Application, release: str) -> None:
     """Make an unpacked release the current one on a volume that has none yet."""
-    first_release.activate_first_release(site.root, release)
-    web_server.reload_with_current_release(site.root)  # after a reset, PHP may still hold the previous site's code
-    web_server.record_served_release(site.root)
+    first_release.activate_first_release(application.root, release)
+    web_server.reload_with_current_release(
+        application.root
+    )  # after a reset, PHP may still hold the previous site's code
+    web_server.record_served_release(application.root)
 
 
-def create_writable_folders(site: Application) -> None:
+def create_writable_folders(application: Application) -> None:
     """Create the current release's writable folders on the volume. Does nothing for code that is not a release."""
-    if release := layout.get_current_release(site.root):
-        if local_releases.needs_local_copy(site.root, release):
-            local_releases.ensure_local_copy(site.root, release)
-        writable.create_folders(site.root, release)
+    if release := layout.get_current_release(application.root):
+        if local_releases.needs_local_copy(application.root, release):
+            local_releases.ensure_local_copy(application.root, release)
+        writable.create_folders(application.root, release)
         if not release.endswith(layout.LOCAL_SUFFIX):
-            layout.switch_release(site.root, release)  # links the folders at the top of the docroot
+            layout.switch_release(application.root, release)  # links the folders at the top of the docroot
 
 
-def fetch_local_release(site: Application, release: str) -> None:
+def fetch_local_release(application: Application, release: str) -> None:
     """Unpack a local-disk release from the volume onto this node's disk."""
-    local_releases.ensure_local_copy(site.root, release)
+    local_releases.ensure_local_copy(application.root, release)
 
 
-def serve_current_release(site: Application) -> None:
+def serve_current_release(application: Application) -> None:
     """Switch this node's web server to the current release, and empty its page cache."""
-    web_server.follow_current_release(site.root)
+    web_server.follow_current_release(application.root)
     apache.empty_page_cache()
 
 
-def repair_code(site: Application) -> None:
+def repair_code(application: Application) -> None:
     """Undo changes to this node's copy of the release, and print where the changed files were moved, if anywhere."""
-    print(code_repair.repair_current_release(site.root) or "")
+    print(code_repair.repair_current_release(application.root) or "")
 
 
 def import_database_or_uploads(
-    site: Application, what: str, path: str, checksum: str, files: int | None = None
+    application: Application, what: str, path: str, checksum: str, files: int | None = None
 ) -> None:
     """Import a database dump or an archive of uploads from ``path``, and then delete that file.
 
@@ -194,15 +183,15 @@ def import_database_or_uploads(
     """
     try:
         if what == "database":
-            importer.import_database(site, site.database, Path(path), checksum)
-            verify_imported_front_page(site)
+            importer.import_database(application, application.site.database, Path(path), checksum)
+            verify_imported_front_page(application)
         else:
-            importer.import_uploads(site.root, Path(path), checksum, files, private=what == "private")
+            importer.import_uploads(application.root, Path(path), checksum, files, private=what == "private")
     finally:
         Path(path).unlink(missing_ok=True)
 
 
-def verify_imported_front_page(site: Application) -> None:
+def verify_imported_front_page(application: Application) -> None:
     """Raise ChangeError unless the imported site serves its front page.
 
     The request also fills the caches, so that visitors do not have to wait for that. Does nothing if no web server is
@@ -211,34 +200,34 @@ def verify_imported_front_page(site: Application) -> None:
     if not apache.APACHE_PID_FILE.exists():
         return
     try:
-        site.wait_for_front_page(closed=True)
+        application.wait_for_front_page(closed=True)
     except ChangeError as error:
         raise ChangeError(f"the database is imported, but {error}") from error
 
 
-def export_site(site: Application) -> None:
-    print(exporter.create_export_archives(site.root, site.database))
+def export_site(application: Application) -> None:
+    print(exporter.create_export_archives(application.root, application.site.database))
 
 
-def rebuild_caches(site: Application) -> None:
+def rebuild_caches(application: Application) -> None:
     """Discard all of the site's caches after a restore, which may also have removed writable folders."""
-    create_writable_folders(site)
-    site.rebuild_caches(layout.get_current_release(site.root) or "")
+    create_writable_folders(application)
+    application.rebuild_caches(layout.get_current_release(application.root) or "")
 
 
-def run_drush(site: Application, words: list[str]) -> None:
+def run_drush(application: Application, words: list[str]) -> None:
     """Run the site's own drush with the arguments ``words``, passing on its output and exit status."""
-    if status := drush_runner.run_drush(site.root, site.host, words):
+    if status := drush_runner.run_drush(application.root, application.site.vip, words):
         print(f"drush exited with status {status}", file=sys.stderr)
     sys.exit(status)
 
 
-def print_change_result(site: Application, entry: Journal, requested: bool = False) -> None:
+def print_change_result(application: Application, entry: Journal, requested: bool = False) -> None:
     """Print the result of a release change as the last line of output, in JSON.
 
     The result names the current release, the other release, and the reason if the change was reverted.
     """
-    current_release = layout.get_current_release(site.root)
+    current_release = layout.get_current_release(application.root)
     other_release = entry.old if current_release == entry.new else entry.new
     reason = "" if requested or entry.phase == "done" else entry.why
     print(json.dumps({"running": current_release, "before": other_release, "why": reason}))

@@ -1,7 +1,5 @@
 """The check of the front page after a release change, against a real Apache that redirects to HTTPS."""
 
-from pathlib import Path
-
 import pytest
 
 from webha_node.site import application
@@ -34,7 +32,7 @@ def server(running_server, monkeypatch):
 
 
 def test_a_broken_release_is_noticed_behind_the_redirect_to_https(server):
-    site = application.Application(Path("/srv/site"), NAME, "drupal")
+    site = application.Application(application.Site("/srv/site", NAME, "drupal", ""))
     server.publish("code.txt", "the site")
     assert server.ask("/", "http", Host=NAME)[0] == 301
     site.wait_for_front_page(closed=False)

@@ -16,13 +16,13 @@ from webha.site.decisions import decide_unpack
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.source.archive import Release, compute_file_checksum
 from webha.site.source.requested import RequestedRelease, resolve_release
-from webha.site.state import SiteLocation
+from webha_node.site.model import Site
 
 from ..stubs import NAMES, execute, given, perform
 from .test_drupal import site as drupal
 from .test_release_decisions import FLAT, NEW, OLD, RUNS, SITE, of
 
-WHERE = SiteLocation("/srv/www", "10.0.0.250", "drupal", "drupal")
+WHERE = Site("/srv/www", "10.0.0.250", "drupal", "drupal")
 WANTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")
 
 

@@ -13,7 +13,7 @@ from xml.etree import ElementTree as ET
 
 from webha.settings.schema import Settings
 from webha.site.source.archive import Release, ReleaseError
-from webha_node.site.apps import APPS, DRUPAL, App
+from webha_node.site.apps import DRUPAL, App
 
 FEED_HOST = "updates.drupal.org"
 PHP_BY_DEBIAN = {12: (8, 2), 13: (8, 4)}
@@ -94,14 +94,14 @@ def read_release_settings(data: Settings, debian: int) -> ReleaseSettings:
 
     ``drupal_archive`` and ``drupal_version`` apply only if the application is Drupal.
     """
-    app = APPS[data.app]
+    app = data.site.app
     is_drupal = app is DRUPAL
     return ReleaseSettings(
-        data.site_source or (data.drupal_archive if is_drupal else None),
-        data.drupal_checksum,
-        data.drupal_version if is_drupal else None,
-        data.drupal_insecure,
-        data.drupal_releases[str(debian)] if data.drupal_releases else None,
+        data.site.source or (data.site.release.archive if is_drupal else None),
+        data.site.release.checksum,
+        data.site.release.version if is_drupal else None,
+        data.site.release.insecure,
+        data.site.release.fallbacks[str(debian)] if data.site.release.fallbacks else None,
         app,
     )
 

@@ -23,10 +23,11 @@ from webha.site.facts import SiteReleases
 from webha.site.operations import read_site_state
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
 from webha.site.source.download import CACHE_DIR
-from webha.site.state import ReleaseState, SiteLocation
+from webha.site.state import ReleaseState
 from webha.site.transfer.inputs import ImportFile
 from webha.site.transfer.report import collect_table_warnings, show_import_progress
 from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
+from webha_node.site.model import Site
 from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
 
 # Long enough to transfer a whole site over a slow link, or to write half a million uploads to the volume. A node that
@@ -36,7 +37,7 @@ _DOWNLOAD_CHUNK_BYTES = 8 << 20
 
 
 @operation()
-def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where: Site) -> Commands:
     """Import a database dump or an archive of uploads into the site. Run this on one node only.
 
     Does nothing if the same file was imported before. An interrupted database import starts again from the beginning.
@@ -53,7 +54,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
             what="database",
             path=prepare_dump(Path("site.sql.gz"), CACHE_DIR),
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     if path is None:
@@ -95,7 +96,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
 
 
 @operation()
-def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Site) -> Commands:
     """Export the site's code, database and uploads to a new directory on the control machine.
 
     Run this on one node only. Refuses if the directory already exists.
@@ -111,7 +112,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
             into="~/site-export",
             name_of="webha",
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
@@ -140,7 +141,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
 
 
 @operation()
-def drush(line: str | None, nodes: Iterable[str], where: SiteLocation) -> Commands:
+def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
     """Run the site's own drush on the active node, as the web server's user, and print its output.
 
     Run this on one node only.
@@ -154,7 +155,7 @@ def drush(line: str | None, nodes: Iterable[str], where: SiteLocation) -> Comman
         drush(
             line="cache:rebuild",
             nodes=["web1", "web2", "web3"],
-            where=SiteLocation("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
     if line is None:

@@ -72,7 +72,7 @@ def record_import(root: Path, kind: str, checksum: str) -> None:
     write_atomically(root / IMPORT_RECORD_FILE, json.dumps(read_import_checksums(root) | {kind: checksum}))
 
 
-def import_database(site: Application, database_name: str, path: Path, checksum: str) -> None:
+def import_database(application: Application, database_name: str, path: Path, checksum: str) -> None:
     """Import a gzipped dump into the empty database, run pending updates, and print a summary.
 
     The client logs in with the site's own account. A foreign dump therefore cannot change anything outside that
@@ -86,7 +86,7 @@ def import_database(site: Application, database_name: str, path: Path, checksum:
         raise ChangeRefusedError(f"the database {database_name} is not empty any more")
     database.drop_all_objects(database_name)
     database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
-    with open_temporary_login(site.account) as login:
+    with open_temporary_login(application.site.user) as login:
         value_warnings = _load_foreign_dump(database_name, path, login)
         sequences.convert_tables_to_sequences(database_name)
         messages = [
@@ -94,20 +94,20 @@ def import_database(site: Application, database_name: str, path: Path, checksum:
             *value_warnings,
             *import_checks.find_view_and_trigger_problems(database_name, login),
         ]
-    _add_settings_include(site.root)
-    if (app := detect_current_app(site.root)).family == apps.WORDPRESS.name:
+    _add_settings_include(application.root)
+    if (app := detect_current_app(application.root)).family == apps.WORDPRESS.name:
         tables = database.run_sql(f"SHOW TABLES FROM `{database_name}`").splitlines()
-        messages += table_prefix.adopt_prefix(site.root, app, tables)
-    release = layout.get_current_release(site.root) or ""
-    check = site.check_database(release)
+        messages += table_prefix.adopt_prefix(application.root, app, tables)
+    release = layout.get_current_release(application.root) or ""
+    check = application.check_database(release)
     if check.wrong:
         raise ChangeError("the code does not run with this database: " + "; ".join(check.wrong))
     if check.updates:
         print(f"{len(check.updates)} updates of the database")
-        site.run_database_updates(release)
-    site.rebuild_caches(release)
+        application.run_database_updates(release)
+    application.rebuild_caches(release)
     database.run_sql(f"DROP TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}`")
-    record_import(site.root, "database", checksum)
+    record_import(application.root, "database", checksum)
     print("\n".join(messages))
 
 

@@ -183,7 +183,7 @@ def test_front_page_is_checked_after_an_import_only_if_apache_is_running(node, m
         raise ChangeError("this node's page answers 500: no such table")
 
     monkeypatch.setattr(application.Application, "wait_for_front_page", broken)
-    site = program.Application(node, "10.0.0.250", "drupal", "web")
+    site = program.Application(program.Site(str(node), "10.0.0.250", "drupal", "web"))
     program.verify_imported_front_page(site)  # none runs
     apache.APACHE_PID_FILE.touch()
     with pytest.raises(ChangeError, match="the database is imported, but this node"):

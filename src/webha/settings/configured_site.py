@@ -1,0 +1,45 @@
+"""A site with everything that the settings say about it. Code outside this package reads it instead of them."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from webha.settings import types
+from webha_node.site.apps import App
+from webha_node.site.model import Site
+
+
+@dataclass(frozen=True, kw_only=True)
+class DrupalRelease:
+    """The choice of a plain Drupal release, from the settings ``drupal_archive``, ``drupal_checksum`` and so on."""
+
+    archive: str | None
+    checksum: str | None
+    version: str | None
+    insecure: bool
+    feed: str | None
+    fallbacks: types.FallbackReleases | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConfiguredSite(Site):
+    """A site's location, application, code and installation options."""
+
+    app: App
+    source: str | None  # the owner's code, instead of a plain release
+    release: DrupalRelease
+    code_location: Literal["volume", "local"] | None
+    releases_to_keep: int
+    writable_folders: Mapping[str, str]  # the kind of each one besides the uploads: the application's and the owner's
+    trusted_hosts: Sequence[str]
+    cron_minutes: int | None
+    install: bool
+    profile: str
+    title: str
+    admin: str
+    admin_mail: str
+
+    @property
+    def is_installer_closed(self) -> bool:
+        """True unless the site is to be installed in the browser. An imported site needs no installer."""
+        return self.install or self.source is not None
