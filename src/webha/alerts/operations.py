@@ -9,6 +9,7 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
+from webha_node import protocol
 
 SEND_TIMEOUT_SECONDS = 180  # allows for servers that all hang
 _SETTING_BY_CHANNEL = {"mail": "alert_mail", "url": "alert_url", "alive": "alert_alive_url"}
@@ -30,7 +31,7 @@ def send_test_alert(nodes: Iterable[str]) -> Commands:
 
     def send_from_all_nodes() -> None:
         failures = []
-        for node, output in all_nodes.call_program_on_all(names, "alert", {}).items():
+        for node, output in all_nodes.call_program_on_all(names, protocol.SendTestAlert()).items():
             for channel, (delivered, response) in json.loads(output).items():
                 line = f"{node}, {_SETTING_BY_CHANNEL[channel]}: {response}"
                 add_final_note(line) if delivered else failures.append(line)

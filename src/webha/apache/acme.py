@@ -7,6 +7,7 @@ from pyinfra.api.command import PyinfraCommand
 from webha.ground.conversions import to_tuple
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, run_or_refuse
+from webha_node import protocol
 from webha_node.acme.renewal import FINGERPRINT_PREFIX
 
 
@@ -26,10 +27,10 @@ def renew_certificate(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, N
     names, runner = to_tuple(nodes), NodeRunner()
 
     def order_and_wait() -> None:
-        lines = "\n".join(runner.call_program_on_all(names, "acme-renewal", {}).values()).splitlines()
+        lines = "\n".join(runner.call_program_on_all(names, protocol.RenewCertificate()).values()).splitlines()
         fingerprints = [line.removeprefix(FINGERPRINT_PREFIX) for line in lines if line.startswith(FINGERPRINT_PREFIX)]
         if not fingerprints:
             raise ValueError("no node is active, so none can order a certificate: run tasks/status.py")
-        runner.call_program_on_all(names, "acme-renewal", {"fingerprint": fingerprints[0]})
+        runner.call_program_on_all(names, protocol.RenewCertificate(fingerprints[0]))
 
     yield from run_or_refuse(order_and_wait)

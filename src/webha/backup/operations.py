@@ -26,6 +26,7 @@ from webha.run.remote import NodeRunner, get_fact_from_hosts, run_in_parallel, r
 from webha.run.summary import add_final_note
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import ReleaseState
+from webha_node import protocol
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
 from webha_node.backup.repository import BEFORE_RESTORE_TAG
@@ -119,7 +120,7 @@ def restic_repository(target: str, nodes: Iterable[str], where: Site, password: 
     all_nodes = NodeRunner()
 
     def initialize_and_verify() -> None:
-        created = "made" in all_nodes.call_program(host.name, "backup", {"do": "begin", "second": second}).split()
+        created = "made" in all_nodes.call_program(host.name, protocol.InitializeRepository(second=second)).split()
         if nodes_without_access := _find_nodes_without_repository(target, others, all_nodes):
             if created and not is_remote_target(target):  # never remove a repository that existed before
                 all_nodes.run(host.name, shell.build_script(_REMOVE_REPOSITORY_SCRIPT, target), 60)
@@ -135,7 +136,7 @@ def restic_repository(target: str, nodes: Iterable[str], where: Site, password: 
 def _find_nodes_without_repository(target: str, others: Iterable[str], all_nodes: NodeRunner) -> list[str]:
     """Return the nodes that cannot see the repository. Raises PyinfraError if a check cannot run."""
     if is_remote_target(target):
-        outputs = all_nodes.call_program_on_all(others, "backup", {"do": "look"})
+        outputs = all_nodes.call_program_on_all(others, protocol.CheckRepository())
     else:
         outputs = all_nodes.run_on_all(others, shell.build_script(_WAIT_FOR_REPOSITORY_SCRIPT, target))
     return [name for name, output in outputs.items() if "no" in output.split()]
@@ -245,7 +246,7 @@ def restore_backup(
     it, the operation lists the available restore points and fails.
 
     + wish: what to restore, with the optional keys ``point``, ``part``, ``table``, ``path`` and ``until`` (see
-      ``webha_node.backup.restore.RestoreRequest``)
+      ``webha_node.protocol.Restore``)
     + target: the location of the repository (``backup_target``); the operation fails if it is None
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
@@ -294,12 +295,12 @@ def restore_backup(
                 add_final_note(line) if line else None
         if verdict.action == Action.REPLACE and before and not settings_only:
             output_words = all_nodes.call_program(
-                active_node, "backup", {"do": "make", "tags": [BEFORE_RESTORE_TAG]}
+                active_node, protocol.CreateRestorePoint(tags=[BEFORE_RESTORE_TAG])
             ).split()
             add_final_note(f"the previous state is saved as the restore point {output_words[-1]}")
-        for line in all_nodes.call_program(active_node, "backup", {"do": "restore", **wish}).splitlines():
+        for line in all_nodes.call_program(active_node, protocol.Restore(**wish)).splitlines():
             add_final_note(line)
-        all_nodes.call_program_on_all(volumes, "site", {"do": "follow"})
+        all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
 
     yield from run_or_refuse(save_and_restore)
 
@@ -323,7 +324,7 @@ def clear_site_caches(nodes: Iterable[str], where: Site) -> Commands:
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     active_node = _find_active_node(volumes)
     all_nodes = NodeRunner()
-    yield from run_or_refuse(lambda: all_nodes.call_program(active_node, "site", {"do": "rebuild"}))
+    yield from run_or_refuse(lambda: all_nodes.call_program(active_node, protocol.RebuildCaches()))
 
 
 @operation()
@@ -353,9 +354,7 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
     all_nodes = NodeRunner()
 
     def run_drill_and_report() -> None:
-        for line in all_nodes.call_program(
-            next(iter(passive_nodes), host.name), "backup", {"do": "drill"}
-        ).splitlines():
+        for line in all_nodes.call_program(next(iter(passive_nodes), host.name), protocol.RunDrill()).splitlines():
             add_final_note(line)
 
     yield from run_or_refuse(run_drill_and_report)
@@ -367,13 +366,13 @@ def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
     A failure is not fatal, because the logs that were saved earlier may be enough.
     """
     try:
-        return all_nodes.call_program(node, "backup", {"do": "logs"}) and ""
+        return all_nodes.call_program(node, protocol.SaveBinlogs()) and ""
     except PyinfraError as error:
         return f"binary logs of the last minutes could not be saved: {error}"
 
 
 def _report_restore_points(all_nodes: NodeRunner) -> None:
-    points = json.loads(all_nodes.call_program(host.name, "backup", {"do": "points"}) or "[]")
+    points = json.loads(all_nodes.call_program(host.name, protocol.ListRestorePoints()) or "[]")
     for point in points:
         add_final_note(decisions.describe_restore_point(point, time.time()))
     if not points:

@@ -1,6 +1,5 @@
 """Helpers that run commands and read facts or secrets on hosts other than the current one."""
 
-import json
 from collections.abc import Callable, Generator, Iterable, Mapping
 from functools import partial
 from itertools import dropwhile
@@ -22,6 +21,7 @@ from webha.ground.fact import Probe, set_fact_source
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
+from webha_node.protocol import Request
 from webha_node.system.refusal import REFUSED_PREFIX
 
 T = TypeVar("T")
@@ -175,18 +175,18 @@ def needs_action(verdict: Verdict) -> bool:
     return verdict.action != Action.NOTHING
 
 
-def build_program_call(name: str, request: Mapping[str, Any]) -> StringCommand:
-    """Return the command that runs the node program ``name`` with ``request`` as JSON on stdin."""
-    return shell.build_script(f"exec /usr/bin/python3 {NODE_ARCHIVE} {name}", stdin=json.dumps(request))
+def build_program_call(request: Request) -> StringCommand:
+    """Return the command that runs a node program with ``request`` on its standard input."""
+    return shell.build_script(f"exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}", stdin=request.encode())
 
 
-def build_background_program_call(name: str, request: Mapping[str, Any]) -> StringCommand:
-    """Return the command that starts the node program ``name`` in the background with ``request``.
+def build_background_program_call(request: Request) -> StringCommand:
+    """Return the command that starts a node program in the background with ``request``.
 
     Its output and exit status are lost, so use it only for work that is requested again later.
     """
-    detached = f"setsid --fork /usr/bin/python3 {NODE_ARCHIVE} {name} > /dev/null 2>&1"
-    return shell.build_script(f'asked=$(cat); printf %s "$asked" | {detached}', stdin=json.dumps(request))
+    detached = f"setsid --fork /usr/bin/python3 {NODE_ARCHIVE} {request.program} > /dev/null 2>&1"
+    return shell.build_script(f'asked=$(cat); printf %s "$asked" | {detached}', stdin=request.encode())
 
 
 class NodeRunner:
@@ -209,15 +209,13 @@ class NodeRunner:
         """Run ``command`` on the named nodes in parallel; raise one PyinfraError that lists all failures."""
         return run_in_parallel({name: partial(self.run, name, command, seconds) for name in names})
 
-    def call_program(self, name: str, program_name: str, request: Mapping[str, Any]) -> str:
+    def call_program(self, name: str, request: Request) -> str:
         """Run a node program with ``request`` on the node ``name`` and return its stdout."""
-        return self.run(name, build_program_call(program_name, request), self.timeout_seconds)
+        return self.run(name, build_program_call(request), self.timeout_seconds)
 
-    def call_program_on_all(
-        self, names: Iterable[str], program_name: str, request: Mapping[str, Any]
-    ) -> dict[str, str]:
+    def call_program_on_all(self, names: Iterable[str], request: Request) -> dict[str, str]:
         """Run a node program with ``request`` on the named nodes in parallel and return each stdout."""
-        return self.run_on_all(names, build_program_call(program_name, request), self.timeout_seconds)
+        return self.run_on_all(names, build_program_call(request), self.timeout_seconds)
 
 
 def run_in_parallel(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:

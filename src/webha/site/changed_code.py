@@ -10,6 +10,7 @@ from webha.run.remote import NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.site.local_files import build_first_changed_file_script
 from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS
+from webha_node import protocol
 
 
 class ChangedCode(Probe[str]):
@@ -48,7 +49,7 @@ def repair_code(root: str) -> Commands:
     name, nodes = host.name, NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
 
     def repair_on_node() -> None:
-        if folder := nodes.call_program(name, "site", {"do": "repair"}).strip():
+        if folder := nodes.call_program(name, protocol.RepairCode()).strip():
             add_final_note(
                 f"{name}: its code differed from the release, and was repaired. The changed files are in {folder}; "
                 "to keep a change, put it into site_source and run tasks/site.py"

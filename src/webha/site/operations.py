@@ -48,6 +48,7 @@ from webha.site.source.archive import (
 from webha.site.source.download import CACHE_DIR, download_release
 from webha.site.source.requested import RequestedRelease
 from webha.site.state import SiteState
+from webha_node import protocol
 from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
@@ -152,7 +153,7 @@ def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site
     verdict = decide_activation(volumes, site, wanted.name, wanted.checksum)
     previous_name = build_release_name(site.version, site.release or "") if site is not None else ""
     yield from _apply_release_change(
-        verdict, volumes, {"do": "update", "release": wanted.name, "before": previous_name}, wanted.name
+        verdict, volumes, protocol.ActivateRelease(release=wanted.name, before=previous_name), wanted.name
     )
 
 
@@ -181,9 +182,11 @@ def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: 
     verdict = decide_rollback(volumes, read_site_state(where), release, confirmed)
     volume = next((state for state in volumes.values() if state is not None), None)
     target = release or (volume.before if volume else None)
-    request = {"do": "rollback", "release": target, "restore": verdict.action == Action.RESTORE}
+    request: protocol.SiteRequest = protocol.RollBackRelease(
+        release=target or "", restore=verdict.action == Action.RESTORE
+    )
     if volume is not None and volume.unfinished:
-        request = {"do": "return"}
+        request = protocol.RecoverChange()
     yield from _apply_release_change(verdict, volumes, request, target or "")
 
 
@@ -239,14 +242,12 @@ def activate_first_release(
 
     def activate_on_nodes() -> None:
         _distribute_release(volumes if wait else [host.name], wanted.name, all_nodes)
-        all_nodes.call_program(host.name, "site", {"do": "begin", "release": wanted.name})
+        all_nodes.call_program(host.name, protocol.ActivateFirstRelease(release=wanted.name))
         if wait:
-            all_nodes.call_program_on_all(volumes, "site", {"do": "follow"})
+            all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         elif wanted.is_local:
             others = [name for name in volumes if name != host.name]
-            all_nodes.run_on_all(
-                others, build_background_program_call("site", {"do": "spread", "release": wanted.name})
-            )
+            all_nodes.run_on_all(others, build_background_program_call(protocol.FetchRelease(release=wanted.name)))
 
     yield from run_or_refuse(activate_on_nodes)
 
@@ -272,7 +273,9 @@ def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str]) -> Comma
         return
     yield from run_or_refuse(
         partial(
-            NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS).call_program_on_all, to_tuple(nodes), "site", {"do": "follow"}
+            NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS).call_program_on_all,
+            to_tuple(nodes),
+            protocol.ServeCurrentRelease(),
         )
     )
 
@@ -307,11 +310,11 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
     to_remove_here = [*obsolete, *(release for release in stale_by_node.pop(host.name, ()) if release not in obsolete)]
     all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
     if to_remove_here:
-        yield build_program_call("site", {"do": "remove", "releases": to_remove_here})
+        yield build_program_call(protocol.RemoveReleases(releases=to_remove_here))
     for name, stale_releases in stale_by_node.items():
         if stale_releases:
-            request = {"do": "remove", "releases": list(stale_releases)}
-            yield from run_or_refuse(partial(all_nodes.call_program, name, "site", request))
+            request = protocol.RemoveReleases(releases=list(stale_releases))
+            yield from run_or_refuse(partial(all_nodes.call_program, name, request))
 
 
 @operation()
@@ -341,12 +344,12 @@ def read_site_state(where: Site) -> SiteState | None:
 
 
 def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any]) -> Any:
-    return build_program_call(
-        "site", {"do": "place", "release": name, "archive": archive, "what": {**metadata, "id": name}}
-    )
+    return build_program_call(protocol.AddRelease(release=name, archive=archive, what={**metadata, "id": name}))
 
 
-def _apply_release_change(verdict: Verdict, volumes: dict[str, Any], request: dict[str, Any], release: str) -> Commands:
+def _apply_release_change(
+    verdict: Verdict, volumes: dict[str, Any], request: protocol.SiteRequest, release: str
+) -> Commands:
     if not needs_action(verdict):
         return
     active_node = next(name for name, volume in volumes.items() if volume.holds)
@@ -356,10 +359,10 @@ def _apply_release_change(verdict: Verdict, volumes: dict[str, Any], request: di
     def change_on_nodes() -> None:
         _distribute_release(volumes, release, all_nodes)
         output_lines = (
-            [] if verdict.action == Action.FOLLOW else all_nodes.call_program(active_node, "site", request).splitlines()
+            [] if verdict.action == Action.FOLLOW else all_nodes.call_program(active_node, request).splitlines()
         )
         result = json.loads(output_lines[-1]) if output_lines else {}
-        all_nodes.call_program_on_all([*others, active_node], "site", {"do": "follow"})
+        all_nodes.call_program_on_all([*others, active_node], protocol.ServeCurrentRelease())
         if result.get("why"):
             raise PyinfraError(f"the site is unchanged and runs the release {result['running']}: {result['why']}")
         if result:
@@ -371,4 +374,4 @@ def _apply_release_change(verdict: Verdict, volumes: dict[str, Any], request: di
 def _distribute_release(node_names: Iterable[str], release: str, all_nodes: NodeRunner) -> None:
     """Copy a local-disk release to all given nodes, before any of them serves it."""
     if release.endswith(LOCAL_SUFFIX):
-        all_nodes.call_program_on_all(node_names, "site", {"do": "spread", "release": release})
+        all_nodes.call_program_on_all(node_names, protocol.FetchRelease(release=release))

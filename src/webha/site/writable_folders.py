@@ -13,6 +13,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import Commands, File, managed_files
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha_node import protocol
 from webha_node.site import writable
 from webha_node.site.apps import APPS
 from webha_node.site.layout import CURRENT_LINK
@@ -75,7 +76,9 @@ def unlink_removed_folders(folders: Mapping[str, str], root: str) -> Commands:
     yield from managed_files._inner(
         files=[render_folder_list({name: folders[name] for name in folders if name in links})]
     )
-    yield from run_or_refuse(lambda: NodeRunner(_TIMEOUT_SECONDS).call_program(host.name, "site", {"do": "follow"}))
+    yield from run_or_refuse(
+        lambda: NodeRunner(_TIMEOUT_SECONDS).call_program(host.name, protocol.ServeCurrentRelease())
+    )
 
 
 @operation()
@@ -111,8 +114,8 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
     all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS), WritableLinks()
 
     def link_and_check() -> None:
-        all_nodes.call_program(host.name, "site", {"do": "writable"})
-        all_nodes.call_program_on_all(links_by_node, "site", {"do": "follow"})
+        all_nodes.call_program(host.name, protocol.CreateWritableFolders())
+        all_nodes.call_program_on_all(links_by_node, protocol.ServeCurrentRelease())
         for name in links_by_node:
             if fact.parse_output(all_nodes.run(name, StringCommand(fact.command(root))).splitlines()) != desired:
                 raise ValueError(f"{name} has other writable folders than the settings: run tasks/apache.py first")

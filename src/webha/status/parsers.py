@@ -3,7 +3,6 @@
 A parser of plain text raises one of ``PARSE_ERRORS`` if the output has an unexpected form.
 """
 
-import re
 from collections.abc import Callable
 from typing import TypeVar
 from xml.etree import ElementTree as ET
@@ -11,6 +10,7 @@ from xml.etree import ElementTree as ET
 from webha.cluster.state import PageResponse, parse_page
 from webha.ground import probe
 from webha.ground.fact import PARSE_ERRORS
+from webha_node.gluster.heal_info import parse_heal_counts
 
 T = TypeVar("T")
 
@@ -46,10 +46,10 @@ def parse_heal_count(text: str) -> int:
 
     Raise ValueError if a brick did not report its count.
     """
-    counts = re.findall(r"^Number of entries: (\S+)$", text, re.MULTILINE)
-    if len(counts) != len(re.findall(r"^Brick ", text, re.MULTILINE)):
+    counts = list(parse_heal_counts(text).values())
+    if not counts or None in counts:
         raise ValueError("a brick did not answer")
-    return max(map(int, counts))
+    return max(filter(None, counts), default=0)
 
 
 def parse_page_response(text: str) -> PageResponse:

@@ -16,6 +16,7 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.upkeep import jobs
+from webha_node import protocol
 from webha_node.failover.eviction import READ_MARKER_COMMAND
 
 CHECK_SECONDS = 10.0  # a file that is being written may briefly look incomplete
@@ -60,12 +61,12 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
 
     def shut_out() -> None:
         _require_complete_copies(all_nodes, names, node)
-        jobs.run_action_on_all(all_nodes, names[:1], {"do": "move-address", "node": node})
+        jobs.run_action_on_all(all_nodes, names[:1], protocol.MoveAddressAway(node=node))
         try:
-            jobs.run_action_on_all(all_nodes, names, {"do": "evict", "node": node})
+            jobs.run_action_on_all(all_nodes, names, protocol.EvictNode(node=node))
         except PyinfraError as error:
             with suppress(PyinfraError):
-                jobs.run_action_on_all(all_nodes, names, {"do": "readmit"})
+                jobs.run_action_on_all(all_nodes, names, protocol.ReadmitNode())
             raise PyinfraError(f"{error}. {node} was let in again; run tasks/status.py") from error
 
     yield from run_or_refuse(shut_out)
@@ -83,13 +84,13 @@ def end_eviction(node: str | None = None) -> Commands:
     """
     if (evicted := host.get_fact(EvictedNode)) and node in (None, evicted):
         all_nodes, name = NodeRunner(timeout_seconds=120), host.name
-        yield from run_or_refuse(lambda: jobs.run_action_on_all(all_nodes, [name], {"do": "readmit"}))
+        yield from run_or_refuse(lambda: jobs.run_action_on_all(all_nodes, [name], protocol.ReadmitNode()))
 
 
 def _require_complete_copies(all_nodes: NodeRunner, names: Sequence[str], node: str) -> None:
     deadline = time.monotonic() + CHECK_SECONDS
     while True:
-        reports = jobs.run_action_on_all(all_nodes, names, {"do": "check-eviction", "node": node})
+        reports = jobs.run_action_on_all(all_nodes, names, protocol.CheckEviction(node=node))
         obstacles = dict.fromkeys(line for report in reports for line in json.loads(report))
         if not obstacles:
             return

@@ -8,6 +8,7 @@ from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.manifest import build_program_command
 from webha.upkeep.release_checks import NodeUpgradeState
+from webha_node import protocol
 from webha_node.upkeep.boot_loader import describe_missing_disks
 
 
@@ -32,14 +33,12 @@ class PendingWork:
         return "; ".join(filter(None, parts)) or "nothing to do"
 
 
-def _build_upkeep_query(action: str, **arguments: object) -> str:
-    """Return a script that sends ``action`` to the node's ``upkeep`` program.
+def _build_upkeep_query(request: protocol.UpkeepRequest) -> str:
+    """Return a script that sends ``request`` to the node's ``upkeep`` program.
 
-    The response is stored under the action's name.
+    The response is stored under the request's verb.
     """
-    return probe.build_script(
-        {action: f"printf %s '{json.dumps({'do': action, **arguments})}' | {build_program_command('upkeep')}"}
-    )
+    return probe.build_script({request.verb: f"printf %s '{request.encode()}' | {build_program_command('upkeep')}"})
 
 
 def _parse_upkeep_response(answer: probe.Answer) -> dict[str, Any]:
@@ -63,10 +62,10 @@ class PendingUpdates(Probe[PendingWork]):
     lasting: ClassVar = False
 
     def command(self, *, upgrade: bool) -> str:
-        return _build_upkeep_query("plan", upgrade=upgrade)
+        return _build_upkeep_query(protocol.PlanUpdates(upgrade))
 
     def answer(self, answers: probe.Answers) -> PendingWork:
-        response = _parse_upkeep_response(answers["plan"])
+        response = _parse_upkeep_response(answers[protocol.PlanUpdates.verb])
         return PendingWork(tuple(response["packages"]), tuple(response["units"]), str(response["machine"]))
 
 
@@ -107,10 +106,10 @@ class ReleaseUpgradeReadiness(Probe[NodeUpgradeState]):
     lasting: ClassVar = False
 
     def command(self, *, to: str) -> str:
-        return _build_upkeep_query("examine", to=to)
+        return _build_upkeep_query(protocol.CheckReleaseUpgrade(to))
 
     def answer(self, answers: probe.Answers) -> NodeUpgradeState:
-        fields = _parse_upkeep_response(answers["examine"]).items()
+        fields = _parse_upkeep_response(answers[protocol.CheckReleaseUpgrade.verb]).items()
         values: dict[str, Any] = {key: tuple(value) if isinstance(value, list) else value for key, value in fields}
         if disks := values.pop("no_disks", ()):  # sent by the node program of 0.3.0, which a dry run does not replace
             values["boot_loader"] = describe_missing_disks(disks)

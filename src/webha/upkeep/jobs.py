@@ -3,10 +3,9 @@
 A job runs to completion even if the pyinfra run is killed or loses its connection.
 """
 
-import json
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -19,6 +18,7 @@ from pyinfra.context import inventory
 from webha.ground import probe, shell
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha.run.remote import NodeRefusedError, NodeRunner, run_or_none
+from webha_node.protocol import UpkeepRequest
 from webha_node.system.refusal import REFUSED_PREFIX
 
 JOB_UNIT = "webha-upkeep.service"
@@ -44,7 +44,7 @@ _POLL_JOB_SCRIPT = probe.build_script(
 )
 
 
-def run_job(nodes: NodeRunner, name: str, request: Mapping[str, Any]) -> str:
+def run_job(nodes: NodeRunner, name: str, request: UpkeepRequest) -> str:
     """Run ``request`` as a job on the node ``name``, print its progress and return its result.
 
     Waits first for any job that an earlier run started there. Raises PyinfraError with the reason if the job fails.
@@ -52,13 +52,13 @@ def run_job(nodes: NodeRunner, name: str, request: Mapping[str, Any]) -> str:
     if _poll_job(nodes, name)[0]:
         print(f"    {name}: waiting for a job from an earlier run", file=sys.stderr)
         _follow_job_output(nodes, name)
-    nodes.run(name, shell.build_script(_START_JOB_SCRIPT, stdin=json.dumps(request)))
+    nodes.run(name, shell.build_script(_START_JOB_SCRIPT, stdin=request.encode()))
     return parse_job_result(name, _follow_job_output(nodes, name))
 
 
-def run_action_on_all(nodes: NodeRunner, names: Sequence[str], request: Mapping[str, Any]) -> list[str]:
+def run_action_on_all(nodes: NodeRunner, names: Sequence[str], request: UpkeepRequest) -> list[str]:
     """Run ``request`` on the named nodes in parallel, without a unit of its own, and return the results."""
-    outputs = nodes.call_program_on_all(names, "upkeep", request)
+    outputs = nodes.call_program_on_all(names, request)
     return [parse_job_result(name, text.splitlines()) for name, text in outputs.items()]
 
 

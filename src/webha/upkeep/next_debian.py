@@ -21,6 +21,7 @@ from webha.upkeep import decisions, jobs, release_checks
 from webha.upkeep.facts import PYTHON_CHECK_COMMAND, PythonWorks, ReleaseUpgradeReadiness
 from webha.upkeep.operations import wait_until_healthy
 from webha.upkeep.rolling import HEAL_TIMEOUT_SECONDS, run_on_nodes_in_order
+from webha_node import protocol
 from webha_node.site.model import Site
 
 # No services start during this repair, because the interrupted upgrade also left its policy-rc.d in place.
@@ -141,19 +142,19 @@ def upgrade_debian_release(
     all_nodes = NodeRunner()
 
     def upgrade_all_nodes() -> None:
-        all_nodes.call_program_on_all(names, "upkeep", {"do": "begin", "to": to})
+        all_nodes.call_program_on_all(names, protocol.BeginReleaseUpgrade(to=to))
         upgrade_preparation.remove_nfs_options(
             RollingRestart(names, volume, brick, root, get_mount_unit_name(root), vip, all_nodes), quorum
         )
         run_on_nodes_in_order(
-            all_nodes, order, (*standby_nodes, *offline_nodes), {"do": "move", "to": to}, offline_nodes
+            all_nodes, order, (*standby_nodes, *offline_nodes), protocol.UpgradeRelease(to=to), offline_nodes
         )
         for name in order:
             print(
                 f"    {name}: what had to wait until all nodes have Debian {release_checks.VERSION_BY_CODENAME[to]}",
                 file=sys.stderr,
             )
-            jobs.run_job(all_nodes, name, {"do": "settle"})
+            jobs.run_job(all_nodes, name, protocol.FinishReleaseUpgrade())
         wait_until_healthy(all_nodes, names, seconds=HEAL_TIMEOUT_SECONDS)
         summary.add_final_note(
             f"all nodes run Debian {release_checks.VERSION_BY_CODENAME[to]}. Next: pyinfra inventory.py deploy.py"

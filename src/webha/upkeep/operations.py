@@ -14,6 +14,7 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.upkeep import decisions, jobs
+from webha_node import protocol
 
 HEALTH_TIMEOUT_SECONDS = 60.0  # allows for files being written, which briefly look like pending heals
 
@@ -44,7 +45,7 @@ def take_out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Co
             wait_until_healthy(all_nodes, names, [node])
         except PyinfraError as error:
             raise PyinfraError(f"{node} stays in service, as the others could not take over: {error}") from error
-        jobs.run_job(all_nodes, node, {"do": "leave", "reason": reason})
+        jobs.run_job(all_nodes, node, protocol.TakeOutOfService(reason=reason))
 
     yield from run_or_refuse(leave_service)
 
@@ -65,7 +66,9 @@ def return_to_service(node: str, nodes: Iterable[str]) -> Commands:
     """
     if needs_action(decisions.decide_return_to_service(node, get_fact_from_hosts(Cluster, to_tuple(nodes)))):
         all_nodes = NodeRunner()
-        yield from run_or_refuse(lambda: jobs.run_job(all_nodes, node, {"do": "back"}), "{}; run this again".format)
+        yield from run_or_refuse(
+            lambda: jobs.run_job(all_nodes, node, protocol.ReturnToService()), "{}; run this again".format
+        )
 
 
 def wait_until_healthy(
@@ -85,7 +88,7 @@ def wait_until_healthy(
     while True:
         started = time.monotonic()
         reports = jobs.run_action_on_all(
-            all_nodes, queried_nodes, {"do": "look", "without": list(without), "apart": list(offline_nodes)}
+            all_nodes, queried_nodes, protocol.CheckCluster(without=list(without), apart=list(offline_nodes))
         )
         problems = [line for report in reports for line in json.loads(report)]
         if not problems:

@@ -2,7 +2,6 @@
 
 import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
@@ -17,6 +16,7 @@ from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.upkeep import decisions, jobs
 from webha.upkeep.facts import PendingUpdates, PendingWork
 from webha.upkeep.operations import wait_until_healthy
+from webha_node import protocol
 
 REBOOT_ALWAYS = "always"
 HEAL_TIMEOUT_SECONDS = 3600.0  # for Gluster to heal the files that a node missed
@@ -66,7 +66,7 @@ def upgrade_or_restart_nodes(
         return
     order = decisions.sort_nodes_for_update(names, standby_nodes, decisions.find_active_nodes(peers))
     all_nodes = NodeRunner()
-    request = {"do": "renew", "upgrade": upgrade, "restart": restart, "reboot": reboot}
+    request = protocol.ApplyUpdates(upgrade=upgrade, restart=restart, reboot=reboot)
 
     yield from run_or_refuse(lambda: run_on_nodes_in_order(all_nodes, order, standby_nodes, request))
 
@@ -75,7 +75,7 @@ def run_on_nodes_in_order(
     nodes: NodeRunner,
     order: Sequence[str],
     standby_nodes: Collection[str],
-    request: Mapping[str, Any],
+    request: protocol.UpkeepRequest,
     offline_nodes: Collection[str] = (),
 ) -> None:
     """Run ``request`` on one node at a time, each time after waiting until all other nodes are healthy.
@@ -94,7 +94,7 @@ def run_on_nodes_in_order(
             )
             if jobs.run_job(nodes, name, request) == "reboot":
                 jobs.reboot_node(nodes, name)
-                jobs.run_job(nodes, name, {"do": "rebooted"})
+                jobs.run_job(nodes, name, protocol.FinishReboot())
         except PyinfraError as error:
             raise PyinfraError(decisions.describe_stopped_rollout(name, order, str(error))) from error
     wait_until_healthy(nodes, order, seconds=HEAL_TIMEOUT_SECONDS)

@@ -1,7 +1,7 @@
 """Replace the certificate now, for tasks/rotate.py.
 
-Every node gets two requests. With ``{}``, the active node orders and prints the new certificate's fingerprint. With
-``{"fingerprint": ...}``, each node waits until it serves that certificate.
+Every node gets two requests. With the first, the active node orders and prints the new certificate's fingerprint. With
+the second, each node waits until it serves that certificate.
 """
 
 import json
@@ -11,6 +11,7 @@ from webha_node.acme import program
 from webha_node.acme.bundle import read_bundle
 from webha_node.acme.dehydrated import OrderError
 from webha_node.acme.program import Values
+from webha_node.protocol import RenewCertificate
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
 from webha_node.web import apache
@@ -21,7 +22,7 @@ DISTRIBUTION_TIMEOUT_SECONDS = 90.0
 
 def main(values: Values) -> None:
     """Run the request on standard input."""
-    fingerprint = json.load(sys.stdin).get("fingerprint")
+    fingerprint = RenewCertificate(**json.load(sys.stdin)).fingerprint
     if run("systemctl", "-q", "is-active", "webha-acme.service").returncode:
         sys.exit("webha-acme is not running: run tasks/apache.py")
     if fingerprint:

@@ -1,42 +1,16 @@
 """Checks that this node's Gluster brick is up to date before it is backed up."""
 
-import re
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from subprocess import CompletedProcess
 
 from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.gluster.heal_info import DISCONNECTED_BRICK, BrickHealCounts, parse_heal_counts, parse_heal_summary
 from webha_node.system.commands import run
 
 HEAL_TIMEOUT_SECONDS = 900.0  # time to wait for pending heals to finish
 RECONNECT_TIMEOUT_SECONDS = 60.0  # time to wait for this node's brick to reconnect
 _POLL_SECONDS = 2.0
-_SUMMARY_KEYS = "Total Number of entries", "Number of entries in split-brain"
-
-
-@dataclass(frozen=True)
-class BrickHealCounts:
-    """The heal counts of one brick. Both are None if the brick did not answer."""
-
-    pending: int | None  # entries that other bricks lack, including those being healed right now
-    split: int | None  # entries in split-brain
-
-
-DISCONNECTED_BRICK = BrickHealCounts(None, None)
-
-
-def parse_heal_summary(text: str) -> dict[str, BrickHealCounts]:
-    """Parse ``gluster volume heal VOLUME info summary`` into heal counts by HOST:PATH."""
-    counts_by_brick = {}
-    for block in re.split(r"^Brick ", text, flags=re.MULTILINE)[1:]:
-        name, *lines = block.splitlines()
-        fields = dict(line.partition(": ")[::2] for line in lines)
-        connected = fields.get("Status") == "Connected"
-        counts_by_brick[name.strip()] = BrickHealCounts(
-            *(_parse_count(fields.get(key, "")) if connected else None for key in _SUMMARY_KEYS)
-        )
-    return counts_by_brick
 
 
 def describe_heal_problem(counts_by_brick: Mapping[str, BrickHealCounts]) -> str:
@@ -48,15 +22,6 @@ def describe_heal_problem(counts_by_brick: Mapping[str, BrickHealCounts]) -> str
         if any(brick.pending for brick in counts_by_brick.values())
         else ""
     )
-
-
-def parse_heal_counts(text: str) -> dict[str, int | None]:
-    """Parse ``gluster volume heal VOLUME statistics heal-count`` into pending heals per brick.
-
-    The count is None for a brick that did not answer.
-    """
-    matches = re.findall(r"^Brick (\S+)\n(?:Number of entries: (\d+))?", text, re.MULTILINE)
-    return {name: _parse_count(number) for name, number in matches}
 
 
 def describe_degraded_heal_problem(
@@ -137,7 +102,3 @@ def _describe_pending_heals(pending_counts: Mapping[str, int | None]) -> str:
         "files of the volume need healing "
         f"({', '.join(f'{number} on {name}' for name, number in pending_counts.items() if number is not None)})"
     )
-
-
-def _parse_count(text: str) -> int | None:
-    return int(text) if text.isdigit() else None

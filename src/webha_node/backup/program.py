@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 
+from webha_node import protocol
 from webha_node.backup import binlog, coordinator, drill, gate, record, repository, restore
 from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError
@@ -21,9 +22,9 @@ __all__ = ["Values", "main"]
 def main(values: Values) -> None:
     """Run the action requested on standard input, or the scheduled backup if there is no input."""
     text = "" if sys.stdin is None or sys.stdin.isatty() else sys.stdin.read()
-    request = json.loads(text) if text.strip() else {"do": "attend"}
     try:
-        ACTIONS[request.pop("do")](values, **request)
+        request = protocol.decode_request(text, ACTIONS) if text.strip() else protocol.RunScheduledBackup()
+        ACTIONS[type(request)](values, **vars(request))
     except (BackupError, ChangeError, OSError, ValueError) as error:
         exit_with_error(error)
 
@@ -78,7 +79,7 @@ def print_restore_points(values: Values) -> None:
 
 def run_restore(values: Values, **options: str) -> None:
     """Restore data from a restore point; see :mod:`webha_node.backup.restore`."""
-    restore.restore_from_repository(values, restore.RestoreRequest(**options))
+    restore.restore_from_repository(values, protocol.Restore(**options))
     record.update_backup_state(values.control_dir, begun=repository.read_environment()["RESTIC_REPOSITORY"])
 
 
@@ -88,15 +89,15 @@ def run_immediate_drill(values: Values) -> None:
         drill.run_restore_drill(values)
 
 
-# The actions that timers and pyinfra runs can request with the key "do".
-ACTIONS: dict[str, Callable[..., None]] = {
-    "attend": run_scheduled_backup,
-    "make": run_immediate_backup,
-    "begin": initialize_repository,
-    "look": print_repository_exists,
-    "points": print_restore_points,
-    "restore": run_restore,
-    "logs": binlog.run_scheduled_binlog_backup,
-    "drill": run_immediate_drill,
-    "try": drill.run_scheduled_drill,
+# The actions that timers and pyinfra runs can request. A request's fields are its handler's arguments.
+ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
+    protocol.RunScheduledBackup: run_scheduled_backup,
+    protocol.CreateRestorePoint: run_immediate_backup,
+    protocol.InitializeRepository: initialize_repository,
+    protocol.CheckRepository: print_repository_exists,
+    protocol.ListRestorePoints: print_restore_points,
+    protocol.Restore: run_restore,
+    protocol.SaveBinlogs: binlog.run_scheduled_binlog_backup,
+    protocol.RunDrill: run_immediate_drill,
+    protocol.RunScheduledDrill: drill.run_scheduled_drill,
 }

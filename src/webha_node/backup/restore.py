@@ -12,7 +12,6 @@ import time
 from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +19,7 @@ from webha_node.backup import point_in_time, record, repository
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS, Values, hold_backup_lock
 from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
 from webha_node.backup.staging import BACKUP_WORK_DIR, CLUSTER_LOCAL_PATHS, STAGING_DIR, run_rsync
+from webha_node.protocol import Restore
 from webha_node.site import apps
 from webha_node.site.application import block_pages_during_restore
 from webha_node.sql import database
@@ -66,18 +66,7 @@ def select_restore_point(points: list[RestorePoint], point_id: str, before: floa
     return matches[0]
 
 
-@dataclass(frozen=True)
-class RestoreRequest:
-    """The restore point and the part of it that the user wants restored."""
-
-    point: str = "latest"  # or a prefix of a restore point's ID
-    part: str = "all"  # or database, files, settings
-    table: str = ""  # restore only this table
-    path: str = ""  # restore only this path below the docroot
-    until: str = ""  # roll the database forward to the start of this second, using the binary logs
-
-
-def restore_from_repository(values: Values, request: RestoreRequest) -> None:
+def restore_from_repository(values: Values, request: Restore) -> None:
     """Restore all or part of a restore point. Raises BackupError if that fails.
 
     Pages answer with 503 meanwhile, unless only one table or path is restored. After a full restore the volume matches
@@ -104,7 +93,7 @@ def restore_from_repository(values: Values, request: RestoreRequest) -> None:
 
 
 def _restore_to_point_in_time(
-    values: Values, request: RestoreRequest, points: list[RestorePoint], until_timestamp: float
+    values: Values, request: Restore, points: list[RestorePoint], until_timestamp: float
 ) -> str:
     """Roll forward from the named restore point, or from the newest one that the logs reach back to."""
     first_error: point_in_time.MissingBinlogsError | None = None
@@ -121,7 +110,7 @@ def _restore_to_point_in_time(
 
 
 def _restore_from_point(
-    values: Values, request: RestoreRequest, point: RestorePoint, until_timestamp: float = math.inf
+    values: Values, request: Restore, point: RestorePoint, until_timestamp: float = math.inf
 ) -> str:
     """Restore the requested part of one restore point and return a summary for the user."""
     with _extract_temporarily(point, _list_paths_to_extract(request)) as folder:
@@ -140,7 +129,7 @@ def _restore_from_point(
     ) + (f"; its database and files are from different moments: {backup_record.why}" if backup_record.why else "")
 
 
-def _list_paths_to_extract(request: RestoreRequest) -> list[str]:
+def _list_paths_to_extract(request: Restore) -> list[str]:
     """Return the paths in a restore point that the request needs; an empty list means all of them."""
     if request.path:
         part_path = f"{record.FILES_DIR_NAME}/{_normalize_docroot_path(request.path)}"
@@ -153,9 +142,7 @@ def _list_paths_to_extract(request: RestoreRequest) -> list[str]:
     return [str(STAGING_DIR / name) for name in (record.RECORD_FILE_NAME, part_path)]
 
 
-def _apply_extracted_data(
-    values: Values, request: RestoreRequest, folder: Path, backup_record: record.BackupRecord
-) -> str:
+def _apply_extracted_data(values: Values, request: Restore, folder: Path, backup_record: record.BackupRecord) -> str:
     """Put the extracted files or dump into place and return a description of what was restored."""
     root, database_name, dump = values.staging_area.root, values.staging_area.database, folder / record.DUMP_FILE_NAME
     if request.path:

@@ -1,7 +1,7 @@
 """The node program that performs one action on the site's releases for a run.
 
-It reads a JSON request from standard input and prints messages to standard output. The request's ``do`` selects the
-handler, and its other keys are the handler's arguments.
+It reads a request (:mod:`webha_node.protocol`) from standard input and prints messages to standard output. The
+request's fields are its handler's arguments.
 
 It exits with status 1 and a message on standard error if it refuses the request, or fails without changing anything. A
 change that was rolled back automatically exits with status 0: the other nodes must follow it first, and the run reports
@@ -19,6 +19,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from webha_node import protocol
 from webha_node.site import (
     change,
     code_repair,
@@ -47,14 +48,14 @@ Values = Site
 
 def main(site: Site) -> None:
     """Run the action that the JSON request on standard input names."""
-    request = json.load(sys.stdin)
     application = Application(site)
     try:
-        if request["do"] in PER_NODE_ACTIONS:
-            PER_NODE_ACTIONS[request.pop("do")](application, **request)
+        request = protocol.decode_request(sys.stdin.read(), PER_NODE_ACTIONS | LOCKED_ACTIONS)
+        if type(request) in PER_NODE_ACTIONS:
+            PER_NODE_ACTIONS[type(request)](application, **vars(request))
             return
         with lock_releases(application.root):
-            LOCKED_ACTIONS[request.pop("do")](application, **request)
+            LOCKED_ACTIONS[type(request)](application, **vars(request))
     except (*change.CHANGE_ERRORS, tarfile.TarError) as error:
         exit_with_error(error)
 
@@ -234,21 +235,21 @@ def print_change_result(application: Application, entry: Journal, requested: boo
 
 
 # Actions that all nodes run at the same time, each for itself, without the cluster-wide lock.
-PER_NODE_ACTIONS: dict[str, Callable[..., None]] = {
-    "follow": serve_current_release,
-    "spread": fetch_local_release,
-    "drush": run_drush,
-    "repair": repair_code,
+PER_NODE_ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
+    protocol.ServeCurrentRelease: serve_current_release,
+    protocol.FetchRelease: fetch_local_release,
+    protocol.RunDrush: run_drush,
+    protocol.RepairCode: repair_code,
 }
-LOCKED_ACTIONS: dict[str, Callable[..., None]] = {
-    "place": add_release,
-    "begin": activate_first_release,
-    "update": activate_release,
-    "return": partial(recover_interrupted_change, requested=True),
-    "rollback": roll_back_release,
-    "remove": remove_releases,
-    "bring": import_database_or_uploads,
-    "export": export_site,
-    "rebuild": rebuild_caches,
-    "writable": create_writable_folders,
+LOCKED_ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
+    protocol.AddRelease: add_release,
+    protocol.ActivateFirstRelease: activate_first_release,
+    protocol.ActivateRelease: activate_release,
+    protocol.RecoverChange: partial(recover_interrupted_change, requested=True),
+    protocol.RollBackRelease: roll_back_release,
+    protocol.RemoveReleases: remove_releases,
+    protocol.ImportFile: import_database_or_uploads,
+    protocol.ExportSite: export_site,
+    protocol.RebuildCaches: rebuild_caches,
+    protocol.CreateWritableFolders: create_writable_folders,
 }

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection
 
 from webha_node.gluster import docroot
 from webha_node.gluster.client import GLUSTERD_PORT
+from webha_node.gluster.heal_info import parse_heal_summary
 from webha_node.system import attributes, sql
 from webha_node.system.commands import capture_stdout
 from webha_node.upkeep import pacemaker
@@ -21,8 +22,6 @@ _GALERA_STATUS_QUERY = (
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size')"
 )
 GLUSTER_CLIENTS_PER_NODE = 2  # the mount and the self-heal daemon
-# The total also counts files that are being healed right now, which are not "in heal pending" (glfs-heal.c).
-_PENDING_HEALS_PATTERN = re.compile(r"^Total Number of entries: (\S+)$", re.MULTILINE)
 
 
 def find_cluster_problems(
@@ -136,10 +135,11 @@ def find_brick_connection_problems(values: Values, without: Collection[str]) -> 
 
 def _find_heal_problems(volume: str, brick_count: int) -> list[str]:
     output = capture_stdout("gluster", "--mode=script", "volume", "heal", volume, "info", "summary", seconds=60)
-    counts = _PENDING_HEALS_PATTERN.findall(output or "")
-    if len(counts) != brick_count or not all(count.isdigit() for count in counts):
+    bricks = parse_heal_summary(output or "")
+    counts = [brick.pending for brick in bricks.values() if brick.pending is not None]
+    if not len(counts) == len(bricks) == brick_count:
         return ["Gluster does not report whether files need healing"]
-    return [f"{sum(map(int, counts))} files need healing"] if any(map(int, counts)) else []
+    return [f"{sum(counts)} files need healing"] if any(counts) else []
 
 
 def count_brick_clients(sockets: str, brick_pid: str, address: str) -> int:

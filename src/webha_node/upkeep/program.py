@@ -8,6 +8,7 @@ import json
 import sys
 from collections.abc import Callable, Sequence
 
+from webha_node import protocol
 from webha_node.system.refusal import RefusedError, exit_with_error
 from webha_node.upkeep import debian, evict, health, node_standby, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
@@ -23,22 +24,22 @@ def report_cluster_problems(values: Values, without: list[str], apart: Sequence[
     return json.dumps(health.find_cluster_problems(values, without, apart=apart))
 
 
-# Each action returns the text that follows "done" in the last line. The request's other keys are its arguments.
-ACTIONS: dict[str, Callable[..., str]] = {
-    "back": node_standby.return_to_service,
-    "begin": debian.begin_release_upgrade,
-    "check-eviction": evict.report_obstacles,
-    "evict": evict.shut_out_node,
-    "examine": debian.gather_upgrade_facts,
-    "leave": node_standby.take_out_of_service,
-    "look": report_cluster_problems,
-    "move": debian.upgrade_node_release,
-    "move-address": evict.move_address_away,
-    "plan": rolling_update.report_update_plan,
-    "readmit": evict.readmit_node,
-    "rebooted": rolling_update.finish_reboot,
-    "renew": rolling_update.upgrade_and_restart_node,
-    "settle": debian.finish_release_upgrade,
+# Each action returns the text that follows "done" in the last line. The request's fields are its arguments.
+ACTIONS: dict[type[protocol.Request], Callable[..., str]] = {
+    protocol.ReturnToService: node_standby.return_to_service,
+    protocol.BeginReleaseUpgrade: debian.begin_release_upgrade,
+    protocol.CheckEviction: evict.report_obstacles,
+    protocol.EvictNode: evict.shut_out_node,
+    protocol.CheckReleaseUpgrade: debian.gather_upgrade_facts,
+    protocol.TakeOutOfService: node_standby.take_out_of_service,
+    protocol.CheckCluster: report_cluster_problems,
+    protocol.UpgradeRelease: debian.upgrade_node_release,
+    protocol.MoveAddressAway: evict.move_address_away,
+    protocol.PlanUpdates: rolling_update.report_update_plan,
+    protocol.ReadmitNode: evict.readmit_node,
+    protocol.FinishReboot: rolling_update.finish_reboot,
+    protocol.ApplyUpdates: rolling_update.upgrade_and_restart_node,
+    protocol.FinishReleaseUpgrade: debian.finish_release_upgrade,
 }
 
 
@@ -47,9 +48,9 @@ def main(values: Values) -> None:
 
     The last line of output is ``done`` followed by the result, or ``failed:`` or ``refused:`` followed by the reason.
     """
-    request = json.loads(sys.stdin.read())
     try:
-        result = ACTIONS[request.pop("do")](values, **request)
+        request = protocol.decode_request(sys.stdin.read(), ACTIONS)
+        result = ACTIONS[type(request)](values, **vars(request))
     except RefusedError as error:
         exit_with_error(error)
     except (UpkeepError, OSError, ValueError) as error:

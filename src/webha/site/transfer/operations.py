@@ -27,6 +27,7 @@ from webha.site.state import ReleaseState
 from webha.site.transfer.inputs import ImportFile
 from webha.site.transfer.report import collect_table_warnings, show_import_progress
 from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
+from webha_node import protocol
 from webha_node.site.model import Site
 from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
 
@@ -67,7 +68,9 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
     all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS), f"{SCRATCH_DIR}/webha-import-{what}"
 
     uploads = path if isinstance(path, UploadsArchive) else None
-    request = {"do": "bring", "what": what, "path": remote_path, "checksum": path.checksum}
+    request = protocol.ImportFile(
+        what=what, path=remote_path, checksum=path.checksum, files=uploads.file_count if uploads else None
+    )
 
     def send_and_import() -> None:
         with uploads.prepare_for_transfer(CACHE_DIR) if uploads else nullcontext(path.path) as file_to_send:
@@ -81,9 +84,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
                 all_nodes.run_on_all(volumes, require_free_space({DATADIR: path.unpacked}, what), 60)
             with show_import_progress(all_nodes, active_node, remote_path, size):
                 all_nodes.run(active_node, build_upload_command(file_to_send, remote_path), TRANSFER_TIMEOUT_SECONDS)
-                output = all_nodes.call_program(
-                    active_node, "site", request | ({"files": uploads.file_count} if uploads else {})
-                )
+                output = all_nodes.call_program(active_node, request)
         warnings = (
             describe_filename_problems(uploads.held)
             if uploads
@@ -126,7 +127,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS)
 
     def export_and_download() -> None:
-        remote_path = all_nodes.call_program(active_node, "site", {"do": "export"}).strip().splitlines()[-1]
+        remote_path = all_nodes.call_program(active_node, protocol.ExportSite()).strip().splitlines()[-1]
         if not remote_path.startswith(f"{SCRATCH_DIR}/{EXPORT_DIR_PREFIX}"):
             raise PyinfraError(f"{active_node} says {remote_path!r} instead of where the archives are")
         try:
@@ -165,7 +166,7 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
 
     def run_drush() -> None:
         try:
-            output = all_nodes.call_program(active_node, "site", {"do": "drush", "words": shlex.split(line)})
+            output = all_nodes.call_program(active_node, protocol.RunDrush(words=shlex.split(line)))
             add_program_output(output.rstrip())
         except CommandError as error:
             add_program_output(error.stdout.rstrip())

@@ -180,9 +180,9 @@ def test_where_the_newest_point_cannot_go_on_the_one_before_it_does_unless_one_w
 
     monkeypatch.setattr(restore, "_restore_from_point", of)
     end = points[2].timestamp + 60
-    assert restore._restore_to_point_in_time(None, restore.RestoreRequest(until="x"), points, end) == "back"
+    assert restore._restore_to_point_in_time(None, restore.Restore(until="x"), points, end) == "back"
     assert asked == ["3", "2", "1"]
     with pytest.raises(point_in_time.MissingBinlogsError, match="2aaaaaaa"):
-        restore._restore_to_point_in_time(None, restore.RestoreRequest(point="2aaaaaaa", until="x"), points, end)
+        restore._restore_to_point_in_time(None, restore.Restore(point="2aaaaaaa", until="x"), points, end)
     with pytest.raises(point_in_time.MissingBinlogsError, match="3aaaaaaa"):  # the newest one's words
-        restore._restore_to_point_in_time(None, restore.RestoreRequest(until="x"), points[1:], end)
+        restore._restore_to_point_in_time(None, restore.Restore(until="x"), points[1:], end)

@@ -1,0 +1,280 @@
+"""The requests that the control machine and the timers send to the node programs.
+
+A request travels as a JSON object on the program's standard input. Its key ``do`` holds the verb, and the other keys
+are the fields that differ from their defaults. Verbs and field names must not change: units on the nodes contain them,
+and a job may outlive the run that started it. Each program has a table that maps its requests to their handlers.
+"""
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields
+from typing import Any, ClassVar, dataclass_transform
+
+from webha_node.system.refusal import ChangeRefusedError
+
+
+class RequestError(ChangeRefusedError, ValueError):
+    """A request that this version of the node programs does not know."""
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+class Request:
+    """The base of all requests. Each subclass is a frozen dataclass."""
+
+    program: ClassVar[str]
+    verb: ClassVar[str]
+
+    def __init_subclass__(cls, verb: str = "") -> None:
+        cls.verb = verb
+        dataclass(frozen=True)(cls)
+
+    def encode(self) -> str:
+        """Return the request as JSON."""
+        defaults = {entry.name: entry.default for entry in fields(self)}  # type: ignore[arg-type]  # see above
+        arguments = {name: value for name, value in vars(self).items() if value != defaults[name]}
+        return json.dumps({"do": self.verb, **arguments} if self.verb else arguments)
+
+
+def decode_request(text: str, kinds: Iterable[type[Request]]) -> Request:
+    """Return the request that ``text`` encodes. Raises RequestError unless it is one of ``kinds``."""
+    arguments = json.loads(text)
+    verb = arguments.pop("do", "")
+    try:
+        return {kind.verb: kind for kind in kinds}[verb](**arguments)
+    except (KeyError, TypeError) as error:
+        raise RequestError(f"this node's programs do not understand the request {verb!r}: run deploy.py") from error
+
+
+class SendTestAlert(Request):
+    """Send a test message through every alert channel."""
+
+    program = "alert"
+
+
+class RenewCertificate(Request):
+    """Order a certificate on the active node or, with ``fingerprint``, wait until this node serves that one."""
+
+    program = "acme-renewal"
+    fingerprint: str = ""
+
+
+class SiteRequest(Request):
+    """A request to :mod:`webha_node.site.program`."""
+
+    program = "site"
+
+
+class AddRelease(SiteRequest, verb="place"):
+    """Unpack an uploaded archive next to the current release, and delete the archive."""
+
+    release: str
+    archive: str
+    what: Mapping[str, Any]  # the release's metadata
+
+
+class FetchRelease(SiteRequest, verb="spread"):
+    """Unpack a release from the volume onto this node's disk."""
+
+    release: str
+
+
+class ActivateFirstRelease(SiteRequest, verb="begin"):
+    """Make a release the current one on a volume that has none."""
+
+    release: str
+
+
+class ActivateRelease(SiteRequest, verb="update"):
+    """Make a release the current one, and run its database updates."""
+
+    release: str
+    before: str  # the release name for code that is still stored at the top of the volume
+
+
+class RollBackRelease(SiteRequest, verb="rollback"):
+    """Return to a stored release."""
+
+    release: str
+    restore: bool  # restore its database too
+
+
+class RecoverChange(SiteRequest, verb="return"):
+    """Revert or finish an interrupted release change."""
+
+
+class ServeCurrentRelease(SiteRequest, verb="follow"):
+    """Switch this node's web server to the current release."""
+
+
+class RemoveReleases(SiteRequest, verb="remove"):
+    """Remove releases from the volume and from this node's disk."""
+
+    releases: Sequence[str]
+
+
+class RepairCode(SiteRequest, verb="repair"):
+    """Undo changes to this node's copy of the release."""
+
+
+class CreateWritableFolders(SiteRequest, verb="writable"):
+    """Create the current release's writable folders."""
+
+
+class RebuildCaches(SiteRequest, verb="rebuild"):
+    """Discard the application's caches."""
+
+
+class ImportFile(SiteRequest, verb="bring"):
+    """Import an uploaded dump or archive of uploads, and delete the file."""
+
+    what: str  # database, files or private
+    path: str
+    checksum: str
+    files: int | None = None  # the number of files in the archive
+
+
+class ExportSite(SiteRequest, verb="export"):
+    """Pack the site's code, database and uploads, and print their directory."""
+
+
+class RunDrush(SiteRequest, verb="drush"):
+    """Run the site's drush."""
+
+    words: Sequence[str]
+
+
+class BackupRequest(Request):
+    """A request to :mod:`webha_node.backup.program`."""
+
+    program = "backup"
+
+
+class InitializeRepository(BackupRequest, verb="begin"):
+    """Create the repository if it is missing."""
+
+    second: str = field(default="", repr=False)  # a further password that must open it
+
+
+class CheckRepository(BackupRequest, verb="look"):
+    """Print "yes" if this node can see the repository, otherwise "no"."""
+
+
+class ListRestorePoints(BackupRequest, verb="points"):
+    """Print the restore points as JSON."""
+
+
+class CreateRestorePoint(BackupRequest, verb="make"):
+    """Create a restore point on this node now."""
+
+    tags: Sequence[str]
+
+
+class Restore(BackupRequest, verb="restore"):
+    """Restore all or part of a restore point."""
+
+    point: str = "latest"  # or a prefix of a restore point's ID
+    part: str = "all"  # or database, files, settings
+    table: str = ""  # restore only this table
+    path: str = ""  # restore only this path below the docroot
+    until: str = ""  # roll the database forward to the start of this second, using the binary logs
+
+
+class RunDrill(BackupRequest, verb="drill"):
+    """Test the newest restore point on this node now."""
+
+
+class SaveBinlogs(BackupRequest, verb="logs"):
+    """Back up this node's binary logs."""
+
+
+class RunScheduledBackup(BackupRequest, verb="attend"):
+    """Create a restore point, or stand by while another node does."""
+
+
+class RunScheduledDrill(BackupRequest, verb="try"):
+    """Test the newest restore point, unless another node does."""
+
+
+class UpkeepRequest(Request):
+    """A request to :mod:`webha_node.upkeep.program`."""
+
+    program = "upkeep"
+
+
+class CheckCluster(UpkeepRequest, verb="look"):
+    """Report the cluster's problems."""
+
+    without: Sequence[str]  # nodes to ignore
+    apart: Sequence[str] = ()  # nodes that may be missing from Pacemaker
+
+
+class TakeOutOfService(UpkeepRequest, verb="leave"):
+    """Move the virtual IP away from this node, and stop its Apache."""
+
+    reason: str = ""
+
+
+class ReturnToService(UpkeepRequest, verb="back"):
+    """Return this node to service once it has caught up."""
+
+
+class PlanUpdates(UpkeepRequest, verb="plan"):
+    """Report this node's pending upgrades and restarts."""
+
+    upgrade: bool
+
+
+class ApplyUpdates(UpkeepRequest, verb="renew"):
+    """Apply this node's upgrades and restarts while it is out of service."""
+
+    upgrade: bool
+    restart: bool
+    reboot: str
+
+
+class FinishReboot(UpkeepRequest, verb="rebooted"):
+    """Return this node to service after its reboot."""
+
+
+class CheckReleaseUpgrade(UpkeepRequest, verb="examine"):
+    """Report whether this node can be upgraded to a Debian release."""
+
+    to: str
+
+
+class BeginReleaseUpgrade(UpkeepRequest, verb="begin"):
+    """Record that the cluster is being upgraded to a Debian release."""
+
+    to: str
+
+
+class UpgradeRelease(UpkeepRequest, verb="move"):
+    """Upgrade this node to a Debian release."""
+
+    to: str
+
+
+class FinishReleaseUpgrade(UpkeepRequest, verb="settle"):
+    """Run the steps that had to wait until all nodes were upgraded."""
+
+
+class CheckEviction(UpkeepRequest, verb="check-eviction"):
+    """Report why the cluster could not go on without a node."""
+
+    node: str
+
+
+class MoveAddressAway(UpkeepRequest, verb="move-address"):
+    """Move the virtual IP if a node has it."""
+
+    node: str
+
+
+class EvictNode(UpkeepRequest, verb="evict"):
+    """Block a node."""
+
+    node: str
+
+
+class ReadmitNode(UpkeepRequest, verb="readmit"):
+    """Unblock the evicted node."""
