@@ -9,6 +9,7 @@ import pytest
 from pyinfra.api.config import Config
 
 from webha.run import remote
+from webha_node.protocol import FetchRelease
 
 from ..stubs import NAMES, execute
 
@@ -66,6 +67,6 @@ def test_a_program_that_is_only_begun_goes_on_after_its_command(tmp_path, monkey
     (tmp_path / "node.py").write_text(f"import sys\nopen({str(pipe)!r}, 'w').write(sys.stdin.read())\n")
     monkeypatch.setattr(remote, "NODE_ARCHIVE", tmp_path / "node.py")
     asked = {"do": "spread", "release": "it's $(one)"}
-    done = execute(remote.build_background_program_call("site", asked))
+    done = execute(remote.build_background_program_call(FetchRelease(asked["release"])))
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
     assert json.loads(subprocess.run(["cat", pipe], capture_output=True, check=True, timeout=60).stdout) == asked

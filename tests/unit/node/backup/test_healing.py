@@ -5,8 +5,8 @@ from subprocess import CompletedProcess
 import pytest
 
 from webha_node.backup import healing
-from webha_node.backup.healing import BrickHealCounts
 from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.gluster.heal_info import BrickHealCounts
 
 SAID = """Brick nodoha:/gluster
 Status: Connected
