@@ -86,7 +86,7 @@ _FIRST = ("bare_node_refusals", "first_run")  # of the core: on nodes that are s
 _LAST = "cloud"  # of the core: it needs no cluster, and the two would share the processors
 # Of the rest on a starved machine: what is no layer's main test, and what runs on the other Debian.
 _SPARED = {
-    "trixie": ("test_bare_node_refusals.py", "test_keeps_its_secrets"),
+    "trixie": ("test_bare_node_refusals.py", "test_secrets_appear_in_no_world_readable_file_journal_or_debug_output"),
     "bookworm": ("test_status.py", "test_network_exposure.py"),
 }
 

@@ -38,7 +38,9 @@ def shown(server: acme.Acme, folder: Path) -> str:
     return lab("run", "sh", "-c", serial).strip()
 
 
-def test_a_renewal_reaches_the_nodes_by_its_hook_without_a_failed_request(server: acme.Acme, tmp_path: Path) -> None:
+def test_certbot_renewal_hook_installs_the_new_certificate_without_a_failed_request(
+    server: acme.Acme, tmp_path: Path
+) -> None:
     proof = tmp_path / "proof"
     proof.write_text(f"#!/bin/sh\n{acme.PROOF}\n")
     proof.chmod(0o700)

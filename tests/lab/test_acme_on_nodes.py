@@ -100,7 +100,7 @@ def drop_packets(rule: str) -> Iterator[None]:
         nodes.lab("run", "nft", "delete table inet acme-test")
 
 
-def test_until_dns_points_here_nothing_is_ordered_and_the_status_says_why(ca: Path) -> None:
+def test_no_acme_certificate_is_ordered_before_dns_resolves_and_status_explains_why(ca: Path) -> None:
     report = "cat /run/webha/acme.json"
     nodes.eventually(lambda: "waiting for DNS" in nodes.on(nodes.holder(), report), 60, "the report")
     status = nodes.pyinfra("tasks/status.py", *DATA)
@@ -111,7 +111,7 @@ def test_until_dns_points_here_nothing_is_ordered_and_the_status_says_why(ca: Pa
     assert "strict-transport-security" not in fetch_headers(f"https://{NAMES[0]}/").lower()
 
 
-def test_the_first_certificate_covers_both_names(ca: Path) -> None:
+def test_first_acme_certificate_covers_the_server_name_and_its_alias(ca: Path) -> None:
     with Client("https") as client:
         nodes.everywhere(f"sed -i '1i {VIP} {' '.join(NAMES)}' /etc/hosts; sync")
         wait_for_new_chain(ca, "", 90)
@@ -125,20 +125,20 @@ def test_the_first_certificate_covers_both_names(ca: Path) -> None:
     assert (status.code, "certificate for example.org, www.example.org until" in status.text) == (0, True), status.text
 
 
-def test_the_nodes_renew_without_a_failed_request(ca: Path) -> None:
+def test_nodes_renew_the_acme_certificate_without_a_failed_request(ca: Path) -> None:
     with Client("https") as client:
         wait_for_new_chain(ca, fetch_chain(ca, "nodoha"), 150)
     print(f"{client.failed} of {client.asked} requests failed")
     assert (client.failed, count_orders(ca)) == (0, 2)
 
 
-def test_a_rotation_replaces_the_certificate_on_all_nodes(ca: Path) -> None:
+def test_acme_rotation_replaces_the_certificate_on_all_nodes(ca: Path) -> None:
     old = fetch_chain(ca, "nodoha")
     nodes.converge("tasks/rotate.py", "--data", "part=acme", *DATA)
     assert not {fetch_chain(ca, node) for node in nodes.ADDRESSES} & {"", old}
 
 
-def test_after_a_power_cut_during_an_order_the_two_other_nodes_renew(ca: Path) -> None:
+def test_remaining_nodes_renew_the_certificate_after_a_power_cut_during_an_acme_order(ca: Path) -> None:
     active, old, orders = nodes.holder(), fetch_chain(ca, "nodoha"), count_orders(ca)
     with drop_packets("tcp dport 80"):  # the CA's validation hangs, so the order stays open
         nodes.eventually(lambda: count_orders(ca) > orders, 150, "an order begins", 0.1)
@@ -149,7 +149,7 @@ def test_after_a_power_cut_during_an_order_the_two_other_nodes_renew(ca: Path) -
     wait_for_new_chain(ca, old, 60)
 
 
-def test_an_unreachable_ca_is_reported_before_the_certificate_ends(ca: Path) -> None:
+def test_unreachable_acme_ca_is_reported_before_the_certificate_expires(ca: Path) -> None:
     old, state = fetch_chain(ca, "nodoha"), "cat /run/webha-watch/state.json"
     with drop_packets(f"tcp sport {acme.DIRECTORY}"):
         nodes.eventually(lambda: "was not renewed: the CA at" in nodes.on(nodes.holder(), state), 150, "the problem")
@@ -159,7 +159,7 @@ def test_an_unreachable_ca_is_reported_before_the_certificate_ends(ca: Path) -> 
 
 
 @pytest.mark.usefixtures("ca")
-def test_a_second_run_changes_nothing_and_acme_can_be_turned_off() -> None:
+def test_second_acme_deploy_changes_nothing_and_turning_acme_off_removes_its_files() -> None:
     nodes.whole()
     assert nodes.converge("tasks/apache.py", *DATA).converged
     nodes.converge("tasks/apache.py")

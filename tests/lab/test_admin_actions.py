@@ -71,14 +71,14 @@ def moved(name: str, there: str, back: str) -> Iterator[None]:
     ],
     ids=["sshd_config", "ssh.socket"],
 )
-def test_a_changed_ssh_port_stays_reachable(there: str, back: str) -> None:
+def test_firewall_follows_a_changed_ssh_port(there: str, back: str) -> None:
     with moved("nodoha2", there, back):
         eventually(lambda: enters("nodoha2", 2222), 10, "the firewall lets in at port 2222")
     eventually(lambda: enters("nodoha2", 22), 10, "the firewall lets in at port 22 again")
 
 
 @pytest.mark.spoils
-def test_a_node_whose_logs_were_cleaned_serves_after_a_power_cut() -> None:
+def test_deleted_log_directories_are_recreated_after_a_power_cut_or_daemon_crash() -> None:
     on("nodoha3", f"rm -rf {LOGS}; sync")
     lab("cut", "nodoha3")
     lab("boot", "nodoha3")
@@ -87,7 +87,7 @@ def test_a_node_whose_logs_were_cleaned_serves_after_a_power_cut() -> None:
     assert {name: said.count("/var/log") for name, said in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip  # noqa: E501
 
 
-def test_a_port_conflict_is_reported_before_anything_changes() -> None:
+def test_deploy_refuses_a_health_port_that_another_program_listens_on() -> None:
     on("nodoha2", "systemd-run -q -u other python3 -m http.server 8082")
     try:
         for task in ("tasks/guards.py", "tasks/apache.py"):
@@ -99,7 +99,7 @@ def test_a_port_conflict_is_reported_before_anything_changes() -> None:
 
 
 @pytest.mark.spoils
-def test_the_owners_access_rules_stay_in_force(tmp_path: Path) -> None:
+def test_htaccess_deny_rules_and_custom_apache_rules_are_enforced(tmp_path: Path) -> None:
     on(
         "nodoha",
         (
@@ -125,7 +125,7 @@ def test_the_owners_access_rules_stay_in_force(tmp_path: Path) -> None:
     assert get("staff/a.html") == "403"
 
 
-def test_uploads_on_a_local_disk_are_reported() -> None:
+def test_status_reports_an_uploads_directory_symlinked_to_a_local_disk() -> None:
     here = f"cd {DOCROOT}/sites/default"
     on("nodoha", f"{here}; mkdir -p /srv/large; mv files files.was; ln -s /srv/large files")
     try:
@@ -135,7 +135,7 @@ def test_uploads_on_a_local_disk_are_reported() -> None:
 
 
 @pytest.mark.spoils
-def test_a_table_without_a_key_and_its_slow_statement_are_reported() -> None:
+def test_status_reports_a_table_without_a_primary_key_and_its_slow_update() -> None:
     make = "CREATE TABLE old_log (a INT, b VARCHAR(100)); INSERT INTO old_log SELECT seq, MD5(seq) FROM seq_1_to_20000"
     on("nodoha", f"mariadb drupal -e '{make}'")
     (line,) = (one for one in problems("drupal").splitlines() if "old_log" in one)
@@ -146,7 +146,7 @@ def test_a_table_without_a_key_and_its_slow_statement_are_reported() -> None:
 
 
 @pytest.mark.spoils
-def test_keepalived_is_reported_and_its_protocol_can_be_allowed() -> None:
+def test_status_reports_blocked_keepalived_traffic_until_the_firewall_allows_vrrp() -> None:
     """Two that do not hear each other both take the address."""
     for name, priority in (("nodoha2", 100), ("nodoha3", 50)):
         on(name, "apt-get -q update; DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends keepalived", timeout=600)  # fmt: skip  # noqa: E501

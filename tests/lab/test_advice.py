@@ -159,7 +159,7 @@ def wait_until_healthy(file: Path, *options: str) -> None:
 
 
 @pytest.mark.parametrize("group", GROUPS)
-def test_the_advised_command_removes_the_problem(group: str, tmp_path: Path) -> None:
+def test_repair_command_suggested_by_status_fixes_the_reported_problem(group: str, tmp_path: Path) -> None:
     file, done = tmp_path / "report.json", set[str]()
     for fault in GROUPS[group]:
         nodes.on(fault.node, fault.command)
@@ -172,7 +172,7 @@ def test_the_advised_command_removes_the_problem(group: str, tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("daemon", STOPPED_DAEMONS)
-def test_the_next_step_starts_a_stopped_daemon(daemon: str, tmp_path: Path) -> None:
+def test_command_suggested_by_status_starts_a_stopped_daemon(daemon: str, tmp_path: Path) -> None:
     file, fault = tmp_path / "report.json", STOPPED_DAEMONS[daemon]
     nodes.on(fault.node, fault.command)
     diagnosis = read_report(file)["diagnosis"]
@@ -182,21 +182,21 @@ def test_the_next_step_starts_a_stopped_daemon(daemon: str, tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("setting", ["firewall=False", "galera_tls=False", "gluster_tls=False"])
-def test_the_next_step_applies_a_changed_setting_and_its_reversal(setting: str, tmp_path: Path) -> None:
+def test_command_suggested_by_status_applies_a_changed_setting_and_its_reversal(setting: str, tmp_path: Path) -> None:
     file = tmp_path / "report.json"
     for options in (("--data", setting), ()):
         follow_advice(read_report(file, *options)["diagnosis"]["step"], "nodoha", set(), *options)
         wait_until_healthy(file, *options)
 
 
-def test_the_next_step_returns_a_node_from_planned_work(tmp_path: Path) -> None:
+def test_command_suggested_by_status_brings_a_node_back_from_maintenance(tmp_path: Path) -> None:
     file = tmp_path / "report.json"
     nodes.converge("tasks/maintenance.py", "--data", "node=nodoha2")
     follow_advice(read_report(file)["diagnosis"]["step"], "nodoha2", set())
     wait_until_healthy(file)
 
 
-def test_the_next_steps_lead_from_a_new_backup_target_to_a_tested_restore_point(tmp_path: Path) -> None:
+def test_commands_suggested_by_status_lead_from_an_empty_backup_target_to_a_tested_backup(tmp_path: Path) -> None:
     file, done = tmp_path / "report.json", set[str]()
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     while diagnosis := read_report(file, *WITH)["diagnosis"]:

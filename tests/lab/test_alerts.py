@@ -43,7 +43,7 @@ def fault(people: People, what: str, begin: Callable[[], object], end: Callable[
     return str(people.got("url", since)[0]["body"]["text"])
 
 
-def test_each_node_sends_a_test_alert_and_reports_the_response(people: People) -> None:
+def test_alert_task_sends_a_test_alert_from_every_node_and_prints_the_response(people: People) -> None:
     since = time.time()
     said = converge("tasks/alert.py", *SET).text
     assert {one["body"]["node"] for one in people.got("url", since)} == set(ADDRESSES)
@@ -54,7 +54,7 @@ def test_each_node_sends_a_test_alert_and_reports_the_response(people: People) -
     converge("tasks/watch.py", *SET)
 
 
-def test_a_loaded_cluster_sends_no_alert_and_the_checks_are_cheap(people: People) -> None:
+def test_cluster_under_load_sends_no_alert_and_monitoring_uses_under_1_percent_cpu(people: People) -> None:
     since, spent = time.time(), "systemctl show -p CPUUsageNSec --value webha-watch"
     before = everywhere(spent)
     with Client():
@@ -67,14 +67,14 @@ def test_a_loaded_cluster_sends_no_alert_and_the_checks_are_cheap(people: People
     assert max(parts.values()) < ONE_PERCENT
 
 
-def test_a_power_cut_sends_one_alert(people: People) -> None:
+def test_power_cut_of_a_passive_node_sends_one_alert_and_one_recovery_message(people: People) -> None:
     name = next(one for one in ADDRESSES if one != holder())
     text = fault(people, "power cut", lambda: lab("cut", name), lambda: lab("boot", name))
     assert f"{name} is off or not reached" in text
     assert "One more failure ends it." in text
 
 
-def test_another_node_reports_a_power_cut_of_the_active_node(people: People) -> None:
+def test_alert_for_a_power_cut_of_the_active_node_names_the_new_active_node(people: People) -> None:
     name = holder()
     text = fault(people, "power cut of the holder", lambda: lab("cut", name), lambda: lab("boot", name))
     assert f"{name} is off or not reached" in text
@@ -108,7 +108,7 @@ def test_a_full_disk_sends_an_alert(people: People) -> None:
     )
 
 
-def test_the_last_node_sends_an_alert_without_quorum(people: People) -> None:
+def test_last_running_node_sends_an_alert_although_it_has_no_quorum(people: People) -> None:
     last, *others = ADDRESSES
     text = fault(
         people,
@@ -120,7 +120,7 @@ def test_the_last_node_sends_an_alert_without_quorum(people: People) -> None:
     assert f"\n{last}, " in text
 
 
-def test_heartbeats_stop_with_the_last_node(people: People) -> None:
+def test_monitoring_heartbeats_stop_while_all_nodes_are_off_and_resume_after_boot(people: People) -> None:
     for name in ADDRESSES:
         lab("cut", name)
     since = time.time() + 1

@@ -28,7 +28,7 @@ MARKS = dict.fromkeys(ONCE, pytest.mark.any_release) | dict.fromkeys(SELDOM, pyt
 
 
 @pytest.mark.parametrize("what", [pytest.param(one, marks=MARKS.get(one, ())) for one in ATTACKS])
-def test_the_attack_fails(what: str) -> None:
+def test_attack_from_an_untrusted_machine_on_the_cluster_network_fails(what: str) -> None:
     assert ATTACKS[what]() == ""
 
 
@@ -38,7 +38,7 @@ def find_web_leaks() -> dict[str, str]:
     return {what: leak for what, attack in attacks.items() if (leak := attack())}
 
 
-def test_the_owners_location_rule_exposes_nothing(tmp_path: Path) -> None:
+def test_custom_apache_rule_granting_all_access_exposes_no_protected_files(tmp_path: Path) -> None:
     rules = tmp_path / "rules.conf"
     rules.write_text('<Location "/">\nRequire all granted\n</Location>\n')
     try:
@@ -48,7 +48,7 @@ def test_the_owners_location_rule_exposes_nothing(tmp_path: Path) -> None:
         converge("tasks/apache.py")
 
 
-def test_mod_php_exposes_nothing() -> None:
+def test_switching_to_mod_php_exposes_no_protected_files() -> None:
     try:
         converge("tasks/apache.py", "--data", "php_handler=mod_php")
         assert find_web_leaks() == {}

@@ -51,7 +51,7 @@ def right(name: str, found: dict[str, Any]) -> bool:
 
 
 @pytest.mark.parametrize("name", MISHAPS)
-def test_the_failure_is_reported_and_nothing_is_lost(name: str) -> None:
+def test_fault_during_backup_or_restore_loses_no_data_and_the_next_attempt_succeeds(name: str) -> None:
     found = tried(name)
     assert re.search(SAID[name], found["said"]), found
     assert right(name, found), found

@@ -26,7 +26,7 @@ def _a_point() -> None:
         converge("tasks/backup.py", *WITH)
 
 
-def test_concurrent_writes_are_saved_completely_or_not_at_all() -> None:
+def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> None:
     """A row's file and a file's row: of rows that come and go twenty times a second, two points."""
     begin()  # without a drill of another test's
     everywhere("chmod 770 /run/webha")  # as MariaDB makes it in a boot before restore points were turned on
@@ -57,7 +57,7 @@ def test_a_backup_runs_on_a_passive_node_and_is_incremental() -> None:
 
 
 @pytest.mark.usefixtures("_a_point")
-def test_a_drill_confirms_that_the_point_restores() -> None:
+def test_restore_drill_verifies_the_backup_and_cleans_up_afterwards() -> None:
     run = converge("tasks/drill.py", *WITH)
     assert re.search(r"the restore point [0-9a-f]{8,} works: \d+ files, \d+ rows in \d+ tables", run.text)
     known = status()
@@ -71,7 +71,7 @@ def test_the_backup_and_drill_timers_are_enabled() -> None:
     assert converge("tasks/backups.py", *WITH).converged
 
 
-def test_a_table_and_a_file_are_restored() -> None:
+def test_single_table_and_single_directory_can_be_restored_from_a_backup() -> None:
     before = on("nodoha", f"mariadb -N -B drupal -e 'SELECT name FROM saving ORDER BY 1'; ls {FOLDER}")
     made = point(converge("tasks/backup.py", *WITH))
     on("nodoha", f"mariadb drupal -e 'DROP TABLE saving'; rm -r {FOLDER}")
@@ -85,7 +85,7 @@ def test_a_table_and_a_file_are_restored() -> None:
 
 
 @pytest.mark.core
-def test_a_full_restore_saves_the_current_state_first() -> None:
+def test_full_restore_first_backs_up_the_current_state_and_then_restores_files_and_tables() -> None:
     made = point(converge("tasks/backup.py", *WITH))
     code = on(
         "nodoha", f"cd {DOCROOT}; find . -path './.webha-*' -prune -o -type f -print0 | sort -z | xargs -0 sha256sum"
@@ -112,7 +112,7 @@ def test_a_full_restore_saves_the_current_state_first() -> None:
     assert "<title>" in page()
 
 
-def test_a_flipped_byte_is_found() -> None:
+def test_restore_drill_detects_one_corrupted_byte_in_the_backup_repository() -> None:
     converge("tasks/backup.py", *WITH)
     pack = on("nodoha", f"find {TARGET}/data -type f -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2")
     flip = (
@@ -128,7 +128,7 @@ def test_a_flipped_byte_is_found() -> None:
 
 
 @pytest.mark.usefixtures("_a_point")
-def test_a_wrong_password_and_a_missing_target_are_reported() -> None:
+def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -> None:
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
     said = refused("tasks/backup.py", *WITH)
     assert "has no repository: is the disk or share mounted?" in said

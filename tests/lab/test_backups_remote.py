@@ -35,7 +35,7 @@ def far() -> Iterator[tuple[str, ...]]:
     on("nodoha3", f"userdel keeper; rm -rf {home}")
 
 
-def test_another_machine_is_reached_by_ssh_and_a_second_password_opens_it(far: tuple[str, ...]) -> None:
+def test_sftp_backup_checks_ssh_keys_and_can_be_opened_with_the_second_password(far: tuple[str, ...]) -> None:
     data = (*far, "--data", "backup_second_password=True")
     assert "does not accept the cluster's key" in refused("tasks/backup.py", *data)
     public = (ROOT / "secrets/backup_ssh_key.pub").read_text().strip()
@@ -83,7 +83,7 @@ def bucket(tmp_path: Path) -> Iterator[tuple[str, ...]]:
 
 
 @pytest.mark.long
-def test_restore_points_can_be_stored_in_s3(bucket: tuple[str, ...]) -> None:
+def test_backup_drill_and_restore_work_with_an_s3_bucket(bucket: tuple[str, ...]) -> None:
     point(converge("tasks/backup.py", *bucket))
     converge("tasks/drill.py", *bucket)
     assert status(bucket)["healthy"]

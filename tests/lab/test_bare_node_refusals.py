@@ -23,14 +23,14 @@ def untouched() -> object:
 
 @pytest.mark.usefixtures("untouched")
 class TestDeployRefuses:
-    def test_an_unreachable_node_is_refused(self) -> None:
+    def test_deploy_changes_nothing_if_a_node_is_unreachable(self) -> None:
         lab("isolate", "nodoha3")
         try:
             assert "nodoha3" in refused("deploy.py")
         finally:
             lab("rejoin", "nodoha3")
 
-    def test_a_rejected_ssh_key_is_reported(self, tmp_path: Path) -> None:
+    def test_deploy_reports_a_rejected_ssh_key_and_changes_nothing(self, tmp_path: Path) -> None:
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(tmp_path / "key")], check=True)
         run = subprocess.run(
             ["script/lab", "run", "env", f"WEBHA_SSH_KEY={tmp_path}/key", "pyinfra", "inventory.py", "deploy.py", "-y"],
@@ -39,5 +39,5 @@ class TestDeployRefuses:
         assert run.returncode == 1
         assert "Authentication" in run.stderr
 
-    def test_a_virtual_ip_in_use_is_refused(self) -> None:
+    def test_deploy_refuses_a_virtual_ip_that_is_already_in_use(self) -> None:
         assert "vip 10.0.0.1 is already used by" in refused("deploy.py", "--data", "vip=10.0.0.1")

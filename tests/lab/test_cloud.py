@@ -31,7 +31,7 @@ def nothing_of_ours() -> None:
         converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
 
 
-def test_without_a_cloud_the_step_is_skipped_and_says_so() -> None:
+def test_openstack_step_is_skipped_with_a_notice_if_no_cloud_is_configured() -> None:
     run = converge("tasks/cloud.py")
     assert run.json is not None
     assert run.json["results"]["totals"]["hosts"] == 0
@@ -39,7 +39,7 @@ def test_without_a_cloud_the_step_is_skipped_and_says_so() -> None:
 
 
 @pytest.mark.usefixtures("nothing_of_ours")
-def test_dry_shows_what_would_change_and_changes_nothing() -> None:
+def test_openstack_dry_run_lists_planned_changes_and_changes_nothing() -> None:
     before = everything("lab")
     run = pyinfra("tasks/cloud.py", "--dry", *ON)
     assert run.code == 0
@@ -50,7 +50,7 @@ def test_dry_shows_what_would_change_and_changes_nothing() -> None:
 
 @pytest.mark.core
 @pytest.mark.usefixtures("nothing_of_ours")
-def test_from_nothing_to_an_associated_floating_ip_and_then_nothing_more() -> None:
+def test_first_openstack_run_associates_the_floating_ip_and_a_second_run_changes_nothing() -> None:
     assert VIP not in ports()
     first = converge("tasks/cloud.py", *ON)
     assert set(first.changed) == {PORT, PAIRS, FLOATING}
@@ -66,7 +66,7 @@ def test_from_nothing_to_an_associated_floating_ip_and_then_nothing_more() -> No
 
 
 @pytest.mark.usefixtures("associated")
-def test_the_step_asks_little_when_nothing_is_to_do() -> None:
+def test_openstack_step_is_fast_when_nothing_needs_changing() -> None:
     """The best of three, beside the best of the same step without a cloud."""
 
     def seconds(*data: str) -> float:
@@ -78,7 +78,7 @@ def test_the_step_asks_little_when_nothing_is_to_do() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_the_fact_shows_in_pyinfra() -> None:
+def test_pyinfra_fact_command_shows_the_openstack_port_of_the_virtual_ip() -> None:
     shown = lab(
         "run", "sh", "-c",
         (
@@ -90,7 +90,7 @@ def test_the_fact_shows_in_pyinfra() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_manual_removals_are_repaired_and_manual_additions_stay() -> None:
+def test_openstack_step_repairs_manual_removals_and_keeps_manually_added_address_pairs() -> None:
     here = ports()
     own = [{"ip_address": "10.0.0.77"}]
     ask(f"n.update_port({here['10.0.0.134']['id']!r}, allowed_address_pairs={own}).id")
@@ -104,7 +104,7 @@ def test_manual_removals_are_repaired_and_manual_additions_stay() -> None:
 
 
 @pytest.mark.long
-def test_an_unbound_port_at_the_address_is_adopted_and_left_as_it_is() -> None:
+def test_existing_unbound_neutron_port_with_the_virtual_ip_is_reused_unchanged() -> None:
     foreign("10.0.0.67", bound=False)
     before = ports()["10.0.0.67"]
     data = (*ON, "--data", "vip=10.0.0.67")
@@ -120,7 +120,7 @@ def test_an_unbound_port_at_the_address_is_adopted_and_left_as_it_is() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_a_floating_ip_in_use_is_taken_over_if_allowed() -> None:
+def test_floating_ip_in_use_is_reassigned_when_takeover_is_enabled() -> None:
     elsewhere = ports()["10.0.0.135"]["id"]
     ask(f"[n.update_ip(f.id, port_id={elsewhere!r}).id for f in n.ips() if f.floating_ip_address == {FLOATING_IP!r}]")
     assert floating()[FLOATING_IP] == "10.0.0.135"
@@ -129,7 +129,7 @@ def test_a_floating_ip_in_use_is_taken_over_if_allowed() -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_the_security_group_opens_the_listed_ports_and_keeps_other_groups() -> None:
+def test_openstack_security_group_opens_only_web_ports_publicly_and_keeps_other_groups() -> None:
     data = (*ON, "--data", "openstack_security_group=webha")
     before = {address: set(port["groups"]) for address, port in ports().items()}
     converge("tasks/cloud.py", *data)
@@ -148,7 +148,7 @@ def test_the_security_group_opens_the_listed_ports_and_keeps_other_groups() -> N
 
 @pytest.mark.usefixtures("associated")
 @pytest.mark.long
-def test_a_run_against_another_cloud_leaves_this_one_unchanged() -> None:
+def test_deploying_to_one_openstack_cloud_leaves_another_cloud_unchanged() -> None:
     before = everything("lab")
     inventory = everything("lab-other")
     converge("tasks/cloud.py", *OTHER)
@@ -160,7 +160,7 @@ def test_a_run_against_another_cloud_leaves_this_one_unchanged() -> None:
     assert everything("lab-other") == inventory
 
 
-def test_reset_removes_only_managed_resources() -> None:
+def test_reset_removes_only_the_openstack_resources_that_the_deploy_created() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
     before = everything("lab")
     converge("tasks/cloud.py", *ON, "--data", "openstack_security_group=webha")
@@ -182,7 +182,7 @@ def _have(address: str, pairs: list[str], tagged: bool) -> None:
 
 
 @pytest.mark.usefixtures("associated")
-def test_an_old_managed_range_becomes_an_address_and_unmanaged_ranges_stay() -> None:
+def test_managed_cidr_address_pair_becomes_a_plain_ip_and_unmanaged_pairs_are_kept() -> None:
     """Neutron's OVN driver knows the virtual IP's port by the plain address alone."""
     first, second, third = ADDRESSES.values()
     try:

@@ -20,7 +20,7 @@ pytestmark = [
 ]
 
 
-def test_the_page_is_served_at_the_floating_ip() -> None:
+def test_site_is_served_at_the_openstack_floating_ip_after_a_deploy() -> None:
     converge("deploy.py", *ON)
     lab("forward")
     fetched = subprocess.run(
@@ -32,7 +32,7 @@ def test_the_page_is_served_at_the_floating_ip() -> None:
     assert f"{FLOATING_IP} {VIP}" in listed
 
 
-def test_a_lab_reset_replaces_the_cloud(machines: Machines) -> None:
+def test_lab_reset_also_replaces_the_openstack_container(machines: Machines) -> None:
     read_boot_id = "cat /proc/sys/kernel/random/boot_id"
     boot_id = on("cloud", read_boot_id)
     machines.now = None

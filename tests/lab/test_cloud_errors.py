@@ -23,7 +23,7 @@ def clouds() -> Iterator[Path]:
     given.write_text(before)
 
 
-def test_a_wrong_password_is_reported_and_never_shown(clouds: Path) -> None:
+def test_wrong_openstack_password_is_reported_but_never_printed(clouds: Path) -> None:
     line = next(line for line in clouds.read_text().splitlines() if line.startswith("  lab:"))
     clouds.write_text(f"{clouds.read_text()}{line.replace('  lab:', '  wrong:').replace(PASSWORD, 'not-it')}\n")
     text = refused("tasks/cloud.py", "--data", "openstack_cloud=wrong", "-vvv", "--debug")
@@ -63,7 +63,7 @@ def test_a_router_without_a_gateway_is_reported_with_openstacks_message() -> Non
 
 @pytest.mark.usefixtures("associated")
 @pytest.mark.long
-def test_the_api_stopped_half_way_and_started_again_loses_nothing() -> None:
+def test_openstack_step_fails_when_neutron_stops_midway_and_the_next_run_completes_it() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
     run = start("tasks/cloud.py", *ON, "-y")
     nodes.eventually(lambda: VIP in ports(), 30, "the port is there", pause=0)

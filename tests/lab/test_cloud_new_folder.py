@@ -33,7 +33,9 @@ def run_pyinfra(folder: Path, *arguments: str) -> str:
     return f"{result.stdout}{result.stderr}exit code {result.returncode}"
 
 
-def test_the_page_answers_at_an_allocated_floating_ip(machines: Machines, tmp_path: Path) -> None:
+def test_deploy_from_a_new_project_folder_allocates_a_floating_ip_that_serves_the_site(
+    machines: Machines, tmp_path: Path
+) -> None:
     nodes.lab("up", "--cloud", timeout=900)
     tenant.ask("[n.delete_ip(ip.id) for ip in n.ips()]")
     create_project_folder(tmp_path)

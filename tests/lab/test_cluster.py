@@ -24,7 +24,7 @@ def managed() -> Iterator[str]:
     whole()
 
 
-def test_a_restart_of_networkd_leaves_the_virtual_ip_where_it_is(managed: str) -> None:
+def test_restarting_systemd_networkd_keeps_the_virtual_ip_and_fails_no_request(managed: str) -> None:
     """As each update of systemd does it.
 
     Debian 13 takes the address off without what the deploy places; 12 does not in a container.
@@ -39,7 +39,7 @@ def test_a_restart_of_networkd_leaves_the_virtual_ip_where_it_is(managed: str) -
     assert converge("tasks/vip.py").converged
 
 
-def test_the_active_node_uses_its_own_source_address_after_losing_it() -> None:
+def test_virtual_ip_does_not_become_the_source_address_when_the_node_address_is_readded() -> None:
     name = holder()
     own = f"{ADDRESSES[name]}/24 dev eth0"
     other = next(address for one, address in ADDRESSES.items() if one != name)
@@ -73,7 +73,7 @@ def test_apache_keeps_running_when_its_node_leaves_the_cluster() -> None:
     assert everywhere(apache) == before
 
 
-def test_a_change_of_the_configuration_passes_while_the_status_changes_all_the_time() -> None:
+def test_pacemaker_property_change_succeeds_while_node_attributes_change_constantly() -> None:
     on("nodoha", "crm_attribute --type crm_config --name cluster-recheck-interval --update 61s")
     attribute = "attrd_updater -n webha-test"
     on(
@@ -90,7 +90,7 @@ def test_a_change_of_the_configuration_passes_while_the_status_changes_all_the_t
     assert list(changed) == ["Cluster: Pacemaker properties"]
 
 
-def test_different_releases_are_refused_unless_an_upgrade_is_recorded() -> None:
+def test_mixed_debian_releases_are_refused_unless_an_upgrade_is_in_progress() -> None:
     release, note = "/etc/os-release", "/var/lib/webha/upgrade"
     other = "s/VERSION_ID=.*/VERSION_ID=\"'$((25 - $(. /etc/os-release; echo $VERSION_ID)))'\"/"
     on("nodoha2", f"cp {release} /run/os-release; sed -i '{other}' /run/os-release; ln -sf /run/os-release {release}")
@@ -105,7 +105,7 @@ def test_different_releases_are_refused_unless_an_upgrade_is_recorded() -> None:
 
 @pytest.mark.needs("bare")
 @pytest.mark.spoils
-def test_a_one_node_cluster_with_an_unmanaged_resource_is_refused() -> None:
+def test_deploy_refuses_a_node_whose_existing_pacemaker_has_unmanaged_resources() -> None:
     """However its attributes are ordered: Pacemaker keeps them as they came."""
     install = "apt-get -q update && apt-get -q -y install --no-install-recommends pacemaker pacemaker-cli-utils"
     on("nodoha2", install)

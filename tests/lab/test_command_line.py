@@ -57,7 +57,9 @@ def install_package(source: str, directory: Path) -> Installation:
 
 
 @pytest.mark.parametrize("source", ["wheel", "git"])
-def test_init_deploy_update_backup_and_restore(source: str, tmp_path: Path, machines: Machines) -> None:
+def test_installed_webha_command_can_init_deploy_update_back_up_and_restore(
+    source: str, tmp_path: Path, machines: Machines
+) -> None:
     machines.now = None  # this cluster has other secrets than the tests' own
     webha = install_package(source, tmp_path)
     nodes = [word for name, address in ADDRESSES.items() for word in ("--node", f"{name}={address}")]

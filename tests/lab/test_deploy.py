@@ -34,17 +34,17 @@ UNITS = (
 
 @pytest.mark.core
 class TestEveryNode:
-    def test_runs_its_units_and_starts_them_at_boot(self, node: Host) -> None:
+    def test_all_cluster_systemd_units_are_active_and_enabled_at_boot(self, node: Host) -> None:
         units = " ".join(UNITS)
         assert node.check_output(f"systemctl is-active {units}").split() == ["active"] * len(UNITS)
         assert node.check_output(f"systemctl is-enabled {units}").split() == ["enabled"] * len(UNITS)
 
-    def test_leaves_apache_to_pacemaker(self, node: Host) -> None:
+    def test_apache_is_run_by_pacemaker_and_not_by_its_systemd_unit(self, node: Host) -> None:
         shown = node.check_output("systemctl show -p Type,ActiveState,SubState apache2.service").splitlines()
         assert set(shown) == {"Type=oneshot", "ActiveState=active", "SubState=exited"}
         assert "pacemaker.service" in node.check_output("cat /proc/$(cat /run/apache2/apache2.pid)/cgroup")
 
-    def test_is_a_synced_member_of_three(self, node: Host) -> None:
+    def test_node_is_a_synced_member_of_a_three_node_galera_cluster(self, node: Host) -> None:
         rows = dict(
             line.split("\t")
             for line in node.check_output("mariadb -NBe \"SHOW STATUS LIKE 'wsrep_%'\"").splitlines()
@@ -54,30 +54,30 @@ class TestEveryNode:
         assert rows["wsrep_local_state_comment"] == "Synced"
         assert rows["wsrep_cluster_status"] == "Primary"
 
-    def test_sees_three_nodes_online(self, node: Host) -> None:
+    def test_pacemaker_shows_all_three_nodes_online(self, node: Host) -> None:
         assert "Online: [ nodoha nodoha2 nodoha3 ]" in node.check_output("crm_mon -1")
 
-    def test_has_the_volume_at_the_docroot_through_the_client(self, node: Host) -> None:
+    def test_replicated_gluster_volume_is_fuse_mounted_at_the_docroot(self, node: Host) -> None:
         mount = node.mount_point(DOCROOT)
         assert mount.exists
         assert mount.filesystem == "fuse.glusterfs"
         assert "Number of Bricks: 1 x 3 = 3" in node.check_output("gluster volume info fs_ha")
 
-    def test_cannot_write_under_the_mount(self, node: Host) -> None:
+    def test_docroot_mount_point_is_not_writable_while_the_volume_is_unmounted(self, node: Host) -> None:
         tried = node.run(f"unshare -m sh -c 'mount --make-rprivate / && umount {DOCROOT} && touch {DOCROOT}/stray'")
         assert tried.rc != 0
         assert "not permitted" in tried.stderr
 
-    def test_knows_every_node_by_its_cluster_address(self, node: Host) -> None:
+    def test_every_node_name_resolves_to_its_cluster_address(self, node: Host) -> None:
         for name, address in ADDRESSES.items():
             assert node.check_output(f"getent ahostsv4 {name} | cut -d' ' -f1 | sort -u") == address
 
-    def test_encrypts_the_ring_with_one_key_for_root_only(self, node: Host) -> None:
+    def test_corosync_traffic_is_encrypted_with_a_key_that_only_root_can_read(self, node: Host) -> None:
         key = node.file("/etc/corosync/authkey")
         assert (key.mode, key.user, key.size) == (0o400, "root", 256)
         assert "crypto_cipher: aes256" in node.file("/etc/corosync/corosync.conf").content_string
 
-    def test_has_code_that_the_web_server_cannot_write(self, node: Host) -> None:
+    def test_web_server_user_can_write_uploads_but_not_code_or_settings(self, node: Host) -> None:
         def as_www_data(command: str) -> int:
             return int(node.run(f"runuser -u www-data -- {command}").rc)
 
@@ -89,7 +89,7 @@ class TestEveryNode:
         settings = node.file(f"{DOCROOT}/sites/default/settings.php")
         assert (settings.mode, settings.user, settings.group) == (0o440, "root", "www-data")
 
-    def test_says_that_it_is_ready_to_the_cluster_only(self, node: Host) -> None:
+    def test_readiness_endpoint_answers_on_localhost_but_not_on_the_virtual_ip(self, node: Host) -> None:
         assert node.check_output("curl -s http://127.0.0.1:8081/") == "ready"
         assert "Apache Server Status" in node.check_output("curl -s http://127.0.0.1:8081/server-status")
         assert node.run(f"curl -s -m 3 http://{VIP}:8081/").rc != 0
@@ -97,18 +97,18 @@ class TestEveryNode:
         ready = "attrd_updater -n webha-ready -Q"
         eventually(lambda: node.check_output(ready).endswith('value="1000"'), 90, "fully ready")
 
-    def test_has_all_bricks_online_and_nothing_to_heal(self, node: Host) -> None:
+    def test_all_three_gluster_bricks_have_no_pending_heals(self, node: Host) -> None:
         healed = "gluster volume heal fs_ha info | grep -c 'Number of entries: 0' || true"
         eventually(lambda: node.check_output(healed) == "3", 90, "three bricks with nothing to heal")
 
 
 @pytest.mark.core
 class TestTheCluster:
-    def test_serves_the_page_at_the_vip(self) -> None:
+    def test_site_is_served_at_the_virtual_ip(self) -> None:
         assert "<title>" in page()
         assert "Servidor Web HA" in page()
 
-    def test_serves_no_settings_and_no_hidden_files(self, first: Host) -> None:
+    def test_apache_serves_neither_settings_nor_hidden_files(self, first: Host) -> None:
         for path in (
             "sites/default/settings.php",
             ".webha-release",
@@ -118,7 +118,7 @@ class TestTheCluster:
             status = first.check_output(f"curl -s -o /dev/null -w '%{{http_code}}' http://{VIP}/{path}")
             assert status in ("403", "404"), f"{path}: {status}"
 
-    def test_replicates_a_row(self, first: Host) -> None:
+    def test_database_row_is_replicated_to_another_node(self, first: Host) -> None:
         first.check_output(
             "mariadb -e 'CREATE TABLE drupal.webha_probe (n INT PRIMARY KEY); "
             "INSERT INTO drupal.webha_probe VALUES (42)'"
@@ -130,7 +130,7 @@ class TestTheCluster:
         finally:
             first.check_output("mariadb -e 'DROP TABLE drupal.webha_probe'")
 
-    def test_replicates_a_file(self, first: Host) -> None:
+    def test_uploaded_file_is_replicated_to_the_other_nodes(self, first: Host) -> None:
         first.check_output(f"echo written > {DOCROOT}/sites/default/files/probe.txt")
         try:
             assert on("nodoha2", f"cat {DOCROOT}/sites/default/files/probe.txt") == "written"
@@ -138,7 +138,7 @@ class TestTheCluster:
         finally:
             first.check_output(f"rm {DOCROOT}/sites/default/files/probe.txt")
 
-    def test_finds_what_it_has_just_written_after_the_kernel_forgot_its_name(self, first: Host) -> None:
+    def test_new_file_on_gluster_is_readable_after_the_kernel_drops_its_dentry_cache(self, first: Host) -> None:
         """A remount makes the kernel forget the names of one file system, as it does when memory is short."""
         folder = f"{DOCROOT}/sites/default/files/forgotten"
         write = f"mkdir {folder} && cd {folder} && echo written > photo.jpg"
@@ -148,7 +148,7 @@ class TestTheCluster:
         finally:
             on("nodoha2", f"rm -rf {folder}")
 
-    def test_runs_cron_on_the_holder_of_the_vip_only(self) -> None:
+    def test_site_cron_runs_only_on_the_node_with_the_virtual_ip(self) -> None:
         holder = {name: bool(text) for name, text in everywhere(f"ip -4 -o a | grep -F ' {VIP}/' || true").items()}
         assert sorted(holder.values()) == [False, False, True]
         for name, holds in holder.items():
@@ -157,7 +157,7 @@ class TestTheCluster:
             assert result == ("success" if holds else "exec-condition"), name
 
     @pytest.mark.any_release
-    def test_keeps_its_secrets(self) -> None:
+    def test_secrets_appear_in_no_world_readable_file_journal_or_debug_output(self) -> None:
         folder = nodes.ROOT / "secrets"
         assert folder.stat().st_mode & 0o777 == 0o700
         words = {}
@@ -182,18 +182,18 @@ class TestTheCluster:
 
 class TestAnotherRun:
     @pytest.mark.core
-    def test_of_the_whole_changes_nothing(self) -> None:
+    def test_second_full_deploy_changes_nothing(self) -> None:
         run = converge("deploy.py")
         assert run.converged, run.changed
 
     @pytest.mark.long
     @pytest.mark.parametrize("step", STEPS)
-    def test_of_each_step_alone_changes_nothing(self, step: str) -> None:
+    def test_rerunning_a_single_deploy_step_changes_nothing(self, step: str) -> None:
         run = converge(f"tasks/{step}.py")
         assert run.converged, run.changed
 
     @pytest.mark.long
-    def test_that_is_dry_writes_nothing(self) -> None:
+    def test_dry_run_shows_planned_changes_but_writes_nothing_to_the_nodes(self) -> None:
         look = (
             "cibadmin -Q -A //configuration; cat /var/lib/mysql/grastate.dat; gluster volume info; gluster peer "
             "status; find /etc /usr/local /var/spool /gluster/index.php /gluster/sites/default -xdev -printf '%p %T@ "
@@ -217,7 +217,7 @@ class TestOneDatum:
     """Each is set, seen in force, and set back; nothing but what depends on it changes."""
 
     @pytest.mark.long
-    def test_the_token_reloads_corosync(self) -> None:
+    def test_changing_the_corosync_token_timeout_reloads_corosync_without_a_restart(self) -> None:
         pids = everywhere("pidof corosync pacemakerd")
         setting = ("--data", "corosync_token=3500")
         run = converge("tasks/cluster.py", *setting)
@@ -238,7 +238,7 @@ class TestOneDatum:
         converge("tasks/cluster.py")
         converge("tasks/vip.py")
 
-    def test_a_site_setting_reloads_apache_on_every_node(self) -> None:
+    def test_changing_the_server_name_reloads_apache_on_every_node(self) -> None:
         setting = ("--data", "server_name=www.example.org")
         run = converge("tasks/apache.py", *setting)
         assert set(run.changed) == {
@@ -254,7 +254,7 @@ class TestOneDatum:
         assert converge("tasks/apache.py").converged
 
     @pytest.mark.long
-    def test_the_vip_moves_the_address(self) -> None:
+    def test_changing_the_vip_setting_serves_the_site_at_the_new_address(self) -> None:
         converge("tasks/firewall.py", "--data", "vip=10.0.0.251")
         run = converge("tasks/vip.py", "--data", "vip=10.0.0.251")
         assert run.changed["VIP: resources and constraints"] == ["nodoha"]
@@ -265,7 +265,7 @@ class TestOneDatum:
         assert "<title>" in page()
 
     @pytest.mark.long
-    def test_a_galera_setting_restarts_one_node_after_the_other(self) -> None:
+    def test_changed_galera_setting_takes_effect_on_every_node(self) -> None:
         run = converge("tasks/galera.py", "--data", "wsrep_slave_threads=3")
         assert set(run.changed) == {
             "Galera: MariaDB accepts its configuration",
@@ -276,7 +276,7 @@ class TestOneDatum:
         converge("tasks/galera.py")
         assert converge("tasks/galera.py").converged
 
-    def test_an_administrators_own_settings_stay(self, first: Host) -> None:
+    def test_deploy_keeps_manually_added_pacemaker_resources_and_attributes(self, first: Host) -> None:
         first.check_output("crm_resource -r WebServer --meta -p target-role -v Started")
         first.check_output("crm configure primitive theirs ocf:pacemaker:Dummy op monitor interval=30s timeout=20s")
         try:

@@ -34,7 +34,7 @@ def in_the_end_all_is_whole() -> None:
     whole(180)
 
 
-def test_the_page_is_served_while_pacemaker_and_corosync_are_stopped_and_started_everywhere() -> None:
+def test_site_stays_up_while_pacemaker_and_corosync_restart_everywhere_in_maintenance_mode() -> None:
     here = holder()
     maintenance(here, "true")
     with Client() as client:
@@ -54,7 +54,7 @@ def test_the_page_is_served_while_pacemaker_and_corosync_are_stopped_and_started
     assert "connections to it destroyed" not in "".join(told.values()), told
 
 
-def test_a_corosync_that_is_killed_is_no_detach() -> None:
+def test_node_releases_the_virtual_ip_if_corosync_is_killed_in_maintenance_mode() -> None:
     here = holder()
     maintenance(here, "true")
     on(here, "systemctl mask -q --runtime corosync; systemctl kill -s KILL pacemaker; pkill -9 -x corosync")
@@ -64,7 +64,7 @@ def test_a_corosync_that_is_killed_is_no_detach() -> None:
         on(here, "systemctl unmask -q --runtime corosync; systemctl stop pacemaker; systemctl start corosync pacemaker")
 
 
-def test_a_detached_holder_lets_go_when_another_node_takes_the_address() -> None:
+def test_node_with_pacemaker_stopped_releases_the_virtual_ip_when_another_node_takes_it() -> None:
     here = holder()
     other = next(name for name in ADDRESSES if name != here)
     maintenance(other, "true")

@@ -9,7 +9,9 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any
 _a_share = pytest.fixture(scope="module", autouse=True)(share)
 
 
-def test_three_bare_machines_have_the_site_again(suite: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_site_is_restored_onto_three_bare_machines_with_only_the_backup_and_its_password(
+    suite: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     on("nodoha", f"{DRUPAL} 'CREATE OR REPLACE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
     title = page().split("served by")[0]
     converge("tasks/backup.py", *WITH)

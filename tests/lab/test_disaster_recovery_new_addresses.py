@@ -32,7 +32,7 @@ def moved() -> None:
         )
 
 
-def test_other_machines_have_the_site_as_it_was_the_second_before(
+def test_point_in_time_restore_works_on_new_machines_with_different_names_and_addresses(
     archive: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     lab("reset")

@@ -15,7 +15,7 @@ _GALERA_SIZE = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_cluster_size'\" | cut -f2
 
 
 @pytest.mark.any_release
-def test_the_guard_reports_a_removed_address_and_pacemaker_restores_it_on_the_same_node() -> None:
+def test_manually_removed_virtual_ip_is_logged_and_restored_on_the_same_node() -> None:
     active = find_nodes()[0]
     cursor = on(active, "journalctl -n 0 --show-cursor -q").rpartition(" ")[2]
     on(active, f"ip address flush to {VIP}/32 dev eth0")
@@ -26,7 +26,7 @@ def test_the_guard_reports_a_removed_address_and_pacemaker_restores_it_on_the_sa
 
 
 @pytest.mark.any_release
-def test_a_client_that_was_given_a_dead_port_finds_the_restarted_brick_without_a_restart() -> None:
+def test_gluster_client_reconnects_to_a_brick_that_restarted_on_another_port() -> None:
     active, passive = find_nodes()
     port, clients = on(passive, _BRICK_PORT), on(active, CLIENT_PIDS)
     # The clients learn the port from glusterd, but cannot connect to it before the brick has left it.
@@ -57,7 +57,9 @@ def nodes() -> Iterator[tuple[str, str, str]]:
     whole(300)
 
 
-def test_eviction_is_refused_while_a_remaining_copy_is_not_current(nodes: tuple[str, str, str]) -> None:
+def test_evicting_a_node_is_refused_while_mariadb_on_a_remaining_node_is_not_synced(
+    nodes: tuple[str, str, str],
+) -> None:
     _, slow, third = nodes
     on(third, "systemctl stop mariadb")
     try:
@@ -70,7 +72,7 @@ def test_eviction_is_refused_while_a_remaining_copy_is_not_current(nodes: tuple[
         on(third, "systemctl start mariadb")
 
 
-def test_an_evicted_node_is_out_of_the_way_until_it_is_brought_back(nodes: tuple[str, str, str]) -> None:
+def test_evicted_node_leaves_galera_shows_in_status_and_blocks_a_second_eviction(nodes: tuple[str, str, str]) -> None:
     active, slow, third = nodes
     converge("tasks/evict.py", "--data", f"node={slow}")
     assert on(active, _GALERA_SIZE) == "2"

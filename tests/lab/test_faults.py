@@ -48,7 +48,7 @@ def struck(name: str, site: Site, failover: str) -> dict[str, Any]:
 
 @pytest.mark.core
 @pytest.mark.any_release
-def test_the_node_that_serves_loses_power_and_a_client_is_served_before_it_is_back(site: Site) -> None:
+def test_site_is_served_again_before_the_powered_off_active_node_returns(site: Site) -> None:
     seen = struck(POWER_CUT, site, "document")
     assert seen["gap_s"] < seen["mended_after_s"]
 
@@ -61,7 +61,7 @@ def fast() -> Run:
 
 @pytest.mark.spoils
 @pytest.mark.any_release
-def test_failover_changes_the_timers_and_nothing_else(fast: Run) -> None:
+def test_switching_to_the_fast_failover_profile_changes_only_the_cluster_timers(fast: Run) -> None:
     assert "Gluster: replicated volume" in fast.changed
     assert not any(name.startswith(("Hosts", "Apache", "Drupal")) for name in fast.changed), fast.changed
     assert set(everywhere("corosync-cmapctl -g runtime.config.totem.consensus").values()) == {
@@ -76,7 +76,7 @@ def test_failover_changes_the_timers_and_nothing_else(fast: Run) -> None:
 @pytest.mark.long
 @pytest.mark.usefixtures("fast")
 @pytest.mark.parametrize("name", SHORT)
-def test_a_client_waits_no_longer_than_stated_and_loses_nothing(name: str, site: Site) -> None:
+def test_outage_after_a_fault_stays_within_the_documented_limit_and_loses_no_write(name: str, site: Site) -> None:
     bound = FAULTS[name].bound
     assert bound is not None
     seen = struck(name, site, "fast")

@@ -34,7 +34,7 @@ def find_active_node(names: list[str]) -> str | None:
     return next((name for name in names if nodes.on(name, f"ip -o address show to {nodes.VIP}/32")), None)
 
 
-def test_a_second_run_changes_nothing_and_the_password_is_only_in_files_of_root() -> None:
+def test_second_fencing_deploy_changes_nothing_and_only_root_can_read_the_ipmi_password() -> None:
     run = nodes.converge("deploy.py")
     assert (run.converged, "at risk" in run.text) == (True, False)
     assert nodes.pyinfra("tasks/status.py").code == 0
@@ -43,7 +43,7 @@ def test_a_second_run_changes_nothing_and_the_password_is_only_in_files_of_root(
     assert set(nodes.everywhere(search).values()) == {"700 1 root"}
 
 
-def test_the_agents_accept_the_documented_examples_and_try_to_connect() -> None:
+def test_fence_agents_accept_the_documented_example_options_and_try_to_connect() -> None:
     node = "nodoha3"
     debian = int(nodes.on(node, ". /etc/os-release; echo $VERSION_ID"))
     closed_port = {"ip": "127.0.0.1", "ipport": "1"}
@@ -63,7 +63,7 @@ def test_the_agents_accept_the_documented_examples_and_try_to_connect() -> None:
         assert "unknown option" not in output
 
 
-def test_a_reboot_fences_nobody() -> None:
+def test_clean_reboot_of_the_active_node_triggers_no_fencing() -> None:
     active = nodes.holder()
     boot_time = "stat -c %Y /run/webha/corosync.conf"
     before = nodes.on(active, boot_time)
@@ -73,7 +73,7 @@ def test_a_reboot_fences_nobody() -> None:
     assert count_power_requests() == 0
 
 
-def test_a_hung_node_is_fenced_once_and_that_is_reported() -> None:
+def test_hung_node_is_fenced_once_and_status_reports_the_fencing() -> None:
     active = nodes.holder()
     others = [name for name in nodes.ADDRESSES if name != active]
     nodes.on(active, "pkill -STOP -x corosync")
@@ -84,7 +84,7 @@ def test_a_hung_node_is_fenced_once_and_that_is_reported() -> None:
     assert f"{active} was fenced on " in nodes.pyinfra("tasks/status.py").text
 
 
-def test_a_lasting_broken_link_gets_one_node_fenced_once() -> None:
+def test_permanently_broken_link_between_two_nodes_gets_one_of_them_fenced_once() -> None:
     first, second, witness = nodes.ADDRESSES
     before = count_power_requests()
     # The lab's own packet loss would end when a node boots.
@@ -106,7 +106,7 @@ def test_a_lasting_broken_link_gets_one_node_fenced_once() -> None:
     assert count_power_requests() == before + 2
 
 
-def test_a_slow_device_only_delays_the_failover() -> None:
+def test_failover_still_completes_with_a_slow_fence_device() -> None:
     active = nodes.holder()
     others = [name for name in nodes.ADDRESSES if name != active]
     (bmc.DIRECTORY / f"{active}.delay").write_text("3")
@@ -116,7 +116,7 @@ def test_a_slow_device_only_delays_the_failover() -> None:
     nodes.whole(240)
 
 
-def test_a_node_that_fails_with_its_device_blocks_the_failover_until_it_is_confirmed_off() -> None:
+def test_failover_waits_for_manual_confirmation_if_a_node_and_its_fence_device_both_fail() -> None:
     active = nodes.holder()
     others = [name for name in nodes.ADDRESSES if name != active]
     (bmc.DIRECTORY / f"{active}.dead").touch()
@@ -131,7 +131,7 @@ def test_a_node_that_fails_with_its_device_blocks_the_failover_until_it_is_confi
     nodes.whole(240)
 
 
-def test_a_wrong_password_does_not_replace_the_one_that_works() -> None:
+def test_wrong_fence_device_password_is_refused_and_the_working_one_is_kept() -> None:
     read_scripts = "cd /etc/webha/fencing; sha256sum $(ls -A)"
     before = nodes.everywhere(read_scripts)
     assert "cannot be used from this node" in nodes.refused("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
@@ -151,13 +151,13 @@ def test_fencing_can_be_turned_off_and_stays_off_with_a_wrong_password() -> None
     assert nodes.on("nodoha", IS_ENABLED) == "true"
 
 
-def test_a_rolling_upgrade_with_reboots_fences_nobody() -> None:
+def test_rolling_upgrade_with_reboots_triggers_no_fencing() -> None:
     before = count_power_requests()
     nodes.converge("tasks/upgrade.py", "--data", "reboot=True")
     assert count_power_requests() == before
 
 
-def test_a_recovery_switches_the_lost_nodes_off_and_new_machines_bring_fencing_back() -> None:
+def test_recover_powers_off_the_lost_nodes_and_adding_new_nodes_reenables_fencing() -> None:
     (bmc.DIRECTORY / "nodoha3.dead").touch()
     (bmc.DIRECTORY / "nodoha2.dead").touch()  # or Pacemaker could reboot it before it loses quorum
     nodes.lab("isolate", "nodoha2")

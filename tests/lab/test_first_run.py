@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
 PACEMAKER_LOG_COMMAND = "journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID pacemaker)"
 
 
-def test_three_bare_machines_become_the_cluster(
+def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
     machines: Machines, tmp_path: Path, pytestconfig: pytest.Config
 ) -> None:
     machines.install_pacemaker_on_one()

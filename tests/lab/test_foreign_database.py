@@ -48,13 +48,13 @@ class TestSomebodysDatabase:
     def orders(self) -> None:
         assert on("nodoha2", ORDERS) == "3", "the shop has lost its orders"
 
-    def test_is_not_joined_over(self) -> None:
+    def test_deploy_refuses_to_overwrite_an_existing_database_on_a_new_node(self) -> None:
         said = refused("deploy.py")
         assert "nodoha2: has databases of its own (shop) and was never in the cluster" in said
         assert "nothing was changed on any node" in said
         self.orders()
 
-    def test_is_seen_through_a_link(self) -> None:
+    def test_existing_database_is_detected_behind_a_symlinked_data_directory(self) -> None:
         on("nodoha2", "mv /var/lib/mysql /srv/mysql; ln -s /srv/mysql /var/lib/mysql")
         try:
             assert "nodoha2: has databases of its own (shop)" in refused("tasks/galera.py")
@@ -65,7 +65,7 @@ class TestSomebodysDatabase:
     @pytest.mark.parametrize(
         ("file", "runs"), [("/etc/mysql/my.cnf", False), ("/etc/mysql/conf.d/zz-theirs.cnf", True)]
     )
-    def test_is_seen_where_a_file_of_theirs_puts_it(self, file: str, runs: bool) -> None:
+    def test_existing_database_is_detected_in_a_custom_mariadb_datadir(self, file: str, runs: bool) -> None:
         real = on("nodoha2", f"readlink -m {file}")  # my.cnf is a link of Debian's alternatives
         on(
             "nodoha2",
@@ -89,7 +89,7 @@ class TestSomebodysDatabase:
                 ),
             )
 
-    def test_is_seen_on_a_disk_of_its_own(self) -> None:
+    def test_existing_database_is_detected_on_a_separately_mounted_disk(self) -> None:
         on(
             "nodoha2",
             (

@@ -26,7 +26,7 @@ def own_settings() -> Iterator[str]:
 
 
 @pytest.mark.parametrize("data", [(), ("--data", "drupal_install=False")], ids=["install", "no install"])
-def test_an_unmanaged_settings_php_is_kept(own_settings: str, data: tuple[str, ...]) -> None:
+def test_deploy_keeps_a_user_written_drupal_settings_php(own_settings: str, data: tuple[str, ...]) -> None:
     run = converge("tasks/drupal.py", *data)
     assert on("nodoha", f"cat {SETTINGS}") == own_settings
     assert "include $app_root . '/' . $site_path . '/settings.webha.php';" in run.text
@@ -50,7 +50,7 @@ def test_an_unmanaged_settings_php_is_kept(own_settings: str, data: tuple[str, .
     )
 
 
-def test_an_unmanaged_file_at_a_managed_path_is_not_replaced() -> None:
+def test_deploy_refuses_to_overwrite_a_php_ini_file_that_it_did_not_write() -> None:
     path = "/etc/php/*/fpm/conf.d/90-webha.ini"
     on("nodoha2", f"cp -a {path} /root/90-webha.ini; printf '; theirs\\n\\n\\n\\n\\n' > $(echo {path})")
     try:

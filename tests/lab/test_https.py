@@ -27,7 +27,7 @@ def code(words: str) -> str:
     return curl(f"-w '%{{http_code}} %{{redirect_url}}' {words}").strip()
 
 
-def test_is_served_by_the_clusters_own_authority_beside_port_80() -> None:
+def test_site_is_served_over_http_and_over_https_with_a_certificate_from_the_cluster_ca() -> None:
     trusted = f"--cacert {ROOT / SECRETS_DIR / CA_CERTIFICATE_FILE}"
     assert code(f"{trusted} https://{VIP}/") == "200"
     assert code(f"{trusted} {TO_VIP} https://{NAME}/") == "200"
@@ -38,13 +38,13 @@ def test_is_served_by_the_clusters_own_authority_beside_port_80() -> None:
     assert held.pop().endswith("600 root")
 
 
-def test_takes_no_old_protocol_and_says_nothing_of_hsts() -> None:
+def test_https_rejects_tls_1_1_and_sends_no_hsts_header_by_default() -> None:
     assert curl(f"-k --ciphers DEFAULT@SECLEVEL=0 --tls-max 1.1 https://{VIP}/ -w '%{{http_code}}'") == "000"
     assert curl(f"-k --tls-max 1.2 https://{VIP}/ -w '%{{http_code}}'") == "200"
     assert "strict-transport" not in lab("run", "curl", "-skI", f"https://{VIP}/").lower()
 
 
-def test_the_rules_of_the_site_hold_there_too() -> None:
+def test_protected_paths_return_403_over_both_http_and_https() -> None:
     for path in (
         "sites/default/settings.php",
         "core/CHANGELOG.txt",
@@ -55,7 +55,7 @@ def test_the_rules_of_the_site_hold_there_too() -> None:
         assert [code(f"-k {scheme}://{VIP}/{path}") for scheme in ("http", "https")] == ["403"] * 2, path
 
 
-def test_a_new_certificate_comes_without_a_failed_request() -> None:
+def test_https_certificate_is_replaced_without_a_failed_request() -> None:
     before = everywhere(HELD)
     (ROOT / SECRETS_DIR / SITE_FILE).unlink()
     with Client("https") as client:
@@ -94,7 +94,9 @@ class TestFiles:
         converge("tasks/apache.py")
         assert converge("tasks/apache.py").converged
 
-    def test_sends_visitors_from_port_80_under_its_name_alone(self, data: tuple[str, ...], tmp_path: Path) -> None:
+    def test_with_a_custom_certificate_http_redirects_to_https_only_for_the_server_name(
+        self, data: tuple[str, ...], tmp_path: Path
+    ) -> None:
         with Client("https") as client:
             converge("tasks/apache.py", *data)
         assert client.failed == 0
@@ -113,7 +115,7 @@ class TestFiles:
 
 @pytest.mark.any_release
 @pytest.mark.long
-def test_off_leaves_nothing_and_comes_back() -> None:
+def test_turning_https_off_removes_the_certificate_and_port_443_and_is_reversible() -> None:
     off = ("--data", "https=off")
 
     def steps(*data: str) -> list[Run]:
@@ -154,7 +156,7 @@ OTHERS = {
 @pytest.mark.parametrize(
     "words", ["a site called", pytest.param("port 443 is held by python3", marks=pytest.mark.long)]
 )
-def test_another_service_on_port_443_is_left_alone(words: str) -> None:
+def test_deploy_refuses_https_if_another_site_or_program_uses_port_443(words: str) -> None:
     """By a program: on a node where Apache is not wanted for the time, so that its port is free."""
     breaks, mends = OTHERS[words]
     on("nodoha3", breaks)

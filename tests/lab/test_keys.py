@@ -75,7 +75,7 @@ def command_lines() -> Iterator[dict[str, str]]:
             seen.update({name: one.result() for name, one in watching.items()})
 
 
-def test_the_rings_key_changes_on_all_nodes_while_it_runs() -> None:
+def test_corosync_key_is_rotated_on_all_nodes_without_a_failed_request() -> None:
     before = everywhere("sha256sum < /etc/corosync/authkey")
     rotated("corosync")
     after = everywhere("sha256sum < /etc/corosync/authkey")
@@ -85,7 +85,7 @@ def test_the_rings_key_changes_on_all_nodes_while_it_runs() -> None:
     whole()
 
 
-def test_the_databases_password_changes_without_a_failed_page_and_is_seen_nowhere() -> None:
+def test_database_password_rotation_fails_no_request_and_leaks_to_no_log_or_command_line() -> None:
     before = (SECRETS / "drupal_db_password").read_text().strip()
     with command_lines() as lines:
         said = rotated("database", "-vvv", "--debug")
@@ -102,7 +102,7 @@ def test_the_databases_password_changes_without_a_failed_page_and_is_seen_nowher
 
 @pytest.mark.long
 @pytest.mark.parametrize("part", ["certificates", "ca"])
-def test_certificates_change_and_are_in_force(part: str) -> None:
+def test_certificate_or_ca_rotation_installs_new_certificates_on_every_node(part: str) -> None:
     before, authority = everywhere(KEYS), (SECRETS / "ca.pem").read_text()
     rotated(part)
     after = everywhere(KEYS)
@@ -113,7 +113,7 @@ def test_certificates_change_and_are_in_force(part: str) -> None:
 
 
 @pytest.mark.long
-def test_tls_between_the_nodes_goes_and_comes_back() -> None:
+def test_galera_and_gluster_tls_can_be_turned_off_and_on_while_the_site_is_served() -> None:
     off = ("--data", "galera_tls=False", "--data", "gluster_tls=False")
     with Client() as client:
         for task in ("tasks/galera.py", "tasks/gluster.py"):

@@ -71,7 +71,7 @@ def _ready() -> Iterator[None]:
     lab("up")
 
 
-def test_up_says_where_the_page_is_and_returns_its_output_at_once():
+def test_lab_up_prints_the_site_url_and_does_not_hold_its_output_pipe_open():
     done = subprocess.run(
         ["sh", "-c", f"{LAB} up | cat"], capture_output=True, text=True, timeout=scale_timeout(30), check=True
     )
@@ -80,7 +80,7 @@ def test_up_says_where_the_page_is_and_returns_its_output_at_once():
 
 
 @pytest.mark.parametrize("node", NODES)
-def test_a_bare_node_is_a_healthy_debian(node):
+def test_fresh_lab_node_is_a_running_debian_with_the_expected_hostname_and_address(node):
     facts = on(
         node, "systemctl is-system-running; hostname; hostname -f; cat /etc/hosts; dpkg --audit; systemctl --failed -q"
     )
@@ -89,24 +89,24 @@ def test_a_bare_node_is_a_healthy_debian(node):
     assert NODES[node] in on(node, "ip -br address show eth0")
 
 
-def test_nodes_are_three_machines():
+def test_lab_nodes_have_distinct_machine_ids():
     assert len({on(node, "cat /etc/machine-id") for node in NODES}) == len(NODES)
 
 
-def test_nothing_leaves_the_lab():
+def test_lab_nodes_have_no_route_out_of_the_lab_network():
     assert on("nodoha", "ip route show default; ip -6 route show default") == ""
     assert not pings("nodoha", "192.0.2.1")
     assert "10.0.0." not in subprocess.check_output(["ip", "-br", "address"], text=True)
 
 
-def test_packages_come_through_the_gateway_and_nothing_else_does():
+def test_lab_proxy_allows_debian_packages_and_forbids_other_hosts():
     on("nodoha", "apt-get update -qq && apt-get install -qq --download-only --reinstall hostname")
     ask = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "-x", "http://10.0.0.1:3142"]
     assert lab("run", *ask, "http://deb.debian.org/debian/dists/trixie/Release").stdout == "200"
     assert lab("run", *ask, "http://localhost/").stdout == "403"
 
 
-def test_the_cloud_user_has_sudo_and_nobody_a_password():
+def test_debian_user_on_a_lab_node_has_sudo_and_cannot_log_in_without_an_ssh_key():
     login = (
         'ssh -F none -i "$WEBHA_SSH_KEY" -o UserKnownHostsFile="$WEBHA_SSH_KNOWN_HOSTS" -o BatchMode=yes {} '
         "debian@nodoha2"
@@ -115,7 +115,7 @@ def test_the_cloud_user_has_sudo_and_nobody_a_password():
     assert lab("run", "sh", "-c", login.format("-o PubkeyAuthentication=no") + " true", check=False).returncode == 255
 
 
-def test_run_gives_the_command_the_project_and_its_exit_code(tmp_path):
+def test_lab_run_sets_up_the_project_environment_and_returns_the_commands_exit_code(tmp_path):
     script = 'pwd; command -v python; echo "$WEBHA_LAB $PYINFRA_PROGRESS"; getent hosts nodoha3; exit 7'
     done = subprocess.run([LAB, "run", "sh", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 7
@@ -124,7 +124,7 @@ def test_run_gives_the_command_the_project_and_its_exit_code(tmp_path):
     assert hosts.split()[0] == NODES["nodoha3"]
 
 
-def test_the_kernel_of_the_host_is_out_of_reach():
+def test_lab_node_cannot_use_sysrq_or_set_the_host_clock():
     script = (
         "test ! -w /proc/sysrq-trigger; test -c /dev/fuse; sysctl -qw net.ipv4.ip_nonlocal_bind=1; date -s 2001-01-01"
     )
@@ -132,7 +132,7 @@ def test_the_kernel_of_the_host_is_out_of_reach():
     assert "cannot set date" in refused.stderr
 
 
-def test_isolated_is_unplugged_until_rejoined():
+def test_lab_isolate_disconnects_a_node_until_lab_rejoin():
     lab("isolate", "nodoha2")
     assert not pings("nodoha", NODES["nodoha2"])
     assert "unplugged" in lab("status").stdout
@@ -140,7 +140,7 @@ def test_isolated_is_unplugged_until_rejoined():
     assert pings("nodoha", NODES["nodoha2"], tries=4), "the peer may still be waiting for its last ARP question"
 
 
-def test_a_paused_node_stands_still_until_it_is_resumed_and_dies_of_a_power_cut():
+def test_lab_pause_freezes_a_node_until_it_is_resumed_or_power_cycled():
     count = 'systemd-run -q --unit count sh -c "while sleep 0.05; do echo >> /root/count; done"; sleep 0.3'
     on("nodoha2", f"rm -f /root/count; {count}")
     lab("pause", "nodoha2")
@@ -159,7 +159,7 @@ def test_a_paused_node_stands_still_until_it_is_resumed_and_dies_of_a_power_cut(
     assert "paused" not in lab("status").stdout
 
 
-def test_dropped_packets_are_lost_in_one_direction_until_undropped():
+def test_lab_drop_discards_packets_in_one_direction_until_undrop():
     """An echo that is asked for arrives; its answer does not."""
     seen = "awk '/^Icmp: [0-9]/ {print $10}' /proc/net/snmp"  # InEchos
     assert pings("nodoha2", NODES["nodoha"], tries=4)
@@ -178,7 +178,7 @@ def test_dropped_packets_are_lost_in_one_direction_until_undropped():
     assert pings("nodoha", NODES["nodoha3"], tries=4)
 
 
-def test_a_power_cut_is_silent_and_spares_the_disk_only():
+def test_lab_power_cut_closes_no_tcp_connection_and_preserves_only_the_disk():
     """The peer's connection must stay open: a kernel that lives on would have closed it."""
     on("nodoha3", "echo kept > /root/kept; ip address add 10.0.0.250/24 dev eth0")
     before = boot_id("nodoha3")
@@ -200,7 +200,7 @@ def test_a_power_cut_is_silent_and_spares_the_disk_only():
     assert pings("nodoha", NODES["nodoha3"])
 
 
-def test_a_node_can_reboot_itself_and_power_itself_off():
+def test_lab_node_can_reboot_and_power_off_by_itself():
     before = boot_id("nodoha")
     on("nodoha", "ip address add 10.0.0.250/24 dev eth0")
     lab("ssh", "nodoha", "systemctl reboot", check=False)
@@ -214,7 +214,7 @@ def test_a_node_can_reboot_itself_and_power_itself_off():
     assert pings("nodoha2", NODES["nodoha"])
 
 
-def test_an_isolated_node_stays_isolated_through_a_reboot():
+def test_isolated_lab_node_stays_disconnected_after_a_power_cycle():
     lab("isolate", "nodoha2")
     lab("cut", "nodoha2")
     lab("boot", "nodoha2")
@@ -224,7 +224,7 @@ def test_an_isolated_node_stays_isolated_through_a_reboot():
     assert pings("nodoha", NODES["nodoha2"], tries=4)
 
 
-def test_reset_gives_bare_nodes_quickly_and_keeps_host_keys():
+def test_lab_reset_quickly_restores_bare_nodes_and_keeps_ssh_host_keys():
     on("nodoha", "touch /root/dirt")
     lab("cut", "nodoha2")
     lab("isolate", "nodoha3")
@@ -233,7 +233,7 @@ def test_reset_gives_bare_nodes_quickly_and_keeps_host_keys():
 
 
 @pytest.mark.skipif(not Path("/dev/loop-control").exists(), reason="this machine has no loop devices")
-def test_a_disk_of_its_own_is_full_or_fails_alone_until_the_node_is_off_and_on():
+def test_simulated_full_or_failed_disk_affects_one_lab_node_and_can_be_repaired():
     node = BY_NAME["nodoha2"]
     on("nodoha2", "echo kept > /root/kept")
     lab("cut", "nodoha2")
@@ -253,7 +253,7 @@ def test_a_disk_of_its_own_is_full_or_fails_alone_until_the_node_is_off_and_on()
     assert on("nodoha2", "touch /root/x; cat /root/kept /root/room").split() == ["kept", "room"]
 
 
-def test_down_leaves_nothing_and_up_is_quick_again():
+def test_lab_down_leaves_nothing_on_the_host_and_the_next_lab_up_is_fast():
     lab("down")
     assert leftovers() == {}
     lab("down")
@@ -267,7 +267,7 @@ def test_down_leaves_nothing_and_up_is_quick_again():
 
 @pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGTERM])
 @pytest.mark.parametrize("moment", [0.6, 1.2])
-def test_up_after_an_up_that_was_ended(end, moment):
+def test_lab_up_succeeds_after_an_earlier_lab_up_was_killed(end, moment):
     lab("down")
     first = subprocess.Popen([LAB, "up"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     time.sleep(moment)
@@ -279,7 +279,7 @@ def test_up_after_an_up_that_was_ended(end, moment):
     assert on("nodoha3", "systemctl is-system-running") == "running"
 
 
-def test_switching_the_suite_says_so():
+def test_lab_up_switches_the_debian_release_and_prints_a_notice():
     suites = {"trixie": "bookworm", "bookworm": "trixie"}
     before = lab("status").stdout.split()[3]
     done = lab("up", "--suite", suites[before], timeout=600)
@@ -289,7 +289,7 @@ def test_switching_the_suite_says_so():
     lab("up", "--suite", before)
 
 
-def test_without_root_it_says_so_in_one_line_and_does_nothing():
+def test_lab_up_without_root_fails_with_a_one_line_error():
     refused = subprocess.run(
         ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", LAB, "up"],
         capture_output=True,

@@ -8,7 +8,7 @@ from lab import saves
 from .test_lab import NODES, lab, on
 
 
-def test_a_save_brings_back_disks_names_and_secrets(tmp_path):
+def test_lab_load_restores_the_saved_disks_machine_identities_and_secrets(tmp_path):
     """Bare nodes with something on them stand for a cluster; what is changed in place keeps its hard links."""
     marked = (
         "mkdir -p /gluster/a; echo kept > /gluster/a/file; ln /gluster/a/file /gluster/link; echo kept > /root/kept"

@@ -43,29 +43,29 @@ def looks() -> None:
     assert as_anybody("debian", "sudo -n id -u")[-1] == "0"
 
 
-def test_hardened_nodes_are_hardened_and_lab_commands_still_work():
+def test_hardened_lab_variant_applies_its_restrictions_and_lab_commands_still_work():
     looks()
     assert on("nodoha2", "umask") == "0022"
 
 
-def test_nobody_can_send_files_over_sftp():
+def test_sftp_is_disabled_on_hardened_lab_nodes():
     words = AS_ANYBODY.replace("ssh -F", "sftp -b /dev/null -F").format("root", "")
     assert lab("run", "sh", "-c", words, check=False).returncode != 0
 
 
-def test_pyinfra_logs_in_as_a_user_with_sudo_unless_told_otherwise():
+def test_hardened_lab_defaults_to_the_debian_ssh_user_unless_overridden():
     told = "${WEBHA_SSH_USER-nobody}"
     assert lab("run", "sh", "-c", f"echo {told}").stdout == "debian\n"
     assert lab("run", "env", "WEBHA_SSH_USER=root", "sh", "-c", f"echo {told}").stdout == "root\n"
 
 
-def test_they_stay_hardened_through_a_reset_and_an_up_that_names_no_variant():
+def test_lab_nodes_stay_hardened_after_lab_reset_and_a_plain_lab_up():
     lab("reset")
     lab("up")
     looks()
 
 
-def test_an_unknown_variant_is_refused():
+def test_lab_up_rejects_an_unknown_variant_and_lists_the_valid_ones():
     done = subprocess.run(
         ["script/lab", "up", "--variant", "haunted"], capture_output=True, text=True, check=False, timeout=60
     )

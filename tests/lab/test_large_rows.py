@@ -42,7 +42,7 @@ def _a_limit(_a_share: None) -> Iterator[None]:
 
 @pytest.mark.parametrize("former", [False, True], ids=["as dumped now", "as dumped before"])
 @pytest.mark.parametrize("what", ["table=large", "part=database"])
-def test_it_comes_back_whole(former: bool, what: str) -> None:
+def test_table_larger_than_galeras_transaction_limit_is_restored_completely(former: bool, what: str) -> None:
     copied = on("nodoha", "mariadb drupal -e 'INSERT INTO large SELECT id + 1000, v FROM large' 2>&1 || :")
     assert "ERROR" in copied  # or this would show nothing
     if former:
@@ -57,7 +57,7 @@ def test_it_comes_back_whole(former: bool, what: str) -> None:
     whole()
 
 
-def test_where_a_statement_is_larger_than_the_limit_the_drill_says_so() -> None:
+def test_restore_drill_reports_a_row_larger_than_galeras_transaction_limit() -> None:
     """One row is never in two transactions."""
     everywhere("mariadb -e 'SET GLOBAL wsrep_max_ws_size=2147483647'")
     on("nodoha", f"mariadb drupal -e 'INSERT INTO large SELECT 0, REPEAT(\"x\", {2 * LIMIT})'")

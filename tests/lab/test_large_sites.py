@@ -93,7 +93,7 @@ def reader(count: int) -> Iterator[list[tuple[str, float]]]:
         yield seen
 
 
-def test_a_machine_is_replaced_while_visitors_read_20000_uploads(tmp_path: Path) -> None:
+def test_node_is_replaced_while_visitors_download_from_20000_uploaded_files(tmp_path: Path) -> None:
     count = 20_000
     begun = time.monotonic()
     converge("tasks/import_site.py", "--data", f"files={uploads(tmp_path / 'files.tar', count, 20_000)}")
@@ -136,7 +136,7 @@ def memory() -> Iterator[dict[str, int]]:
         yield most
 
 
-def test_a_site_of_5_gb_and_100000_files_is_imported(tmp_path: Path) -> None:
+def test_site_of_5_gb_and_100000_files_is_imported_with_bounded_memory(tmp_path: Path) -> None:
     """Neither the control machine nor a node needs memory for all of it at once."""
     source = project(tmp_path / "project.tar", "5.0.0")
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")

@@ -28,7 +28,7 @@ def read_health_urls(namespace: str = "webha-lab") -> dict[str, str]:
     }
 
 
-def test_a_second_run_changes_nothing_and_the_status_is_healthy() -> None:
+def test_second_deploy_behind_a_load_balancer_changes_nothing_and_status_is_healthy() -> None:
     assert "Received 0 response" in nodes.on("nodoha", "arping -c 1 -w 1 -I eth0 10.0.0.134 || :")
     run = nodes.converge("deploy.py")
     assert run.converged
@@ -36,7 +36,7 @@ def test_a_second_run_changes_nothing_and_the_status_is_healthy() -> None:
     assert nodes.pyinfra("tasks/status.py").code == 0
 
 
-def test_the_health_url_answers_200_on_the_active_node_and_only_to_the_balancer() -> None:
+def test_health_url_returns_200_only_on_the_active_node_and_only_to_the_load_balancer() -> None:
     active = nodes.holder()
     expected = {name: "200" if name == active else "503" for name in nodes.ADDRESSES}
     nodes.eventually(lambda: read_health_urls() == expected, 30, "the end of any handover")
@@ -47,17 +47,17 @@ def test_the_health_url_answers_200_on_the_active_node_and_only_to_the_balancer(
         visitor.remove_guest(visitor.STRANGER)
 
 
-def test_cron_runs_only_on_the_active_node() -> None:
+def test_cron_runs_only_on_the_active_node_behind_a_load_balancer() -> None:
     condition = "systemctl cat webha-cron.service | sed -n 's/^ExecCondition=//p' | sh && echo runs || :"
     assert [name for name, answer in nodes.everywhere(condition).items() if answer] == [nodes.holder()]
 
 
-def test_the_guards_name_this_mode_if_a_virtual_ip_is_set() -> None:
+def test_virtual_ip_on_a_routed_network_is_refused_with_advice_to_use_a_load_balancer() -> None:
     message = nodes.refused("tasks/guards.py", "--data", "vip=10.0.0.240")
     assert "so ARP cannot move 10.0.0.240: set vip = None and use a load balancer" in message
 
 
-def test_maintenance_of_the_active_node_fails_no_request() -> None:
+def test_maintenance_of_the_active_node_behind_a_load_balancer_fails_no_request() -> None:
     active = nodes.holder()
     with Client() as client:
         nodes.converge("tasks/maintenance.py", "--data", f"node={active}")
@@ -66,7 +66,7 @@ def test_maintenance_of_the_active_node_fails_no_request() -> None:
     assert client.failed == 0
 
 
-def test_the_log_has_the_visitors_address_and_nodes_reach_the_site_directly() -> None:
+def test_access_log_shows_the_client_ip_behind_a_load_balancer_and_nodes_can_bypass_it() -> None:
     active = nodes.holder()
     nodes.lab("run", "curl", "-s", "-o", "/dev/null", "--interface", VIP, f"http://{VIP}/?visitor")
     assert nodes.on(active, "grep -F '?visitor' /var/log/apache2/access.log").split()[0] == VIP
@@ -74,7 +74,7 @@ def test_the_log_has_the_visitors_address_and_nodes_reach_the_site_directly() ->
     assert set(nodes.everywhere(request).values()) == {"200"}
 
 
-def test_a_plain_reboot_of_the_active_node_waits_for_the_balancer() -> None:
+def test_rebooting_the_active_node_waits_for_the_load_balancer_to_drain_it() -> None:
     nodes.converge("tasks/vip.py", "--data", "balancer_grace_seconds=25")
     active = nodes.holder()
     with Client() as client:

@@ -72,7 +72,7 @@ def is_refused(run: Run) -> None:
     assert "Traceback" not in run.text
 
 
-def test_a_concurrent_deploy_is_told_who_holds_the_lock(other: Path) -> None:
+def test_concurrent_deploy_is_refused_with_a_message_naming_the_lock_owner(other: Path) -> None:
     first = begun()
     first.send_signal(signal.SIGSTOP)  # or it may be over before the other one asks
     try:
@@ -120,7 +120,7 @@ def test_a_killed_deploy_keeps_the_lock_until_it_is_taken_over(other: Path, tmp_
 
 
 @pytest.mark.long
-def test_a_lock_that_one_node_still_has_is_removed_by_the_next_run(other: Path) -> None:
+def test_stale_deploy_lock_left_on_only_some_nodes_is_cleared_by_the_next_run(other: Path) -> None:
     """As after a run that one node did not see the end of."""
     dead = begun()
     os.killpg(dead.pid, signal.SIGKILL)
@@ -146,7 +146,7 @@ except lock.LockedError as error:
 
 
 @pytest.mark.long
-def test_node_programs_take_turns_and_exclude_a_deploy(other: Path) -> None:
+def test_only_one_node_program_gets_the_cluster_lock_and_a_deploy_is_refused_meanwhile(other: Path) -> None:
     with ThreadPoolExecutor() as pool:
         answers = {name: pool.submit(on, name, PROGRAM) for name in ADDRESSES}
         eventually(lambda: any(everywhere(LOCK).values()), 30, "a program holds the lock")
@@ -160,7 +160,7 @@ def test_node_programs_take_turns_and_exclude_a_deploy(other: Path) -> None:
     assert "webha-turn" not in on("nodoha", "cibadmin --query")
 
 
-def test_ctrl_c_gives_the_lock_back() -> None:
+def test_interrupting_a_deploy_with_ctrl_c_releases_the_cluster_lock() -> None:
     run = begun()
     os.killpg(run.pid, signal.SIGINT)
     run.communicate(timeout=scale_timeout(60))

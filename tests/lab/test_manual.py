@@ -41,20 +41,20 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
 
 
 @pytest.mark.needs("bare")
-def test_the_readme_makes_three_machines_a_cluster(reader: manual.Reader, machines: Machines) -> None:
+def test_readme_commands_turn_three_machines_into_a_healthy_cluster(reader: manual.Reader, machines: Machines) -> None:
     reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
     whole()
     machines.now = CLUSTER
 
 
 @pytest.mark.needs("cluster")
-def test_install(reader: manual.Reader) -> None:
+def test_commands_in_the_installation_guide_succeed(reader: manual.Reader) -> None:
     manual.installs(reader)
 
 
 @pytest.mark.needs("cluster")
 @pytest.mark.usefixtures("cloud")
-def test_openstack(reader: manual.Reader) -> None:
+def test_openstack_commands_in_the_installation_guide_succeed(reader: manual.Reader) -> None:
     data = reader.folder / "group_data/all.py"
     before = data.read_text()
     try:
@@ -64,17 +64,17 @@ def test_openstack(reader: manual.Reader) -> None:
 
 
 @pytest.mark.needs("cluster")
-def test_the_first_steps_when_the_site_is_down(reader: manual.Reader) -> None:
+def test_troubleshooting_guide_commands_for_a_site_outage_succeed(reader: manual.Reader) -> None:
     reader.types("docs/troubleshooting.md", "The site is down", reader.clone, reader.folder)
 
 
 @pytest.mark.needs("cluster")
-def test_sites(reader: manual.Reader) -> None:
+def test_commands_in_the_guide_to_deploying_your_own_site_succeed(reader: manual.Reader) -> None:
     everywhere("htpasswd -bc /etc/apache2/staff ana secret")  # which the page's example of apache_rules names
     manual.brings_a_site(reader, lambda: on("nodoha", f"mv {DOCROOT}/sites/default/settings.php /root/"))
 
 
-def test_the_demo(tmp_path: Path, machines: Machines) -> None:
+def test_readme_commands_for_the_single_machine_demo_succeed(tmp_path: Path, machines: Machines) -> None:
     """From another clone, which puts nodes of its own in place of these, and switches them off."""
     machines.now = None
     visitor = manual.Reader(tmp_path, "", lambda: os.environ, scale_timeout(PATIENCE))

@@ -32,7 +32,7 @@ def asked_for() -> set[str]:
     return set(NAME.findall((MONITORING_DIR / "rules.yml").read_text() + " ".join(exprs)))
 
 
-def test_metrics_are_for_their_sources_alone_and_have_all_that_alerts_ask_for() -> None:
+def test_exporters_answer_only_allowed_sources_and_provide_the_metrics_that_alerts_use() -> None:
     for task in ("firewall", "metrics"):
         converge(f"tasks/{task}.py", *ON)
     try:
@@ -53,7 +53,7 @@ def test_metrics_are_for_their_sources_alone_and_have_all_that_alerts_ask_for() 
     assert "prometheus" not in on("nodoha", "mariadb -N -e 'SELECT user FROM mysql.user'")
 
 
-def test_the_owner_can_turn_the_systemd_collector_on() -> None:
+def test_administrator_can_enable_the_node_exporters_systemd_collector() -> None:
     converge("tasks/metrics.py", *ON)
     restart = (
         "sed -i 's/^ARGS=.*/ARGS=\"{}\"/' /etc/default/prometheus-node-exporter; "

@@ -62,7 +62,7 @@ def code(url: str) -> str:
 
 
 @pytest.mark.core
-def test_of_a_nodes_ports_only_ssh_answers_and_at_the_virtual_ip_the_web() -> None:
+def test_port_scan_finds_only_ssh_on_a_node_and_ssh_http_and_https_on_the_virtual_ip() -> None:
     """All 65535: test_attack.py."""
     assert scanned(NODE, VIP, last=5000) == {NODE: {22}, VIP: {22, 80, 443}}
     assert [code(f"{scheme}://{one}/") for one in (VIP, NODE) for scheme in ("http", "https")] == [
@@ -73,7 +73,7 @@ def test_of_a_nodes_ports_only_ssh_answers_and_at_the_virtual_ip_the_web() -> No
     ]
 
 
-def test_another_family_is_no_way_around() -> None:
+def test_ipv6_link_local_port_scan_of_a_node_finds_only_ssh() -> None:
     link = on("nodoha2", "ip -6 -o address show dev eth0 scope link | awk '{print $4}' | cut -d/ -f1")
     assert link.startswith("fe80::")
     own = (
@@ -89,7 +89,7 @@ def test_another_family_is_no_way_around() -> None:
     assert scanned(f"{link}%eth0") == {f"{link}%eth0": {22}}
 
 
-def test_corosyncs_port_takes_nothing_from_outside() -> None:
+def test_corosync_port_refuses_packets_from_outside_the_cluster() -> None:
     assert as_stranger("python3", "-c", DATAGRAM, NODE, "5405").strip() == "refused"
 
 
@@ -113,7 +113,7 @@ except TimeoutError: print(heard)
 """
 
 
-def test_only_udp_replies_are_accepted_even_if_fragmented() -> None:
+def test_firewall_accepts_fragmented_udp_replies_but_no_unsolicited_udp() -> None:
     server = subprocess.Popen(["ip", "netns", "exec", STRANGER.namespace, "python3", "-c", ANSWERS])
     try:
         time.sleep(1)
@@ -122,7 +122,7 @@ def test_only_udp_replies_are_accepted_even_if_fragmented() -> None:
         server.wait(30)
 
 
-def test_the_nodes_reach_each_other_and_their_pages() -> None:
+def test_nodes_reach_each_others_http_galera_and_gluster_ports() -> None:
     reached = 'for port in 80 4567 24007; do timeout 3 bash -c "</dev/tcp/{}/$port" && echo $port; done'
     for name in ADDRESSES:
         other = next(address for one, address in ADDRESSES.items() if one != name)
@@ -131,7 +131,7 @@ def test_the_nodes_reach_each_other_and_their_pages() -> None:
 
 @pytest.mark.any_release
 class TestData:
-    def test_open_to_whom_they_name(self) -> None:
+    def test_firewall_settings_open_ports_to_the_listed_source_addresses(self) -> None:
         wishes = (
             *("--data", f'web_sources=["{ADDRESS}"]', "--data", f'database_sources=["{ADDRESS}"]'),
             *("--data", 'firewall_open=["tcp 24007 from 10.0.0.64/29"]'),
@@ -145,7 +145,7 @@ class TestData:
         assert converge("tasks/firewall.py").converged
         assert code(f"http://{NODE}/") == "000"
 
-    def test_that_would_shut_the_operator_out_are_taken_back(self) -> None:
+    def test_firewall_rules_that_would_block_the_operators_ssh_are_rolled_back(self) -> None:
         before = everywhere("nft list table inet webha; cat /etc/webha/firewall.nft")
         said = refused("tasks/firewall.py", "--data", 'ssh_sources=["192.0.2.0/24"]')
         assert "the new rules blocked new ssh connections" in said
@@ -156,7 +156,7 @@ class TestData:
         assert converge("tasks/firewall.py").converged
 
     @pytest.mark.long
-    def test_false_opens_everything_says_so_and_is_ended_by_the_next_run(self) -> None:
+    def test_disabling_the_firewall_warns_and_reenabling_it_closes_forbidden_connections(self) -> None:
         opened = converge("tasks/firewall.py", "--data", "firewall=False")
         assert "everybody on the nodes' network reaches" in opened.text
         try:
@@ -178,7 +178,7 @@ class TestData:
 
 
 @pytest.mark.any_release
-def test_unmanaged_rules_stay_and_managed_rules_return_after_a_flush() -> None:
+def test_custom_nftables_rules_are_kept_and_cluster_rules_are_reloaded_after_a_flush() -> None:
     theirs = "table inet theirs { chain input { type filter hook input priority 10; tcp dport 9 drop; }; }"
     on("nodoha2", f"nft flush ruleset; nft '{theirs}'")
     try:
@@ -199,7 +199,7 @@ def test_unmanaged_rules_stay_and_managed_rules_return_after_a_flush() -> None:
 
 
 @pytest.mark.any_release
-def test_open_connections_survive_loading_the_rules() -> None:
+def test_established_cluster_connections_survive_enabling_the_firewall() -> None:
     """A connection of a node to a brick is older than the rules, and the first packet may be the other one's."""
     converge("tasks/firewall.py", "--data", "firewall=False")
     ask = "ss -Htn state established '( dport = :24007 or dport = :4567 )' | awk '{print $3, $4}' | sort"

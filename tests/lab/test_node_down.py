@@ -15,12 +15,12 @@ UPLOAD = "sites/default/files/kept.txt"
 _a_share = pytest.fixture(scope="module", autouse=True)(share)
 
 
-def test_a_node_that_the_others_still_see_is_not_left_out() -> None:
+def test_backup_refuses_to_skip_a_node_that_is_still_a_corosync_member() -> None:
     message = nodes.refused("tasks/backup.py", *WITH, "--limit", "nodoha2", "--limit", "nodoha3")
     assert "this run does not reach nodoha, but it is running (nodoha2 sees it in Corosync" in message
 
 
-def test_two_nodes_back_up_restore_and_roll_back_and_the_third_catches_up(tmp_path: Path) -> None:
+def test_backup_file_restore_and_rollback_work_with_one_node_down_and_it_catches_up_later(tmp_path: Path) -> None:
     version, _ = running()
     nodes.converge("tasks/site.py", *archive(tmp_path, "9.0.0", schema()))
     nodes.on("nodoha2", f"echo before > {nodes.DOCROOT}/{UPLOAD}")

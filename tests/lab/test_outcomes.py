@@ -35,7 +35,7 @@ def run_webha(command: str, *arguments: str, **environment: str) -> tuple[int, s
     return result.returncode, result.stdout.strip().splitlines()[-1].strip()
 
 
-def test_a_node_program_that_refuses_exits_with_3_and_so_does_webha() -> None:
+def test_webha_exits_with_code_3_when_a_program_on_a_node_refuses_the_request() -> None:
     request = shlex.quote(json.dumps({"do": "drush", "words": ["status"]}))
     output = nodes.on("nodoha", f"echo {request} | python3 {NODE_ARCHIVE} site 2>&1; echo $?").splitlines()
     assert (output[0].startswith("refused: the site has no drush"), output[-1]) == (True, "3"), output
@@ -44,7 +44,7 @@ def test_a_node_program_that_refuses_exits_with_3_and_so_does_webha() -> None:
     assert "then run tasks/site.py" in nodes.refused("tasks/drush.py", "--data", "run=status")
 
 
-def test_a_key_that_sshd_rejects_fails_the_backup(tmp_path: Path) -> None:
+def test_webha_backup_exits_with_code_1_when_the_ssh_key_is_rejected(tmp_path: Path) -> None:
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / "key"], check=True)
     exit_code, last_line = run_webha("backup", "-y", WEBHA_SSH_KEY=str(tmp_path / "key"))
     assert (exit_code, last_line.startswith("Failed: cannot log in to nodoha, nodoha2, nodoha3.")) == (1, True), (

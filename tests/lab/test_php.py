@@ -27,7 +27,9 @@ def without() -> str:
 
 
 @pytest.mark.any_release
-def test_a_node_without_php_loses_the_address_and_is_reported_and_repaired(without: str, tmp_path: Path) -> None:
+def test_stopped_php_fpm_moves_the_virtual_ip_shows_in_status_and_is_restarted_by_a_deploy(
+    without: str, tmp_path: Path
+) -> None:
     eventually(lambda: holders() not in ([], [without]), 60, f"the address leaves {without}")
     assert SOURCE not in page()
     run = pyinfra("tasks/status.py", "--data", f"report={tmp_path / 'report'}")
@@ -64,7 +66,7 @@ open('/run/mail.seen', 'wb').write(kept)
 
 
 @pytest.mark.any_release
-def test_mail_leaves_by_the_relay_as_apaches_php_and_crons_send_it() -> None:
+def test_mail_from_php_fpm_and_php_cli_is_sent_through_the_configured_relay() -> None:
     relayed = ("tasks/apache.py", "--data", "site_mail_relay=127.0.0.1:2525")
     converge(*relayed)
     try:

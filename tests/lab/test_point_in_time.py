@@ -29,7 +29,7 @@ def logged() -> Iterator[tuple[str, ...]]:
     whole()
 
 
-def test_a_dropped_table_comes_back_as_it_was_the_second_before(logged: tuple[str, ...]) -> None:
+def test_point_in_time_restore_recovers_a_table_as_it_was_just_before_the_drop(logged: tuple[str, ...]) -> None:
     """And all of the database does: exactly the writes after that second are given up."""
     on("nodoha", f"{DRUPAL} 'CREATE OR REPLACE TABLE dropped (a INT PRIMARY KEY); INSERT INTO dropped VALUES (1), (2)'")
     converge("tasks/backup.py", *logged)
@@ -87,7 +87,7 @@ def rows() -> set[str]:
 
 
 @pytest.mark.long
-def test_a_restore_that_the_logs_cannot_provide_is_refused(logged: tuple[str, ...]) -> None:
+def test_point_in_time_restore_is_refused_if_the_binary_logs_cannot_be_replayed(logged: tuple[str, ...]) -> None:
     """A node got a full copy since its point; a structure was changed from a session in another database."""
     made = converge("tasks/backup.py", *logged)
     node = re.search(r"made on (\w+) in", made.text)
@@ -110,7 +110,7 @@ def test_a_restore_that_the_logs_cannot_provide_is_refused(logged: tuple[str, ..
 
 
 @pytest.mark.long
-def test_turning_it_off_leaves_nothing_behind(logged: tuple[str, ...]) -> None:
+def test_turning_binary_logging_off_leaves_no_log_files_or_failed_units(logged: tuple[str, ...]) -> None:
     """Nor does a timer that fired meanwhile stay as a failed unit of ours."""
     on("nodoha", "systemctl start webha-logs.service")
     assert logged

@@ -74,7 +74,7 @@ def answers(here: str, base: str, paths: list[str]) -> dict[str, str]:
 @pytest.mark.usefixtures("uploads")
 class TestProtection:
     @pytest.mark.core
-    def test_holds_at_the_sites_own_address(self) -> None:
+    def test_private_files_return_403_and_public_uploads_200_at_the_virtual_ip(self) -> None:
         assert set(answers("nodoha", f"http://{VIP}", list(SECRETS)).values()) == {"403"}
         public = [
             f"sites/default/files/deep/{name}"
@@ -82,7 +82,7 @@ class TestProtection:
         ]
         assert set(answers("nodoha", f"http://{VIP}", public).values()) == {"200"}
 
-    def test_the_server_hides_its_software_versions(self) -> None:
+    def test_http_responses_hide_software_versions_and_trace_is_disabled(self) -> None:
         said = on("nodoha", f"curl -sI http://{VIP}/").lower()
         assert re.findall(r"^server: (.*?)\s*$", said, re.MULTILINE) == ["apache"]
         assert not re.search(r"^(x-powered-by|x-generator):", said, re.MULTILINE)
@@ -90,7 +90,7 @@ class TestProtection:
         assert "apache/" not in on("nodoha", f"curl -s http://{VIP}/sites/default/settings.php").lower()
         assert on("nodoha", f"curl -s -o /dev/null -w '%{{http_code}}' -X TRACE http://{VIP}/") == "405"
 
-    def test_holds_in_an_unmanaged_virtual_host(self) -> None:
+    def test_private_files_also_return_403_through_a_manually_added_virtual_host(self) -> None:
         site = "Listen 8443\\n<VirtualHost *:8443>\\nDocumentRoot /var/www/html\\n</VirtualHost>\\n"
         with configured("nodoha2", "somebodys.conf", site):
             base = f"http://{ADDRESSES['nodoha2']}:8443/drupal"
@@ -100,7 +100,7 @@ class TestProtection:
             )
 
 
-def test_an_unmanaged_site_that_sorts_first_serves_only_its_own_name() -> None:
+def test_manually_added_virtual_host_that_sorts_first_does_not_become_the_default_site() -> None:
     here = holder()
     site = (
         "<VirtualHost *:80>\\nServerName intranet.example\\nDocumentRoot /srv/intranet\\n<Directory "
@@ -115,7 +115,7 @@ def test_an_unmanaged_site_that_sorts_first_serves_only_its_own_name() -> None:
     on(here, "rm -rf /srv/intranet")
 
 
-def test_a_habit_of_restarting_stopping_or_rotating_fails_no_request() -> None:
+def test_systemctl_restart_or_stop_of_apache_and_logrotate_fail_no_request() -> None:
     here = holder()
     with Client() as client:
         for habit in ("restart apache2", "reload apache2", "stop apache2", "start apache2", "try-restart apache2"):
@@ -129,14 +129,14 @@ def test_a_habit_of_restarting_stopping_or_rotating_fails_no_request() -> None:
     assert on(here, "systemctl is-failed apache2", check=False) == "active"
 
 
-def test_every_log_of_the_stack_is_rotated() -> None:
+def test_logrotate_rotates_the_corosync_and_gluster_logs() -> None:
     assert set(everywhere("systemctl is-active logrotate.timer").values()) == {"active"}
     on("nodoha3", "logrotate -f /etc/logrotate.conf")
     for log in ("/var/log/corosync/corosync.log", "/var/log/glusterfs/glusterd.log"):
         assert on("nodoha3", f"ls {log}.1*")
 
 
-def test_a_unit_that_somebody_took_back_is_handed_over_again() -> None:
+def test_deploy_repairs_an_apache_unit_that_an_administrator_disabled() -> None:
     on("nodoha2", "systemctl disable --now -q apache2")
     run = pyinfra("tasks/apache.py", "-y")
     assert run.changed == {"Apache: managed by Pacemaker, not systemd": ["nodoha2"]}
@@ -160,12 +160,12 @@ def test_apache_serves_no_file_that_drupals_own_rules_hide() -> None:
     assert set(answers("nodoha", f"http://{VIP}", HIDDEN).values()) == {"403"}
 
 
-def test_nosniff_is_sent_once() -> None:
+def test_x_content_type_options_header_is_sent_exactly_once() -> None:
     said = on("nodoha", f"curl -s -o /dev/null -D - -m 20 http://{VIP}/").lower()
     assert said.count("x-content-type-options") == 1
 
 
-def test_cron_runs_under_the_sites_name() -> None:
+def test_drupal_cron_runs_with_the_configured_server_name() -> None:
     here = holder()
     assert "//www.gonzalonazareno.com/'" in on(here, "cat /usr/local/lib/webha/drupal-cron.php")
     on(here, "systemctl start webha-cron.service")

@@ -62,20 +62,20 @@ def list_open_ports(address: str, ports: set[str]) -> set[int]:
     )
 
 
-def test_both_addresses_serve_and_a_second_run_changes_nothing() -> None:
+def test_public_ipv4_and_ipv6_addresses_serve_the_site_and_a_second_deploy_changes_nothing() -> None:
     assert all(is_served(host, scheme) for host in HOSTS for scheme in ("http", "https"))
     assert nodes.converge("deploy.py").converged
     assert nodes.pyinfra("tasks/status.py").code == 0
 
 
-def test_a_stranger_on_the_public_network_reaches_only_the_site_and_ssh() -> None:
+def test_only_web_and_ssh_ports_are_reachable_from_the_public_network() -> None:
     listening = set(nodes.on(nodes.holder(), "ss -Hltn | awk '{ sub(/.*:/, \"\", $4); print $4 }'").split())
     assert {"4567", "24007", "8082"} <= listening
     assert list_open_ports(PUBLIC_VIP, listening) == list_open_ports(PUBLIC_VIP6, listening) == {22, 80, 443}
     assert list_open_ports(FIRST_NODE_PUBLIC_ADDRESS, listening) == {22}
 
 
-def test_a_packet_from_the_public_network_cannot_pose_as_a_node() -> None:
+def test_packet_from_the_public_network_with_a_spoofed_node_address_is_dropped() -> None:
     """Only the kernel's counter shows whether it arrived, because the reply would go to the real node."""
     peer, in_router = NODES[1].address, ("ip", "netns", "exec", ROUTER_NAMESPACE)
     counter = "nft add table inet probe; nft add chain inet probe input '{ type filter hook input priority -5; }'"
@@ -91,7 +91,7 @@ def test_a_packet_from_the_public_network_cannot_pose_as_a_node() -> None:
         nodes.on("nodoha", "nft delete table inet probe")
 
 
-def test_a_node_without_its_public_cable_gives_up_the_addresses() -> None:
+def test_active_node_releases_the_virtual_ips_when_its_public_link_goes_down() -> None:
     active, pulled_at = nodes.holder(), time.monotonic()
     set_public_cable(active, "down")
     try:
@@ -105,7 +105,7 @@ def test_a_node_without_its_public_cable_gives_up_the_addresses() -> None:
         set_public_cable(active, "up")
 
 
-def test_a_power_cut_moves_both_addresses() -> None:
+def test_power_cut_of_the_active_node_moves_the_ipv4_and_ipv6_virtual_ips() -> None:
     nodes.whole()
     active, cut_at = nodes.holder(), time.monotonic()
     nodes.lab("cut", active)
@@ -119,17 +119,17 @@ def test_a_power_cut_moves_both_addresses() -> None:
     ("setting", "message"),
     [("vip_interface=eth7", "has no interface eth7"), ("vip_gateway=null", "eth1 has no address of its own")],
 )
-def test_the_guards_refuse_an_interface_that_cannot_work(setting: str, message: str) -> None:
+def test_preflight_checks_refuse_a_missing_or_unusable_virtual_ip_interface(setting: str, message: str) -> None:
     assert message in nodes.refused("tasks/guards.py", "--data", setting)
 
 
-def test_a_wrong_gateway_is_refused_before_pacemaker_uses_it() -> None:
+def test_unreachable_virtual_ip_gateway_is_refused_and_the_site_stays_up() -> None:
     message = nodes.refused("tasks/vip.py", "--data", "vip_gateway=203.0.113.99")
     assert "the gateway 203.0.113.99 does not answer ARP on eth1" in message
     assert is_served(PUBLIC_VIP)
 
 
-def test_an_ipv6_address_that_is_no_longer_set_is_removed() -> None:
+def test_ipv6_virtual_ip_is_removed_when_its_setting_is_unset() -> None:
     nodes.converge("tasks/vip.py", "--data", "vip6=null", "--data", "vip6_gateway=null")
     nodes.eventually(lambda: PUBLIC_VIP6 not in str(nodes.everywhere("ip -6 address; ip -6 rule")), 30, "it is gone")
     assert is_served(PUBLIC_VIP)

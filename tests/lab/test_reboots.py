@@ -14,7 +14,7 @@ class TestReboot:
     @pytest.mark.parametrize(
         "name", ["nodoha", *(pytest.param(one, marks=pytest.mark.long) for one in ("nodoha2", "nodoha3"))]
     )
-    def test_a_rebooted_node_comes_back_by_itself(self, name: str) -> None:
+    def test_rebooted_node_rejoins_the_cluster_automatically_with_its_firewall(self, name: str) -> None:
         whole()
         boot = on(name, "cat /proc/sys/kernel/random/boot_id")
         lab("ssh", name, "systemctl reboot", check=False)
@@ -25,7 +25,7 @@ class TestReboot:
         print(f"{name}: whole {seconds:.0f} s after its reboot")
 
     @pytest.mark.any_release
-    def test_the_docroot_is_mounted_again_after_a_late_glusterd(self) -> None:
+    def test_docroot_is_remounted_automatically_when_glusterd_starts_late(self) -> None:
         on("nodoha3", f"systemctl stop glusterd; umount -l {DOCROOT}; systemctl reset-failed || true")
         time.sleep(12)
         assert on("nodoha3", f"findmnt -n -o FSTYPE --mountpoint {DOCROOT} || true") == ""
@@ -33,13 +33,13 @@ class TestReboot:
         whole(60)
 
     @pytest.mark.any_release
-    def test_a_dead_client_is_replaced(self) -> None:
+    def test_killed_gluster_mount_client_is_restarted_automatically(self) -> None:
         on("nodoha3", "pkill -KILL -f 'glusterfs.*fs_ha.*drupal'")
         time.sleep(1)
         whole(60)
 
     @pytest.mark.long
-    def test_a_database_that_finds_no_peer_after_a_crash_is_restarted(self) -> None:
+    def test_crashed_mariadb_that_cannot_reach_its_galera_peers_is_restarted_after_a_minute(self) -> None:
         whole()
         since = on("nodoha3", "date +%s")
         rules = "type filter hook output priority -10; tcp dport 4567 drop; tcp sport 4567 drop;"
@@ -56,7 +56,7 @@ class TestReboot:
 @pytest.mark.needs("deployed")
 @pytest.mark.long
 class TestOneLayer:
-    def test_is_reset_alone_and_deployed_again(self) -> None:
+    def test_virtual_ip_layer_alone_can_be_reset_and_deployed_again(self) -> None:
         """After a corosync that was killed on the holder, too: Pacemaker then stops a resource that it did not
         start.
         """

@@ -76,12 +76,12 @@ def kill_run_at(step: str, *arguments: str) -> None:
     assert process.wait() == -signal.SIGKILL
 
 
-def test_it_refuses_while_other_nodes_run() -> None:
+def test_single_node_recovery_is_refused_while_other_nodes_are_running() -> None:
     assert "this task is for a single surviving node" in nodes.refused(*RECOVER, *CONFIRM)
     assert "run this without --limit" in nodes.refused(*RECOVER, *CONFIRM, "--limit", "nodoha3")
 
 
-def test_one_command_brings_the_site_back_with_every_acknowledged_write(site: Site) -> None:
+def test_recovery_after_losing_two_nodes_serves_the_site_with_every_acknowledged_write(site: Site) -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     nodes.converge("tasks/backups.py", *WITH)
     if nodes.holder() == "nodoha3":  # the survivor must not be the node that made the writes
@@ -110,7 +110,7 @@ def test_one_command_brings_the_site_back_with_every_acknowledged_write(site: Si
     assert nodes.converge("tasks/recover.py").converged
 
 
-def test_the_recovered_node_survives_a_power_cut(site: Site) -> None:
+def test_recovered_single_node_serves_again_after_a_power_cut_without_losing_writes(site: Site) -> None:
     with site.client():
         time.sleep(3)
         nodes.lab("cut", "nodoha3")
@@ -119,7 +119,7 @@ def test_the_recovered_node_survives_a_power_cut(site: Site) -> None:
     assert find_missing_writes("nodoha3", site) == set()
 
 
-def test_the_old_nodes_cannot_join(site: Site) -> None:
+def test_lost_nodes_cannot_rejoin_after_a_single_node_recovery(site: Site) -> None:
     for name in ("nodoha", "nodoha2"):
         nodes.lab("boot", name)
     with site.client():
@@ -131,7 +131,7 @@ def test_the_old_nodes_cannot_join(site: Site) -> None:
     assert "nothing was changed" in nodes.refused("tasks/nodes.py", *WITH)
 
 
-def test_the_survivor_serves_after_a_power_cut_at_any_step_of_adding_machines(site: Site) -> None:
+def test_surviving_node_serves_after_a_power_cut_while_replacement_nodes_are_being_added(site: Site) -> None:
     for name in ("nodoha", "nodoha2"):
         nodes.lab("renew", name)
     wait_until_serving("nodoha3")
@@ -148,7 +148,7 @@ def test_the_survivor_serves_after_a_power_cut_at_any_step_of_adding_machines(si
     assert find_missing_writes("nodoha3", site) == set()
 
 
-def test_unfilled_bricks_do_not_serve_while_the_survivor_is_down(site: Site) -> None:
+def test_new_nodes_with_unsynced_gluster_bricks_do_not_serve_while_the_only_full_copy_is_down(site: Site) -> None:
     nodes.on("nodoha3", "gluster volume set fs_ha cluster.self-heal-daemon off")  # stands for a long heal
     kill_run_at("Gluster: new bricks are filled", "tasks/nodes.py")
     nodes.lab("cut", "nodoha3")
@@ -166,7 +166,7 @@ def test_unfilled_bricks_do_not_serve_while_the_survivor_is_down(site: Site) -> 
     nodes.on("nodoha3", "gluster volume reset fs_ha cluster.self-heal-daemon")
 
 
-def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
+def test_adding_new_nodes_after_a_recovery_restores_the_three_node_quorum(site: Site) -> None:
     with site.client() as requests:
         begun = time.monotonic()
         nodes.converge("tasks/nodes.py", "--data", "takeover=True")
@@ -181,7 +181,7 @@ def test_new_machines_restore_the_normal_quorum_rules(site: Site) -> None:
     nodes.eventually(lambda: not any(nodes.everywhere(leftovers).values()), 60, "the new bricks count as filled")
 
 
-def test_a_killed_recovery_is_finished_by_the_next(site: Site) -> None:
+def test_killed_recovery_run_is_finished_by_the_next_run_without_losing_writes(site: Site) -> None:
     with site.client():
         command = ("tasks/recover.py", *destroy_all_but_one("nodoha"), "--data", "takeover=True")
         for step in ("new TLS keys", "database runs", "volume is mounted", "new Corosync key"):
@@ -191,7 +191,7 @@ def test_a_killed_recovery_is_finished_by_the_next(site: Site) -> None:
     assert find_missing_writes("nodoha", site) == set()
 
 
-def test_machines_with_other_names_can_join_too(site: Site) -> None:
+def test_nodes_with_new_names_can_join_after_a_single_node_recovery(site: Site) -> None:
     for spare in SPARES:
         nodes.lab("renew", spare.name)
     listed = " ".join([f"nodoha={nodes.ADDRESSES['nodoha']}", *(f"{spare.name}={spare.address}" for spare in SPARES)])

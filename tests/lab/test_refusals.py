@@ -30,7 +30,7 @@ def test_a_configuration_that_mariadb_rejects_is_not_installed(data: str, words:
 
 
 @pytest.mark.long
-def test_a_database_root_password_causes_no_failover_and_is_reported_with_a_remedy() -> None:
+def test_mariadb_root_password_causes_no_failover_and_is_reported_by_status_and_deploy() -> None:
     here = holder()
     for name in ADDRESSES:
         on(name, "mariadb -e \"ALTER USER root@localhost IDENTIFIED BY 'x'\"", check=False)

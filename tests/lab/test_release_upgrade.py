@@ -72,7 +72,7 @@ def all_is_of_13(*data: str) -> None:
 
 
 @pytest.mark.usefixtures("old")
-def test_a_cluster_goes_to_debian_13_while_it_serves() -> None:
+def test_cluster_is_upgraded_from_debian_12_to_13_while_serving_the_site() -> None:
     with visited(0.01):  # writes wait while a node catches up that was away for long
         run = upgraded()
         whole(30)
@@ -81,7 +81,7 @@ def test_a_cluster_goes_to_debian_13_while_it_serves() -> None:
 
 
 @pytest.mark.usefixtures("old")
-def test_an_upgrade_to_debian_13_is_finished_after_a_power_cut_and_after_the_run_was_killed() -> None:
+def test_upgrade_to_debian_13_resumes_after_a_power_cut_and_after_a_killed_run() -> None:
     begin()
     converge("tasks/backups.py", *WITH)
     run = start(*TO_13, "-y", *WITH)
@@ -102,7 +102,7 @@ def test_an_upgrade_to_debian_13_is_finished_after_a_power_cut_and_after_the_run
 
 
 @pytest.mark.usefixtures("old")
-def test_a_cluster_of_two_releases_survives_the_power_cut_of_a_node_of_either() -> None:
+def test_mixed_debian_12_and_13_cluster_survives_a_power_cut_of_either_kind_of_node() -> None:
     begin()
     converge("tasks/backups.py", *WITH)
     old = [*ADDRESSES]
@@ -154,7 +154,9 @@ def at_it(names: list[str]) -> str:
     return found[0]
 
 
-def test_machines_of_debian_13_have_the_site_of_debian_12(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
+    archive: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     boot_packaged_nodes("bookworm")
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")

@@ -71,7 +71,7 @@ def replaced(name: str, site: Site) -> None:
     assert seen["gap_s"] < scale_timeout(GAP)
 
 
-def test_new_disks_in_a_machine_that_lives_are_filled(site: Site) -> None:
+def test_replace_task_resyncs_a_running_node_whose_data_disks_are_empty(site: Site) -> None:
     name = next(name for name in reversed(ADDRESSES) if name != holder())
     with site.client() as requests:
         begun = time.monotonic()
@@ -83,13 +83,13 @@ def test_new_disks_in_a_machine_that_lives_are_filled(site: Site) -> None:
     assert audit(site.acknowledged).sentences == []
 
 
-def test_a_node_without_the_virtual_ip_is_replaced(site: Site) -> None:
+def test_lost_passive_node_is_replaced_under_load_without_losing_writes(site: Site) -> None:
     replaced(next(name for name in reversed(ADDRESSES) if name != holder()), site)
     run = converge("deploy.py")
     assert run.converged, run.changed
 
 
-def test_the_node_that_served_is_replaced(site: Site) -> None:
+def test_lost_active_node_is_replaced_under_load_without_losing_writes(site: Site) -> None:
     """The first one of the inventory, which does what is done once for the cluster."""
     if holder() != "nodoha":
         lab(
@@ -101,7 +101,7 @@ def test_the_node_that_served_is_replaced(site: Site) -> None:
     replaced("nodoha", site)
 
 
-def test_a_run_that_is_killed_is_finished_by_the_next(site: Site) -> None:
+def test_killed_node_replacement_is_finished_by_the_next_run(site: Site) -> None:
     """At three points: before the new machine is in the pool, while its brick is filled, and after."""
     name = "nodoha3"
     with site.client():
@@ -138,7 +138,7 @@ def kill_at(sign: str, name: str) -> None:
     assert process.returncode == -signal.SIGKILL, f"the run ended before {sign}"
 
 
-def test_another_node_is_lost_in_the_middle(site: Site) -> None:
+def test_node_replacement_stops_if_a_second_node_fails_and_can_be_resumed_without_data_loss(site: Site) -> None:
     """While the new machine joins, and while its brick is filled: the run ends and says what to do, and nothing is
     lost.
     """
@@ -195,7 +195,7 @@ def bricks() -> set[str]:
     return {line.split()[1].partition(":")[0] for line in info.splitlines() if line.startswith("Brick") and "/" in line}
 
 
-def test_three_nodes_become_five_and_three_again(site: Site) -> None:
+def test_cluster_grows_from_three_to_five_nodes_and_shrinks_back_without_losing_writes(site: Site) -> None:
     for name in SPARE:
         lab("renew", name)
     change(site, ADDRESSES | SPARE)
@@ -208,7 +208,7 @@ def test_three_nodes_become_five_and_three_again(site: Site) -> None:
     assert audit(site.acknowledged).sentences == []
 
 
-def test_a_lost_machine_is_replaced_by_one_of_another_name_and_address(site: Site) -> None:
+def test_lost_node_is_replaced_by_a_machine_with_a_different_name_and_address(site: Site) -> None:
     """The last test of this module: the cluster is another one then.
 
     The old machine comes back at the end, and is nobody's any more.

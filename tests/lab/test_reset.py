@@ -36,7 +36,9 @@ def of_nobody(name: str, paths: set[str]) -> list[str]:
 class TestFromBareAgain:
     @pytest.mark.core
     @pytest.mark.any_release
-    def test_reset_leaves_only_unmanaged_files_and_packages(self, machines: Machines) -> None:
+    def test_reset_removes_everything_deployed_and_keeps_the_administrators_files_and_packages(
+        self, machines: Machines
+    ) -> None:
         """nodoha2 had Pacemaker before us, and has a vhost and a drop-in of its administrator's since."""
         bare = machines.bare_files()
         theirs = "/etc/apache2/sites-available/intranet.conf", "/etc/systemd/system/mariadb.service.d/limits.conf"
@@ -66,7 +68,7 @@ class TestFromBareAgain:
 
     @pytest.mark.long
     @pytest.mark.needs("bare")
-    def test_runs_killed_on_the_way_end_in_the_same_state(self, machines: Machines) -> None:
+    def test_first_deploy_that_is_killed_twice_is_completed_by_the_next_run(self, machines: Machines) -> None:
         """The processes that a killed run leaves on the nodes go on meanwhile; what they do is not done twice."""
         dead = ("--data", "takeover=True")  # each is killed while it holds the lock
         for seconds in (12, 40):
@@ -81,7 +83,7 @@ class TestFromBareAgain:
         machines.now = CLUSTER
 
     @pytest.mark.long
-    def test_a_node_that_loses_power_during_a_run_ends_the_run(self) -> None:
+    def test_deploy_fails_and_names_the_node_that_loses_power_during_the_run(self) -> None:
         run = start("deploy.py", "-y")
         time.sleep(6)
         lab("cut", "nodoha3")

@@ -105,18 +105,18 @@ def seen() -> dict[str, Any]:
 
 
 @pytest.mark.any_release
-def test_no_program_stumbles_over_a_value(seen: dict[str, Any]) -> None:
+def test_daemons_accept_config_files_rendered_from_settings_with_special_characters(seen: dict[str, Any]) -> None:
     assert len(seen["data"]) > CASES
     assert {case: said for case, said in seen["problems"].items() if said and case != BROKEN} == {}
 
 
 @pytest.mark.any_release
-def test_every_file_is_read_by_its_program(seen: dict[str, Any]) -> None:
+def test_syntax_error_in_any_rendered_config_file_is_detected_by_its_daemon(seen: dict[str, Any]) -> None:
     assert READ - set(seen["problems"][BROKEN]) == set()
 
 
 @pytest.mark.any_release
-def test_a_value_is_read_as_it_was_written(seen: dict[str, Any]) -> None:
+def test_php_and_mariadb_read_setting_values_exactly_as_configured(seen: dict[str, Any]) -> None:
     for case, data in seen["data"].items():
         read = seen["values"][case]
         for key, value in data["php_settings"].items():
@@ -135,7 +135,7 @@ PAYLOAD = f"'\"`touch {MARK}`$(touch {MARK});touch {MARK}&&touch {MARK}|touch {M
 
 
 @pytest.mark.long
-def test_no_command_runs_that_a_value_holds() -> None:
+def test_shell_metacharacters_in_setting_values_are_never_executed() -> None:
     """Through every shell on the way: pyinfra's, sudo's, the nodes', crm's, gluster's."""
     hostile = {
         "cluster_properties": DEFAULTS["cluster_properties"] | {"webha-test": PAYLOAD},

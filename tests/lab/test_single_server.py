@@ -96,22 +96,22 @@ def _wordpress() -> Iterator[None]:
 @pytest.mark.usefixtures("_wordpress")
 class TestWordPress:
     @pytest.mark.core
-    def test_it_differs_from_the_reference_only_as_documented(self) -> None:
+    def test_wordpress_on_the_cluster_differs_from_a_single_server_only_as_documented(self) -> None:
         compare_with_reference("wordpress")
 
-    def test_pages_are_cached_until_the_owner_turns_that_off(self) -> None:
+    def test_wordpress_pages_are_cached_until_the_page_cache_option_is_turned_off(self) -> None:
         eventually(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")
         run_in_wordpress("update_option('webha_page_cache', '0');")
         assert "X-Cache: HIT" not in fetch("?off") + fetch("?off")
 
-    def test_a_plugins_files_reach_all_nodes_and_its_backups_are_not_served(self) -> None:
+    def test_wordpress_plugin_files_reach_all_nodes_and_plugin_backups_are_not_served(self) -> None:
         run_in_wordpress(
             "foreach (['cache', 'updraft', 'wflogs'] as $to) file_put_contents(WP_CONTENT_DIR . \"/$to/a.gz\", 'x');"
         )
         assert set(everywhere(f"cat {WEBROOT}/wp-content/*/a.gz").values()) == {"xxx"}
         assert [fetch(f"wp-content/{name}/a.gz").split()[1] for name in ("cache", "updraft")] == ["200", "403"]
 
-    def test_a_folder_that_is_no_longer_writable_is_unlinked_before_it_loses_its_protection(self) -> None:
+    def test_folder_removed_from_writable_folders_leaves_the_web_root_but_keeps_its_data(self) -> None:
         run_in_wordpress("file_put_contents(WP_CONTENT_DIR . '/wflogs/secret.txt', 'x');")
         converge("tasks/apache.py", *WORDPRESS, "--data", 'writable_folders={"wp-content/wflogs": null}')
         assert set(everywhere(f"ls {WEBROOT}/wp-content/wflogs 2>/dev/null | wc -l").values()) == {"0"}
@@ -119,7 +119,7 @@ class TestWordPress:
             converge(f"tasks/{step}.py", *WORDPRESS)
         assert set(everywhere(f"cat {WEBROOT}/wp-content/wflogs/secret.txt").values()) == {"x"}
 
-    def test_a_guarded_folder_is_closed_and_named_and_fills_no_log(self, tmp_path: Path) -> None:
+    def test_upload_folder_with_htaccess_rewrite_rules_is_denied_and_noted_in_status(self, tmp_path: Path) -> None:
         folder = f"{WEBROOT}/wp-content/uploads/members"
         on(holder(), f"mkdir {folder}; echo x > {folder}/a.pdf; echo 'RewriteRule .* /index.php' > {folder}/.htaccess")
         assert fetch("wp-content/uploads/members/a.pdf").split()[1] == "403"
@@ -129,23 +129,23 @@ class TestWordPress:
         assert fetch("wp-content/uploads/members/a.pdf").split()[1] == "200"
         assert on(holder(), "grep -c AH02295 /var/log/apache2/error.log || :") == "0"
 
-    def test_a_request_to_the_sites_own_name_reaches_the_cluster(self) -> None:
+    def test_wordpress_loopback_request_to_its_own_url_succeeds(self) -> None:
         response = "wp_remote_get(home_url('/'), ['timeout' => 60])"
         assert run_in_wordpress(f"echo wp_remote_retrieve_response_code({response});") == "200"
 
-    def test_cron_runs_every_minute_and_an_existing_interval_is_kept(self) -> None:
+    def test_wordpress_cron_defaults_to_every_minute_and_a_deploy_keeps_an_existing_interval(self) -> None:
         interval = "sed -n 's/^OnUnitInactiveSec=//p' /etc/systemd/system/webha-cron.timer"
         assert on("nodoha", interval) == "1min"
         converge("tasks/drupal.py", *WORDPRESS, "--data", "drupal_cron_minutes=15")
         assert converge("tasks/drupal.py", *WORDPRESS).converged
 
-    def test_autoptimize_is_told_to_write_static_files(self) -> None:
+    def test_wordpress_autoptimize_plugin_is_configured_to_write_static_files(self) -> None:
         assert run_in_wordpress("echo get_option('autoptimize_cache_nogzip');") == "on"
 
-    def test_imagick_is_installed(self) -> None:
+    def test_php_imagick_extension_is_available_to_wordpress(self) -> None:
         assert run_in_wordpress("echo class_exists('Imagick');") == "1"
 
-    def test_a_plugin_creates_a_trigger_and_its_myisam_table_is_replicated(self) -> None:
+    def test_wordpress_plugin_can_create_a_trigger_and_its_myisam_table_is_replicated(self) -> None:
         statements = (
             "CREATE TABLE wp_old (a INT PRIMARY KEY) ENGINE=MyISAM ROW_FORMAT=FIXED",
             "CREATE TRIGGER doubled BEFORE INSERT ON wp_old FOR EACH ROW SET NEW.a = NEW.a * 2",
@@ -155,7 +155,9 @@ class TestWordPress:
         rows = everywhere("mariadb -NBe 'SET wsrep_sync_wait=1; SELECT a FROM drupal.wp_old'")
         assert rows == dict.fromkeys(ADDRESSES, "42")
 
-    def test_a_table_that_differs_after_its_conversion_is_reported_until_it_is_repaired(self, tmp_path: Path) -> None:
+    def test_status_reports_a_converted_myisam_table_that_differs_between_nodes_until_repaired(
+        self, tmp_path: Path
+    ) -> None:
         run_sql("CREATE TABLE split (a INT PRIMARY KEY) ENGINE=MyISAM; INSERT INTO split VALUES (1), (2), (3)")
         run_sql("ALTER TABLE split ENGINE=InnoDB; CREATE TABLE counts (a INT) ENGINE=MEMORY")
         # A table that has just changed is compared only if nothing is written meanwhile.
@@ -166,7 +168,7 @@ class TestWordPress:
         }
         assert read_layer(tmp_path, "drupal")["problems"] == []
 
-    def test_a_long_schema_change_is_named(self) -> None:
+    def test_status_reports_a_long_running_alter_table(self) -> None:
         run_sql("CREATE TABLE wide (a INT PRIMARY KEY, b TEXT); INSERT INTO wide SELECT seq, seq FROM seq_1_to_3000")
         slow = "ALTER TABLE wide ADD c CHAR(64) AS (SHA2(REPEAT(b, 300000), 256)) STORED"
         with subprocess.Popen(access.build_ssh_command(NODES[0], f"mariadb drupal -e {quote(slow)}")):
@@ -175,7 +177,7 @@ class TestWordPress:
         run_sql("DROP TABLE wide")
         assert '"ALTER TABLE wide ADD …" has been running' in status
 
-    def test_a_backup_names_a_second_database_and_a_restore_brings_a_plugins_files_back(self, tmp_path: Path) -> None:
+    def test_backup_warns_of_an_unsaved_second_database_and_restore_recovers_plugin_files(self, tmp_path: Path) -> None:
         target = ("--data", f"backup_target={on('nodoha', 'mktemp -d -p /srv/share')}")
         run_sql("CREATE DATABASE civicrm")
         on("nodoha", f"cd {WEBROOT}/wp-content; echo old > wflogs/kept; echo old > cache/unkept")
@@ -188,7 +190,7 @@ class TestWordPress:
 
 
 @pytest.mark.core
-def test_dokuwiki_differs_from_the_reference_only_as_documented(tmp_path: Path) -> None:
+def test_dokuwiki_on_the_cluster_differs_from_a_single_server_only_as_documented(tmp_path: Path) -> None:
     password = (ROOT / "secrets/drupal_admin_password").read_text().strip()
     digest = subprocess.check_output(["openssl", "passwd", "-1", "-stdin"], input=password, text=True).strip()
     on("nodoha", "apt-get -q update")

@@ -50,7 +50,7 @@ def schema() -> int:
 
 
 @pytest.mark.core
-def test_a_release_follows_the_one_that_was_deployed(tmp_path: Path) -> None:
+def test_site_update_under_load_serves_the_new_release_and_keeps_user_added_files(tmp_path: Path) -> None:
     """Its code lies at the volume's top, which is nobody's to change while it is served; what else lies there stays."""
     on(
         "nodoha",
@@ -70,7 +70,7 @@ def test_a_release_follows_the_one_that_was_deployed(tmp_path: Path) -> None:
     assert converge("tasks/site.py", *second).converged
 
 
-def test_updates_of_the_database_come_with_their_code(tmp_path: Path) -> None:
+def test_site_update_applies_the_database_updates_of_the_new_release(tmp_path: Path) -> None:
     wanted = schema() + 2
     with Client() as client:
         converge("tasks/site.py", *archive(tmp_path, "3.0.0", wanted))
@@ -79,7 +79,7 @@ def test_updates_of_the_database_come_with_their_code(tmp_path: Path) -> None:
     assert everywhere(STATE) == dict.fromkeys(ADDRESSES, str(wanted))
 
 
-def test_updates_that_fail_leave_all_as_it_was(tmp_path: Path) -> None:
+def test_failed_database_update_leaves_the_site_code_and_database_unchanged(tmp_path: Path) -> None:
     version, release = running()
     before = everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'")
     said = refused("tasks/site.py", *archive(tmp_path, "4.0.0", schema() + 1, fails=True))
@@ -89,7 +89,7 @@ def test_updates_that_fail_leave_all_as_it_was(tmp_path: Path) -> None:
     assert everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'") == before
 
 
-def test_a_rollback_restores_the_database_too(tmp_path: Path) -> None:
+def test_site_rollback_restores_both_the_code_and_the_database(tmp_path: Path) -> None:
     (version, release), before = running(), schema()
     converge("tasks/site.py", *archive(tmp_path, "5.0.0", before + 2))
     named = ("--data", f"release={release}")
@@ -99,7 +99,7 @@ def test_a_rollback_restores_the_database_too(tmp_path: Path) -> None:
     assert converge("tasks/rollback.py", *named).converged
 
 
-def test_pages_are_blocked_only_while_a_database_restore_is_running() -> None:
+def test_site_returns_503_only_while_a_database_restore_is_running() -> None:
     note, asked = (
         "/run/webha/site.restoring",
         f"curl -s -o /dev/null -w '%{{http_code}} %header{{retry-after}}' http://{VIP}/",
@@ -115,7 +115,7 @@ def test_pages_are_blocked_only_while_a_database_restore_is_running() -> None:
     assert on(holder, f"printf 4194304 > {note}; {asked}; rm {note}") == "200"  # no process has that number
 
 
-def test_its_code_moves_to_each_nodes_own_disk(tmp_path: Path) -> None:
+def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_path: Path) -> None:
     """By the same one link, and back as fast; a node whose disk has lost it fetches it from the volume before it is
     ready again.
     """
@@ -146,6 +146,6 @@ def test_its_code_moves_to_each_nodes_own_disk(tmp_path: Path) -> None:
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
 
 
-def test_a_deploy_changes_nothing_of_it() -> None:
+def test_drupal_deploy_changes_nothing_on_an_updated_site() -> None:
     again = converge("tasks/drupal.py")
     assert again.converged, again.changed

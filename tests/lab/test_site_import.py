@@ -47,7 +47,7 @@ def brought(files: Path) -> tuple[str, ...]:
     return "tasks/import_site.py", "--data", f"database={DUMP}", "--data", f"files={files}"
 
 
-def test_two_commands_import_a_site_with_its_own_settings(files: Path) -> None:
+def test_existing_site_is_imported_with_its_database_uploads_and_own_settings(files: Path) -> None:
     """One update of the database that its code asks for is made, too, by its own drush."""
     said = converge(*brought(files)).text
     assert "imported: 4 tables, 1 view, 2 triggers" in said
@@ -82,25 +82,25 @@ def as_the_site(name: str, statement: str) -> str:
     return on(name, f"MYSQL_PWD={(ROOT / 'secrets/drupal_db_password').read_text().strip()} {words}")
 
 
-def test_its_account_writes_through_the_triggers_and_reads_the_views() -> None:
+def test_site_database_user_can_use_imported_triggers_and_views() -> None:
     as_the_site("nodoha", "INSERT INTO orders (title) VALUES ('chair')")
     assert as_the_site("nodoha2", "SET wsrep_sync_wait=1; SELECT * FROM titles; SELECT * FROM noted") == "chair\nchair"
 
 
-def test_a_second_import_changes_nothing(files: Path, source: Path) -> None:
+def test_importing_the_same_site_again_changes_nothing(files: Path, source: Path) -> None:
     assert converge(*brought(files)).converged
     for step in ("apache", "drupal", "vip"):
         again = converge(f"tasks/{step}.py", "--data", f"site_source={source}")
         assert again.converged, again.changed
 
 
-def test_its_own_drush_runs_where_the_site_writes() -> None:
+def test_drush_task_runs_the_sites_own_drush_and_reports_its_failure() -> None:
     said = converge("tasks/drush.py", "--data", "run=status 'two words'").text
     assert "--uri=http://www.gonzalonazareno.com/ status two words" in said
     assert "fail" in refused("tasks/drush.py", "--data", "run=fail")
 
 
-def test_it_is_updated_as_any_other(tmp_path: Path) -> None:
+def test_imported_site_can_be_updated_to_a_new_release_under_load(tmp_path: Path) -> None:
     with Client() as client:
         converge(
             "tasks/site.py", "--data", f"site_source={write(tmp_path / 'next.tar', '5.1.0', schema=1, docroot='web')}"
@@ -109,7 +109,7 @@ def test_it_is_updated_as_any_other(tmp_path: Path) -> None:
     assert "Stand-in for Drupal 5.1.0" in page()
 
 
-def test_the_site_can_be_exported(tmp_path: Path) -> None:
+def test_drupal_site_export_writes_private_archives_of_code_database_and_uploads(tmp_path: Path) -> None:
     out = tmp_path / "out"
     converge("tasks/export_site.py", "--data", f"to={out}")
     assert sorted(one.name for one in out.iterdir()) == ["code.tar.gz", "database.sql.gz", "files.tar.gz"]

@@ -82,7 +82,7 @@ def problems(report: dict[str, Any], layer: str) -> str:
 
 
 @pytest.mark.core
-def test_a_whole_cluster_is_healthy_in_every_layer(well: tuple[float, Answer]) -> None:
+def test_status_of_a_healthy_cluster_reports_every_layer_as_healthy(well: tuple[float, Answer]) -> None:
     _, (code, report, screen) = well
     assert code == 0, screen
     assert report["healthy"] is True
@@ -107,7 +107,7 @@ def test_a_whole_cluster_is_healthy_in_every_layer(well: tuple[float, Answer]) -
 
 
 @pytest.mark.any_release
-def test_a_stopped_database_is_named(look: Look) -> None:
+def test_status_names_the_node_whose_mariadb_is_stopped(look: Look) -> None:
     with broken("nodoha2", "systemctl stop mariadb", "systemctl start mariadb"):
         code, report, screen = look()
         assert code == 1
@@ -116,7 +116,7 @@ def test_a_stopped_database_is_named(look: Look) -> None:
 
 
 @pytest.mark.any_release
-def test_a_hung_database_is_unknown_and_holds_nothing_up(look: Look) -> None:
+def test_status_reports_a_hung_mariadb_without_hanging_itself(look: Look) -> None:
     with broken("nodoha3", "pkill -STOP -x mariadbd", "pkill -CONT -x mariadbd"):
         code, report, _ = look()
         assert code == 1
@@ -125,7 +125,7 @@ def test_a_hung_database_is_unknown_and_holds_nothing_up(look: Look) -> None:
 
 
 @pytest.mark.any_release
-def test_a_brick_that_does_not_serve_is_named(look: Look) -> None:
+def test_status_names_a_gluster_brick_that_is_down(look: Look) -> None:
     # The node restarts a dead brick within 10 to 20 s, which can be before the status has finished.
     kill = "systemctl stop webha-docroot.timer webha-docroot.service; pkill -KILL -x glusterfsd; sleep 1"
     with broken("nodoha2", kill, "gluster volume start fs_ha force; systemctl start webha-docroot.timer"):
@@ -134,7 +134,7 @@ def test_a_brick_that_does_not_serve_is_named(look: Look) -> None:
 
 
 @pytest.mark.any_release
-def test_an_address_held_by_two_nodes_is_reported(look: Look) -> None:
+def test_status_reports_a_virtual_ip_that_is_held_by_two_nodes(look: Look) -> None:
     passive = next(
         name for name in ("nodoha2", "nodoha3") if on(name, "ip -4 -o a | grep -c ' 10.0.0.250/' || true") == "0"
     )
@@ -146,7 +146,7 @@ def test_an_address_held_by_two_nodes_is_reported(look: Look) -> None:
 
 @pytest.mark.any_release
 @pytest.mark.long
-def test_a_node_without_power_is_unknown_and_the_others_are_judged(look: Look) -> None:
+def test_status_reports_a_powered_off_node_as_unreachable_in_every_layer(look: Look) -> None:
     lab("cut", "nodoha3")
     try:
         for _ in range(2):
@@ -162,7 +162,7 @@ def test_a_node_without_power_is_unknown_and_the_others_are_judged(look: Look) -
 
 
 @pytest.mark.any_release
-def test_a_deploy_beside_the_status_is_refused_and_changes_nothing() -> None:
+def test_deploy_and_status_in_one_pyinfra_command_are_refused_and_change_nothing() -> None:
     entries = "wc -l < /var/lib/webha/journal"
     before = everywhere(entries)
     said = refused("deploy.py", "tasks/status.py", "--data", "drupal_cron_minutes=17")
@@ -171,7 +171,7 @@ def test_a_deploy_beside_the_status_is_refused_and_changes_nothing() -> None:
 
 
 @pytest.mark.any_release
-def test_a_silent_sshd_does_not_block_the_status(look: Look) -> None:
+def test_status_finishes_in_time_when_one_nodes_sshd_hangs(look: Look) -> None:
     """The one that listens stands still; the connection that is there goes on, and a timer helps if it does not."""
     away = next(one for one in ADDRESSES if one != holder())
     on(away, "systemd-run -q --on-active=60 systemctl kill -s CONT ssh; systemctl kill --kill-whom=main -s STOP ssh")

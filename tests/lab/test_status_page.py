@@ -25,7 +25,7 @@ def code(*options: str, scheme: str = "https") -> str:
     return ask("-o", "/dev/null", "-w", "%{http_code}", *options, scheme=scheme).strip()
 
 
-def test_the_page_needs_its_password_shows_a_failover_and_can_be_turned_off() -> None:
+def test_status_page_requires_a_password_shows_a_failover_and_can_be_turned_off() -> None:
     for step in STEPS:
         converge(f"tasks/{step}.py", *ON)
     former = holder()
@@ -47,7 +47,7 @@ def test_the_page_needs_its_password_shows_a_failover_and_can_be_turned_off() ->
     assert set(everywhere(LEFT).values()) == {""}
 
 
-def test_the_status_is_a_page_too(tmp_path: Path) -> None:
+def test_status_task_can_write_its_report_as_an_html_page(tmp_path: Path) -> None:
     page, report = tmp_path / "status.html", tmp_path / "status.json"
     run = pyinfra("tasks/status.py", "--data", f"html={page}", "--data", f"report={report}")
     assert run.code == 0, run.text[-3000:]

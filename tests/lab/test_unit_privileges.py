@@ -32,7 +32,7 @@ BITS = {
 
 
 @pytest.mark.parametrize("unit", DAEMONS)
-def test_a_daemon_has_what_it_needs_and_no_more(unit: str) -> None:
+def test_daemon_runs_sandboxed_with_only_its_declared_linux_capabilities(unit: str) -> None:
     wanted = sum(1 << BITS[one] for one in rights.get_program_rights(DAEMONS[unit]).capabilities)
     for name, said in everywhere(_STATUS.format(unit=unit)).items():
         found = dict(line.split(":", 1) for line in said.splitlines())
@@ -87,7 +87,7 @@ _NEEDED = {
 
 
 @pytest.mark.parametrize("unit", DAEMONS)
-def test_a_daemon_has_all_that_it_needs(unit: str) -> None:
+def test_commands_that_a_daemon_needs_succeed_inside_its_systemd_sandbox(unit: str) -> None:
     text = on("nodoha2", f"cat /etc/systemd/system/{unit}")
     settings = [
         word for line in text[text.index("NoNewPrivileges=") :].split("\n\n")[0].splitlines() for word in ("-p", line)

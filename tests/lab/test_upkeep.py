@@ -74,7 +74,7 @@ def order(run: Run) -> list[str]:
     return list(dict.fromkeys(one for one in lines if one in ADDRESSES))
 
 
-def test_the_holder_of_the_address_is_taken_out_of_service_and_comes_back() -> None:
+def test_active_node_enters_and_leaves_maintenance_without_a_failed_request() -> None:
     whole()
     node = holder()
     other = next(name for name in ADDRESSES if name != node)
@@ -101,7 +101,7 @@ def test_the_holder_of_the_address_is_taken_out_of_service_and_comes_back() -> N
 STARTED = "systemctl show -p ActiveEnterTimestampMonotonic --value mariadb corosync pacemaker glusterd | xargs"
 
 
-def test_every_service_is_restarted_one_node_after_the_other() -> None:
+def test_rolling_restart_restarts_all_services_node_by_node_with_the_active_node_last() -> None:
     whole()
     before, last = everywhere(STARTED), holder()
     with visited():
@@ -141,7 +141,9 @@ def killed(*task: str, when: Callable[[], object]) -> None:
 
 
 @pytest.mark.parametrize(("verb", "turns"), [("restart", (1, 2, 3)), ("upgrade", (1, 1, 1))])
-def test_a_run_that_is_killed_at_any_nodes_turn_is_finished_by_the_next_one(verb: str, turns: tuple[int, ...]) -> None:
+def test_rolling_restart_or_upgrade_killed_at_any_node_is_finished_by_the_next_run(
+    verb: str, turns: tuple[int, ...]
+) -> None:
     """An upgrade does not begin again with those that have it."""
     whole()
     suffix = newer.offer_packages() if verb == "upgrade" else None
@@ -156,7 +158,7 @@ def test_a_run_that_is_killed_at_any_nodes_turn_is_finished_by_the_next_one(verb
         assert newer.list_upgraded_nodes(suffix) == [*ADDRESSES]
 
 
-def test_a_node_leaves_and_comes_back_wherever_the_run_was_killed() -> None:
+def test_killed_run_to_enter_or_leave_maintenance_is_finished_by_the_next_run() -> None:
     whole()
     node = holder()
     asked = ("--data", f"node={node}")
@@ -181,7 +183,7 @@ def test_a_node_leaves_and_comes_back_wherever_the_run_was_killed() -> None:
             whole(30)
 
 
-def test_a_node_whose_page_fails_alone_does_not_come_back() -> None:
+def test_node_stays_in_maintenance_while_the_site_returns_500_only_on_that_node() -> None:
     """As after an upgrade to a PHP that does not run the site's code."""
     whole()
     node = next(name for name in ADDRESSES if name != holder())
@@ -198,7 +200,7 @@ def test_a_node_whose_page_fails_alone_does_not_come_back() -> None:
         whole(30)
 
 
-def test_another_node_that_is_lost_meanwhile_stops_the_change_and_the_next_run_finishes_it() -> None:
+def test_rolling_restart_stops_if_another_node_fails_and_the_next_run_finishes_it() -> None:
     """One is out of service, one is lost: the last one has no majority until the first is back."""
     whole()
     with visited(failed=1, gap=600):
@@ -218,7 +220,7 @@ def test_another_node_that_is_lost_meanwhile_stops_the_change_and_the_next_run_f
 
 
 @pytest.mark.spoils
-def test_packages_are_upgraded_one_node_after_the_other_and_a_second_run_finds_nothing_to_do() -> None:
+def test_rolling_package_upgrade_updates_every_node_and_a_second_run_changes_nothing() -> None:
     whole()
     suffix = newer.offer_packages()
     told = pyinfra("tasks/upgrade.py", "--dry").text
@@ -249,7 +251,7 @@ SPAN = "grep -F {} /var/log/dpkg.log | sed -n '1p;$p' | cut -d' ' -f1,2 | xargs 
 
 
 @pytest.mark.spoils
-def test_unattended_upgrades_of_all_nodes_in_the_same_minute_go_one_after_the_other() -> None:
+def test_unattended_upgrades_started_on_all_nodes_at_once_run_one_node_at_a_time() -> None:
     whole()
     suffix = newer.offer_packages()
     everywhere(UNATTENDED)

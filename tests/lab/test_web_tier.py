@@ -50,14 +50,14 @@ def publish_script(name: str, text: str) -> Iterator[None]:
         on("nodoha", f"rm {DOCROOT}/{name}")
 
 
-def test_a_session_is_known_on_every_node() -> None:
+def test_php_session_is_shared_by_all_nodes() -> None:
     with publish_script("visits.php", "<?php session_start(); echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;"):
         ask = "curl -s -b PHPSESSID=labvisits http://127.0.0.1/visits.php"
         first, *later = (int(on(name, ask)) for name in ADDRESSES)
     assert later == [first + 1, first + 2]
 
 
-def test_maintenance_mode_is_named_and_does_not_fail_a_deploy(tmp_path: Path) -> None:
+def test_drupal_maintenance_mode_is_reported_by_status_and_does_not_fail_a_deploy(tmp_path: Path) -> None:
     def set_mode(action: str) -> None:
         request = quote(json.dumps({"root": WEBROOT, "host": VIP, "action": action}))
         on(holder(), f"echo {request} | runuser -u www-data -- php /usr/local/lib/webha/drupal-update.php")
@@ -73,7 +73,7 @@ def test_maintenance_mode_is_named_and_does_not_fail_a_deploy(tmp_path: Path) ->
         set_mode("open")
 
 
-def test_a_file_on_one_nodes_disk_is_kept_and_reported(tmp_path: Path) -> None:
+def test_file_added_to_one_nodes_local_web_root_is_kept_and_reported_by_status(tmp_path: Path) -> None:
     on("nodoha2", f"echo mine > {WEBROOT}/mine.txt; systemctl start webha-docroot.service")
     try:
         assert on("nodoha2", f"cat {WEBROOT}/mine.txt") == "mine"
@@ -83,7 +83,7 @@ def test_a_file_on_one_nodes_disk_is_kept_and_reported(tmp_path: Path) -> None:
         on("nodoha2", f"rm -f {WEBROOT}/mine.txt")
 
 
-def test_cron_terminates_the_kernel() -> None:
+def test_cron_calls_terminate_on_the_drupal_kernel() -> None:
     if "Stand-in" not in page():
         pytest.skip("only the stand-in logs the end of its kernel")
     assert "the kernel has terminated" in on(
@@ -92,7 +92,7 @@ def test_cron_terminates_the_kernel() -> None:
 
 
 @needs_chromium
-def test_users_in_a_browser_see_only_their_own_pages() -> None:
+def test_page_cache_never_shows_a_drupal_users_pages_to_other_visitors() -> None:
     if "Stand-in" in page():
         pytest.skip("needs a real Drupal in WEBHA_DRUPAL_ARCHIVE")
     lab("run", sys.executable, "-m", "tests.lab.browser", "drupal")
@@ -112,7 +112,7 @@ def test_cached_pages_are_served_while_a_passive_node_loses_power() -> None:
     whole()
 
 
-def test_a_hung_fpm_is_restarted() -> None:
+def test_hung_php_fpm_is_restarted_automatically() -> None:
     whole()
     active = holder()
     on(active, "pkill -STOP php-fpm")
@@ -124,7 +124,7 @@ def test_a_hung_fpm_is_restarted() -> None:
     whole()
 
 
-def test_the_handler_is_switched_under_load_and_then_kept() -> None:
+def test_switching_between_mod_php_and_fpm_fails_no_request_and_later_deploys_keep_the_choice() -> None:
     whole()
     for handler, mpm, more in (("mod_php", "prefork", ()), ("fpm", "event", ("--data", "page_cache_seconds=5"))):
         with Client() as client:

@@ -40,17 +40,17 @@ def pyinfra(own: Path, *words: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.parametrize("file", [pytest.param("deploy.py", marks=pytest.mark.long), "tasks/galera.py"])
-def test_a_run_from_the_folder_changes_nothing(own: Path, file: str) -> None:
+def test_deploy_from_an_installed_wheel_changes_nothing_on_an_existing_cluster(own: Path, file: str) -> None:
     totals = json.loads(pyinfra(own, file, "-y", "--json").stdout)["results"]["totals"]
     assert (totals["success"], totals["error"]) == (0, 0)
     assert totals["no_change"] > 0
 
 
-def test_the_folders_status_is_healthy(own: Path) -> None:
+def test_status_run_from_an_installed_wheel_reports_a_healthy_cluster(own: Path) -> None:
     assert "vip      healthy" in pyinfra(own, "tasks/status.py").stdout
 
 
-def test_a_setting_in_the_folder_is_applied(own: Path) -> None:
+def test_setting_in_a_webha_init_folder_is_applied_to_the_cluster(own: Path) -> None:
     """Set for one run, seen in force, and set back by the folder without it."""
     data = own / "group_data/all.py"
     before = data.read_text()
@@ -108,20 +108,20 @@ def in_theirs(own: Path, theirs: Path, *words: str) -> subprocess.CompletedProce
     return run(*command, cwd=theirs, check=False)
 
 
-def test_an_operation_in_a_users_deploy_passes_its_privileges_to_all_nodes(own: Path, theirs: Path) -> None:
+def test_operation_in_a_custom_deploy_passes_its_sudo_option_to_all_nodes(own: Path, theirs: Path) -> None:
     done = in_theirs(own, theirs, "volume.py", "-y", "--json")
     totals = json.loads(done.stdout)["results"]["totals"]
     assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, 3), done.stdout + done.stderr
 
 
-def test_a_node_that_fails_stops_the_run_without_a_config_of_ours(own: Path, theirs: Path) -> None:
+def test_failure_on_one_node_stops_a_custom_deploy_that_has_no_config_py(own: Path, theirs: Path) -> None:
     assert not (theirs / "config.py").exists()
     done = in_theirs(own, theirs, "fails.py", "-y")
     assert done.returncode == 1, done.stdout + done.stderr
     assert lab("ssh", "nodoha", "ls /tmp/webha-went-on 2>/dev/null || true") == ""
 
 
-def test_an_environment_is_clean(own: Path) -> None:
+def test_installing_the_wheel_does_not_install_the_optional_openstacksdk(own: Path) -> None:
     listed = run(str(own.parent / "venv/bin/pip"), "list", "--format=freeze").stdout
     assert "pyinfra-webha" in listed
     assert "openstacksdk" not in listed, "the cloud step alone needs it: an extra"

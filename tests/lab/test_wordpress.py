@@ -74,7 +74,7 @@ def status_of(path: str) -> str:
     return lab("run", "curl", "-s", "-o", "/dev/null", "-m", "20", "-w", "%{http_code}", f"http://{VIP}/{path}")
 
 
-def test_its_page_is_served_and_a_second_run_changes_nothing() -> None:
+def test_wordpress_front_page_is_served_and_a_second_deploy_changes_nothing() -> None:
     whole()
     assert "<title>Servidor Web HA</title>" in page()
     assert "generator" not in page()
@@ -110,7 +110,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> str:
     return str(media["source_url"])
 
 
-def test_a_user_logs_in_writes_and_uploads(written: str) -> None:
+def test_wordpress_user_can_log_in_publish_a_post_and_upload_an_image(written: str) -> None:
     assert written.startswith(f"http://{VIP}/wp-content/uploads/")
     assert status_of(written.removeprefix(f"http://{VIP}/")) == "200"
     assert "Written through the VIP" in page()
@@ -119,7 +119,7 @@ def test_a_user_logs_in_writes_and_uploads(written: str) -> None:
 
 
 @needs_chromium
-def test_users_in_a_browser_see_only_their_own_pages() -> None:
+def test_page_cache_never_shows_a_wordpress_users_pages_to_other_visitors() -> None:
     lab("run", sys.executable, "-m", "tests.lab.browser", "wordpress")
 
 
@@ -136,12 +136,12 @@ def test_users_in_a_browser_see_only_their_own_pages() -> None:
         "readme.html",
     ],
 )
-def test_private_files_are_not_served(path: str) -> None:
+def test_private_wordpress_files_return_403(path: str) -> None:
     on("nodoha", f"echo '<?php echo 1;' > {SHARED}/uploads/x.php")
     assert status_of(path) == "403"
 
 
-def test_what_a_plugin_keeps_among_the_uploads_is_its_own() -> None:
+def test_htaccess_deny_rule_in_a_wordpress_uploads_subfolder_is_enforced() -> None:
     on(
         "nodoha",
         (
@@ -152,13 +152,13 @@ def test_what_a_plugin_keeps_among_the_uploads_is_its_own() -> None:
     assert (status_of("wp-content/uploads/kept/a.txt"), status_of("wp-content/uploads/b.txt")) == ("403", "200")
 
 
-def test_it_answers_under_its_own_names_alone() -> None:
+def test_wordpress_rejects_requests_with_an_unknown_host_header() -> None:
     asked = ("curl", "-s", "-o", "/dev/null", "-m", "20", "-w", "%{http_code}", "-H")
     assert lab("run", *asked, "Host: evil.example", f"http://{VIP}/") == "400"
     assert lab("run", *asked, "Host: www.gonzalonazareno.com", f"http://{VIP}/") == "200"
 
 
-def test_cron_runs_on_the_holder() -> None:
+def test_wordpress_cron_succeeds_on_the_active_node() -> None:
     name = holder()
     on(name, "systemctl start webha-cron.service")
     assert on(name, "systemctl show -p Result --value webha-cron.service") == "success"
@@ -198,7 +198,7 @@ def versions() -> tuple[str, str]:
 
 @pytest.mark.long  # test_site does that with Drupal
 @pytest.mark.usefixtures("written")
-def test_it_is_updated_with_its_database_and_goes_back(newer: Path) -> None:
+def test_wordpress_update_and_rollback_change_both_code_and_database(newer: Path) -> None:
     before = versions()
     with Client() as client:
         converge("tasks/site.py", *APP, "--data", f"site_source={newer}")
@@ -216,7 +216,7 @@ def test_it_is_updated_with_its_database_and_goes_back(newer: Path) -> None:
 
 
 @pytest.mark.usefixtures("written")
-def test_the_site_can_be_exported(tmp_path: Path) -> None:
+def test_wordpress_export_contains_code_and_uploads_but_not_wp_config(tmp_path: Path) -> None:
     out = tmp_path / "out"
     converge("tasks/export_site.py", *APP, "--data", f"to={out}")
     with tarfile.open(out / "files.tar.gz") as archive:
@@ -229,7 +229,7 @@ def test_the_site_can_be_exported(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_it_comes_back_from_a_hosters_backup(tmp_path: Path, written: str) -> None:
+def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path: Path, written: str) -> None:
     out, account = tmp_path / "out", tmp_path / "backup-1.2.2026_user"
     converge("tasks/export_site.py", *APP, "--data", f"to={out}")
     site = account / "homedir/public_html"
@@ -255,7 +255,7 @@ def test_it_comes_back_from_a_hosters_backup(tmp_path: Path, written: str) -> No
 
 
 @pytest.mark.long
-def test_a_docroot_of_ones_own_takes_its_place(tmp_path: Path) -> None:
+def test_plain_php_app_shows_a_placeholder_page_until_a_custom_site_is_deployed(tmp_path: Path) -> None:
     """``app = "php"``: a page that says what belongs there, then a site by tasks/site.py."""
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
     own = ("--data", "app=php")
