@@ -16,7 +16,7 @@ from webha_node.web.fpm import SOCKET
 # A reload with an invalid configuration terminates the master process. A master without the site's socket was also
 # started without the drop-in, so it is restarted.
 _RELOAD_SCRIPT = """
-said=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$said" >&2; exit 1; }
+output=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$output" >&2; exit 1; }
 if [ -S "$3" ]; then systemctl reload-or-restart "$2"; else systemctl restart "$2"; fi
 """
 

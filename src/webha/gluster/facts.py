@@ -8,6 +8,7 @@ from webha.gluster import state
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.ownership import LIST_MARKS_SCRIPT
+from webha.ground.scripts import load_script
 from webha.machine.state import parse_active_states
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
 from webha_node.gluster import docroot, verification
@@ -28,18 +29,6 @@ PLAINTEXT_BRICKS_PATH = (
 GLUSTERD_INFO_PATH = "/var/lib/glusterd/glusterd.info"  # glusterd's own file, with UUID= and operating-version=
 REPLACING_MARKER_PATH = str(docroot.REPLACEMENT_MARKER_PATH)
 UNFILLED_MARKER_PATH = str(verification.UNFILLED_MARKER_PATH)
-# List the Gluster processes that were started before the newest TLS file was written, with one second of tolerance.
-_FIND_STALE_PROCESSES_SCRIPT = """
-[ -e {key} ] || exit 0
-newest=$(stat -c %Y {certificate} {key} {authorities}) || exit 1
-newest=$(printf '%s\\n' $newest | sort -n | tail -n 1); now=$(date +%s)
-# If the clock was set back, the times cannot be compared, so report nothing.
-[ $newest -le $now ] || exit 0
-older() {{ pid=$(pgrep -n -f "$2") || return 0; [ $((now - $(ps -o etimes= -p $pid) + 1)) -ge $newest ] || echo $1; }}
-older glusterd '^/usr/sbin/glusterd( |$)'; older brick "^/usr/sbin/glusterfsd .*--brick-name {brick} "; \
-older client "^/usr/sbin/glusterfs .* {root}$"
-older client '^/usr/sbin/glusterfs .*glustershd'
-"""
 
 MAX_LISTED_FILES = 5  # enough file names to show an administrator what is there
 GLUSTER_CLI = "timeout 20 gluster --mode=script"
@@ -48,9 +37,10 @@ GLUSTER_CLI = "timeout 20 gluster --mode=script"
 # glusterd_mgmt_v3_lock). There is no retry after a timeout, because glusterd may have carried out the command.
 CHANGE_GLUSTER_FUNCTION = """
 change_gluster() {
-  for i in 1 2 3 4 5 6; do said=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; [ $? != 124 ] || break; \
-sleep 2; done
-  echo "gluster $*: ${said:-no answer within 120 s}" >&2; return 1
+  for i in 1 2 3 4 5 6; do
+    output=$(timeout 120 gluster --mode=script "$@" 2>&1) && return; [ $? != 124 ] || break; sleep 2
+  done
+  echo "gluster $*: ${output:-no answer within 120 s}" >&2; return 1
 }
 """
 CHANGE_TIMEOUT_SECONDS = 800  # covers all retries, and exceeds systemd's timeouts for stopping and starting glusterd
@@ -132,12 +122,13 @@ class Gluster(Probe[state.GlusterNodeState]):
                 "management": f"[ ! -e {RUNNING_MANAGEMENT_TLS_PATH} ] || cat {RUNNING_MANAGEMENT_TLS_PATH}",
                 "secure": f"[ ! -e {SECURE_ACCESS_PATH} ] || echo yes",
                 "moving": f"[ ! -e {PLAINTEXT_BRICKS_PATH} ] || echo yes",
-                "stale": _FIND_STALE_PROCESSES_SCRIPT.format(
-                    certificate=TLS_CERTIFICATE_PATH,
-                    key=TLS_KEY_PATH,
-                    authorities=TLS_CA_PATH,
-                    brick=re.escape(brick),
-                    root=re.escape(root),
+                "stale": load_script(
+                    "gluster/find_stale_processes",
+                    CERTIFICATE_PATH=TLS_CERTIFICATE_PATH,
+                    KEY_PATH=TLS_KEY_PATH,
+                    CA_PATH=TLS_CA_PATH,
+                    BRICK_PATTERN=re.escape(brick),
+                    MOUNT_PATTERN=re.escape(root),
                 ),
                 "certificates": build_read_certificates_command(TLS_CERTIFICATE_PATH),
                 "authorities": build_read_certificates_command(TLS_CA_PATH),

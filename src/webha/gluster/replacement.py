@@ -24,25 +24,18 @@ from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER
+from webha.ground.scripts import load_script
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.progress import Progress
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 
-_PEERS_DIRECTORY = "/var/lib/glusterd/peers"
-# Write the peer files in glusterd's own format (glusterd-store.c, glusterd_store_peer_write); state 3 is "Peer in
-# Cluster". glusterd learns the volumes from its peers when it connects. The brick directory must exist by then, or
-# glusterd cannot resolve its path and fails to start again (glusterd-store.c, glusterd_store_retrieve_bricks). The
-# marker is written first and the UUID last, so that an interrupted run is repeated.
-_ADOPT_UUID_SCRIPT = f"""
-systemctl stop glusterd.service
-mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$3"; : > {REPLACING_MARKER_PATH}
-umask 077; mkdir -p {_PEERS_DIRECTORY}; rm -f {_PEERS_DIRECTORY}/*
-while read -r uuid name; do printf 'uuid=%s\\nstate=3\\nhostname1=%s\\n' "$uuid" "$name" > \
-"{_PEERS_DIRECTORY}/$uuid"; done
-printf 'UUID=%s\\noperating-version=%s\\n' "$1" "$2" > {GLUSTERD_INFO_PATH}.new
-sync; mv {GLUSTERD_INFO_PATH}.new {GLUSTERD_INFO_PATH}
-"""
+_ADOPT_UUID_SCRIPT = load_script(
+    "gluster/adopt_uuid",
+    INFO_PATH=GLUSTERD_INFO_PATH,
+    PEERS_DIR="/var/lib/glusterd/peers",
+    REPLACING_MARKER=REPLACING_MARKER_PATH,
+)
 # For a volume learned from its peers, glusterd has no path of its own brick in memory, and would take the same brick
 # for a new one (glusterd-utils.c, glusterd_import_new_brick). It is therefore restarted before the brick is reset.
 _RESTART_GLUSTERD_SCRIPT = f"""
@@ -52,43 +45,22 @@ systemctl restart glusterd.service
 """  # noqa: E501
 # The brick is marked for healing, and the docroot keeper removes the new marker when that has finished.
 _RECORD_JOINED_BRICK_SCRIPT = f"echo '# {MANAGED_HEADER}' > {UNFILLED_MARKER_PATH}; sync; rm {REPLACING_MARKER_PATH}"
-# Before reset-brick starts this brick, it records on the other bricks that this one needs a full heal
-# (glusterd-replace-brick.c). Without that record, clients would trust an empty brick. The docroot keeper is stopped,
-# because it would start the brick too early. A commit that fails has already given the directory the volume's id, so
-# glusterd may start the brick, and each attempt must stop it first. A disk's lost+found has no gfid and would keep the
-# top directory from ever being healed (afr-self-heal-entry.c, afr_selfheal_recreate_entry), so it is removed. e2fsck
-# recreates it when needed.
 _RESET_BRICK_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
-if systemctl is-active -q {KEEPER_TIMER}; then
-  systemctl stop {KEEPER_TIMER} {KEEPER_SERVICE}; trap 'systemctl start {KEEPER_TIMER}' EXIT
-fi
-[ ! -d "$3/lost+found" ] || rmdir "$3/lost+found"
-reset_brick() {{
-  change_gluster volume reset-brick "$1" "$2:$3" start &&
-    timeout 120 gluster --mode=script volume reset-brick "$1" "$2:$3" "$2:$3" commit force >&2
-}}
-{shell.build_wait_loop('reset_brick "$@"', 180, "Gluster to reset this brick")}
-{_RECORD_JOINED_BRICK_SCRIPT}
-# Start healing now instead of at the next scan of the self-heal daemon (cluster.heal-timeout).
-change_gluster volume heal "$1" || :
+retry_reset_brick() {{ {shell.build_wait_loop('reset_brick "$@"', 180, "Gluster to reset this brick")}; }}
+record_joined_brick() {{ {_RECORD_JOINED_BRICK_SCRIPT}; }}
+{load_script("gluster/reset_brick", MOUNT_TIMER=KEEPER_TIMER, MOUNT_SERVICE=KEEPER_SERVICE)}
 """
-
-
 # $1 is the volume, $2 the lost brick, and $3 the new brick or the remaining replica count. Prints "committed" if this
-# call did the move. Gluster commits on this node first and never rolls back, and only the new node marks its brick as
-# needing a full heal (glusterd-mgmt.c, glusterd_mgmt_v3_commit). A brick can therefore be in the volume although the
-# command failed.
-_MOVE_BRICK_SCRIPT = f"""
-moved() {{ there=$({GLUSTER_CLI} volume info "$1") && ! printf '%s\\n' "$there" | sed -n 's/^Brick[0-9]*: \
-//p' | grep -qxF -- "$2"; }}
-move() {{
-  case $3 in
-    *:*) timeout 120 gluster --mode=script volume replace-brick "$1" "$2" "$3" commit force;;
-    *) timeout 120 gluster --mode=script volume remove-brick "$1" replica "$3" "$2" force;;
-  esac && echo committed || {{ sleep 2; false; }}
-}}
-{shell.build_wait_loop('moved "$@" || move "$@"', 180, "another node to take the brick of the one that left", f"{GLUSTER_CLI} peer status")}
-"""  # noqa: E501
+# call did the move.
+_MOVE_BRICK_SCRIPT = (
+    f"{load_script('gluster/move_brick_functions', GLUSTER_CLI=GLUSTER_CLI)}\n"
+    + shell.build_wait_loop(
+        'is_moved "$@" || move "$@"',
+        180,
+        "another node to take the brick of the one that left",
+        f"{GLUSTER_CLI} peer status",
+    )
+)
 # While the marker exists, reset_empty_brick marks the brick for healing again and the docroot keeper does not start it.
 _PREPARE_BRICK_SCRIPT = f"""
 mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$1"; : > {REPLACING_MARKER_PATH}; sync {REPLACING_MARKER_PATH}
@@ -101,28 +73,31 @@ _WAIT_FOR_VOLUME_SCRIPT = shell.build_wait_loop(
 )
 # A detach reaches only the peers that are connected at that moment (glusterd-sm.c), so each node is checked.
 _DETACH_PEER_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
-forgotten() {{ there=$({GLUSTER_CLI} pool list) && ! printf '%s\\n' "$there" | awk '{{ print $2 }}' | grep -qxF -- \
-"$1"; }}
-forgotten "$1" || change_gluster peer detach "$1" force || :
-{shell.build_wait_loop('forgotten "$1"', 60, "glusterd to forget the node that left")}
+is_detached() {{
+  pool=$({GLUSTER_CLI} pool list) && ! printf '%s\\n' "$pool" | awk '{{ print $2 }}' | grep -qxF -- "$1"
+}}
+is_detached "$1" || change_gluster peer detach "$1" force || :
+{shell.build_wait_loop('is_detached "$1"', 60, "glusterd to forget the node that left")}
 """
 
 
 @dataclass(frozen=True)
 class _PoolEditor:
-    """A helper that changes the pool and the volume by running commands from the node ``own``."""
+    """A helper that changes the pool and the volume by running commands from the node ``local_name``."""
 
-    nodes: NodeRunner
-    own: str
+    runner: NodeRunner
+    local_name: str
     volume: str
     brick: str
 
     def run_script(self, name: str, text: str, *arguments: str) -> str:
-        return self.nodes.run(name, shell.build_script(text, *arguments), CHANGE_TIMEOUT_SECONDS)
+        return self.runner.run(name, shell.build_script(text, *arguments), CHANGE_TIMEOUT_SECONDS)
 
     def set_options(self, options: Mapping[str, str]) -> None:
         arguments = (word for pair in sorted(options.items()) for word in pair)
-        self.run_script(self.own, f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"', self.volume, *arguments)
+        self.run_script(
+            self.local_name, f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"', self.volume, *arguments
+        )
 
     def move_bricks(self, moves: Mapping[str, str], brick_count: int) -> bool:
         """Replace or remove each lost brick; return True if all new bricks are marked for healing.
@@ -134,19 +109,22 @@ class _PoolEditor:
             new_node = new_brick.partition(":")[0]
             if not new_node:
                 brick_count -= 1
-                self.run_script(self.own, _MOVE_BRICK_SCRIPT, self.volume, old_brick, str(brick_count))
+                self.run_script(self.local_name, _MOVE_BRICK_SCRIPT, self.volume, old_brick, str(brick_count))
                 continue
             Progress.detail = f"waiting for {new_node} to join the pool"
             self.run_script(new_node, _PREPARE_BRICK_SCRIPT, self.brick)
             self.run_script(
-                self.own,
+                self.local_name,
                 f'{CHANGE_GLUSTER_FUNCTION}[ "$1" = "$2" ] || change_gluster peer probe "$1"',
                 new_node,
-                self.own,
+                self.local_name,
             )
             self.run_script(new_node, _WAIT_FOR_VOLUME_SCRIPT, self.volume)
             Progress.detail = f"waiting for {new_node} to start its brick"
-            if "committed" in self.run_script(self.own, _MOVE_BRICK_SCRIPT, self.volume, old_brick, new_brick).split():
+            if (
+                "committed"
+                in self.run_script(self.local_name, _MOVE_BRICK_SCRIPT, self.volume, old_brick, new_brick).split()
+            ):
                 self.run_script(new_node, _RECORD_JOINED_BRICK_SCRIPT)
             else:
                 all_marked = False
@@ -154,7 +132,7 @@ class _PoolEditor:
 
     def detach_peer(self, peer: str, members: Iterable[str]) -> None:
         Progress.detail = f"detaching {peer}"
-        for name in sorted(members, key=lambda name: name != self.own):
+        for name in sorted(members, key=lambda name: name != self.local_name):
             self.run_script(name, _DETACH_PEER_SCRIPT, peer)
 
 
@@ -309,9 +287,9 @@ def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 
         return
     heal_command = f'gluster --mode=script volume heal "{volume}"'
     yield shell.build_wait_command(
-        f"said=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && "
-        "bricks=$(printf '%s\\n' \"$said\" | grep -c '^Brick ') && "
-        '[ "$(printf \'%s\\n\' "$said" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
+        f"counts=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && "
+        "bricks=$(printf '%s\\n' \"$counts\" | grep -c '^Brick ') && "
+        '[ "$(printf \'%s\\n\' "$counts" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
         seconds,
         "all files to heal",
         f"{heal_command} info summary",

@@ -24,6 +24,7 @@ from webha.gluster.facts import (
 )
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, RUNTIME_DIR, build_program_command
+from webha.ground.scripts import load_script
 from webha.run import remote
 
 DOCROOT_KEEPER_UNITS = (
@@ -33,7 +34,7 @@ SERVER_QUORUM_OPTION = "cluster.server-quorum-type"
 
 # The file at PLAINTEXT_BRICKS_PATH lists the nodes whose bricks do not use TLS. Its second line holds the volume's
 # original server quorum type. In a volfile the TLS option comes before the brick's host, so awk buffers each section
-# until its end.
+# until its end. This text is installed on the nodes as a file.
 _VOLFILE_FILTER_SCRIPT = rf"""#!/bin/sh
 # {MANAGED_HEADER} (tasks/gluster.py): runs while the volume is on its way between clear and TLS.
 case $1 in */vols/@VOLUME@/*) ;; *) exit 0;; esac
@@ -55,8 +56,8 @@ rm -f "$new"
 _INSTALL_FILTER_SCRIPT = f"""
 mkdir -p "$(dirname "$1")" {RUNTIME_DIR}; printf '%s\\n' "$2" "$3" > "$1.new"; sync "$1.new"; mv "$1.new" "$1"; \
 cat > {VOLFILE_FILTER_PATH}; chmod 755 {VOLFILE_FILTER_PATH}
-for there in /usr/lib/*/glusterfs/*/xlator; do
-  mkdir -p "${{there%/xlator}}/filter"; cp -p {VOLFILE_FILTER_PATH} "${{there%/xlator}}/filter/webha"
+for xlator in /usr/lib/*/glusterfs/*/xlator; do
+  mkdir -p "${{xlator%/xlator}}/filter"; cp -p {VOLFILE_FILTER_PATH} "${{xlator%/xlator}}/filter/webha"
 done
 """
 # Filter only the volfiles of clients and the self-heal daemon. A running brick keeps its TLS mode until it is
@@ -70,45 +71,18 @@ REMOVE_FILTER_SCRIPT = (
     f"rm -f /usr/lib/*/glusterfs/*/filter/webha {VOLFILE_FILTER_PATH}; "
     "rmdir /usr/lib/*/glusterfs/*/filter 2>/dev/null || :"
 )
-_SET_MANAGEMENT_TLS_SCRIPT = f"""
-if [ "$1" = off ] && [ -e {SECURE_ACCESS_PATH} ] && ! grep -qF '{MANAGED_HEADER}' {SECURE_ACCESS_PATH}; then
-  echo "{SECURE_ACCESS_PATH} exists and was not written by pyinfra-webha: move it away first" >&2; exit 1
-fi
-systemctl stop glusterd.service
-if [ "$1" = on ]; then
-  [ -e {SECURE_ACCESS_PATH} ] || {{ umask 077; echo '# {MANAGED_HEADER}' > {SECURE_ACCESS_PATH}; \
-sync {SECURE_ACCESS_PATH}; }}
-else rm -f {SECURE_ACCESS_PATH}; fi
-systemctl start glusterd.service
-"""
+_SET_MANAGEMENT_TLS_SCRIPT = load_script(
+    "gluster/set_management_tls", SECURE_ACCESS=SECURE_ACCESS_PATH, MANAGED_HEADER=MANAGED_HEADER
+)
 _STOP_BRICK_SCRIPT = """
-own="^/usr/sbin/glusterfsd .*--brick-name $1 "
-for i in 1 2 3 4 5 6 7 8 9 10; do pkill -f "$own" || break; sleep 0.3; done
-! pgrep -f "$own" >/dev/null || pkill -KILL -f "$own"
+pattern="^/usr/sbin/glusterfsd .*--brick-name $1 "
+for i in 1 2 3 4 5 6 7 8 9 10; do pkill -f "$pattern" || break; sleep 0.3; done
+! pgrep -f "$pattern" >/dev/null || pkill -KILL -f "$pattern"
 """
-_PROBE_BRICK_TLS_SCRIPT = """
-pid=$(pgrep -f "^/usr/sbin/glusterfsd .*--brick-name $1 " | head -n 1); [ -n "$pid" ] || { echo down; exit; }
-port=$(ss -Hltnp | grep "pid=$pid," | awk '{ print $4 }' | sed 's/.*://' | head -n 1)
-python3 -c '
-import ssl, sys
-try:
-    ssl.get_server_certificate(("127.0.0.1", int(sys.argv[1])), timeout=5)
-    print("on")
-except TimeoutError:
-    print("unknown")
-except (ssl.SSLError, ConnectionResetError):
-    print("off")
-' "$port" 2>/dev/null || echo unknown
-"""
+_PROBE_BRICK_TLS_SCRIPT = load_script("gluster/probe_brick_tls")
 _REMOUNT_SCRIPT = f"""
-[ ! -e {NODE_ARCHIVE} ] || {build_program_command("departure")} || :
-if ip -4 -o address show | grep -qF " $3/" && timeout 5 stat -t "$2" >/dev/null 2>&1; then
-  echo "the virtual IP does not leave this node (maintenance mode, or no other one is ready), \
-and its mount has to be made anew" >&2; exit 1
-fi
-while findmnt -n --mountpoint "$2" >/dev/null; do umount -l "$2" || break; done
-systemctl reset-failed "$1" 2>/dev/null || :
-systemctl start "$1"; timeout 20 stat -t "$2" >/dev/null
+release_vip() {{ {build_program_command("departure")}; }}
+{load_script("gluster/remount", NODE_ARCHIVE=NODE_ARCHIVE)}
 """
 _STOP_SELF_HEAL_DAEMON_SCRIPT = "pkill -f '^/usr/sbin/glusterfs .*glustershd' || :; sleep 0.3"
 _CLIENT_CONNECTED_CHECK = """

@@ -1,0 +1,22 @@
+#!/bin/sh
+# Print the Gluster processes ("glusterd", "brick", "client") that were started before the newest TLS file was written,
+# with one second of tolerance. If the clock was set back, the times cannot be compared, so nothing is printed.
+# $CERTIFICATE_PATH: the node's certificate
+# $KEY_PATH: the node's key
+# $CA_PATH: the trusted CAs
+# $BRICK_PATTERN: the brick directory, as a regular expression
+# $MOUNT_PATTERN: the mount point, as a regular expression
+
+[ -e "$KEY_PATH" ] || exit 0
+newest=$(stat -c %Y "$CERTIFICATE_PATH" "$KEY_PATH" "$CA_PATH") || exit 1
+newest=$(printf '%s\n' "$newest" | sort -n | tail -n 1)
+now=$(date +%s)
+[ "$newest" -le "$now" ] || exit 0
+print_if_older() {
+  pid=$(pgrep -n -f "$2") || return 0
+  [ $((now - $(ps -o etimes= -p "$pid") + 1)) -ge "$newest" ] || echo "$1"
+}
+print_if_older glusterd '^/usr/sbin/glusterd( |$)'
+print_if_older brick "^/usr/sbin/glusterfsd .*--brick-name $BRICK_PATTERN "
+print_if_older client "^/usr/sbin/glusterfs .* $MOUNT_PATTERN$"
+print_if_older client '^/usr/sbin/glusterfs .*glustershd'
