@@ -3,21 +3,15 @@
 Sets up the site's virtual host, and a second one on the loopback interface for health checks. Pacemaker starts Apache.
 """
 
-from functools import partial
-from typing import Any
-
 from pyinfra.context import host
 
-from webha.apache import fpm, limits, manifest, php, virtual_hosts
+from webha.apache import files, fpm, limits, manifest, php, virtual_hosts
 from webha.apache import operations as apache
-from webha.apache.facts import APACHE_PID_FILE
 from webha.apache.mail import render_mail_files
-from webha.apache.state import RESOURCE_AGENT_PATH, list_required_modules, read_owner_rules
 from webha.apache.tier import announce_upgrade, read_web_tier
 from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
 from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
-from webha.ground.render import render
 from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.logs import log_directories
@@ -27,12 +21,12 @@ from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
-from webha.secrets import certificates, keys, status_page
+from webha.secrets.certificates import parse_pem_certificates
 from webha.secrets.decisions import describe_missing_issuer
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.site import preflight, writable_folders
-from webha.upkeep import decisions as upkeep_decisions
 from webha.upkeep import operations as upkeep
+from webha.upkeep.decisions import find_active_nodes, find_out_of_service_nodes, sort_nodes_for_update
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -55,25 +49,13 @@ if context.is_cluster_node():
 
     log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
 
-    certificate = context.call_or_abort(
-        partial(keys.build_site_pem, aliases=data.dns_names),
-        data.https,
-        data.cluster_name,
-        data.certificate_names,
-        data.https_certificate,
-        data.https_key,
-    )
-    custom_certificates = (
-        certificates.parse_pem_certificates(certificate) if certificate and data.https == "files" else []
-    )
-    if context.is_first_node():
-        for warning in filter(
-            None, (describe_missing_issuer(custom_certificates), limits.upload_limit_warning(data.php_settings))
-        ):
-            summary.add_final_note(warning)
-
-    status_htpasswd = context.call_or_abort(status_page.build_htpasswd, data.https) if data.status_page else ""
-
+    certificate = files.load_site_certificate(data)
+    custom_chain = parse_pem_certificates(certificate) if certificate and data.https == "files" else []
+    if context.is_first_node() and (warning := describe_missing_issuer(custom_chain)):
+        summary.add_final_note(warning)
+    if context.is_first_node() and (warning := limits.upload_limit_warning(data.php_settings)):
+        summary.add_final_note(warning)
+    status_password = files.render_status_password(data) if data.status_page else None
     web_php_ini, cli_php_ini = php.render_php_settings(data, debian, is_fpm=tier.is_fpm)
     mail = context.call_or_abort(read_mail_settings, data)
     if warning := describe_sender_problem(mail):
@@ -87,12 +69,6 @@ if context.is_cluster_node():
         name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
     )
 
-    active_page = (
-        [machine.File(manifest.ACTIVE_PAGE_PATH, render("apache/active.php.j2", address=data.active_address))]
-        if data.active_url_port
-        else []
-    )
-
     machine.managed_files(
         name="Apache: PHP settings, health page, resource agent",
         files=[
@@ -100,12 +76,7 @@ if context.is_cluster_node():
             web_php_ini,
             cli_php_ini,
             php.render_prepend_script(data, tier, sizes),
-            machine.File(RESOURCE_AGENT_PATH, render("apache/agent.sh.j2"), mode="755"),
-            machine.File(
-                f"{manifest.HEALTH_DIR}/index.php", render("apache/health.php.j2", drupal_root=data.volume_mount)
-            ),
-            *active_page,
-            machine.File(manifest.APACHE_DROP_IN, render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
+            *files.render_failover_files(data),
         ],
     )
 
@@ -134,11 +105,8 @@ if context.is_cluster_node():
 
         machine.managed_files(name="Apache: site's key and certificate", files=[certificate_file])
 
-    if status_htpasswd:
-        machine.managed_files(
-            name="Apache: status page's password",
-            files=[machine.File(manifest.STATUS_HTPASSWD_PATH, status_htpasswd, mode="640", owner="root:www-data")],
-        )
+    if status_password:
+        machine.managed_files(name="Apache: status page's password", files=[status_password])
 
     apache.webroot(name="Apache: web root", docroot=data.site.root)
 
@@ -146,43 +114,21 @@ if context.is_cluster_node():
         name="Apache: removed writable folders unlinked", folders=data.site.writable_folders, root=data.site.root
     )
 
-    configuration: dict[str, Any] = {
-        "contents": virtual_hosts.render_sites(
-            data,
-            nodes,
-            tier,
-            rules=context.call_or_abort(read_owner_rules, data.apache_rules),
-            redirected=custom_certificates[0].host_name_patterns if custom_certificates else (),
-            hsts=context.call_or_abort(keys.validate_hsts, data.https, data.https_hsts),
-        ),
-        "protections": virtual_hosts.render_server_configuration(data, tier, sizes),
-        "modules": list_required_modules(
-            data.apache_modules,
-            debian,
-            encrypted=bool(certificate),
-            fpm=tier.is_fpm,
-            cached=tier.cache_seconds > 0,
-            proxied=bool(data.trusted_proxies),
-        ),
-        "health_port": data.health_port,
-    }
+    configuration = virtual_hosts.build_sites_arguments(
+        data, nodes, tier, sizes, debian=debian, custom_chain=custom_chain
+    )
 
     # Changing the MPM needs a restart, so the nodes leave service one at a time, the active node last.
     if tier.to_switch:
         peers = survey.query_all_nodes(Cluster())
+        switch_order = sort_nodes_for_update(tier.to_switch, find_out_of_service_nodes(peers), find_active_nodes(peers))
 
         if tier.is_fpm:
             apache.sites(name="Apache: the new handler's configuration is valid", **configuration, check_only=True)
 
         machine.managed_files(name="Apache: programs on the nodes", files=build_program_files(nodes))
 
-        for name, is_here in context.iterate_node_turns(
-            upkeep_decisions.sort_nodes_for_update(
-                tier.to_switch,
-                upkeep_decisions.find_out_of_service_nodes(peers),
-                upkeep_decisions.find_active_nodes(peers),
-            )
-        ):
+        for name, is_here in context.iterate_node_turns(switch_order):
             step = f"Apache: {name} switches to {tier.handler}"
 
             fpm.handler_switch_marker(name=f"{step}: begin", present=True, _if=is_here)
@@ -213,19 +159,15 @@ if context.is_cluster_node():
     )
 
     if data.https == "acme":
-        machine.managed_files(
-            name="Apache: ACME service files",
-            files=[
-                *build_program_files(nodes),
-                build_daemon_unit(
-                    manifest.ACME_UNIT,
-                    "acme",
-                    task="apache",
-                    description="Order, renew and distribute the site's certificate",
-                    docroot=data.volume_mount,
-                ),
-            ],
+        acme_unit = build_daemon_unit(
+            manifest.ACME_UNIT,
+            "acme",
+            task="apache",
+            description="Order, renew and distribute the site's certificate",
+            docroot=data.volume_mount,
         )
+
+        machine.managed_files(name="Apache: ACME service files", files=[*build_program_files(nodes), acme_unit])
 
         machine.daemon(name="Apache: ACME service", unit=manifest.ACME_UNIT, program="acme")
     else:
@@ -235,11 +177,5 @@ if context.is_cluster_node():
         fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
 
     machine.remove_managed_files(
-        name="Apache: unused files removed",
-        paths=(
-            *((manifest.get_php_ini_path(debian),) if tier.is_fpm else manifest.list_fpm_files(debian)),
-            *(() if certificate else (manifest.SITE_CERTIFICATE_PATH,)),
-            *(() if status_htpasswd else (manifest.STATUS_HTPASSWD_PATH,)),
-            *(() if active_page else (manifest.ACTIVE_PAGE_PATH,)),
-        ),
+        name="Apache: unused files removed", paths=files.list_unused_files(data, debian, is_fpm=tier.is_fpm)
     )

@@ -7,36 +7,22 @@ from typing import Any
 
 from pyinfra.context import host
 
-from webha.gluster import decisions, encryption, identity, replacement
+from webha.gluster import identity, preflight, replacement, units
 from webha.gluster import operations as gluster
-from webha.gluster.facts import (
-    RUNNING_MANAGEMENT_TLS_PATH,
-    SECURE_ACCESS_PATH,
-    UNFILLED_MARKER_PATH,
-    Gluster,
-)
+from webha.gluster.facts import UNFILLED_MARKER_PATH, Gluster
 from webha.gluster.key_files import build_gluster_key_files, list_key_paths
-from webha.gluster.manifest import (
-    GLUSTERD_DROP_IN,
-    GSYNCD_PYTHON,
-    KEEPER_SERVICE,
-    KEEPER_TIMER,
-    LOG_DIRECTORIES,
-    TMPFILES_PATH,
-)
+from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER, LOG_DIRECTORIES, TMPFILES_PATH
 from webha.gluster.state import get_mount_unit_name
-from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.ground.render import render
 from webha.hosts import operations as hosts
 from webha.machine import operations as machine
 from webha.machine import packages
-from webha.machine.logs import build_tmpfiles_command, log_directories
+from webha.machine.logs import log_directories
 from webha.machine.releases import require_same_release
-from webha.programs import rights
+from webha.programs.rights import get_program_rights
 from webha.programs.values import build_program_files
 from webha.run import context, survey
 from webha.secrets import keys
-from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
 if context.is_cluster_node():
@@ -45,6 +31,7 @@ if context.is_cluster_node():
     names = [member.name for member in nodes]
     require_same_release()
     aliases = {member.name: (member.address, member.fqdn) for member in nodes}
+    volume = data.gluster_volume
     brick = data.gluster_brick
     root = data.volume_mount
     mount = get_mount_unit_name(root)
@@ -56,15 +43,9 @@ if context.is_cluster_node():
         else None
     )
     debian = context.get_debian_release()
-    options = {
-        # This is Gluster's default, which tasks/recover.py turns off until the new machines' bricks are filled.
-        **({"cluster.quorum-type": "auto"} if context.can_change_membership() else {}),
-        **context.call_or_abort(encryption.reject_tls_options, context.get_failover_timers().gluster_options),
-        **encryption.build_tls_options(keys.list_node_common_names(nodes), tls=tls),
-    }
-
+    options = preflight.choose_volume_options(nodes, tls=tls)
     volume_arguments: dict[str, Any] = {
-        "volume": data.gluster_volume,
+        "volume": volume,
         "nodes": names,
         "brick": brick,
         "unit": mount,
@@ -72,21 +53,10 @@ if context.is_cluster_node():
         "vip": data.active_address,
     }
 
-    survey.run_preflight_check(
-        lambda gluster_states: (
-            decisions.describe_foreign_data(
-                gluster_states, data.gluster_volume, brick, root, () if context.can_change_membership() else names
-            )
-            + (find_foreign_ca_problems(get_trusted_cas(gluster_states), node_keys.accepted) if node_keys else [])
-            + ([] if context.can_change_membership() else identity.describe_replacement_machines(gluster_states))
-        ),
-        Gluster(),
-        brick=brick,
-        root=root,
-    )
+    preflight.require_usable_storage(volume, names, brick, root, node_keys)
 
     only_copies = identity.find_only_copies(
-        data.gluster_volume,
+        volume,
         survey.query_all_nodes(Gluster(), brick=brick, root=root),
         is_changing_nodes=context.can_change_membership(),
     )
@@ -98,22 +68,7 @@ if context.is_cluster_node():
 
     log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)
 
-    machine.managed_files(
-        name="Gluster: systemd drop-in for glusterd",
-        files=[
-            machine.File(GSYNCD_PYTHON, render("gluster/gsyncd-python.sh.j2"), mode="755"),
-            machine.File(
-                GLUSTERD_DROP_IN,
-                render(
-                    "gluster/glusterd.service.conf.j2",
-                    secure=SECURE_ACCESS_PATH,
-                    management=RUNNING_MANAGEMENT_TLS_PATH,
-                    logs=build_tmpfiles_command(TMPFILES_PATH),
-                    python=GSYNCD_PYTHON,
-                ),
-            ),
-        ],
-    )
+    machine.managed_files(name="Gluster: systemd drop-in for glusterd", files=units.render_glusterd_files())
 
     if node_keys:
         machine.managed_files(
@@ -125,9 +80,7 @@ if context.is_cluster_node():
     if only_copies:
         machine.managed_files(
             name="Gluster: mounted only with the filled brick",
-            files=[
-                machine.File(only_copy_drop_in, render("recover/docroot.mount.conf.j2", volume=data.gluster_volume))
-            ],
+            files=[machine.File(only_copy_drop_in, render("recover/docroot.mount.conf.j2", volume=volume))],
             _if=lambda: host.name in only_copies,
         )
 
@@ -154,7 +107,7 @@ if context.is_cluster_node():
     if context.can_change_membership():
         replacement.remove_departed_peers(
             name="Gluster: nodes that left are out of the pool",
-            volume=data.gluster_volume,
+            volume=volume,
             nodes=names,
             aliases=aliases,
             brick=brick,
@@ -175,7 +128,7 @@ if context.is_cluster_node():
         for _, is_here in context.iterate_node_turns(names):
             replacement.reset_empty_brick(
                 name="Gluster: new machine's brick belongs to the volume",
-                volume=data.gluster_volume,
+                volume=volume,
                 nodes=names,
                 brick=brick,
                 root=root,
@@ -185,11 +138,7 @@ if context.is_cluster_node():
     if only_copies:
         # Before the quorum rules return and before the new machines mount the volume, so that they cannot serve it.
         replacement.wait_for_heal(
-            name="Gluster: new bricks are filled",
-            volume=data.gluster_volume,
-            nodes=names,
-            brick=brick,
-            _if=context.is_first_node,
+            name="Gluster: new bricks are filled", volume=volume, nodes=names, brick=brick, _if=context.is_first_node
         )
 
         machine.remove_managed_files(name="Gluster: mounted with any brick", paths=(only_copy_drop_in,))
@@ -200,7 +149,7 @@ if context.is_cluster_node():
 
     gluster.volume(
         name="Gluster: replicated volume",
-        volume=data.gluster_volume,
+        volume=volume,
         nodes=names,
         brick=brick,
         root=root,
@@ -213,26 +162,9 @@ if context.is_cluster_node():
     machine.managed_files(
         name="Gluster: mount units",
         files=[
-            machine.File(
-                f"{UNIT_DIR}/{mount}",
-                render(
-                    "gluster/docroot.mount.j2",
-                    volume=data.gluster_volume,
-                    root=root,
-                    options=data.gluster_mount_options,
-                ),
-                at_boot=True,
-            ),
+            units.render_mount_unit(volume, root, data.gluster_mount_options),
             *build_program_files(nodes),
-            machine.File(
-                f"{UNIT_DIR}/{KEEPER_SERVICE}",
-                render(
-                    "gluster/webha-docroot.service.j2",
-                    program=build_program_command("docroot-keeper"),
-                    rights=rights.get_program_rights("docroot-keeper"),
-                ),
-            ),
-            machine.File(f"{UNIT_DIR}/{KEEPER_TIMER}", render("gluster/webha-docroot.timer.j2"), at_boot=True),
+            *units.render_mount_recovery_units(get_program_rights("docroot-keeper")),
         ],
     )
 

@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Iterable, Sequence
+from typing import Any
 
-from webha.apache import folder_guards, limits, manifest, page_cache
+from webha.apache import folder_guards, limits, manifest, page_cache, state
 from webha.apache.facts import SERVER_CONF
 from webha.apache.handler import WebTier
 from webha.apache.networks import format_networks, list_direct_networks
@@ -11,6 +12,8 @@ from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusion
 from webha.ground import render
 from webha.ground.inventory import Node, get_cluster_subnet
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
+from webha.run.context import call_or_abort
+from webha.secrets import certificates, keys
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
@@ -22,6 +25,42 @@ from webha_node.site.webroot import get_document_root
 from webha_node.web import fpm
 
 _AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
+
+
+def build_sites_arguments(
+    data: Settings,
+    nodes: Sequence[Node],
+    tier: WebTier,
+    sizes: Sizes,
+    *,
+    debian: int,
+    custom_chain: Sequence[certificates.Certificate],
+) -> dict[str, Any]:
+    """Return the arguments of :func:`webha.apache.operations.sites`.
+
+    ``custom_chain`` holds the certificates of ``https = "files"``. Stops the run before any change if apache_rules
+    cannot be read or https_hsts does not fit ``https``.
+    """
+    return {
+        "contents": render_sites(
+            data,
+            nodes,
+            tier,
+            rules=call_or_abort(state.read_owner_rules, data.apache_rules),
+            redirected=custom_chain[0].host_name_patterns if custom_chain else (),
+            hsts=call_or_abort(keys.validate_hsts, data.https, data.https_hsts),
+        ),
+        "protections": render_server_configuration(data, tier, sizes),
+        "modules": state.list_required_modules(
+            data.apache_modules,
+            debian,
+            encrypted=data.https != "off",
+            fpm=tier.is_fpm,
+            cached=tier.cache_seconds > 0,
+            proxied=bool(data.trusted_proxies),
+        ),
+        "health_port": data.health_port,
+    }
 
 
 def render_sites(

@@ -48,16 +48,9 @@ def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds:
     verdict = decisions.decide_peer_probes(host.name, names, aliases, pool)
     if verdict.action == Action.REFUSE:
         yield shell.build_refusal(verdict.reason)
-    elif verdict.action == Action.PROBE:
+    elif verdict.action == Action.PROBE or not all(peer.is_connected_member for peer in pool or ()):
         for name in verdict.names:
             yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster peer probe "$1"', name)
-        yield shell.build_wait_command(
-            build_peers_connected_condition(len(names) - 1),
-            seconds,
-            "all peers to connect",
-            f"{GLUSTER_CLI} peer status",
-        )
-    elif not all(peer.is_connected_member for peer in pool or ()):
         yield shell.build_wait_command(
             build_peers_connected_condition(len(names) - 1),
             seconds,

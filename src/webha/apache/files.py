@@ -1,0 +1,54 @@
+"""Choose and render the files of tasks/apache.py, other than the configuration of Apache and of PHP."""
+
+from functools import partial
+
+from webha.apache import manifest
+from webha.apache.facts import APACHE_PID_FILE
+from webha.apache.state import RESOURCE_AGENT_PATH
+from webha.ground import render
+from webha.machine.operations import File
+from webha.run.context import call_or_abort
+from webha.secrets import keys, status_page
+from webha.settings.schema import Settings
+
+
+def load_site_certificate(data: Settings) -> str | None:
+    """Return the site's key and certificates as PEM, or None if HTTPS is off. Stops the run if they are unusable."""
+    return call_or_abort(
+        partial(keys.build_site_pem, aliases=data.dns_names),
+        data.https,
+        data.cluster_name,
+        data.certificate_names,
+        data.https_certificate,
+        data.https_key,
+    )
+
+
+def render_status_password(data: Settings) -> File:
+    """Return the status page's password file. Stops the run if HTTPS is off or the password is too long."""
+    text = call_or_abort(status_page.build_htpasswd, data.https)
+    return File(manifest.STATUS_HTPASSWD_PATH, text, mode="640", owner="root:www-data")
+
+
+def render_failover_files(data: Settings) -> list[File]:
+    """Return the resource agent, the health pages, and the drop-in with which systemd leaves Apache to Pacemaker."""
+    return [
+        File(RESOURCE_AGENT_PATH, render.render("apache/agent.sh.j2"), mode="755"),
+        File(f"{manifest.HEALTH_DIR}/index.php", render.render("apache/health.php.j2", drupal_root=data.volume_mount)),
+        *(
+            [File(manifest.ACTIVE_PAGE_PATH, render.render("apache/active.php.j2", address=data.active_address))]
+            if data.active_url_port
+            else []
+        ),
+        File(manifest.APACHE_DROP_IN, render.render("apache/apache2.service.conf.j2", pid=APACHE_PID_FILE)),
+    ]
+
+
+def list_unused_files(data: Settings, debian: int, *, is_fpm: bool) -> tuple[str, ...]:
+    """Return the paths that belong to the other PHP handler or to features that are off."""
+    return (
+        *((manifest.get_php_ini_path(debian),) if is_fpm else manifest.list_fpm_files(debian)),
+        *((manifest.SITE_CERTIFICATE_PATH,) if data.https == "off" else ()),
+        *(() if data.status_page else (manifest.STATUS_HTPASSWD_PATH,)),
+        *(() if data.active_url_port else (manifest.ACTIVE_PAGE_PATH,)),
+    )

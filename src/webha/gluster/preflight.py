@@ -1,0 +1,40 @@
+"""Check the settings and the nodes while tasks/gluster.py is prepared, before anything changes."""
+
+from collections.abc import Sequence
+
+from webha.gluster import decisions, encryption, facts, identity
+from webha.ground.inventory import Node
+from webha.run import context, survey
+from webha.secrets import keys
+from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
+
+
+def choose_volume_options(nodes: Sequence[Node], *, tls: bool) -> dict[str, str]:
+    """Return the volume's desired options. Stops the run if gluster_options sets one that gluster_tls controls."""
+    return {
+        # This is Gluster's default, which tasks/recover.py turns off until the new machines' bricks are filled.
+        **({"cluster.quorum-type": "auto"} if context.can_change_membership() else {}),
+        **context.call_or_abort(encryption.reject_tls_options, context.get_failover_timers().gluster_options),
+        **encryption.build_tls_options(keys.list_node_common_names(nodes), tls=tls),
+    }
+
+
+def require_usable_storage(
+    volume: str, names: Sequence[str], brick: str, root: str, node_keys: keys.NodeCertificate | None
+) -> None:
+    """Stop the run if a node has foreign data, or trusts another CA than ``node_keys`` accepts.
+
+    Unless this run may add or remove nodes, also stop it if the volume has other bricks or a machine was replaced.
+    """
+    survey.run_preflight_check(
+        lambda states: (
+            decisions.describe_foreign_data(
+                states, volume, brick, root, () if context.can_change_membership() else names
+            )
+            + (find_foreign_ca_problems(get_trusted_cas(states), node_keys.accepted) if node_keys else [])
+            + ([] if context.can_change_membership() else identity.describe_replacement_machines(states))
+        ),
+        facts.Gluster(),
+        brick=brick,
+        root=root,
+    )
