@@ -5,8 +5,9 @@ Each message includes the command that undoes the change.
 
 from collections.abc import Collection
 
-from webha.cluster.state import INFINITY, ClusterNodeState, Placement
+from webha.cluster.state import ClusterNodeState
 from webha_node.failover.ready import SCORE_PER_SERVICE
+from webha_node.system.crm_mon import INFINITY, Placement
 
 
 def describe_overrides(peer: ClusterNodeState, resource_ids: Collection[str]) -> list[str]:

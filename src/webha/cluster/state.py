@@ -8,37 +8,23 @@ from xml.etree import ElementTree as ET
 from webha.cluster.corosync_conf import parse_cluster_name
 from webha.ground.conversions import JsonSerializable
 from webha.ground.manifest import MANAGED_HEADER
-from webha_node.monitor.fencing import FencingState, parse_fencing_state
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
+from webha_node.system.crm_mon import CrmNode, CrmResource, CrmStatus, Placement, parse_output, parse_score
 
-
-@dataclass(frozen=True)
-class CrmNode:
-    """A cluster node as reported by crm_mon."""
-
-    name: str
-    online: bool
-    standby: bool = False
-    maintenance: bool = False
-    id: str = ""  # Corosync node id
-
-
-INFINITY = 1_000_000  # Pacemaker's INFINITY score, which outweighs all other scores combined
-
-
-@dataclass(frozen=True)
-class Placement:
-    """An administrator's location constraint: a preference for a node, or a ban from it.
-
-    ``resource`` prefers ``node`` with ``score`` or, if ``ban`` is set, must not run there. ``crm_resource --move`` and
-    ``--ban`` create such constraints, with an id that starts with ``cli-``.
-    """
-
-    id: str
-    resource: str
-    node: str
-    ban: bool
-    score: int = INFINITY
+__all__ = [
+    "CibSummary",
+    "ClusterNodeState",
+    "ClusterNodeStates",
+    "CrmNode",
+    "CrmResource",
+    "CrmStatus",
+    "PageResponse",
+    "Placement",
+    "Ticket",
+    "parse_cib_summary",
+    "parse_crm_mon",
+    "parse_page",
+]
 
 
 @dataclass(frozen=True)
@@ -48,51 +34,6 @@ class Ticket:
     id: str
     resource: str
     ticket: str
-
-
-@dataclass(frozen=True)
-class CrmResource:
-    """A resource instance as reported by crm_mon, with the nodes on which it is active.
-
-    ``stopped`` means that an administrator has set its target-role to Stopped.
-    """
-
-    id: str
-    nodes: tuple[str, ...]
-    failed: bool
-    blocked: bool
-    managed: bool = True
-    stopped: bool = False
-
-
-@dataclass(frozen=True)
-class CrmStatus:
-    """The status of the whole cluster as reported by ``crm_mon``."""
-
-    dc: str | None
-    quorate: bool
-    nodes: tuple[CrmNode, ...]
-    resources: tuple[CrmResource, ...] = ()
-    maintenance: bool = False  # the maintenance-mode property is on
-    stopped: bool = False  # the stop-all-resources property is on
-    bans: tuple[Placement, ...] = ()
-    asymmetric: bool = False  # symmetric-cluster=false: resources run only where a constraint allows it
-    granted: tuple[str, ...] = ()  # ids of the granted tickets
-    properties: Mapping[str, str] = field(default_factory=dict)  # the cluster options that crm_mon reports
-    fencing: bool = False  # a fencing device is configured
-    fencing_state: FencingState = field(default_factory=FencingState)
-
-    @property
-    def is_running_alone(self) -> bool:
-        """True if one of several nodes has quorum by itself, as tasks/recover.py arranges."""
-        return self.quorate and len(self.nodes) > 1 and sum(node.online for node in self.nodes) == 1
-
-    def get_instances(self, resource_id: str) -> tuple[CrmResource, ...]:
-        """Return the resource with the given id, or all its instances if it is cloned."""
-        return tuple(resource for resource in self.resources if resource.id.partition(":")[0] == resource_id)
-
-    def get_active_nodes(self, resource_id: str) -> set[str]:
-        return {node for resource in self.get_instances(resource_id) for node in resource.nodes}
 
 
 @dataclass(frozen=True)
@@ -175,65 +116,7 @@ def parse_page(text: str) -> PageResponse:
 
 def parse_crm_mon(text: str) -> CrmStatus:
     """Parse the output of ``crm_mon --one-shot --output-as=xml`` from Pacemaker 2.1 or 3.0."""
-    root = ET.fromstring(text)  # noqa: S314 (from our own node's root-only command)
-    dc = root.find("summary/current_dc")
-    nodes = tuple(
-        CrmNode(
-            node.get("name", ""),
-            node.get("online") == "true" and node.get("pending") != "true",
-            node.get("standby") == "true",
-            node.get("maintenance") == "true",
-            node.get("id", ""),
-        )
-        for node in root.findall("nodes/node")
-    )
-    resources = tuple(
-        CrmResource(
-            resource.get("id", ""),
-            tuple(node.get("name", "") for node in resource.findall("node"))
-            if resource.get("active") == "true"
-            else (),
-            resource.get("failed") == "true",
-            resource.get("blocked") == "true",
-            resource.get("managed") != "false",
-            resource.get("target_role", "").lower() == "stopped",
-        )
-        for resource in root.iter("resource")
-    )
-    options = root.find("summary/cluster_options")
-    properties = options.attrib if options is not None else {}
-    present = dc is not None and dc.get("present") == "true"
-    return CrmStatus(
-        dc.get("name") if dc is not None and present else None,
-        dc is not None and dc.get("with_quorum") == "true",
-        nodes,
-        resources,
-        properties.get("maintenance-mode") == "true",
-        properties.get("stop-all-resources") == "true",
-        tuple(
-            Placement(
-                ban.get("id", ""),
-                ban.get("resource", ""),
-                ban.get("node", ""),
-                ban=True,
-                score=_parse_score(ban.get("weight")),
-            )
-            for ban in root.findall("bans/ban")
-        ),
-        properties.get("symmetric-cluster") == "false",
-        tuple(ticket.get("id", "") for ticket in root.findall("tickets/ticket") if ticket.get("status") == "granted"),
-        properties=dict(properties),
-        fencing=any(resource.get("resource_agent", "").startswith("stonith:") for resource in root.iter("resource")),
-        fencing_state=parse_fencing_state(root),
-    )
-
-
-def _parse_score(text: str | None) -> int:
-    """Parse a score the way Pacemaker does; return 0 if the text is not a score."""
-    word = (text or "").upper().removeprefix("+")
-    if word.removeprefix("-") == "INFINITY":
-        return -INFINITY if word.startswith("-") else INFINITY
-    return max(-INFINITY, min(INFINITY, int(word))) if re.fullmatch(r"-?\d{1,18}", word) else 0
+    return parse_output(text).status
 
 
 @dataclass(frozen=True)
@@ -311,7 +194,7 @@ def _get_constrained_resource_ids(constraint: ET.Element) -> list[str]:
 
 def _parse_node_scores(location: ET.Element) -> list[tuple[str, int]]:
     """Return the nodes that a location constraint names, with their scores."""
-    node_scores = [(location.get("node", ""), _parse_score(location.get("score")))]
+    node_scores = [(location.get("node", ""), parse_score(location.get("score")))]
     for rule in location.findall("rule"):
         names = [
             expression.get("value", "")
@@ -319,5 +202,5 @@ def _parse_node_scores(location: ET.Element) -> list[tuple[str, int]]:
             if expression.get("attribute") == "#uname" and expression.get("operation") == "eq"
         ]
         if names and len(names) == len(rule) and (len(names) == 1 or rule.get("boolean-op") == "or"):
-            node_scores += [(name, _parse_score(rule.get("score"))) for name in names]
+            node_scores += [(name, parse_score(rule.get("score"))) for name in names]
     return node_scores

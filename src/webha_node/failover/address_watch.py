@@ -11,23 +11,12 @@ from contextlib import suppress
 from ipaddress import ip_address
 from xml.etree import ElementTree
 
-from webha_node.system import vip
+from webha_node.system import crm_mon, vip
 from webha_node.system.commands import capture_stdout, run
 
 _ADDRESS_GROUPS = 0x10 | 0x100  # RTMGRP_IPV4_IFADDR, RTMGRP_IPV6_IFADDR
 _RTM_DELADDR = 21
 SETTLE_SECONDS = 0.5  # for Pacemaker to record a stop of its own
-
-
-def is_started_here(status_xml: str, resource_id: str, node: str) -> bool:
-    """Return True if crm_mon's output shows the resource as healthy and managed on ``node``, with nothing pending."""
-    resource = ElementTree.fromstring(status_xml).find(f".//resource[@id='{resource_id}']")  # noqa: S314 (local)
-    return (
-        resource is not None
-        and [resource.get(name) for name in ("role", "managed", "failed", "pending")]
-        == ["Started", "true", "false", None]
-        and [host.get("name") for host in resource.findall("node")] == [node]
-    )
 
 
 def report_if_missing(address: str, resource_id: str, node: str) -> None:
@@ -36,7 +25,7 @@ def report_if_missing(address: str, resource_id: str, node: str) -> None:
         return
     status_xml = capture_stdout("crm_mon", "--one-shot", "--output-as=xml")
     is_missing = capture_stdout("ip", "-o", "address", "show", "to", address) == ""
-    if is_missing and status_xml and is_started_here(status_xml, resource_id, node):
+    if is_missing and status_xml and crm_mon.parse_output(status_xml).settled.get(resource_id) == (node,):
         print(f"{address} was removed, but not by Pacemaker: {resource_id} is restarted", flush=True)
         run("crm_resource", "--fail", "--resource", resource_id, "--node", node, seconds=10)
 

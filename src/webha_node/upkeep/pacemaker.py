@@ -2,9 +2,8 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from xml.etree import ElementTree
 
-from webha_node.system import attributes
+from webha_node.system import attributes, crm_mon
 from webha_node.system.commands import capture_stdout, run, wait_until
 from webha_node.upkeep.values import UpkeepError
 
@@ -34,23 +33,13 @@ def query_status() -> PacemakerStatus | None:
 
 def parse_status_xml(text: str) -> PacemakerStatus:
     """Parse the XML output of crm_mon (Pacemaker 2.1 and 3.0)."""
-    root = ElementTree.fromstring(text)  # noqa: S314  # the XML comes from the local Pacemaker
-    coordinator = root.find("summary/current_dc")
-    nodes = root.findall("nodes/node")
-    active: dict[str, frozenset[str]] = {}
-    for resource in root.iter("resource"):
-        if resource.get("active") == "true":
-            resource_id = resource.get("id", "").partition(":")[0]
-            resource_nodes = {node.get("name", "") for node in resource.findall("node")}
-            active[resource_id] = active.get(resource_id, frozenset()) | resource_nodes
+    output = crm_mon.parse_output(text)
     return PacemakerStatus(
-        coordinator is not None and coordinator.get("with_quorum") == "true",
-        frozenset(
-            node.get("name", "") for node in nodes if node.get("online") == "true" and node.get("pending") != "true"
-        ),
-        frozenset(node.get("name", "") for node in nodes if node.get("standby") == "true"),
-        active,
-        frozenset(node.get("name", "") for node in nodes if node.get("unclean") == "true"),
+        output.status.quorate,
+        frozenset(node.name for node in output.status.nodes if node.online),
+        frozenset(node.name for node in output.status.nodes if node.standby),
+        output.active,
+        output.unclean,
     )
 
 

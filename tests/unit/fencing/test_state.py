@@ -1,12 +1,10 @@
 """What the status and the alerts make of Pacemaker's fencing state."""
 
-from xml.etree import ElementTree as ET
-
 import pytest
 
 from webha.cluster.safety import find_unsafe_properties
-from webha.cluster.state import CrmStatus, parse_cib_summary
-from webha_node.monitor.fencing import find_fencing_faults, find_recent_fencing, parse_fencing_state
+from webha.cluster.state import CrmStatus, parse_cib_summary, parse_crm_mon
+from webha_node.monitor.fencing import find_fencing_faults, find_recent_fencing
 
 CRM_MON = """<pacemaker-result>
 <summary><current_dc with_quorum="true"/><cluster_options stonith-enabled="true"/></summary>
@@ -24,7 +22,7 @@ CRM_MON = """<pacemaker-result>
 
 
 def parse(text):
-    return parse_fencing_state(ET.fromstring(text))  # noqa: S314
+    return parse_crm_mon(text).fencing_state
 
 
 def test_a_failed_attempt_counts_only_while_its_node_is_unclean():
