@@ -20,9 +20,9 @@ from webha.cluster.facts import (
 )
 from webha.cluster.manifest import BACK_UP_CIB_COMMAND
 from webha.cluster.online import DIAGNOSTICS_COMMAND, build_online_wait_command
-from webha.cluster.patch import PATCH_CIB_SCRIPT
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.scripts import load_script
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands
 from webha.run import summary
@@ -294,7 +294,7 @@ def wait_for_nodes_online(nodes: Iterable[str], seconds: int = 120, wait: bool =
 
 def build_cib_patch_command(live: cib.Cib, configuration: str) -> StringCommand:
     """Return the command that replaces the configuration of the ``live`` CIB in one transaction."""
-    return shell.build_script(PATCH_CIB_SCRIPT, live.version, stdin=configuration)
+    return shell.build_script(load_script("cluster/patch_cib"), live.version, stdin=configuration)
 
 
 @operation()

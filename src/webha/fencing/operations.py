@@ -16,43 +16,10 @@ from webha.fencing.sbd import Sbd, render_sbd_config
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
+from webha.ground.scripts import load_script
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, build_write_command, managed_files
 from webha.run.fact_cache import operation, read_or_refuse
-
-# $1 is the agent, $2 the node, and $3 the script with the password on trial. The agent reads its parameters from
-# standard input, as it does under Pacemaker. It exits with 2 if the machine is off, and only warns about a parameter
-# that it does not know.
-_CHECK_SCRIPT = """
-trap 'rm -f "$3"' EXIT
-status=0; output=$(timeout 60 "/usr/sbin/$1" 2>&1) || status=$?
-case $status:$output in
-  *"Ignoring unknown option"*) problem="has a parameter that $1 does not know" ;;
-  0:*) exit 0 ;;
-  2:*) problem="reports that its machine is off, so it controls another one" ;;
-  124:*) problem="did not answer within 60 s" ;;
-  *) problem="cannot be used from this node" ;;
-esac
-echo "refused: the fence device of $2 $problem: check the setting fencing and secrets/fence_password." \
-  "$1 says: $(printf %s "$output" | grep . | tail -n 3 | tr '\n' ' ')" >&2
-exit 1
-"""
-# With this variable, an agent waits for a slow device as it does under Pacemaker (check_input in fencing.py).
-_SWITCH_OFF_SCRIPT = """
-output=$(PCMK_service=pacemaker-fenced timeout 180 "/usr/sbin/$1" 2>&1) && exit 0
-echo "refused: $2 could not be fenced. Make sure that it is off, and name it in --data off=NAME,NAME." \\
-  "$1 says: $(printf %s "$output" | grep . | tail -n 3 | tr '\\n' ' ')" >&2
-exit 1
-"""
-# If SBD cannot start, Corosync cannot either. The node then rejoins without SBD, while fencing is still suspended.
-_RESTART_SCRIPT = """
-[ "$1" = yes ] || systemctl -q disable sbd.service
-systemctl stop pacemaker.service corosync.service
-systemctl start corosync.service pacemaker.service && exit 0
-systemctl -q disable sbd.service; systemctl start corosync.service pacemaker.service
-echo "SBD does not start, so fencing stays suspended: journalctl -u sbd" >&2
-exit 1
-"""
 
 
 def _build_agent_command(script: str, device: FenceDevice, action: str) -> StringCommand:
@@ -88,7 +55,7 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     for device in (replace(device, is_trial=True) for device in devices if device.node != host.name):
         if device.password:
             yield build_write_command(render_password_script(device))
-        yield _build_agent_command(_CHECK_SCRIPT, device, "status")
+        yield _build_agent_command(load_script("fencing/check_device"), device, "status")
     yield from managed_files._inner(files=[marker])
 
 
@@ -132,7 +99,7 @@ def switch_off_nodes(devices: Sequence[FenceDevice]) -> Commands:
         switch_off_nodes(devices=[FenceDevice("web2", "fence_ipmilan", {"ip": "192.0.2.102"})])
     """
     for device in devices:
-        yield _build_agent_command(_SWITCH_OFF_SCRIPT, device, "off")
+        yield _build_agent_command(load_script("fencing/switch_off"), device, "off")
 
 
 @operation()
@@ -168,7 +135,7 @@ def restart_for_sbd(enabled: bool, nodes: Sequence[str], seconds: int = 180) -> 
         restart_for_sbd(enabled=True, nodes=["web1", "web2", "web3"])
     """
     yield build_online_wait_command(nodes, seconds)
-    yield shell.build_script(_RESTART_SCRIPT, "yes" if enabled else "no")
+    yield shell.build_script(load_script("fencing/restart_for_sbd"), "yes" if enabled else "no")
     yield build_online_wait_command(nodes, seconds)
 
 

@@ -14,6 +14,7 @@ from webha.firewall.state import NFT_TABLE, NFTABLES_DROP_IN, RULES_FILE, SSH_UN
 from webha.ground import render, shell
 from webha.ground.manifest import MANAGED_HEADER, RUNTIME_DIR, UNIT_DIR
 from webha.ground.ports import Port
+from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
@@ -23,24 +24,9 @@ FIRST_EPHEMERAL_PORT = 32768  # start of Linux's range of ephemeral ports (ip_lo
 CONNECT_TIMEOUT_SECONDS = 30  # for a new SSH connection through the new rules
 _ROLLBACK_UNIT = "webha-firewall-undo"
 
-# The rollback rules are validated and the rollback timer is started before the new rules are loaded. nft's listing does
-# not always reproduce the rules it came from, so the rollback uses the rules file if that matches the kernel.
-_TRY_RULES_SCRIPT = f"""
-mkdir -p {RUNTIME_DIR}; umask 077; new={RUNTIME_DIR}/firewall.new before={RUNTIME_DIR}/firewall.before
-cat > $new
-nft -c -f $new || {{ echo "nft refuses these rules, nothing was changed" >&2; exit 1; }}
-case $2 in
-  file) cp {RULES_FILE} $before;;
-  *) printf 'table {NFT_TABLE}\\ndelete table {NFT_TABLE}\\n' > $before; [ "$2" = none ] || \
-nft -s -t list table {NFT_TABLE} >> $before;;
-esac
-nft -c -f $before || {{ echo "what filters here now cannot be brought back by nft, so nothing was changed: \
-nft list table {NFT_TABLE}" >&2; exit 1; }}
-systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; systemctl reset-failed {_ROLLBACK_UNIT}.service \
-2>/dev/null || :
-systemd-run -q --collect --unit={_ROLLBACK_UNIT} --on-active="$1" --timer-property=AccuracySec=100ms nft -f $before
-nft -f $new
-"""
+_TRY_RULES_SCRIPT = load_script(
+    "firewall/try_rules", WORK_DIR=RUNTIME_DIR, RULES_FILE=RULES_FILE, NFT_TABLE=NFT_TABLE, ROLLBACK_UNIT=_ROLLBACK_UNIT
+)
 _ROLLBACK_SCRIPT = (
     f"nft -f {RUNTIME_DIR}/firewall.before; systemctl -q stop {_ROLLBACK_UNIT}.timer 2>/dev/null || :; "
     f"rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before"
