@@ -3,38 +3,21 @@
 All nodes get the same key and the same configuration, and come online.
 """
 
-from webha.cluster import decisions, election, safety
+from webha.cluster import decisions, election, files, safety
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
-from webha.cluster.facts import (
-    AUTHKEY_PATH,
-    COROSYNC_CONF_PATH,
-    RECOVERY_MARKER_PATH,
-    RUNNING_CONF_PATH,
-    RUNNING_KEY_DIGEST_PATH,
-    Cluster,
-)
-from webha.cluster.manifest import (
-    COROSYNC_DROP_IN,
-    COROSYNC_OVERRIDE_PATH,
-    LOG_DIRECTORIES,
-    PACEMAKER_DROP_IN,
-    SELF_ISOLATION_UNIT,
-    TMPFILES_PATH,
-)
+from webha.cluster.facts import COROSYNC_CONF_PATH, RECOVERY_MARKER_PATH, Cluster
+from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH, LOG_DIRECTORIES, SELF_ISOLATION_UNIT, TMPFILES_PATH
 from webha.cluster.validation import COROSYNC
 from webha.galera.manifest import KEEPER_UNIT
-from webha.ground.render import render
 from webha.machine import operations as machine
 from webha.machine import packages, validation
-from webha.machine.facts import UPGRADE_RECORD_FILE
-from webha.machine.logs import build_tmpfiles_command, log_directories
+from webha.machine.logs import log_directories
 from webha.machine.releases import require_same_release
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.run import context, summary, survey
 from webha.run.folder import task
-from webha_node.failover import detach
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -44,18 +27,7 @@ if context.is_cluster_node():
 
     timers = context.get_failover_timers()
     cluster_states = survey.query_all_nodes(Cluster())
-
-    configuration = render(
-        "cluster/corosync.conf.j2",
-        nodes=decisions.assign_node_ids(cluster_states, nodes),
-        cluster_name=data.cluster_name,
-        token=timers.corosync_token,
-        token_coefficient=timers.corosync_token_coefficient,
-        crypto_cipher=data.corosync_crypto_cipher,
-        crypto_hash=data.corosync_crypto_hash,
-        port=data.corosync_port,
-        knet_ping_timeout=timers.knet_ping_timeout,
-    )
+    configuration = files.render_corosync_conf(data, timers, decisions.assign_node_ids(cluster_states, nodes))
 
     survey.run_preflight_check(
         lambda peers: (
@@ -85,29 +57,7 @@ if context.is_cluster_node():
 
     validation.validate_config(name="Cluster: Corosync accepts its configuration", file=corosync_file, trial=COROSYNC)
 
-    machine.managed_files(
-        name="Cluster: configuration",
-        files=[
-            corosync_file,
-            machine.File(
-                COROSYNC_DROP_IN,
-                render(
-                    "cluster/corosync.service.conf.j2",
-                    key=AUTHKEY_PATH,
-                    running_key=RUNNING_KEY_DIGEST_PATH,
-                    configuration=COROSYNC_CONF_PATH,
-                    running_configuration=RUNNING_CONF_PATH,
-                    ended=detach.COROSYNC_RESULT_PATH,
-                    logs=build_tmpfiles_command(TMPFILES_PATH),
-                    upgrade=UPGRADE_RECORD_FILE,
-                ),
-            ),
-            machine.File(
-                PACEMAKER_DROP_IN,
-                render("cluster/pacemaker.service.conf.j2", logs=build_tmpfiles_command(TMPFILES_PATH)),
-            ),
-        ],
-    )
+    machine.managed_files(name="Cluster: configuration", files=[corosync_file, *files.build_unit_drop_ins()])
 
     for _, is_here in context.iterate_node_turns(names):
         cluster.activate_configuration(name="Cluster: current configuration is active", _if=is_here)

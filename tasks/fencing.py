@@ -37,7 +37,7 @@ if context.is_cluster_node():
     if data.manages_fencing:
         devices = context.call_or_abort(read_devices, data.fencing, names, data.sbd_nodes)
         limits = FallbackLimits(context.get_debian_release(), data.cluster_properties.get(TIMEOUT_PROPERTY))
-        wanted = context.call_or_abort(
+        desired_cib = context.call_or_abort(
             build_fencing_cib, devices, existing_ids, data.sbd_nodes, data.sbd_timeout, limits
         )
 
@@ -61,12 +61,12 @@ if context.is_cluster_node():
 
         cluster.cib_objects(
             name="Fencing: devices configured and enabled",
-            wanted=replace(wanted, first_properties=data.cluster_properties),
+            wanted=replace(desired_cib, first_properties=data.cluster_properties),
             _if=context.is_first_node,
         )
 
         fencing.wait_for_devices(
-            name="Fencing: devices run", ids=[device.id for device in wanted.primitives], _if=context.is_first_node
+            name="Fencing: devices run", ids=[device.id for device in desired_cib.primitives], _if=context.is_first_node
         )
     else:
         if select_managed_ids(existing_ids):

@@ -13,9 +13,15 @@ from webha.cluster.cib import DesiredCib
 from webha.cluster.facts import Cluster
 from webha.fencing import operations as fencing
 from webha.fencing.devices import list_agent_packages, list_level_ids, list_resource_ids, read_devices
-from webha.fencing.manifest import SBD_CONFIG_PATH, SBD_DROP_IN, SBD_PART, WATCHDOG_MODULE_PATH, WATCHDOG_RESOURCE
-from webha.fencing.sbd import Sbd, find_sbd_problems, has_sbd_leftovers, list_nodes_to_restart, render_sbd_config
-from webha.ground.render import render
+from webha.fencing.manifest import SBD_PART, WATCHDOG_RESOURCE
+from webha.fencing.sbd import (
+    Sbd,
+    build_sbd_files,
+    find_sbd_problems,
+    has_sbd_leftovers,
+    list_nodes_to_restart,
+    render_sbd_config,
+)
 from webha.machine import operations as machine
 from webha.reset.operations import remove_part
 from webha.run import context, survey
@@ -54,16 +60,9 @@ if context.is_cluster_node():
         def is_sbd_node() -> bool:
             return host.name in data.sbd_nodes
 
-        files = [
-            machine.File(SBD_CONFIG_PATH, configuration, shipped=True),
-            machine.File(SBD_DROP_IN, render("fencing/corosync-sbd.service.conf.j2")),
-        ]
-        if (state := states.get(host.name)) and state.watchdog_module:
-            files.append(
-                machine.File(WATCHDOG_MODULE_PATH, render("fencing/watchdog.conf.j2", module=state.watchdog_module))
-            )
-
-        machine.managed_files(name="SBD: configuration", files=files, _if=is_sbd_node)
+        machine.managed_files(
+            name="SBD: configuration", files=build_sbd_files(configuration, states.get(host.name)), _if=is_sbd_node
+        )
 
         machine.packages(name="SBD: package", names=["sbd"], _if=is_sbd_node)
 

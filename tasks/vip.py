@@ -11,10 +11,8 @@ from pyinfra.context import host
 from webha.apache import operations as apache
 from webha.cloud.decisions import build_desired_cloud
 from webha.cloud.operations import trusted_floating_ip
-from webha.cluster import address_resources, election, safety
-from webha.cluster import manifest as cluster_manifest
+from webha.cluster import address_resources, election
 from webha.cluster import operations as cluster
-from webha.cluster.cib import Clone, Colocation, DesiredCib, Operation, Order, Preference, Primitive
 from webha.firewall import operations as firewall
 from webha.gluster.state import get_mount_unit_name
 from webha.ground import ports
@@ -28,10 +26,9 @@ from webha.programs.values import build_program_files
 from webha.reset.manifest import list_managed_paths
 from webha.run import context, summary
 from webha.run.folder import task
-from webha.vip import manifest
+from webha.vip import files, manifest
 from webha.vip.operations import assert_public_link, support_files
 from webha.vip.summary_rows import build_site_rows
-from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
 
 task("fencing")  # not local.include: a folder from an earlier `webha init` has no file for this step
 
@@ -42,20 +39,7 @@ if context.is_cluster_node():
     data = context.get_settings()
     timers = context.get_failover_timers()
 
-    vip = address_resources.build_vip_resource(data, timers.vip_monitor_interval)
     followers = address_resources.build_follower_resources(data, timers.vip_monitor_interval)
-    web = Primitive(
-        manifest.WEB_RESOURCE,
-        "ocf:webha:apache",
-        {"configfile": "/etc/apache2/apache2.conf", "statusurl": f"http://127.0.0.1:{data.health_port}/server-status"},
-        (
-            Operation("start", data.apache_timeouts["start"]),
-            # Apache may run on all nodes at once. Fencing for a broken configuration would reboot them in a loop.
-            Operation("stop", data.apache_timeouts["stop"], on_fail="block" if data.manages_fencing else None),
-            Operation("monitor", data.apache_timeouts["monitor"], timers.apache_monitor_interval),
-        ),
-    )
-    web_clone = Clone(manifest.WEB_CLONE, web.id)
 
     election.record_vip_step()
 
@@ -69,18 +53,12 @@ if context.is_cluster_node():
         ports=ports.list_stack_ports(data.corosync_port, data.https),
     )
 
-    gateway_agent = (
-        [machine.File(manifest.GATEWAY_AGENT_PATH, render("vip/gateway-agent.sh.j2"), mode="755")]
-        if data.vip_gateway or data.vip6_gateway
-        else []
-    )
-
     support_files(
         name="VIP: readiness, guard and handover files",
         vip=data.active_address,
         files=[
             *build_program_files(nodes),
-            *gateway_agent,
+            *files.build_gateway_agent_files(data),
             build_daemon_unit(
                 manifest.READY_UNIT,
                 "ready",
@@ -107,23 +85,7 @@ if context.is_cluster_node():
                 ),
                 at_boot=True,
             ),
-            machine.File(
-                manifest.MARIADB_DROP_IN,
-                render("vip/mariadb.service.conf.j2", program=build_program_command("departure")),
-            ),
-            machine.File(
-                manifest.APT_UPGRADE_DROP_IN,
-                render("vip/apt-daily-upgrade.service.conf.j2", program=build_program_command("upgrades")),
-            ),
-            machine.File(
-                manifest.APT_CONFIG,
-                render(
-                    "vip/apt.conf.j2",
-                    archive=NODE_ARCHIVE,
-                    program=build_program_command("upgrade-hook"),
-                    refused=NO_TURN_EXIT_STATUS,
-                ),
-            ),
+            *files.build_service_hook_files(),
         ],
         networkd=render("vip/networkd.conf.j2"),
         interface=data.active_interface,
@@ -145,30 +107,14 @@ if context.is_cluster_node():
 
     cluster.cib_objects(
         name="VIP: resources and constraints",
-        wanted=DesiredCib(
-            first_properties=safety.build_cluster_properties(data.stonith_enabled, data.cluster_properties),
-            resource_defaults=data.resource_defaults,
-            primitives=(vip, web, *followers),
-            clones=(web_clone,),
-            constraints=(
-                Colocation("HA_VIP-with-WebServer", vip.id, web_clone.id),
-                Order("WebServer-before-HA_VIP", web_clone.id, vip.id),
-                Preference("HA_VIP-where-ready", vip.id, "webha-ready"),
-                *(Colocation(f"{follower.id}-with-HA_VIP", follower.id, vip.id) for follower in followers),
-            ),
-            gone=(
-                *manifest.OBSOLETE_CONSTRAINTS,
-                *cluster_manifest.OBSOLETE_CIB_IDS,
-                *sorted(set(manifest.FOLLOWER_RESOURCES) - {follower.id for follower in followers}),
-            ),
-        ),
+        wanted=address_resources.build_desired_cib(data, timers, followers),
         _if=context.is_first_node,
     )
 
     cluster.wait_for_resources(
         name="VIP: Apache everywhere, address on one node",
-        everywhere=web.id,
-        once=vip.id,
+        everywhere=manifest.WEB_RESOURCE,
+        once=manifest.VIP_RESOURCE,
         nodes=names,
         _if=context.is_first_node,
     )
@@ -176,7 +122,7 @@ if context.is_cluster_node():
     for follower in host.loop(followers):  # type: ignore[no-untyped-call]
         cluster.wait_for_resources(
             name=f"VIP: {follower.id} on one node",
-            everywhere=web.id,
+            everywhere=manifest.WEB_RESOURCE,
             once=follower.id,
             nodes=names,
             _if=context.is_first_node,
@@ -187,7 +133,7 @@ if context.is_cluster_node():
     cluster.site_reachable(
         name="VIP: site is reachable",
         address=data.active_address,
-        resource=vip.id,
+        resource=manifest.VIP_RESOURCE,
         site=data.cluster_name,
         schemes=("http",) if data.https == "off" else ("http", "https"),
         empty=not data.site.install,

@@ -1,12 +1,57 @@
-"""The Pacemaker resources for the addresses of the active node."""
+"""The Pacemaker resources for the addresses of the active node, and for the web server that they depend on."""
 
-from webha.cluster.cib import Operation, Primitive
+from webha.cluster.cib import Clone, Colocation, DesiredCib, Operation, Order, Preference, Primitive
+from webha.cluster.manifest import OBSOLETE_CIB_IDS
+from webha.cluster.safety import build_cluster_properties
+from webha.settings.failover import Timers
 from webha.settings.schema import Settings
 from webha.vip import manifest
 
 _ADDRESS_AGENT, _GATEWAY_AGENT = "ocf:heartbeat:IPaddr2", "ocf:webha:gateway"
 # A follower's stickiness is added to the virtual IP's. The sum must stay below any difference in readiness.
 _FOLLOWER_META = {"resource-stickiness": "0"}
+
+
+def build_desired_cib(settings: Settings, timers: Timers, followers: list[Primitive]) -> DesiredCib:
+    """Return the CIB objects that run Apache on every node, and the virtual IP and ``followers`` on a ready one."""
+    return DesiredCib(
+        first_properties=build_cluster_properties(settings.stonith_enabled, settings.cluster_properties),
+        resource_defaults=settings.resource_defaults,
+        primitives=(
+            build_vip_resource(settings, timers.vip_monitor_interval),
+            _build_web_resource(settings, timers.apache_monitor_interval),
+            *followers,
+        ),
+        clones=(Clone(manifest.WEB_CLONE, manifest.WEB_RESOURCE),),
+        constraints=(
+            Colocation("HA_VIP-with-WebServer", manifest.VIP_RESOURCE, manifest.WEB_CLONE),
+            Order("WebServer-before-HA_VIP", manifest.WEB_CLONE, manifest.VIP_RESOURCE),
+            Preference("HA_VIP-where-ready", manifest.VIP_RESOURCE, "webha-ready"),
+            *(Colocation(f"{follower.id}-with-HA_VIP", follower.id, manifest.VIP_RESOURCE) for follower in followers),
+        ),
+        gone=(
+            *manifest.OBSOLETE_CONSTRAINTS,
+            *OBSOLETE_CIB_IDS,
+            *sorted(set(manifest.FOLLOWER_RESOURCES) - {follower.id for follower in followers}),
+        ),
+    )
+
+
+def _build_web_resource(settings: Settings, monitor_interval: str) -> Primitive:
+    return Primitive(
+        manifest.WEB_RESOURCE,
+        "ocf:webha:apache",
+        {
+            "configfile": "/etc/apache2/apache2.conf",
+            "statusurl": f"http://127.0.0.1:{settings.health_port}/server-status",
+        },
+        (
+            Operation("start", settings.apache_timeouts["start"]),
+            # Apache may run on all nodes at once. Fencing for a broken configuration would reboot them in a loop.
+            Operation("stop", settings.apache_timeouts["stop"], on_fail="block" if settings.manages_fencing else None),
+            Operation("monitor", settings.apache_timeouts["monitor"], monitor_interval),
+        ),
+    )
 
 
 def build_vip_resource(settings: Settings, monitor_interval: str) -> Primitive:

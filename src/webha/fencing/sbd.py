@@ -5,12 +5,12 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from webha.cluster.facts import RUNNING_CONF_PATH
-from webha.fencing.manifest import SBD_CONFIG_PATH
-from webha.ground import probe
+from webha.fencing.manifest import SBD_CONFIG_PATH, SBD_DROP_IN, WATCHDOG_MODULE_PATH
+from webha.ground import probe, render
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
 from webha.ground.manifest import MANAGED_HEADER
-from webha.ground.render import render
+from webha.machine.operations import File
 
 # The watchdog's state comes from sysfs, because opening the device would arm it.
 _FLAG_TESTS = {
@@ -82,7 +82,20 @@ class Sbd(Probe[SbdState]):
 
 
 def render_sbd_config(timeout: int) -> str:
-    return render("fencing/sbd.j2", timeout=timeout)
+    return render.render("fencing/sbd.j2", timeout=timeout)
+
+
+def build_sbd_files(configuration: str, state: SbdState | None) -> list[File]:
+    """Return SBD's configuration, Corosync's drop-in and, if needed, the file that loads the watchdog's driver."""
+    return [
+        File(SBD_CONFIG_PATH, configuration, shipped=True),
+        File(SBD_DROP_IN, render.render("fencing/corosync-sbd.service.conf.j2")),
+        *(
+            [File(WATCHDOG_MODULE_PATH, render.render("fencing/watchdog.conf.j2", module=state.watchdog_module))]
+            if state and state.watchdog_module
+            else []
+        ),
+    ]
 
 
 def list_nodes_to_restart(
