@@ -69,7 +69,7 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
     if another node runs the real cluster.
     """
     if peer is None:
-        return refuse("cannot read the state of Corosync on this node")
+        return refuse("cannot read the state of Corosync on this node: systemctl status corosync")
     names = {
         name
         for name in (parse_cluster_name(peer.configuration), parse_cluster_name(peer.running_configuration))
@@ -99,11 +99,11 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
             for other_peer in (peers or {}).values()
         )
     ):
-        return Verdict(Action.STOP, "Debian's default one-node cluster runs here with our resources")
+        return Verdict(Action.STOP, "Debian's default one-node cluster runs here with pyinfra-webha's resources")
     return Verdict(Action.REMOVE, "Debian's default one-node cluster is on this node")
 
 
-_CONF_LOST_REASON = "the cluster is ours, but its corosync.conf was lost or changed: it is restored"
+_CONF_LOST_REASON = "the managed cluster's corosync.conf was lost or changed, and is restored"
 
 
 def _is_managed_cluster(peer: ClusterNodeState, desired_name: str, peers: ClusterNodeStates) -> bool:
@@ -142,7 +142,7 @@ def _describe_foreign_cluster(peer: ClusterNodeState) -> str:
         )
     if peer.resources:
         return (
-            "this node has a cluster whose resources have our names, but which pyinfra-webha did not make: "
+            "this node has a cluster that uses pyinfra-webha's resource names, but was not created by it: "
             "remove that cluster first"
         )
     return ""
@@ -153,7 +153,9 @@ def decide_key_source(peers: ClusterNodeStates) -> ClusterVerdict:
     unknown = sorted(name for name, peer in peers.items() if peer is None)
     if unknown:
         return ClusterVerdict(
-            Action.REFUSE, f"cannot tell whether {', '.join(unknown)} has a Corosync key, so none is made"
+            Action.REFUSE,
+            f"cannot tell whether {', '.join(unknown)} has a Corosync key, so none is generated: "
+            "check that the node is reachable, then run this again",
         )
     key_by_node = {name: peer.key for name, peer in peers.items() if peer is not None and peer.key}
     if len(set(key_by_node.values())) > 1:
@@ -172,11 +174,15 @@ def decide_key_source(peers: ClusterNodeStates) -> ClusterVerdict:
 def decide_config_activation(peer: ClusterNodeState | None) -> ClusterVerdict:  # noqa: PLR0911  # one return per case
     """Decide how to activate corosync.conf: ``nothing``, ``start``, ``reload`` or ``restart``."""
     if peer is None:
-        return ClusterVerdict(Action.REFUSE, "cannot read the state of Corosync on this node")
+        return ClusterVerdict(
+            Action.REFUSE, "cannot read the state of Corosync on this node: systemctl status corosync"
+        )
     if not peer.is_running:
         return ClusterVerdict(Action.START, "corosync is not running")
     if peer.running_configuration is None:
-        return ClusterVerdict(Action.RESTART, "cannot tell which configuration Corosync was started with")
+        return ClusterVerdict(
+            Action.RESTART, "cannot tell which configuration Corosync was started with: run tasks/cluster.py"
+        )
     if peer.running_key != peer.key:
         return ClusterVerdict(Action.RESTART, "corosync was started with another key", differing=("authkey",))
     differing = _find_changed_settings(peer.running_configuration, peer.configuration or "")
@@ -256,7 +262,7 @@ def find_inventory_mismatches(peers: Mapping[str, ClusterNodeState | None], node
     return problems + [
         f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, but the inventory has "
         f"{_format_nodes(inventory_nodes)}: correct inventory.py, or run '{CHANGE_NODES_COMMAND}': "
-        "it takes new machines in, and lets those leave that are off"
+        "it adds new machines, and removes unlisted ones that are switched off"
         for running_nodes, names in names_by_nodelist.items()
         if running_nodes and set(running_nodes) != set(inventory_nodes)
     ]

@@ -185,7 +185,7 @@ def activate_configuration(seconds: int = 120) -> Commands:
     elif "authkey" in verdict.differing:
         yield shell.build_refusal(
             "Corosync runs with another key than the one on disk: 'tasks/rotate.py --data part=corosync' gives all "
-            "nodes a new one while they run"
+            "nodes a new key without downtime"
         )
     elif verdict.action == Action.RELOAD:
         yield shell.build_script(
@@ -226,7 +226,7 @@ def initial_cib() -> Commands:
 
         initial_cib()
     """
-    peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node")
+    peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node: systemctl status pacemaker")
     if peer.has_cib or peer.pacemaker == "active":
         host.noop("this node has a CIB")
     else:
@@ -425,7 +425,7 @@ def site_reachable(
             seconds,
             (
                 f"a page of this site at {url} (if another site answers there: run tasks/apache.py, "
-                "then 'apachectl -S' on its holder)"
+                "then 'apachectl -S' on the active node)"
             ),
             f"{PAGE_CHECK_COMMAND.format(seconds=15, url=url)}; {DIAGNOSTICS_COMMAND}",
         )

@@ -150,14 +150,14 @@ def build_fencing_cib(
         for index, device_id in enumerate((device.id, WATCHDOG_RESOURCE), 1)
     )
     managed_ids = select_managed_ids(existing_ids)
-    wanted_ids = {*(device.id for device in devices), *(level.id for level in levels)}
+    desired_ids = {*(device.id for device in devices), *(level.id for level in levels)}
     return DesiredCib(
         properties=properties,
         primitives=tuple(primitives),
         fencing_levels=levels,
         # Many management controllers that share a network port cannot be reached from their own machine.
         constraints=tuple(Ban(f"{device.id}-not-on-target", device.id, device.node) for device in devices),
-        gone=tuple(sorted({*managed_ids, *list_level_ids(managed_ids)} - wanted_ids)),
+        gone=tuple(sorted({*managed_ids, *list_level_ids(managed_ids)} - desired_ids)),
     )
 
 

@@ -46,8 +46,10 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     """
     digest = sha256(repr([(device, device.password) for device in devices]).encode()).hexdigest()
     marker = File(CHECK_MARKER_PATH, f"# {MANAGED_HEADER} (tasks/fencing.py)\n{digest}\n", mode="600")
-    stored = read_or_refuse(Files, f"cannot read {marker.path}", paths=(marker.path,))[marker.path]
-    status = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node").status
+    stored = read_or_refuse(Files, f"cannot read {marker.path}: check it with ls -l", paths=(marker.path,))[marker.path]
+    status = read_or_refuse(
+        Cluster, "cannot read the state of Pacemaker on this node: systemctl status pacemaker"
+    ).status
     failing = status.fencing_state.failing_devices if status is not None else ()
     if not marker.needs_update(stored) and not any(device.id in failing for device in devices):
         host.noop("this node has reached all fence devices")
@@ -70,7 +72,9 @@ def wait_for_devices(ids: Sequence[str], seconds: int = 120) -> Commands:
 
         wait_for_devices(ids=["webha-fence-web1", "watchdog"])
     """
-    status = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node").status
+    status = read_or_refuse(
+        Cluster, "cannot read the state of Pacemaker on this node: systemctl status pacemaker"
+    ).status
     pending = [
         device_id
         for device_id in ids
@@ -110,7 +114,7 @@ def enable_sbd() -> Commands:
 
         enable_sbd()
     """
-    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node")
+    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: systemctl status sbd")
     if state.is_container:
         raise shell.RefusedError("this node is a container, where SBD would reset the host")
     # Debian's package enables the unit without reloading systemd. "systemctl enable" reloads it.
@@ -152,7 +156,7 @@ def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
 
         require_sbd(nodes=["web1", "web2", "web3"], timeout=5)
     """
-    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node")
+    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: systemctl status sbd")
     if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):
         yield shell.build_refusal("SBD is not running with the current settings: run deploy.py")
     elif host.name not in nodes and state.configuration:

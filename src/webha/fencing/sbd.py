@@ -136,7 +136,7 @@ def find_sbd_problems(
 
 def _describe_obstacle(state: SbdState | None) -> str:
     if state is None:
-        return "the state of its watchdog cannot be read"
+        return "the state of its watchdog cannot be read: check that the node is reachable, then run this again"
     if state.is_container:
         return "it is a container, where SBD would reset the host: use a fence agent (docs/fencing.md)"
     if not state.configuration and (state.is_enabled or state.is_running):

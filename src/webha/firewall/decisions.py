@@ -125,7 +125,7 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
     If the firewall is disabled in the settings, the only check is that its table is no longer loaded.
     """
     if firewall is None:
-        return ["unknown, cannot read its firewall rules"]
+        return ["unknown, cannot read its firewall rules: nft list ruleset"]
     if not enabled:
         return (
             ["the firewall is on, but the setting firewall is False: run tasks/firewall.py"] if firewall.loaded else []
@@ -135,7 +135,7 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
         return [f"its database, volume and cluster are open to the whole network{cause}: run tasks/firewall.py"]
     problems = []
     if firewall.in_force is None:
-        problems.append(f"unknown, whether the kernel has the rules of {RULES_FILE}")
+        problems.append(f"unknown, whether the kernel has the rules of {RULES_FILE}: run tasks/firewall.py")
     elif not firewall.in_force:
         problems.append("somebody changed the firewall's rules: run tasks/firewall.py")
     if firewall.unit != "enabled":

@@ -33,8 +33,8 @@ _ROLLBACK_SCRIPT = (
 )
 # A connection made after the node has already rolled back proves nothing about the new rules.
 _CONFIRM_RULES_SCRIPT = f"""
-systemctl -q is-active {_ROLLBACK_UNIT}.timer || {{ echo "the node took the former rules back before this run came \
-in: run it again" >&2; exit 1; }}
+systemctl -q is-active {_ROLLBACK_UNIT}.timer || {{ echo "the node rolled back to the previous firewall rules before \
+the new ones were confirmed: run this again" >&2; exit 1; }}
 systemctl -q stop {_ROLLBACK_UNIT}.timer; rm -f {RUNTIME_DIR}/firewall.new {RUNTIME_DIR}/firewall.before
 """
 _CLOSE_CONNECTION_SCRIPT = 'ss -K state established dst "$1" dport = :"$2" sport = :"$3" > /dev/null'
@@ -138,7 +138,7 @@ def firewall_rules(
         raise shell.RefusedError(
             f"the new rules blocked new ssh connections ({errors[0]}), so the old ones were restored: ssh_sources is "
             f"{', '.join(sources)} and sshd's port there {', '.join(map(str, state.ssh)) or 'unknown'}; "
-            "is the machine that you run this from among them, as the node sees it?"
+            "ssh_sources must include this control machine's address, as the node sees it"
         )
     yield shell.build_script(_CONFIRM_RULES_SCRIPT)
     yield build_write_command(rules_file)

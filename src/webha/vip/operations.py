@@ -42,7 +42,7 @@ def assert_public_link() -> Commands:
 
         assert_public_link()
     """
-    if problem := read_or_refuse(PublicLinkProblem, "cannot check the public link"):
+    if problem := read_or_refuse(PublicLinkProblem, "cannot check the public link: ip link show"):
         yield shell.build_refusal(f"{problem}: check the cable, vip_interface and vip_gateway")
     else:
         host.noop("the public link works")

@@ -116,16 +116,16 @@ def _is_flocked(file: IO[Any]) -> bool:
 
 
 @contextmanager
-def hold_node_lock(who: str, task: str) -> Iterator[None]:
+def hold_node_lock(owner: str, task: str) -> Iterator[None]:
     """Hold this node's lock for the duration of the block, so that no deploy can start.
 
-    ``who`` and ``task`` are shown to others, for example "unattended-upgrades" and "security updates". Requires root.
+    ``owner`` and ``task`` are shown to others, for example "unattended-upgrades" and "security updates". Requires root.
     Raises LockedError if someone else holds the lock, and OSError if that cannot be determined.
     """
     hostname = gethostname()
     new_holder = LockHolder(
         id=uuid4().hex,
-        who=sanitize_for_display(who),
+        who=sanitize_for_display(owner),
         folder=f"{hostname}:{Path.cwd()}",
         task=sanitize_for_display(task),
         version="a program on the node",
@@ -190,7 +190,7 @@ TURN_RELEASE_TIMEOUT_SECONDS = 120.0  # Long, because an upgrade may have restar
 
 
 @contextmanager
-def hold_cluster_turn(who: str, task: str) -> Iterator[None]:
+def hold_cluster_turn(owner: str, task: str) -> Iterator[None]:
     """Hold this node's lock and the cluster-wide turn, so that only one node works at a time.
 
     No deploy and no other caller of this function runs at the same time. Raises LockedError if the lock or the turn is
@@ -199,7 +199,7 @@ def hold_cluster_turn(who: str, task: str) -> Iterator[None]:
     A node that dies during its turn keeps the turn, and the others wait until it has completed its next one. This stops
     whatever made one node fail from spreading to the others.
     """
-    with hold_node_lock(who, task):
+    with hold_node_lock(owner, task):
         node = (commands.capture_stdout("crm_node", "-n") or "").strip()
         _acquire_turn(node)
         try:
@@ -224,7 +224,7 @@ def _acquire_turn(node: str) -> None:
                 f"cibadmin --delete -o crm_config -X '<cluster_property_set id=\"{TURN_PROPERTY}\"/>'"
             )
     elif result.returncode != 0:
-        raise LockedError(f"Pacemaker gives this node no turn: {result.stderr.strip()}")
+        raise LockedError(f"cannot record this node's maintenance turn in Pacemaker: {result.stderr.strip()}")
     # Check the quorum after taking the turn: an isolated node takes it only in its own copy of the configuration.
     if (commands.capture_stdout("crm_node", "-q") or "").strip() != "1":
         _release_turn(node)

@@ -15,8 +15,8 @@ SSH_SERVER_NAMES = frozenset({"sshd", "dropbear"})
 # Prints sshd's effective configuration and the state of ssh.socket, through which systemd may listen on sshd's behalf.
 # The socket's ListenStream takes precedence over sshd's configuration.
 SHOW_SSH_CONFIG_SCRIPT = (
-    "$(command -v sshd || echo /usr/sbin/sshd) -T; said=$?; systemctl show -p ActiveState,Listen ssh.socket "
-    "2>/dev/null; exit $said"
+    "$(command -v sshd || echo /usr/sbin/sshd) -T; code=$?; systemctl show -p ActiveState,Listen ssh.socket "
+    "2>/dev/null; exit $code"
 )
 _ALL_SSH_RULES_PATTERN = re.compile(r"(?:\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+)+")
 _SSH_RULE_BLOCK_PATTERN = re.compile(r"\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+")
@@ -78,7 +78,7 @@ def main(values: Values) -> None:
     if new_rules == old_rules:
         return
     files.write_atomically(path, new_rules)
-    print(f"ssh answers at port {', '.join(map(str, ssh_ports))}: the firewall lets in there")
+    print(f"ssh answers at port {', '.join(map(str, ssh_ports))}: the firewall now allows it")
     if run("nft", "list", "table", "inet", "webha").returncode == 0:
         result = run("nft", "-f", str(path))
         if result.returncode != 0:

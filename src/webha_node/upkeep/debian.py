@@ -113,7 +113,7 @@ def upgrade_node_release(values: Values, to: str) -> str:
     was_interrupted = packages.has_unfinished_install()
     if was_interrupted and "\nboot " not in UPGRADE_RECORD_FILE.read_text():
         raise UpkeepError(
-            "packages of this node are installed by half: dpkg --configure -a, then apt-get --fix-broken install"
+            "this node has half-installed packages: dpkg --configure -a, then apt-get --fix-broken install"
         )
     if was_interrupted or read_codename() != to or packages.list_pending_upgrades(packages.FULL_UPGRADE_ARGS):
         with _switch_apt_sources(to):

@@ -78,10 +78,10 @@ def block_new_connections(vip: str, vip6: str | None = None) -> Generator[None]:
 def drain_virtual_ip(values: Values) -> None:
     if not vip.is_vip_local(values.vip):
         return
-    print(f"{values.vip} goes to another node", flush=True)
+    print(f"{values.vip} moves to another node", flush=True)
     can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
     if not wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS):
-        print(f"requests are still under way after {IDLE_TIMEOUT_SECONDS:.0f} s; they end", flush=True)
+        print(f"requests are still running after {IDLE_TIMEOUT_SECONDS:.0f} s, and may be aborted", flush=True)
     with block_new_connections(values.vip, values.vip6):
         if can_reload:
             reload_apache()  # closes keep-alive connections, which would keep sending requests

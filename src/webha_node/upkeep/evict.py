@@ -51,7 +51,7 @@ def _find_volume_obstacles(values: Values, node: str) -> list[str]:
         bricks = heal_report.read_brick_nodes(docroot.GLUSTERD_VOLUMES_DIR / values.volume)
         pending = heal_report.count_pending_heals(Path(values.brick), bricks) if values.name in bricks.values() else {}
     except OSError as error:
-        return [f"cannot read the brick of {values.name}: {error}"]
+        return [f"cannot read the brick of {values.name}: {error}; check its disk with df {values.brick}"]
     return [
         *health.find_brick_connection_problems(values, [node])[1],
         *(f"the brick of {name} lacks {count} files" for name, count in pending.items() if count and name != node),

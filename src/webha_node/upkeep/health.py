@@ -161,7 +161,7 @@ def wait_until_no_problems(find_problems: Callable[[], list[str]], seconds: floa
             return
         if time.monotonic() > deadline:
             raise UpkeepError(
-                f"timed out after {seconds:.0f} s waiting for {description}: {summary or 'not for long enough'}"
+                f"timed out after {seconds:.0f} s waiting for {description}: {summary or 'only the last check passed'}"
             )
         signature = re.sub(r"\d+", "", summary)  # ignore the numbers, which change constantly
         if summary and signature != last_signature:

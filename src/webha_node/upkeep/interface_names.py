@@ -25,7 +25,7 @@ _NAME_POLICY_KEYS = (
     "ID_NET_NAME_PATH",
 )
 _PIN_TEMPLATE = """\
-# {ours} (tasks/upgrade.py): keeps the name that this card had before the release upgrade.
+# {marker} (tasks/upgrade.py): keeps the name that this card had before the release upgrade.
 [Match]
 PermanentMACAddress={address}
 Driver={driver}
@@ -45,7 +45,7 @@ def pin_names() -> None:
             and _get_default_name(properties) == name
         ):
             pin = _PIN_TEMPLATE.format(
-                ours=MANAGED_MARKER,
+                marker=MANAGED_MARKER,
                 address=_read_permanent_mac_address(name),
                 driver=properties.get("ID_NET_DRIVER", "*"),
                 name=name,

@@ -78,7 +78,9 @@ def list_pending_upgrades(apt_args: Sequence[str] = UPGRADE_ARGS) -> list[str]:
 def _simulate_apt(apt_args: Sequence[str]) -> str:
     process = run("apt-get", "-s", *apt_args, seconds=300)
     if process.returncode != 0:
-        raise UpkeepError(f"apt cannot tell what it would upgrade: {_join_last_lines(process.stderr)}")
+        raise UpkeepError(
+            f"apt cannot tell what it would upgrade: {_join_last_lines(process.stderr)} (see 'apt-get check')"
+        )
     return process.stdout
 
 

@@ -75,8 +75,8 @@ def upgrade_and_restart_node(values: Values, upgrade: bool, restart: bool, reboo
         print(f"the machine restarts: {reboot_reason or 'as asked for'}", flush=True)
         return "reboot"
     if reboot_reason:
-        print(f"a restart of the machine is left to do: {reboot_reason}", flush=True)
-    services.restart_outdated_services(values, outdated_units, everything=restart)
+        print(f"the machine still needs a reboot: {reboot_reason}", flush=True)
+    services.restart_outdated_services(values, outdated_units, restart_all=restart)
     return node_standby.return_to_service(values)
 
 

@@ -51,17 +51,17 @@ def _read_unit_property(unit: str, name: str) -> str:
     return value.strip()
 
 
-def restart_outdated_services(values: Values, outdated_units: Collection[str], *, everything: bool) -> None:
-    """Restart the outdated units, or with ``everything`` all of the cluster's services.
+def restart_outdated_services(values: Values, outdated_units: Collection[str], *, restart_all: bool) -> None:
+    """Restart the outdated units, or with ``restart_all`` all of the cluster's services.
 
     The order is GlusterFS, MariaDB, Corosync and Pacemaker, and then the rest. The brick and the mount keep running
     unless they are outdated, because whatever other nodes write in the meantime would have to be healed.
     """
     stack_units = {GLUSTERD_UNIT, values.unit, DATABASE_UNIT, *CLUSTER_UNITS}
-    units = {*outdated_units, *((*stack_units, *fpm.list_units()) if everything else ())}
+    units = {*outdated_units, *((*stack_units, *fpm.list_units()) if restart_all else ())}
     if {GLUSTERD_UNIT, values.unit} & set(outdated_units):
         _restart_gluster(values)
-    elif everything:
+    elif restart_all:
         _print_restart_notice(GLUSTERD_UNIT)
         stop_units(GLUSTERD_UNIT)
         start_unit(GLUSTERD_UNIT)

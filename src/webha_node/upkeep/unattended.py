@@ -80,7 +80,7 @@ def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
                 health.wait_until_no_problems(
                     lambda: [] if received_signals else health.find_cluster_problems(values),
                     RECOVERY_TIMEOUT_SECONDS,
-                    "this node to be well again",
+                    "this node to be healthy again",
                 )
             except UpkeepError as error:
                 print(f"{error}: the other nodes wait with their upgrades", flush=True)

@@ -98,7 +98,7 @@ def test_a_node_that_pacemaker_rejects_has_no_service_to_leave(node):
 
 def test_packages_that_a_person_left_half_installed_are_not_taken_for_an_upgrade_that_was_cut_off(node):
     node.unfinished = True
-    with pytest.raises(UpkeepError, match="installed by half: dpkg --configure -a"):
+    with pytest.raises(UpkeepError, match="half-installed packages: dpkg --configure -a"):
         debian.upgrade_node_release(VALUES, "trixie")
     assert node.done == []
 
