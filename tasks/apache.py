@@ -12,8 +12,9 @@ from webha.apache.tier import announce_upgrade, read_web_tier
 from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
 from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.machine import packages, validation
+from webha.machine import validation
 from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
@@ -44,7 +45,7 @@ if context.is_cluster_node():
 
     machine.packages(
         name="Apache: packages",
-        names=packages.get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
+        names=get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
     )
 
     log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
@@ -136,7 +137,7 @@ if context.is_cluster_node():
             upkeep.take_out_of_service(name=f"{step}: leave", node=name, nodes=names, reason="PHP switch", _if=is_here)
 
             machine.packages(
-                name=f"{step}: install", names=packages.get_packages_by_layer(data, tier.handler)["apache"], _if=is_here
+                name=f"{step}: install", names=get_packages_by_layer(data, tier.handler)["apache"], _if=is_here
             )
 
             apache.sites(name=f"{step}: configure", **configuration, _if=is_here)

@@ -7,8 +7,9 @@ from webha.backup import access, manifest, operations
 from webha.backup.validation import RESTIC
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.ground.render import render
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.machine import packages, validation
+from webha.machine import validation
 from webha.programs import rights
 from webha.programs.values import build_program_files
 from webha.run import context
@@ -24,7 +25,7 @@ if context.is_cluster_node():
             name="Backup: disabled", parts=manifest.PARTS, why=operations.BACKUPS_DISABLED_MESSAGE
         )
     else:
-        machine.packages(name="Backup: restic", names=packages.get_packages_by_layer(data)["backup"])
+        machine.packages(name="Backup: restic", names=get_packages_by_layer(data)["backup"])
 
         credentials = machine.File(
             manifest.ENVIRONMENT_PATH,

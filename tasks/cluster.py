@@ -10,8 +10,9 @@ from webha.cluster.facts import COROSYNC_CONF_PATH, RECOVERY_MARKER_PATH, Cluste
 from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH, LOG_DIRECTORIES, SELF_ISOLATION_UNIT, TMPFILES_PATH
 from webha.cluster.validation import COROSYNC
 from webha.galera.manifest import KEEPER_UNIT
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.machine import packages, validation
+from webha.machine import validation
 from webha.machine.logs import log_directories
 from webha.machine.releases import require_same_release
 from webha.programs.daemons import build_daemon_unit
@@ -38,7 +39,7 @@ if context.is_cluster_node():
         Cluster(),
     )
 
-    machine.packages(name="Cluster: packages", names=packages.get_packages_by_layer(data)["cluster"])
+    machine.packages(name="Cluster: packages", names=get_packages_by_layer(data)["cluster"])
 
     log_directories(name="Cluster: log folders", path=TMPFILES_PATH, task="cluster", folders=LOG_DIRECTORIES)
 

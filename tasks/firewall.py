@@ -7,11 +7,10 @@ open.
 from webha.firewall import operations
 from webha.firewall.decisions import build_allow_rules
 from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT
-from webha.ground import ports
 from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.ground.render import render
+from webha.layers.lists import get_packages_by_layer, list_ports
 from webha.machine import operations as machine
-from webha.machine import packages
 from webha.programs import rights
 from webha.programs.values import build_program_files
 from webha.run import context, summary
@@ -21,14 +20,12 @@ if context.is_cluster_node():
     data = context.get_settings()
 
     if data.firewall:
-        machine.packages(name="Firewall: packages", names=packages.get_packages_by_layer(data)["firewall"])
+        machine.packages(name="Firewall: packages", names=get_packages_by_layer(data)["firewall"])
 
         operations.firewall_rules(
             name="Firewall: rules, closed by default",
             openings=build_allow_rules(
-                ports.list_stack_ports(
-                    data.corosync_port, data.https, metrics=data.metrics, active_port=data.active_url_port
-                ),
+                list_ports(data),
                 nodes,
                 data.active_address,
                 web_sources=data.web_sources,

@@ -21,6 +21,7 @@ from webha.galera.key_files import build_galera_key_files
 from webha.galera.manifest import GALERA_OVERRIDE_PATH, MARIADB_DROP_IN, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
 from webha.ground.render import render
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.releases import require_same_release
@@ -67,7 +68,7 @@ if context.is_cluster_node():
             **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
         )
 
-    machine.packages(name="Galera: packages", names=packages.get_packages_by_layer(data)["galera"])
+    machine.packages(name="Galera: packages", names=get_packages_by_layer(data)["galera"])
 
     if node_keys:
         machine.managed_files(name="Galera: TLS key and trusted authorities", files=build_galera_key_files(node_keys))

@@ -15,8 +15,8 @@ from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER, LOG_DIRECTORIES
 from webha.gluster.state import get_mount_unit_name
 from webha.ground.render import render
 from webha.hosts import operations as hosts
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.machine import packages
 from webha.machine.logs import log_directories
 from webha.machine.releases import require_same_release
 from webha.programs.rights import get_program_rights
@@ -64,7 +64,7 @@ if context.is_cluster_node():
 
     hosts.assert_node_entries(name="Gluster: node names resolve", nodes=nodes)
 
-    machine.packages(name="Gluster: packages", names=packages.get_packages_by_layer(data)["gluster"])
+    machine.packages(name="Gluster: packages", names=get_packages_by_layer(data)["gluster"])
 
     log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)
 

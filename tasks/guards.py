@@ -8,6 +8,7 @@ from webha.cluster.facts import Cluster
 from webha.firewall.state import find_ambiguous_networks
 from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
+from webha.layers.lists import list_ports
 from webha.machine import clocks, state
 from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
 from webha.machine.facts import Machine
@@ -53,6 +54,7 @@ if context.is_cluster_node():
                 addresses,
                 data,
                 context.SUPPORTED_DEBIAN_RELEASES,
+                list_ports(data),
             )
             + find_release_mismatch(
                 {name: machine.release for name, machine in machines.items() if machine is not None}

@@ -5,8 +5,8 @@ You provide the Prometheus server.
 
 from webha.galera import operations as galera
 from webha.ground.exporters import EXPORTERS
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.machine import packages
 from webha.metrics import operations
 from webha.metrics.manifest import EXPORTER_ACCOUNT
 from webha.metrics.units import build_exporter_unit
@@ -20,7 +20,7 @@ if context.is_cluster_node():
     if not data.metrics:
         operations.disable_exporters(name="Metrics: disabled")
     else:
-        machine.packages(name="Metrics: exporters", names=packages.get_packages_by_layer(data)["metrics"])
+        machine.packages(name="Metrics: exporters", names=get_packages_by_layer(data)["metrics"])
 
         galera.account(name="Metrics: exporter's database account", **EXPORTER_ACCOUNT, _if=context.is_first_node)
 

@@ -6,6 +6,7 @@ This saves running apt and dpkg once for each step.
 from pyinfra.context import host
 
 from webha.apache.tier import read_web_tier
+from webha.layers.lists import list_deploy_packages
 from webha.machine import operations as machine
 from webha.machine import packages
 from webha.machine.repository import repository
@@ -23,4 +24,4 @@ if context.is_cluster_node():
 
     handler = read_web_tier(data).get_handler_to_install(host.name)
 
-    machine.packages(name="Packages: all steps' packages", names=packages.list_deploy_packages(data, handler))
+    machine.packages(name="Packages: all steps' packages", names=list_deploy_packages(data, handler))

@@ -14,14 +14,13 @@ Options:
 A part, a table or a path can also be restored while one node is down. See docs/backup.md.
 """
 
-from pyinfra import local
-
 from webha.backup import operations
+from webha.layers.lists import list_steps
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
-from webha.run.folder import task
+from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
 from webha.site import installation
 
@@ -30,8 +29,7 @@ selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", 
 is_full_restore = selection.keys() <= {"point", "until"}
 
 if is_full_restore:
-    for step in ("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "backups"):
-        local.include(f"tasks/{step}.py")
+    include_steps(list_steps(needs_site=False))
 else:
     tolerate_absent_nodes()
 
@@ -39,17 +37,14 @@ if context.is_cluster_node():
     nodes = context.start_run()
     names = [node.name for node in context.get_run_hosts()]
     context.get_run_plan().restores_site = True
-    location = data.site
 
     machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 
     if is_full_restore:
         installation.database(
             name="Restore: database and user",
-            database=data.site.database,
-            user=data.site.user,
+            **data.site.storage,
             password=context.call_or_abort(get_or_create_secret, "drupal_db_password"),
-            root=data.site.root,
             _if=context.is_first_node,
         )
 
@@ -58,7 +53,7 @@ if context.is_cluster_node():
         wish=selection,
         target=data.backup_target,
         nodes=names,
-        where=location,
+        where=data.site,
         confirmed=data.confirm == data.cluster_name,
         before=data.before,
         cluster=data.cluster_name,
@@ -67,12 +62,9 @@ if context.is_cluster_node():
     )
 
 if is_full_restore:
-    local.include("tasks/drupal.py")
-    local.include("tasks/watch.py")
-    task("metrics")  # not local.include: a folder from an earlier `webha init` has no file for this step
-    local.include("tasks/vip.py")
+    include_steps(list_steps(needs_site=True))
 
 if context.is_cluster_node():
     operations.clear_site_caches(
-        name="Restore: clear the site's caches", nodes=names, where=location, _if=context.is_first_node
+        name="Restore: clear the site's caches", nodes=names, where=data.site, _if=context.is_first_node
     )

@@ -15,15 +15,14 @@ from webha.cluster import address_resources, election
 from webha.cluster import operations as cluster
 from webha.firewall import operations as firewall
 from webha.gluster.state import get_mount_unit_name
-from webha.ground import ports
 from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, UNIT_DIR, build_program_command
 from webha.ground.render import render
+from webha.layers.lists import list_managed_paths, list_ports
 from webha.machine import operations as machine
 from webha.machine.releases import require_same_release
 from webha.programs import rights
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
-from webha.reset.manifest import list_managed_paths
 from webha.run import context, summary
 from webha.run.folder import task
 from webha.vip import files, manifest
@@ -50,7 +49,7 @@ if context.is_cluster_node():
     firewall.assert_web_ports_open(
         name="VIP: firewall admits visitors",
         vip=data.active_address,
-        ports=ports.list_stack_ports(data.corosync_port, data.https),
+        ports=list_ports(data),
     )
 
     support_files(

@@ -80,6 +80,7 @@ FORMER_NAMES = {
     "webha.gluster.replacement.identity_taken": "webha.gluster.replacement.adopt_peer_uuid",
     "webha.ground.fact.Together": "webha.ground.fact.ParallelProbe",
     "webha.ground.manifest.Part": "webha.ground.manifest.Component",
+    "webha.ground.ports.list_stack_ports": "webha.layers.lists.list_stack_ports",
     "webha.hosts.facts.Hosts": "webha.hosts.facts.HostsFiles",
     "webha.hosts.operations.known": "webha.hosts.operations.assert_node_entries",
     "webha.hosts.operations.names": "webha.hosts.operations.node_entries",
@@ -153,7 +154,7 @@ FORMER_NAMES = {
     "webha.run.ports": "webha.ground.ports",
     "webha.run.ports.Asked": "webha.ground.ports.AllowRule",
     "webha.run.ports.asked": "webha.ground.ports.parse_allow_rule",
-    "webha.run.ports.table": "webha.ground.ports.list_stack_ports",
+    "webha.run.ports.table": "webha.layers.lists.list_stack_ports",
     "webha.run.rotation": "webha.secrets.rotation",
     "webha.run.rotation.adopt": "webha.secrets.rotation.move_stage_files",
     "webha.run.rotation.adopted": "webha.secrets.rotation.commit_stage",
@@ -200,7 +201,7 @@ FORMER_NAMES = {
     "webha.vip.operations.address_removed": "webha.vip.operations.remove_address",
     "webha.vip.operations.watched": "webha.vip.operations.support_files",
 }
-_DEPRECATED_SINCE = {"webha.site.state.SiteLocation": "0.5.0"}
+_DEPRECATED_SINCE = dict.fromkeys(("webha.ground.ports.list_stack_ports", "webha.site.state.SiteLocation"), "0.5.0")
 _PARENTS = {name.rpartition(".")[0] for name in FORMER_NAMES}
 
 

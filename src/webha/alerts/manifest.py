@@ -22,4 +22,3 @@ WATCH_PART = Component(
     ),
     units=(WATCH_UNIT,),
 )
-PARTS = (WATCH_PART,)

@@ -1,8 +1,12 @@
 """Files and directories that the Apache task installs on every node."""
 
+from collections.abc import Iterator
+
 from webha.apache.facts import RELOAD_MARKER, SERVER_CONF, SWITCH_MARKER
 from webha.apache.state import APACHE_UNIT, PHP_VERSIONS, RESOURCE_AGENT_PATH
 from webha.ground.manifest import PROGRAM_DIR, Component, get_drop_in_path
+from webha.ground.ports import Port
+from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.acme.report import REPORT_PATH
@@ -30,6 +34,8 @@ TMPFILES_DIRS = {
     "/var/log/apache2": "0750 root adm",
     PHP_RUNTIME_DIR: "0700 www-data www-data",
 }
+
+PHP_HANDLER_PACKAGES = {"fpm": "php-fpm", "mod_php": "libapache2-mod-php"}
 
 
 def get_php_ini_path(debian: int, *, fpm: bool = False) -> str:
@@ -103,3 +109,22 @@ def build_apache_manifest(debian: int) -> Component:
             get_drop_in_path(get_fpm_unit(debian)).rpartition("/")[0],
         ),
     )
+
+
+def list_packages(data: Settings) -> tuple[str, ...]:
+    """Return the Debian packages of this layer, with those of both PHP handlers."""
+    acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
+    app_packages = ("php-imagick",) if data.site.app.family == "wordpress" else ()  # Site Health asks for it
+    return tuple(dict.fromkeys((*data.apache_packages, *PHP_HANDLER_PACKAGES.values(), *app_packages, *acme_packages)))
+
+
+def list_ports(data: Settings) -> Iterator[Port]:
+    """Yield the ports that Apache listens on."""
+    process = ("apache2",)
+    yield Port("Apache", 80, 80, "tcp", "anywhere", process)
+    if data.https != "off":
+        yield Port("Apache over TLS", 443, 443, "tcp", "anywhere", process, 'set https to "off"')
+    if port := data.active_url_port:
+        yield Port("the health URL", port, port, "tcp", "web_sources", process, "set active_port")
+    port = data.health_port
+    yield Port("the health page", port, port, "tcp", "nobody", process, "set health_port to a free one")

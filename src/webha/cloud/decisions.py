@@ -6,11 +6,13 @@ managed resources are ever reverted or removed.
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from webha.cloud.state import Cloud, FloatingIp, Port
+from webha.ground import ports as stack_ports
 from webha.ground.inventory import Node
+from webha.layers.lists import list_ports
 from webha.settings.schema import Settings
 
 
@@ -28,6 +30,8 @@ class DesiredCloud:
     security_group: str | None = None
     corosync_port: int = 5405
     https: str = "off"
+    # The ports of all layers. If empty, they follow from the two fields above.
+    ports: tuple[stack_ports.Port, ...] = field(default=(), compare=False, repr=False)
 
     @property
     def addresses(self) -> tuple[str, ...]:
@@ -71,6 +75,7 @@ def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredClo
         security_group=settings.openstack_security_group,
         corosync_port=settings.corosync_port,
         https=settings.https,
+        ports=list_ports(settings),
     )
 
 

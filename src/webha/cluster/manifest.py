@@ -66,4 +66,3 @@ DAEMONS = Component(
         PACEMAKER_DROP_IN.rpartition("/")[0],
     ),
 )
-PARTS = (SELF_ISOLATION, DAEMONS)

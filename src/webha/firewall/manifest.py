@@ -12,4 +12,3 @@ FIREWALL = Component(
     units=(SSH_UNIT, UNIT),
     folders=(NFTABLES_DROP_IN.rpartition("/")[0],),
 )
-PARTS = (FIREWALL,)

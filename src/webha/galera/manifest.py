@@ -16,6 +16,8 @@ from webha.galera.facts import (
     TLS_KEY_PAIR_PATH,
 )
 from webha.ground.manifest import RUNTIME_DIR, Component, get_drop_in_path
+from webha.ground.ports import Port
+from webha.settings.schema import Settings
 from webha_node.upkeep.debian import MARIADB_DROP_IN as UPGRADE_DROP_IN
 
 KEEPER_UNIT = "webha-galera-keeper.service"
@@ -48,4 +50,16 @@ MARIADB = Component(
     stop=f"systemctl stop mariadb.service || :; {RECORD_PURGE_SCRIPT}",
     folders=("/etc/mysql", MARIADB_DROP_IN.rpartition("/")[0], "/var/log/mysql"),
 )
-PARTS = (RECOVERY, MARIADB)
+PORTS = (
+    Port("MariaDB", 3306, 3306, "tcp", "database_sources", ("mariadbd", "systemd")),
+    Port("Galera's state transfer", 4444, 4444, "tcp", "nodes", ("socat", "rsync")),
+    Port("Galera", 4567, 4567, "tcp", "nodes", ("mariadbd",)),
+    Port("Galera's multicast, where somebody turns it on", 4567, 4567, "udp", "nodes"),
+    Port("Galera's incremental transfer", 4568, 4568, "tcp", "nodes", ("mariadbd",)),
+)
+
+
+def list_packages(data: Settings) -> tuple[str, ...]:
+    """Return the Debian packages of this layer."""
+    # rsync has no TLS of its own, so MariaDB's wsrep_sst_rsync script starts stunnel for a state transfer.
+    return (*data.galera_packages, *(("stunnel4",) if data.galera_tls and data.wsrep_sst_method == "rsync" else ()))

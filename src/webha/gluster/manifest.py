@@ -18,6 +18,7 @@ from webha.gluster.facts import (
     VOLFILE_FILTER_PATH,
 )
 from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_in_path
+from webha.ground.ports import Port
 from webha_node.gluster.docroot import TIMER_UNIT
 from webha_node.gluster.former_port import PORT_PATH
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH, HEAL_REPORT_PATH
@@ -58,4 +59,10 @@ GLUSTERD = Component(
     ),
     stop="systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha",
     folders=(GLUSTERD_DROP_IN.rpartition("/")[0],),
+)
+PORTS = (
+    Port("glusterd", 24007, 24007, "tcp", "nodes", ("glusterd",)),
+    # At each start, a brick picks another free port up to max-port in glusterd.vol (glusterfs 10 and 11:
+    # pmap_port_alloc).
+    Port("Gluster's bricks", 49152, 60999, "tcp", "nodes"),
 )

@@ -1,6 +1,6 @@
-"""The table of ports that the stack listens on, and who must be able to reach each.
+"""A port that a layer listens on, and the owner's own firewall rules.
 
-The preflight checks, the firewall and the cloud's security group all use it.
+The preflight checks, the firewall and the cloud's security group take the ports from :mod:`webha.layers.table`.
 """
 
 import re
@@ -8,8 +8,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from ipaddress import ip_network
 from typing import Literal
-
-from webha.ground.exporters import EXPORTERS
 
 _MAX_PORT = 65535
 # IP protocol numbers (iana.org, "Protocol Numbers"). Numbers are used because nft only knows the names from
@@ -52,56 +50,6 @@ class Port:
     source: Literal["anywhere", "web_sources", "nodes", "database_sources", "metrics_sources", "nobody"]
     holders: tuple[str, ...] = ()  # names of the processes that may already listen on it in a later run
     otherwise: str = ""  # advice for a user who needs the port for something else
-
-
-def list_stack_ports(
-    corosync_port: int = 5405,
-    https: str = "off",
-    health_port: int = 8081,
-    *,
-    metrics: bool = False,
-    active_port: int | None = None,
-) -> tuple[Port, ...]:
-    """Return all ports that the stack listens on; the arguments are the settings of the same names."""
-    https_port = Port("Apache over TLS", 443, 443, "tcp", "anywhere", ("apache2",), 'set https to "off"')
-    tls_ports = () if https == "off" else (https_port,)
-    active_ports = (
-        (Port("the health URL", active_port, active_port, "tcp", "web_sources", ("apache2",), "set active_port"),)
-        if active_port
-        else ()
-    )
-    exporters = tuple(
-        Port(
-            "metrics",
-            exporter.port,
-            exporter.port,
-            "tcp",
-            "metrics_sources",
-            (exporter.process,),
-            "set metrics to False",
-        )
-        for exporter in EXPORTERS
-        if metrics
-    )
-    return (
-        Port("Apache", 80, 80, "tcp", "anywhere", ("apache2",)),
-        *tls_ports,
-        *active_ports,
-        Port("MariaDB", 3306, 3306, "tcp", "database_sources", ("mariadbd", "systemd")),
-        Port("Galera's state transfer", 4444, 4444, "tcp", "nodes", ("socat", "rsync")),
-        Port("Galera", 4567, 4567, "tcp", "nodes", ("mariadbd",)),
-        Port("Galera's multicast, where somebody turns it on", 4567, 4567, "udp", "nodes"),
-        Port("Galera's incremental transfer", 4568, 4568, "tcp", "nodes", ("mariadbd",)),
-        Port("Corosync", corosync_port, corosync_port, "udp", "nodes", ("corosync",), "set corosync_port"),
-        Port(
-            "the health page", health_port, health_port, "tcp", "nobody", ("apache2",), "set health_port to a free one"
-        ),
-        Port("glusterd", 24007, 24007, "tcp", "nodes", ("glusterd",)),
-        # At each start, a brick picks another free port up to max-port in glusterd.vol (glusterfs 10 and 11:
-        # pmap_port_alloc).
-        Port("Gluster's bricks", 49152, 60999, "tcp", "nodes"),
-        *exporters,
-    )
 
 
 @dataclass(frozen=True)

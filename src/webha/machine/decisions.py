@@ -4,7 +4,7 @@ import re
 from collections.abc import Collection, Mapping
 from itertools import combinations
 
-from webha.ground import ports
+from webha.ground.ports import Port
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
 
@@ -15,7 +15,11 @@ _MINUTES_PER_DAY = 24 * 60
 
 
 def find_machine_problems(
-    machines: Mapping[str, Machine | None], addresses: Mapping[str, str], data: Settings, releases: Collection[int]
+    machines: Mapping[str, Machine | None],
+    addresses: Mapping[str, str],
+    data: Settings,
+    releases: Collection[int],
+    stack_ports: Collection[Port],
 ) -> list[str]:
     """Return a message for each problem that prevents ``machines`` from forming the cluster.
 
@@ -31,7 +35,9 @@ def find_machine_problems(
         else:
             problems += [
                 f"{name}: {sentence}"
-                for sentence in _find_node_problems(machine, addresses[name], data, releases, ram_mb)
+                for sentence in _find_node_problems(
+                    machine, addresses[name], data, releases, ram_mb, stack_ports=stack_ports
+                )
             ]
     known = {name: machine for name, machine in machines.items() if machine is not None}
     for (first_name, first), (second_name, second) in combinations(sorted(known.items()), 2):
@@ -154,7 +160,13 @@ def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) 
 
 
 def _find_node_problems(
-    machine: Machine, address: str, data: Settings, releases: Collection[int], ram_mb: int
+    machine: Machine,
+    address: str,
+    data: Settings,
+    releases: Collection[int],
+    ram_mb: int,
+    *,
+    stack_ports: Collection[Port],
 ) -> list[str]:
     problems = []
     if machine.system != "debian" or machine.release not in releases:
@@ -179,9 +191,6 @@ def _find_node_problems(
             f"does not have its address {address} (it has {', '.join(machine.addresses)}): "
             "set 'address' in inventory.py to the address that the other nodes reach"
         )
-    stack_ports = ports.list_stack_ports(
-        data.corosync_port, data.https, data.health_port, metrics=data.metrics, active_port=data.active_url_port
-    )
     required_ports = {(str(port.protocol), port.first): port for port in stack_ports if port.holders}
     for listener in machine.listeners:
         port = required_ports.get((listener.protocol, listener.port))

@@ -4,6 +4,7 @@ from typing import Any
 
 from webha.ground.exporters import EXPORTERS
 from webha.ground.manifest import Component, get_drop_in_path
+from webha.ground.ports import Port
 from webha.machine.facts import INSTALLED_PACKAGES_FILE
 from webha.metrics.state import EXPORTER_USER
 from webha_node.monitor.metrics import EXPORTER_LINK, METRICS_PATH
@@ -30,4 +31,7 @@ METRICS_PART = Component(
     stop=_STOP_SCRIPT,
     folders=(*(path.rpartition("/")[0] for path in DROP_INS), "/var/lib/prometheus", "/var/log/prometheus"),
 )
-PARTS = (METRICS_PART,)
+PORTS = tuple(
+    Port("metrics", exporter.port, exporter.port, "tcp", "metrics_sources", (exporter.process,), "set metrics to False")
+    for exporter in EXPORTERS
+)

@@ -12,11 +12,12 @@ from webha.gluster import decisions as gluster
 from webha.gluster.state import GlusterNodeState
 from webha.ground.conversions import JsonSerializable
 from webha.ground.manifest import MANAGED_HEADER
+from webha.layers import table
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.state import SiteState
 
 # The layers in teardown order: each comes before the layers that it depends on.
-LAYERS = ("cloud", "vip", "metrics", "backup", "drupal", "gluster", "cluster", "apache", "galera", "firewall", "hosts")
+LAYERS = tuple(reversed(table.LAYERS))
 # Matches the command lines that this project's package installations leave in apt's history log.
 _MANAGED_INSTALL_PATTERN = re.compile(
     re.escape("-o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold ")

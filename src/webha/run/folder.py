@@ -1,6 +1,10 @@
 """The entry point for the stub task files in a folder created by ``webha init``."""
 
-from pyinfra.context import host
+from collections.abc import Iterable
+from pathlib import Path
+
+from pyinfra import local
+from pyinfra.context import host, state
 
 from webha.ground.package_data import TASKS_DIR
 from webha.run import pyinfra_patches
@@ -19,3 +23,12 @@ def task(name: str) -> None:
         if host.data.get(key, _MISSING) is _MISSING:
             setattr(host.data, key, getattr(Settings, key))
     pyinfra_patches.run_deploy_file(str(TASKS_DIR / f"{name}.py"))
+
+
+def include_steps(names: Iterable[str]) -> None:
+    """Run the folder's tasks ``names``, or the package's for those that an earlier ``webha init`` did not write."""
+    for name in host.loop(names):  # type: ignore[no-untyped-call]
+        if Path(state.cwd or "", "tasks", f"{name}.py").is_file():
+            local.include(f"tasks/{name}.py")
+        else:
+            task(name)

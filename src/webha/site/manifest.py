@@ -46,7 +46,6 @@ SCRIPTS = Component(
     units=(CRON_TIMER,),
     companions=(CRON_SERVICE,),
 )
-PARTS = (SCRIPTS,)
 # As long as the mount's service runs, it copies releases to the node's disk. They are therefore removed together.
 MOUNT_WITH_LOCAL_RELEASES = replace(
     DOCROOT_MOUNT,

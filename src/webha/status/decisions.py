@@ -4,8 +4,10 @@ An unknown state is reported as a problem: a layer is healthy only if every node
 """
 
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
+from itertools import chain
 
 from webha.apache.state import APACHE_UNIT
 from webha.cluster.admin_overrides import describe_overrides
@@ -18,6 +20,8 @@ from webha.galera.flow_control import describe_slow_nodes
 from webha.gluster import decisions as gluster
 from webha.gluster.state import Volume
 from webha.ground.verdict import Action
+from webha.layers import table
+from webha.layers.record import Layer
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
 from webha.machine.decisions import describe_boot_problem, is_masked
 from webha.status import active_node, diagnosis, hosts, keys, restore_points, site
@@ -25,7 +29,10 @@ from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeSt
 from webha.vip import manifest as vip
 from webha_node.monitor.fencing import find_fencing_faults
 
-LAYERS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "vip", "backup")
+# The layers that have a status line. The restore points come last, because the site works without them.
+LAYERS = tuple(
+    sorted((name for name, layer in table.LAYERS.items() if layer.has_status), key=lambda name: name == "backup")
+)
 
 StatusByNode = Mapping[str, NodeStatus | None]
 
@@ -61,23 +68,34 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
 
 
 def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> dict[str, LayerStatus]:
-    checks = {
-        "hosts": hosts.check_hosts,
-        "firewall": _check_firewall,
-        "galera": _check_galera,
-        "apache": _check_apache,
-        "cluster": _check_cluster,
-        "gluster": _check_gluster,
-        "drupal": site.check_site,
-        "vip": active_node.check_active_node,
-        "backup": restore_points.check_restore_points,
-    }
     layers = {}
     for name in LAYERS:
-        layer = checks[name](statuses, expected)
+        layer = _CHECKS.get(name, partial(_check_daemons, table.LAYERS[name]))(statuses, expected)
         unknown = [f"{node}: unknown, the node was not reached" for node in expected.names if node not in statuses]
         layers[name] = LayerStatus(layer.state, (*unknown, *layer.problems), layer.notes)
     return layers
+
+
+def _check_daemons(layer: Layer, statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+    """Check a layer that has no check of its own: its daemons must run."""
+    if not layer.is_enabled(expected.data):
+        return LayerStatus("off")
+    problems = [_find_daemon_problems(*item, lambda unit: unit in layer.daemons) for item in statuses.items()]
+    return LayerStatus(f"runs on {problems.count([])} of {len(expected.names)} nodes", tuple(chain(*problems)))
+
+
+def _find_daemon_problems(name: str, status: NodeStatus, is_checked: Callable[[str], bool]) -> list[str]:
+    if status.system.daemons is None:
+        return [f"{name}: unknown, systemd did not report the state of its services in time"]
+    problems = []
+    for unit in filter(is_checked, status.system.daemons):
+        unit_state = status.system.daemons[unit]
+        if unit_state.active is False and not is_masked(unit_state.boot):
+            problem = f"does not run: systemctl start {unit}" if unit_state.boot else "is not there: run deploy.py"
+            problems.append(f"{name}: {unit} {problem}")
+        if boot_problem := describe_boot_problem(unit, unit_state.boot):
+            problems.append(f"{name}: {boot_problem}")
+    return problems
 
 
 def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
@@ -182,18 +200,12 @@ def _describe_health_response(response: str | None) -> str:
 def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems = []
     views = set()
+    reported_elsewhere = {unit for name, layer in table.LAYERS.items() if name not in _CHECKS for unit in layer.daemons}
     for name, status in statuses.items():
         if status.cluster is None:
             problems.append(f"{name}: unknown, Corosync and Pacemaker did not answer in time")
             continue
-        if status.system.daemons is None:
-            problems.append(f"{name}: unknown, systemd did not report the state of its services in time")
-        for unit, unit_state in (status.system.daemons or {}).items():
-            if unit_state.active is False and not is_masked(unit_state.boot):
-                problem = f"does not run: systemctl start {unit}" if unit_state.boot else "is not there: run deploy.py"
-                problems.append(f"{name}: {unit} {problem}")
-            if boot_problem := describe_boot_problem(unit, unit_state.boot):
-                problems.append(f"{name}: {boot_problem}")
+        problems += _find_daemon_problems(name, status, lambda unit: unit not in reported_elsewhere)
         problems += [f"{name}: {line}" for line in find_membership_problems(status.cluster.status, expected.names)]
         verdict = decide_config_activation(status.cluster)
         if verdict.action not in (Action.NOTHING, Action.START):
@@ -322,3 +334,16 @@ def _find_lost_brick_problems(statuses: Mapping[str, NodeStatus], expected: Expe
                 "others fill it"
             )
     return problems
+
+
+_CHECKS = {
+    "hosts": hosts.check_hosts,
+    "firewall": _check_firewall,
+    "galera": _check_galera,
+    "apache": _check_apache,
+    "cluster": _check_cluster,
+    "gluster": _check_gluster,
+    "drupal": site.check_site,
+    "vip": active_node.check_active_node,
+    "backup": restore_points.check_restore_points,
+}

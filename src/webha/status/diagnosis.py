@@ -9,8 +9,8 @@ from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
 
-# A problem of an earlier layer may cause those of later ones.
-_LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip", "firewall", "backup")
+# A problem of an earlier layer may cause those of later ones, and of the layers that are not named here.
+_LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip")
 _LAYERS_WITH_DAEMONS = ("cluster", "galera", "gluster", "apache")
 # A message is "cause: advice", and the advice names a command or a page of the manual.
 _ADVICE_PATTERN = re.compile(
@@ -120,7 +120,8 @@ def find_fencing_failure(layers: Mapping[str, LayerStatus], names: Collection[st
 
 def diagnose_problems(layers: Mapping[str, LayerStatus], names: Collection[str]) -> Diagnosis | None:
     """Return the most basic of the problems with its advice, or None if there is no problem."""
-    found = [(layer, *split_advice(problem, names)) for layer in _LAYERS_BY_CAUSE for problem in layers[layer].problems]
+    ordered = dict.fromkeys((*_LAYERS_BY_CAUSE, *layers))
+    found = [(layer, *split_advice(problem, names)) for layer in ordered for problem in layers[layer].problems]
     if not found:
         return None
     known = [entry for entry in found if "unknown" not in entry[1]] or found

@@ -6,27 +6,23 @@ from dataclasses import replace
 from shlex import quote
 from typing import Any, ClassVar
 
-from webha.alerts.manifest import WATCH_PART
 from webha.apache.facts import SHOW_APACHE_UNIT_COMMAND, WebConfiguration
 from webha.apache.manifest import SITE_CERTIFICATE_PATH
 from webha.apache.state import is_unit_managed_by_pacemaker
 from webha.backup.facts import RestorePoints
-from webha.cluster import manifest as cluster
 from webha.cluster.facts import PAGE_CHECK_COMMAND, Cluster
 from webha.firewall.facts import FirewallState
-from webha.galera import manifest as galera
 from webha.galera.facts import SQL_COMMAND, Galera
-from webha.gluster import manifest as gluster
 from webha.gluster.facts import Gluster
 from webha.gluster.state import get_mount_unit_name
 from webha.ground import probe
 from webha.ground.fact import ParallelProbe, parse_nested_fact
 from webha.ground.manifest import build_program_command
+from webha.layers.table import LAYERS
 from webha.lock.facts import LockAndJournal
 from webha.machine.facts import UPGRADE_RECORD_FILE, Machine
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
 from webha.site import local_files, table_copies, tables
-from webha.site import manifest as site
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.served_files import SiteFiles
 from webha.status.parsers import (
@@ -50,7 +46,6 @@ from webha.status.state import (
     UnitStatus,
     VipStatus,
 )
-from webha.vip import manifest as vip
 from webha_node.acme import report as acme_report
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import eviction, slow_node
@@ -81,16 +76,9 @@ _SLOW_NODE_COMMAND = (
 )
 _VOLUME_QUERIES = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
 # The project's own units, which keep the cluster running and send alerts.
-OWN_UNITS = (
-    *vip.FAILOVER_SERVICES.units,
-    *galera.RECOVERY.units,
-    *gluster.DOCROOT_MOUNT.units,
-    *cluster.SELF_ISOLATION.units,
-    *site.SCRIPTS.units,
-    *WATCH_PART.units,
-)
+OWN_UNITS = tuple(unit for layer in reversed(LAYERS.values()) for unit in layer.daemons)
 # Units that must start at boot, as must the volume's mount. Their own layers check whether they are running.
-BOOT_UNITS = ("mariadb.service", "corosync.service", "pacemaker.service", "glusterd.service")
+BOOT_UNITS = tuple(unit for layer in LAYERS.values() for unit in layer.boot_units)
 # Disk usage is not checked for /boot or other mounts: a full backup disk does not stop the site, and a read-only image
 # (an ISO, a snap) is always full.
 _IMAGE_FILE_SYSTEMS = "squashfs iso9660 erofs udf cramfs"

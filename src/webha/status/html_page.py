@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from webha.cluster.state import PageResponse
+from webha.layers.table import LAYERS
 from webha.status.state import ExpectedStack, NodeStatus, Report
 from webha_node.monitor.page.state import PageProblem, StatusPage
 from webha_node.monitor.watch.failovers import merge_failovers
@@ -37,10 +38,8 @@ def build_status_page(
         at=now,
         by="tasks/status.py",
         nodes=expected.names,
-        layers=tuple(
-            layer_name
-            for layer_name in report.layers
-            if layer_name != "backup" or expected.data.backup_target is not None
+        layers=tuple(  # a disabled firewall is shown, because it leaves the nodes open
+            name for name in report.layers if name == "firewall" or LAYERS[name].is_enabled(expected.data)
         ),
         served=_is_site_served(pages, expected.data.cluster_name),
         holder=" + ".join(active_nodes),

@@ -43,4 +43,3 @@ FAILOVER_SERVICES = Component(
     "rmdir --ignore-fail-on-non-empty ${one%/*}; done",
     folders=(APT_UPGRADE_DROP_IN.rpartition("/")[0],),
 )
-PARTS = (FAILOVER_SERVICES,)

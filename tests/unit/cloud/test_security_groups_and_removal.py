@@ -10,7 +10,7 @@ from webha.cloud.security_groups import (
     plan_security_group,
 )
 from webha.cloud.state import Cloud, Rule, SecurityGroup
-from webha.ground import ports
+from webha.layers.lists import list_stack_ports
 
 from .test_decisions import VIP, WANTED, asked, foreign, instance, nodes, ours, refusal, tenant
 from .test_floating_ips import elsewhere, floating, former, on_vip
@@ -55,7 +55,7 @@ def test_the_rules_are_the_web_from_anywhere_and_the_rest_among_the_members():
 
 
 def test_nobodys_port_is_never_opened():
-    closed = [port for port in ports.list_stack_ports(5410) if port.source == "database_sources"]
+    closed = [port for port in list_stack_ports(5410) if port.source == "database_sources"]
     assert closed
     assert not [
         rule for rule in build_group_rules(ASKS, "sg") for port in closed if rule.first <= port.first <= rule.last

@@ -11,6 +11,7 @@ from webha.firewall import decisions as firewall
 from webha.firewall.state import Connection, Firewall, Listener, find_ambiguous_networks, parse_networks
 from webha.ground import ports
 from webha.ground.inventory import Node
+from webha.layers.lists import list_stack_ports
 
 VIP = "10.0.0.250"
 NODES = [Node(f"nodoha{i}", f"10.0.0.13{i}", f"nodoha{i}.example.org") for i in (3, 4, 5)]
@@ -18,7 +19,7 @@ CLOSED = Firewall("rules", loaded=True, in_force=True, unit="enabled", ssh=(22,)
 
 
 def opened(**wishes):
-    return firewall.build_allow_rules(ports.list_stack_ports(), NODES, VIP, **wishes)
+    return firewall.build_allow_rules(list_stack_ports(), NODES, VIP, **wishes)
 
 
 def enters(openings, source, protocol, port, at="10.0.0.133"):
@@ -49,7 +50,7 @@ def test_the_web_is_at_the_virtual_ip_and_for_the_nodes_and_web_sources_at_a_nod
 
 
 def test_visitors_with_their_own_addresses_reach_the_site_but_not_the_health_url():
-    stack = ports.list_stack_ports(https="acme", active_port=8082)
+    stack = list_stack_ports(https="acme", active_port=8082)
     rules = firewall.build_allow_rules(
         stack, NODES, "127.0.0.250", web_sources=["10.0.0.0/24"], extra_rules=["tcp 80", "tcp 443"]
     )

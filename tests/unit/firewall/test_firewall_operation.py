@@ -9,7 +9,7 @@ from pyinfra.context import ctx_host
 from webha.firewall.facts import Connections, FirewallState
 from webha.firewall.operations import assert_web_ports_open, firewall_rules, remove_firewall
 from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT, Connection, Listener
-from webha.ground.ports import list_stack_ports
+from webha.layers.lists import list_stack_ports
 from webha.run import summary
 from webha_node.system.ssh_ports import replace_ssh_rules as followed
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from webha.ground import shell
-from webha.ground.ports import list_stack_ports
+from webha.layers.lists import list_stack_ports
 from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
 from webha.machine.facts import _REBOOT_TIME_QUERY
 from webha.machine.state import Listener, Machine
@@ -13,7 +13,7 @@ from webha.settings.schema import Settings
 
 from ..stubs import execute
 
-NEEDS = (Settings({"vip": "10.0.0.250"}), (12, 13))
+NEEDS = (Settings({"vip": "10.0.0.250"}), (12, 13), list_stack_ports())
 ADDRESSES = {"a": "10.0.0.1", "b": "10.0.0.2", "c": "10.0.0.3"}
 
 

@@ -5,7 +5,8 @@ from unittest.mock import patch
 
 import pytest
 
-from webha.machine import operations, packages
+from webha.layers.lists import get_packages_by_layer
+from webha.machine import operations
 
 from ..prepared import prepare
 from ..settings.drawn_data import DEFAULTS
@@ -53,7 +54,7 @@ def test_a_step_alone_installs_what_it_needs(step):
 
 def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():
     def of_galera(**settings):
-        return packages.get_packages_by_layer(SimpleNamespace(**DEFAULTS | settings))["galera"]
+        return get_packages_by_layer(SimpleNamespace(**DEFAULTS | settings))["galera"]
 
     assert "stunnel4" in of_galera(wsrep_sst_method="rsync")
     assert "stunnel4" not in of_galera(wsrep_sst_method="rsync", galera_tls=False)
@@ -62,8 +63,8 @@ def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():
 
 def test_a_reset_knows_the_packages_of_a_layer_that_is_off_now():
     off = SimpleNamespace(**DEFAULTS | {"firewall": False, "backup_target": None})
-    assert packages.get_packages_by_layer(off)["firewall"] == ("nftables", "python3")
-    assert packages.get_packages_by_layer(off)["backup"] == ("restic", "rsync")
+    assert get_packages_by_layer(off)["firewall"] == ("nftables", "python3")
+    assert get_packages_by_layer(off)["backup"] == ("restic", "rsync")
 
 
 def test_mariadbs_own_repository_is_there_before_its_packages():

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 
 from webha.galera.facts import AccountGrants, Galera
-from webha.ground import ports
 from webha.ground.exporters import CLUSTER_EXPORTER, DATABASE_EXPORTER, EXPORTERS, NODE_EXPORTER, WEB_EXPORTER
 from webha.ground.manifest import get_drop_in_path
+from webha.layers.lists import list_stack_ports
 from webha.machine.facts import Files
 from webha.machine.state import FileState
 from webha.metrics import operations
@@ -110,9 +110,9 @@ def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_managed_databas
 
 def test_firewall_opens_the_exporter_ports_only_to_metrics_sources():
     assert {one.port for one in EXPORTERS} == {
-        one.first for one in ports.list_stack_ports(metrics=True) if one.source == "metrics_sources"
+        one.first for one in list_stack_ports(metrics=True) if one.source == "metrics_sources"
     }
-    assert not [one for one in ports.list_stack_ports() if one.source == "metrics_sources"]
+    assert not [one for one in list_stack_ports() if one.source == "metrics_sources"]
     plan = prepare("tasks/firewall.py", metrics=True, metrics_sources=["192.0.2.10"])
     (rules,) = {text for _, name, _, text in plan.rendered if name == "firewall/firewall.nft.j2"}
     for one in EXPORTERS:

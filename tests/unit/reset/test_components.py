@@ -9,10 +9,10 @@ from pyinfra.api.command import StringCommand
 from webha.galera.facts import AccountGrants, Galera
 from webha.galera.manifest import TRANSFER_ACCOUNT
 from webha.ground import probe
+from webha.layers.lists import list_managed_paths
 from webha.reset import operations
 from webha.reset.decisions import IS_MANAGED_PATH_SCRIPT, find_removable_packages
 from webha.reset.facts import LayerLeftovers
-from webha.reset.manifest import list_managed_paths
 from webha.site.facts import SiteInstallation
 from webha.site.manifest import HEALTH_ACCOUNT
 from webha_node.launcher import BYTECODE_CACHE_DIR

@@ -10,9 +10,9 @@ from webha.apache.manifest import SENDMAIL_PATH
 from webha.cluster.cib import DesiredCib, merge_desired_objects
 from webha.cluster.references import collect_object_ids
 from webha.firewall.decisions import build_allow_rules, build_ssh_rules
-from webha.ground import ports
 from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.render import render
+from webha.layers.lists import list_stack_ports
 from webha.settings import failover
 from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, find_invalid_value_problems
 from webha.site.cron import DEFAULT_MINUTES
@@ -78,7 +78,7 @@ def fresh(data):
         "openings": (
             *build_ssh_rules((22,), data["ssh_sources"]),
             *build_allow_rules(
-                ports.list_stack_ports(data["corosync_port"], data["https"]),
+                list_stack_ports(data["corosync_port"], data["https"]),
                 [Node("a", "10.0.0.133", "a.example.org")],
                 data["vip"],
                 web_sources=data["web_sources"],

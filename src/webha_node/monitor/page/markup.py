@@ -5,9 +5,9 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from html import escape
 
-from webha_node.monitor.page.state import LAYER_ORDER, STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, PageProblem, StatusPage
+from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, PageProblem, StatusPage
 from webha_node.monitor.page.style import CSS
-from webha_node.monitor.page.words import STRINGS_BY_LANGUAGE
+from webha_node.monitor.page.words import LAYER_TITLES, STRINGS_BY_LANGUAGE
 from webha_node.monitor.state import Failover
 
 _STATE_SYMBOLS = {STATE_OK: "✓", STATE_PROBLEM: "✕", STATE_UNKNOWN: "?"}
@@ -107,8 +107,8 @@ class _PageRenderer:
         if page.details:
             yield f"<h2>{strings['details']}</h2>"
             yield from self._render_definition_list(
-                (strings[f"layer {layer}"], _render_english_text(page.details[layer]))
-                for layer in LAYER_ORDER
+                (self._get_layer_title(layer), _render_english_text(page.details[layer]))
+                for layer in _sort_layers(page.details)
                 if page.details.get(layer)
             )
 
@@ -154,7 +154,7 @@ class _PageRenderer:
     def _render_problem(self, problem: PageProblem, layers: Collection[str]) -> str:
         strings, state = self.strings, STATE_UNKNOWN if problem.unknown else STATE_PROBLEM
         layer_names = (
-            "" if len(layers) == len(self.page.layers) else ", ".join(strings[f"layer {layer}"] for layer in layers)
+            "" if len(layers) == len(self.page.layers) else ", ".join(self._get_layer_title(layer) for layer in layers)
         )
         title = strings.get(f"code {problem.code}", layer_names)
         since = (
@@ -168,17 +168,20 @@ class _PageRenderer:
             f"{escape(', '.join(problem.nodes) or strings['whole'])}{title and ', '}{title}</h3><p>{_render_english_text(problem.text)}{since}</p>{help_html}</li>"  # noqa: E501
         )
 
+    def _get_layer_title(self, layer: str) -> str:
+        return self.strings.get(f"layer {layer}", layer.capitalize())
+
     def _render_layer_table(self) -> Iterator[str]:
         page, strings = self.page, self.strings
         yield f'<div class="wide" role="region" aria-labelledby="layers-{self.language}" tabindex="0"><table>'
         header_cells = "".join(f'<th scope="col">{escape(node)}</th>' for node in page.nodes)
         yield f'<thead><tr><th scope="col">{strings["layer"]}</th>{header_cells}</tr></thead><tbody>'
-        for layer in (name for name in LAYER_ORDER if name in page.layers):
+        for layer in _sort_layers(page.layers):
             cells = "".join(
                 f'<td class="{state}"><span aria-hidden="true">{_STATE_SYMBOLS[state]}</span> {strings[state]}</td>'
                 for state in (page.get_layer_state(layer, node) for node in page.nodes)
             )
-            yield f'<tr><th scope="row">{strings[f"layer {layer}"]}</th>{cells}</tr>'
+            yield f'<tr><th scope="row">{self._get_layer_title(layer)}</th>{cells}</tr>'
         yield "</tbody></table></div>"
 
     def _render_failover(self, failover: Failover) -> str:
@@ -189,3 +192,7 @@ class _PageRenderer:
             f"<li>{_render_timestamp(failover.at)}: "
             f"{strings['from to'].format(escape(failover.former), escape(failover.to))}, {cause}{detail}</li>"
         )
+
+
+def _sort_layers(layers: Collection[str]) -> list[str]:
+    return [name for name in dict.fromkeys((*LAYER_TITLES, *layers)) if name in layers]

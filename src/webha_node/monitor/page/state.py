@@ -6,8 +6,6 @@ from dataclasses import dataclass, field
 from webha_node.monitor.state import Failover, Problem
 
 STATE_OK, STATE_PROBLEM, STATE_UNKNOWN = "well", "problem", "unknown"
-# Ordered from the layer closest to the visitor downwards.
-LAYER_ORDER = ("vip", "apache", "galera", "gluster", "drupal", "cluster", "hosts", "firewall", "backup")
 
 
 @dataclass(frozen=True)

@@ -5,8 +5,22 @@ Problem descriptions that come from the nodes are not translated.
 
 from collections.abc import Mapping
 
+# The layers' English and Spanish titles, from the layer closest to the visitor downwards. Another layer of
+# webha.layers.table comes last, under its name.
+LAYER_TITLES = {
+    "vip": ("Virtual IP", "IP virtual"),
+    "apache": ("Web server", "Servidor web"),
+    "galera": ("Database", "Base de datos"),
+    "gluster": ("Files", "Ficheros"),
+    "drupal": ("Site", "Sitio"),
+    "cluster": ("Cluster", "Clúster"),
+    "hosts": ("Machine", "Máquina"),
+    "firewall": ("Firewall", "Cortafuegos"),
+    "backup": ("Restore points", "Puntos de restauración"),
+}
 # Maps each key to its English and Spanish text.
 _TRANSLATIONS = {
+    **{f"layer {name}": titles for name, titles in LAYER_TITLES.items()},
     "language": ("Español", "English"),  # The label of the link to the other language.
     "served": ("The site is served", "El sitio funciona"),
     "served by": ("The site is served by {}", "El sitio funciona, servido por {}"),
@@ -44,15 +58,6 @@ _TRANSLATIONS = {
     "no work": ("None now.", "Ninguno ahora."),
     "whole": ("Cluster", "Clúster"),
     "details": ("Details", "Detalles"),
-    "layer vip": ("Virtual IP", "IP virtual"),
-    "layer apache": ("Web server", "Servidor web"),
-    "layer galera": ("Database", "Base de datos"),
-    "layer gluster": ("Files", "Ficheros"),
-    "layer drupal": ("Site", "Sitio"),
-    "layer cluster": ("Cluster", "Clúster"),
-    "layer hosts": ("Machine", "Máquina"),
-    "layer firewall": ("Firewall", "Cortafuegos"),
-    "layer backup": ("Restore points", "Puntos de restauración"),
     "code node-away": ("off or not reached", "apagado o sin conexión"),
     "code node-left": ("shut down in order", "apagado en orden"),
     "code no-quorum": ("not in the majority", "no está en la mayoría"),

@@ -1,0 +1,67 @@
+"""The lists that span all layers, derived from :mod:`webha.layers.table`."""
+
+from collections.abc import Iterable
+
+from webha.apache.manifest import PHP_HANDLER_PACKAGES
+from webha.galera.manifest import RECORD_PURGE_SCRIPT
+from webha.ground.manifest import Component
+from webha.ground.ports import Port
+from webha.layers.table import LAYERS, TABLE
+from webha.settings.schema import Settings
+
+
+def list_steps(*, needs_site: bool) -> list[str]:
+    """Return the tasks that a restore runs after (``needs_site``) or before it restores the site's data."""
+    return [step.task for step in TABLE if step.task and step.needs_site == needs_site]
+
+
+def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dict[str, tuple[str, ...]]:
+    """Return the packages that each layer needs with these settings, including disabled layers.
+
+    Without ``php_handler``, Apache's packages include those of both handlers.
+    """
+    packages = {name: tuple(layer.packages(data)) for name, layer in LAYERS.items() if layer.packages}
+    unused = {package for handler, package in PHP_HANDLER_PACKAGES.items() if php_handler not in (handler, None)}
+    packages["apache"] = tuple(name for name in packages["apache"] if name not in unused - {*data.apache_packages})
+    return packages
+
+
+def list_deploy_packages(data: Settings, php_handler: str | None = None) -> tuple[str, ...]:
+    """Return the packages of all enabled layers, without duplicates."""
+    enabled = [
+        names for name, names in get_packages_by_layer(data, php_handler).items() if LAYERS[name].is_enabled(data)
+    ]
+    return tuple(dict.fromkeys(package for names in enabled for package in names))
+
+
+def list_ports(data: Settings) -> tuple[Port, ...]:
+    """Return the ports that the enabled layers listen on, with the visitors' ports first."""
+    ports = (port for layer in LAYERS.values() if layer.is_enabled(data) for port in layer.ports(data))
+    return tuple(sorted(ports, key=lambda port: port.source not in ("anywhere", "web_sources")))
+
+
+def list_stack_ports(
+    corosync_port: int = 5405,
+    https: str = "off",
+    health_port: int = 8081,
+    *,
+    metrics: bool = False,
+    active_port: int | None = None,
+) -> tuple[Port, ...]:
+    """Return :func:`list_ports` for the settings of these names, and the defaults of all others."""
+    settings = {"corosync_port": corosync_port, "https": https, "health_port": health_port, "metrics": metrics}
+    return list_ports(Settings(settings | ({"vip": None, "active_port": active_port} if active_port else {})))
+
+
+def list_managed_paths(debian: int) -> tuple[str, ...]:
+    """Return the managed paths of all layers.
+
+    The archive of the node programs and its values file are not included, because all layers share them.
+    """
+    return tuple(path for layer in LAYERS.values() for part in layer.parts(debian) for path in part.paths)
+
+
+def build_package_cleanup_part(debian: int, layers: Iterable[str]) -> Component:
+    """Return a part with the directories to remove, if empty, after purging these layers' packages."""
+    folders = (folder for name in layers for part in LAYERS[name].parts(debian) for folder in part.folders)
+    return Component("packages", stop=RECORD_PURGE_SCRIPT, folders=tuple(folders))
