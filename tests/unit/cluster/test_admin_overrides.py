@@ -34,7 +34,7 @@ def said(*changes, constraints=""):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_of_a_cluster_that_nobody_touched_nothing_is_said(suite):
+def test_no_manual_pacemaker_overrides_are_reported_for_an_untouched_cluster(suite):
     assert describe_overrides(fact(suite, "cluster"), CIB_OBJECT_IDS) == []
 
 
@@ -82,11 +82,11 @@ CASES = {
 
 
 @pytest.mark.parametrize(("changes", "sentence"), CASES.values(), ids=CASES)
-def test_each_is_said_once_with_its_way_out(changes, sentence):
+def test_each_manual_pacemaker_override_is_reported_once_with_the_command_that_undoes_it(changes, sentence):
     assert said(*changes) == [sentence]
 
 
-def test_a_move_is_a_preference_that_readiness_does_not_beat():
+def test_manual_move_of_the_virtual_ip_is_reported_as_overriding_node_readiness():
     moved = '<rsc_location id="cli-prefer-HA_VIP" rsc="HA_VIP" role="Started" node="nodoha2" score="INFINITY"/>'
     assert said(constraints=moved) == [
         "HA_VIP must run on nodoha2 (cli-prefer-HA_VIP), whether that node is ready or not: crm resource clear HA_VIP"
@@ -111,7 +111,7 @@ UNAME = '<expression id="e" attribute="#uname" operation="eq" value="nodoha2"/>'
         ),
     ],
 )
-def test_a_preference_of_a_persons_that_readiness_does_not_beat_is_said(body, by):
+def test_manual_location_preference_that_outweighs_node_readiness_is_reported(body, by):
     """Pacemaker's scheduler adds the scores: a ready node has 250 more than one that lacks the least."""
     assert said(constraints=f'<rsc_location id="mine" {body}') == [f"HA_VIP prefers nodoha2 by {by} (mine), {MORE}"]
 
@@ -135,11 +135,11 @@ def test_a_preference_of_a_persons_that_readiness_does_not_beat_is_said(body, by
         'rsc="HA_VIP"><rule id-ref="r"/></rsc_location>',
     ],
 )
-def test_what_readiness_beats_and_what_is_no_preference_is_his(body):
+def test_weak_or_unrelated_location_constraints_are_not_reported_as_overrides(body):
     assert said(constraints=f'<rsc_location id="mine" {body}') == []
 
 
-def test_a_ticket_that_is_not_granted_is_said():
+def test_pacemaker_ticket_that_the_virtual_ip_needs_is_reported_until_it_is_granted():
     ticket = '<rsc_ticket id="mine" rsc="HA_VIP" ticket="site-a" loss-policy="stop"/>'
     granted = ("<resources>", '<tickets><ticket id="site-a" status="{}" standby="false"/></tickets><resources>')
     sentence = (
@@ -152,7 +152,7 @@ def test_a_ticket_that_is_not_granted_is_said():
     assert said(constraints=ticket.replace("HA_VIP", "theirs")) == []
 
 
-def test_a_cluster_in_which_nothing_runs_unsaid_is_said():
+def test_disabled_symmetric_cluster_property_is_reported_with_the_command_to_enable_it():
     assert said(('symmetric-cluster="true"', 'symmetric-cluster="false"')) == [
         (
             "symmetric-cluster is off, so resources run only where a constraint allows it: "
@@ -164,7 +164,7 @@ def test_a_cluster_in_which_nothing_runs_unsaid_is_said():
 BANNED = '<bans><ban id="mine" resource="{}" node="nodoha2" weight="{}" promoted-only="false"/></bans><resources>'
 
 
-def test_a_ban_of_the_web_server_that_a_person_wrote_is_said():
+def test_manual_ban_of_the_web_server_from_a_node_is_reported_unless_its_score_is_weak():
     """It is to run everywhere: a deploy would wait for it."""
     banned = ("<resources>", BANNED.format("WebServer-clone", -1000000))
     assert said(banned) == [
@@ -173,7 +173,7 @@ def test_a_ban_of_the_web_server_that_a_person_wrote_is_said():
     assert said(("<resources>", BANNED.format("WebServer-clone", -50))) == []
 
 
-def test_what_is_left_on_somebodys_own_resource_is_theirs():
+def test_manual_overrides_on_a_foreign_pacemaker_resource_are_not_reported():
     unmanaged = replace(PEER.status.resources[0], id="theirs", managed=False, stopped=True)
     ban = Placement("cli-ban-theirs-on-nodoha", "theirs", "nodoha", ban=True)
     status = replace(PEER.status, resources=(*PEER.status.resources, unmanaged), bans=(ban,))
@@ -181,7 +181,7 @@ def test_what_is_left_on_somebodys_own_resource_is_theirs():
 
 
 @pytest.mark.parametrize("places", [("nodoha",), ()])
-def test_a_deploy_says_it_at_its_end_and_does_not_wait_for_what_cannot_be(monkeypatch, places):
+def test_deploy_reports_manual_overrides_and_refuses_to_wait_for_a_manually_stopped_resource(monkeypatch, places):
     told = []
     monkeypatch.setattr(operations.summary, "add_final_note", told.append)
     vip = replace(PEER.status.resources[0], id="HA_VIP", nodes=places, stopped=not places)
@@ -207,7 +207,7 @@ def failed(**changes):
 
 
 @pytest.mark.parametrize("changes", [{"preferences": (MOVE,)}, {"bans": (BAN,)}], ids=["move", "ban of the address"])
-def test_what_does_not_keep_a_failed_resource_down_keeps_no_deploy_from_mending_it(monkeypatch, changes):
+def test_deploy_cleans_up_a_failed_web_server_despite_a_manual_move_or_ban_of_the_virtual_ip(monkeypatch, changes):
     told = []
     monkeypatch.setattr(operations.summary, "add_final_note", told.append)
     done = perform(operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: failed(**changes)})
@@ -229,11 +229,11 @@ WEB_BAN = Placement("cli-ban-WebServer-clone-on-nodoha2", "WebServer-clone", "no
     ],
     ids=["maintenance", "all stopped", "ban of the web server", "ban by hand", "standby"],
 )
-def test_what_keeps_it_down_is_refused(changes):
+def test_maintenance_standby_and_bans_are_reported_as_blocking_a_failed_web_server(changes):
     assert len(describe_blocking_overrides(failed(**changes), "WebServer", "HA_VIP")) == 1
 
 
-def test_a_move_for_a_time_is_passed_over():
+def test_time_limited_manual_move_of_the_virtual_ip_is_not_reported():
     """crm resource move X NODE PT1H: the node stands in a rule, which stays in the configuration when the time is
     over.
     """
@@ -245,11 +245,11 @@ def test_a_move_for_a_time_is_passed_over():
     assert said(constraints=moved) == []
 
 
-def test_a_ban_of_the_address_that_a_person_wrote_is_his():
+def test_handwritten_constraint_that_bans_the_virtual_ip_from_a_node_is_not_reported():
     assert said(("<resources>", BANNED.format("HA_VIP", -1000000))) == []
 
 
-def test_the_status_says_it_once_and_is_not_healthy():
+def test_status_reports_pacemaker_maintenance_mode_once_as_a_cluster_problem():
     status = replace(PEER.status, maintenance=True)
     assert found(with_(cluster=replace(PEER, status=status))) == {"cluster": [CASES["maintenance"][1]]}
     assert found(with_(cluster=peer())) == {}

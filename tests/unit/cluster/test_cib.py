@@ -56,7 +56,7 @@ def find(text, path):
     return element(text).find(path)
 
 
-def test_a_cib_has_its_version_and_its_configuration():
+def test_cib_parser_returns_the_version_and_the_configuration_section():
     cib = parse_live_cib(
         '<cib admin_epoch="2" epoch="7" num_updates="9"><configuration><nodes/></configuration><status/></cib>'
     )
@@ -67,13 +67,13 @@ def test_a_cib_has_its_version_and_its_configuration():
 @pytest.mark.parametrize(
     "text", ["<cib/>", "<other><configuration/></other>", "", "cibadmin: not connected", "<cib><configuration>"]
 )
-def test_anything_else_is_no_cib(text):
+def test_cib_parser_rejects_text_that_is_not_a_complete_cib(text):
     with pytest.raises((ValueError, SyntaxError)):
         parse_live_cib(text)
 
 
 @pytest.mark.parametrize("configuration", [EMPTY.configuration, "<configuration/>"], ids=["bare", "no sections"])
-def test_everything_is_put_into_a_bare_cib(configuration):
+def test_cib_merge_adds_all_properties_resources_and_constraints_to_an_empty_cib(configuration):
     text, changes = merge_desired_objects(Cib("0.1", configuration), WANTED)
     assert [next(name for name in OBJECTS if line.startswith(name)) for line in changes] == OBJECTS
     assert find(text, "crm_config/cluster_property_set/nvpair[@name='stonith-enabled']").get("value") == "false"
@@ -101,19 +101,19 @@ def test_everything_is_put_into_a_bare_cib(configuration):
     }
 
 
-def test_ids_are_unique_in_the_whole_configuration():
+def test_cib_merge_generates_unique_ids():
     ids = [one.get("id") for one in element(full().configuration).iter() if one.get("id")]
     assert len(ids) == len(set(ids)) > 10
 
 
-def test_where_all_is_there_nothing_is_to_do():
+def test_cib_merge_changes_nothing_in_an_up_to_date_cib():
     text, changes = merge_desired_objects(full(), WANTED)
     assert changes == []
     assert tree(text) == tree(full().configuration)
 
 
 @pytest.mark.parametrize("identity", ["HA_VIP", "WebServer", "web-with-vip", "vip-before-web"])
-def test_a_missing_object_is_the_only_change_and_is_put_back(identity):
+def test_cib_merge_restores_a_missing_object_and_reports_only_that_change(identity):
     root = element(full().configuration)
     for parent in list(root.iter()):
         for child in list(parent):
@@ -146,7 +146,7 @@ def test_a_missing_object_is_the_only_change_and_is_put_back(identity):
         ("rsc_colocation", "rsc_location", "web-with-vip differs"),
     ],
 )
-def test_a_changed_object_is_the_only_change_and_is_set_right(old, new, change):
+def test_cib_merge_corrects_a_modified_object_and_reports_only_that_change(old, new, change):
     text, changes = merge_desired_objects(edited(old, new), WANTED)
     assert changes == [change]
     assert merge_desired_objects(Cib("0.9", text), WANTED)[1] == []
@@ -164,7 +164,7 @@ def test_a_changed_object_is_the_only_change_and_is_set_right(old, new, change):
         '><meta_attributes id="m"><nvpair id="m-e" name="enabled" value="no"/></meta_attributes></op>',
     ],
 )
-def test_an_operation_that_somebody_switched_off_is_put_back(how):
+def test_cib_merge_restores_a_monitor_operation_that_was_disabled_by_hand(how):
     live = edited('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {how}')
     text, changes = merge_desired_objects(live, WANTED)
     assert changes == ["HA_VIP differs"]
@@ -175,12 +175,12 @@ def test_an_operation_that_somebody_switched_off_is_put_back(how):
 @pytest.mark.parametrize(
     "how", ['enabled="true"', 'on-fail="restart"', 'on-fail="standby"', 'role="Started"', 'record-pending="true"']
 )
-def test_what_an_administrator_asks_of_an_operation_that_is_on_stays(how):
+def test_cib_merge_keeps_an_administrators_options_on_an_enabled_monitor_operation(how):
     live = edited('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {how} />')
     assert merge_desired_objects(live, WANTED)[1] == []
 
 
-def test_a_resource_without_any_parameter_or_operation_is_filled_in():
+def test_cib_merge_adds_the_missing_parameters_to_an_existing_resource():
     bare = Cib(
         "0.2",
         (
@@ -218,14 +218,14 @@ def test_a_resource_without_any_parameter_or_operation_is_filled_in():
     ],
     ids=["resource", "target-role", "parameter", "property", "default", "constraint", "standby"],
 )
-def test_what_an_administrator_added_is_no_difference_and_stays(old, new):
+def test_cib_merge_keeps_an_administrators_additions_and_reports_no_change(old, new):
     live = edited(old, new)
     text, changes = merge_desired_objects(live, WANTED)
     assert changes == []
     assert tree(text) == tree(live.configuration)
 
 
-def test_an_administrators_additions_survive_a_change_of_ours():
+def test_cib_merge_keeps_an_administrators_parameter_when_the_virtual_ip_changes():
     live = edited("</instance_attributes>", '<nvpair id="own" name="nic" value="eth1"/></instance_attributes>')
     other = Primitive(VIP.id, VIP.agent, VIP.parameters | {"ip": "10.0.0.251"}, VIP.operations)
     text, changes = merge_desired_objects(live, DesiredCib(primitives=(other,)))
@@ -235,7 +235,7 @@ def test_an_administrators_additions_survive_a_change_of_ours():
 
 
 @pytest.mark.parametrize("tag", ["clone", "group"])
-def test_a_resource_inside_a_group_or_clone_is_found_there(tag):
+def test_cib_merge_finds_a_managed_resource_inside_a_group_or_clone(tag):
     root = element(full().configuration)
     resources = root.find("resources")
     moved = resources.find("primitive[@id='WebServer']")
@@ -247,14 +247,14 @@ def test_a_resource_inside_a_group_or_clone_is_found_there(tag):
     assert tree(text) == tree(live.configuration)
 
 
-def test_a_resource_goes_with_every_constraint_that_refers_to_it():
+def test_removing_a_pacemaker_resource_removes_every_constraint_that_refers_to_it():
     text, removed = remove_objects(full(), ["HA_VIP"])
     assert sorted(removed) == ["primitive HA_VIP", "rsc_colocation web-with-vip", "rsc_order vip-before-web"]
     assert find(text, "resources/primitive[@id='WebServer']") is not None
     assert find(text, "constraints/*") is None
 
 
-def test_an_administrators_constraint_on_a_removed_resource_goes_and_others_stay():
+def test_removing_a_pacemaker_resource_removes_manual_constraints_on_that_resource_only():
     live = edited(
         "</constraints>",
         (
@@ -268,13 +268,13 @@ def test_an_administrators_constraint_on_a_removed_resource_goes_and_others_stay
 
 
 @pytest.mark.parametrize("ids", [(), ("nothing",), ("HA",)])
-def test_what_is_not_there_is_not_removed(ids):
+def test_removing_unknown_ids_leaves_the_cib_unchanged(ids):
     text, removed = remove_objects(full(), ids)
     assert removed == []
     assert tree(text) == tree(full().configuration)
 
 
-def test_an_override_is_removed_when_it_is_no_longer_desired():
+def test_cib_merge_removes_an_optional_resource_parameter_that_is_no_longer_configured():
     pinned = replace(WANTED, primitives=(replace(VIP, overrides={"nic": "eth1"}), WEB))
     configuration, changes = merge_desired_objects(full(), pinned)
     assert (changes, 'value="eth1"' in configuration) == (["HA_VIP differs"], True)

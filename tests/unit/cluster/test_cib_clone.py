@@ -67,7 +67,7 @@ def again(text):
     return merge_desired_objects(Cib("0.9", text), WANTED)[1]
 
 
-def test_a_primitive_is_made_inside_its_clone():
+def test_cib_merge_creates_the_web_server_resource_inside_its_clone():
     text, changes = merge_desired_objects(EMPTY, WANTED)
     assert changes == [f"{name} is not there" for name in ("HA_VIP", "WebServer", *NEW)]
     assert find(text, "resources/primitive[@id='WebServer']") is None
@@ -78,7 +78,7 @@ def test_a_primitive_is_made_inside_its_clone():
     assert again(text) == []
 
 
-def test_one_web_server_after_the_address_becomes_one_on_every_node_before_it_once():
+def test_cib_merge_converts_an_older_versions_single_web_server_into_a_clone():
     text, changes = merge_desired_objects(live(ONCE), WANTED)
     assert changes == [
         "rsc_colocation WebServer-with-HA_VIP is no more",
@@ -90,12 +90,12 @@ def test_one_web_server_after_the_address_becomes_one_on_every_node_before_it_on
     assert again(text) == []
 
 
-def test_ids_are_unique_after_the_change_of_shape():
+def test_cib_ids_stay_unique_after_the_web_server_is_converted_into_a_clone():
     ids = [one.get("id") for one in element(merge_desired_objects(live(ONCE), WANTED)[0]).iter() if one.get("id")]
     assert len(ids) == len(set(ids)) > 15
 
 
-def test_what_an_administrator_set_on_the_primitive_goes_into_the_clone_with_it():
+def test_manual_target_role_survives_converting_the_web_server_into_a_clone():
     before = live(ONCE, '<operations><op id="WebServer', TARGET.format("WebServer") + '<operations><op id="WebServer')
     text, _ = merge_desired_objects(before, WANTED)
     inside = "resources/clone/primitive[@id='WebServer']/meta_attributes/nvpair[@name='target-role']"
@@ -103,7 +103,7 @@ def test_what_an_administrator_set_on_the_primitive_goes_into_the_clone_with_it(
     assert again(text) == []
 
 
-def test_what_an_administrator_put_on_the_web_server_once_stays():
+def test_manual_location_constraint_survives_converting_the_web_server_into_a_clone():
     own = '<rsc_location id="own" rsc="WebServer" node="nodoha" score="5"/></constraints>'
     text, _ = merge_desired_objects(live(ONCE, "</constraints>", own), WANTED)
     assert find(text, "constraints/rsc_location[@id='own']").get("score") == "5"
@@ -119,7 +119,7 @@ def test_what_an_administrator_put_on_the_web_server_once_stays():
     ],
     ids=["clone-max", "the clone's target-role", "the primitive's target-role", "alert"],
 )
-def test_what_an_administrator_added_to_the_new_shape_is_no_difference_and_stays(old, new):
+def test_cib_merge_keeps_an_administrators_clone_options_and_alerts_and_reports_no_change(old, new):
     seen = live(WANTED, old, new)
     text, changes = merge_desired_objects(seen, WANTED)
     assert changes == []
@@ -137,14 +137,14 @@ def test_what_an_administrator_added_to_the_new_shape_is_no_difference_and_stays
         ('with-rsc="WebServer-clone"', 'with-rsc="WebServer"', "HA_VIP-with-WebServer differs"),
     ],
 )
-def test_a_changed_object_is_the_only_change_and_is_set_right(old, new, change):
+def test_cib_merge_corrects_a_modified_clone_or_constraint_and_reports_only_that_change(old, new, change):
     text, changes = merge_desired_objects(live(WANTED, old, new), WANTED)
     assert changes == [change]
     assert again(text) == []
 
 
 @pytest.mark.parametrize("identity", NEW)
-def test_a_missing_object_is_put_back_and_nothing_else_is_touched(identity):
+def test_cib_merge_restores_a_deleted_clone_or_constraint_with_the_same_ids(identity):
     text, _ = remove_objects(live(), [identity])
     back, changes = merge_desired_objects(Cib("0.8", text), WANTED)
     assert f"{identity} is not there" in changes
@@ -154,7 +154,7 @@ def test_a_missing_object_is_put_back_and_nothing_else_is_touched(identity):
     assert again(back) == []
 
 
-def test_a_clone_without_attributes_gets_them_before_its_primitive():
+def test_cib_merge_inserts_a_clones_missing_meta_attributes_before_its_primitive():
     attributes = find(live().configuration, "resources/clone/meta_attributes")
     root = element(live().configuration)
     clone = root.find("resources/clone")
@@ -165,11 +165,11 @@ def test_a_clone_without_attributes_gets_them_before_its_primitive():
     assert find(text, "resources/clone/meta_attributes").get("id") == attributes.get("id")
 
 
-def test_what_was_ours_once_and_is_not_there_is_no_change():
+def test_cib_merge_reports_no_change_for_obsolete_objects_that_are_already_absent():
     assert merge_desired_objects(live(), DesiredCib(gone=("nothing", "HA_VIP-before-WebServer")))[1] == []
 
 
-def test_a_clone_goes_with_its_primitive_and_every_constraint_on_it():
+def test_removing_a_pacemaker_clone_removes_its_primitive_and_its_constraints():
     text, removed = remove_objects(live(), ["WebServer-clone"])
     assert sorted(removed) == [
         "clone WebServer-clone",
@@ -180,7 +180,7 @@ def test_a_clone_goes_with_its_primitive_and_every_constraint_on_it():
     assert 'id="WebServer"' not in text
 
 
-def test_an_alert_and_a_location_are_taken_away_by_their_ids():
+def test_pacemaker_alerts_and_location_constraints_can_be_removed_by_id():
     text, removed = remove_objects(
         live(new=f"</constraints>{ALERTS}", old="</constraints>"), [*OBSOLETE_CIB_IDS, "HA_VIP-where-ready"]
     )
@@ -189,7 +189,7 @@ def test_an_alert_and_a_location_are_taken_away_by_their_ids():
     assert find(text, "constraints/rsc_location") is None
 
 
-def test_the_alert_of_an_older_version_goes_and_somebodys_stays():
+def test_cib_merge_removes_an_older_versions_alert_and_keeps_a_foreign_alert():
     text, changes = merge_desired_objects(
         live(new=f"</constraints>{ALERTS}", old="</constraints>"), DesiredCib(gone=OBSOLETE_CIB_IDS)
     )
@@ -197,24 +197,24 @@ def test_the_alert_of_an_older_version_goes_and_somebodys_stays():
     assert [one.get("id") for one in find(text, "alerts")] == ["own"]
 
 
-def test_an_address_goes_with_its_preference():
+def test_removing_the_virtual_ip_resource_removes_its_location_preference():
     assert "rsc_location HA_VIP-where-ready" in remove_objects(live(), ["HA_VIP"])[1]
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_in_pacemakers_own_writing_nothing_differs(suite):
+def test_cib_merge_finds_no_difference_in_a_cib_captured_from_a_deployed_cluster(suite):
     wanted = DesiredCib(clones=(CLONE,), constraints=CONSTRAINTS, gone=WANTED.gone)
     assert merge_desired_objects(fact(suite, "cib"), wanted)[1] == []
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_without_its_resources_no_constraint_and_no_empty_clone_of_a_real_cluster_is_left(suite):
+def test_removing_the_managed_resources_from_a_captured_cib_leaves_no_clone_or_constraint(suite):
     text, _ = remove_objects(fact(suite, "cib"), ["HA_VIP", "WebServer", "WebServer-clone"])
     assert list(find(text, "resources")) == []
     assert list(find(text, "constraints")) == []
 
 
-def test_a_constraint_on_what_stands_inside_goes_with_the_clone():
+def test_removing_a_pacemaker_clone_removes_constraints_on_the_primitive_inside_it():
     inner = '<rsc_location id="mine" rsc="WebServer" node="nodoha" score="10"/></constraints>'
     text, removed = remove_objects(
         Cib("0.9", live().configuration.replace("</constraints>", inner)), ["WebServer-clone"]

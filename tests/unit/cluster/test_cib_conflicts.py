@@ -68,7 +68,7 @@ def sound(text):
 
 @modest
 @given(cibs())
-def test_a_merge_changes_nothing_of_others_is_sound_and_is_done_once(cib):
+def test_merge_into_a_random_cib_keeps_foreign_objects_stays_valid_and_is_idempotent(cib):
     sound(cib.configuration)
     wrong = find_merge_conflicts(cib, WANTED)
     if wrong:
@@ -90,7 +90,7 @@ def test_a_merge_changes_nothing_of_others_is_sound_and_is_done_once(cib):
 
 @modest
 @given(cibs())
-def test_a_reset_leaves_nothing_of_ours_and_nothing_that_points_at_it(cib):
+def test_reset_of_a_random_cib_leaves_no_managed_object_and_no_dangling_reference(cib):
     held = find_removal_conflicts(cib, CIB_OBJECT_IDS)
     if held:
         assert all("crm configure " in line for line in held)
@@ -156,7 +156,7 @@ ABOUT_OURS_ALONE = {
 
 
 @pytest.mark.parametrize("live", ABOUT_OURS_ALONE.values(), ids=ABOUT_OURS_ALONE)
-def test_what_was_about_ours_alone_goes_with_it(live):
+def test_reset_removes_foreign_cib_objects_that_refer_only_to_managed_resources(live):
     assert find_removal_conflicts(live, CIB_OBJECT_IDS) == []
     text, removed = remove_objects(live, CIB_OBJECT_IDS)
     assert "mine" in {line.split()[1] for line in removed}
@@ -164,7 +164,7 @@ def test_what_was_about_ours_alone_goes_with_it(live):
     sound(text)
 
 
-def test_a_tag_and_a_set_of_others_lose_the_name_of_ours_and_stay():
+def test_reset_keeps_foreign_cib_tags_and_sets_but_drops_their_references_to_managed_resources():
     live = deployed(
         ('<constraints>', (
 '<constraints><rsc_order id="o"><resource_set id="s"><resource_ref id="own"/><resource_ref '
@@ -178,7 +178,7 @@ def test_a_tag_and_a_set_of_others_lose_the_name_of_ours_and_stay():
     assert [one.get("id") for one in element(text).iter() if one.tag in ("obj_ref", "resource_ref")] == ["own", "own"]
 
 
-def test_a_constraint_on_a_tag_of_ours_alone_goes_with_the_tag():
+def test_reset_removes_a_constraint_on_a_cib_tag_that_lists_only_managed_resources():
     live = deployed(
         ("</constraints>", '<rsc_location id="l" rsc="mine" node="nodoha" score="1"/></constraints>'),
         ("</constraints>", TAGS.format('<obj_ref id="HA_VIP"/>')),
@@ -222,7 +222,7 @@ HELD = {
 
 
 @pytest.mark.parametrize(("live", "sentence"), HELD.values(), ids=HELD)
-def test_what_would_be_another_thing_without_ours_is_named_and_nothing_changes(live, sentence):
+def test_reset_is_refused_if_a_foreign_cib_object_depends_on_a_managed_resource(live, sentence):
     assert find_removal_conflicts(live, CIB_OBJECT_IDS) == [sentence]
     done = perform(
         reset.remove_pacemaker_objects, CIB_OBJECT_IDS, facts={Cluster: fact("trixie", "cluster"), LiveCib: live}
@@ -272,14 +272,14 @@ f'<resources><group id="mine">{DUMMY.replace("own", "WebServer")}{DUMMY}</group>
 
 
 @pytest.mark.parametrize(("live", "sentence"), UNFIT.values(), ids=UNFIT)
-def test_what_a_deploy_cannot_put_ours_beside_is_named_and_nothing_changes(live, sentence):
+def test_deploy_is_refused_if_a_foreign_cib_object_wraps_a_managed_resource_or_uses_its_id(live, sentence):
     assert sentence in find_merge_conflicts(live, WANTED)
     done = perform(cluster.cib_objects, WANTED, facts={LiveCib: live})
     assert done.refused
     assert sentence in execute(done.commands[0]).stderr
 
 
-def test_a_group_with_the_address_in_it_stays_as_it_is():
+def test_cib_merge_accepts_a_foreign_group_that_contains_the_virtual_ip():
     """Its others go where the address goes: to where the node is ready (tried with Pacemaker's own scheduler)."""
     live = within('<group id="mine">', DUMMY)
     assert find_merge_conflicts(live, WANTED) == []

@@ -39,20 +39,20 @@ def change(tmp_path):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_it_is_sent_as_a_patch_of_the_version_that_was_read(tmp_path, change, suite):
+def test_cib_change_is_sent_as_a_patch_if_the_cib_version_is_unchanged(tmp_path, change, suite):
     assert change(suite).returncode == 0
     assert 'id="new"' in (tmp_path / "sent").read_text()
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_where_the_configuration_is_another_one_by_now_nothing_is_sent(tmp_path, change, suite):
+def test_cib_patch_is_not_sent_if_the_configuration_changed_after_it_was_read(tmp_path, change, suite):
     done = change(suite, drift=1)
     assert done.returncode == 1
     assert "changed while it was read" in done.stderr
     assert not (tmp_path / "tries").exists()
 
 
-def test_where_only_the_status_has_changed_it_is_tried_again(tmp_path, change):
+def test_cib_patch_is_retried_if_only_the_cluster_status_changed_in_between(tmp_path, change):
     assert change("trixie", refusals=3).returncode == 0
     assert (tmp_path / "sent").exists()
 
@@ -60,7 +60,7 @@ def test_where_only_the_status_has_changed_it_is_tried_again(tmp_path, change):
 @pytest.mark.parametrize(
     ("code", "tries"), [(103, 10), (78, 1)], ids=["another version each time", "refused for what it is"]
 )
-def test_what_pacemaker_does_not_take_is_said(tmp_path, change, code, tries):
+def test_rejected_cib_patch_is_reported_and_retried_only_for_version_conflicts(tmp_path, change, code, tries):
     done = change("trixie", refusals=99, code=code)
     assert done.returncode == 1
     assert "did not take the configuration" in done.stderr

@@ -41,7 +41,7 @@ def crm_mon(dc='<current_dc present="true" name="b" with_quorum="true"/>', nodes
     )
 
 
-def test_nodes_and_the_coordinator_are_read():
+def test_crm_mon_parser_reads_the_nodes_and_the_designated_coordinator():
     status = parse_crm_mon(
         crm_mon(
             nodes='<node name="a" online="true" pending="false"/><node name="b" online="true" pending="true"/>'
@@ -60,12 +60,12 @@ def test_nodes_and_the_coordinator_are_read():
         ('<current_dc present="true" name="a" with_quorum="false"/>', "a", False),
     ],
 )
-def test_no_coordinator_or_no_quorum_is_seen(dc, name, quorate):
+def test_crm_mon_parser_detects_a_missing_coordinator_or_lost_quorum(dc, name, quorate):
     status = parse_crm_mon(crm_mon(dc))
     assert (status.dc, status.quorate) == (name, quorate)
 
 
-def test_resources_are_read_wherever_they_stand():
+def test_crm_mon_parser_reads_resources_at_the_top_level_and_inside_clones():
     status = parse_crm_mon(
         crm_mon(
             resources=(
@@ -82,7 +82,7 @@ def test_resources_are_read_wherever_they_stand():
     assert status.get_instances("cl") == ()
 
 
-def test_a_configuration_is_read_as_dotted_keys_with_its_nodes_numbered():
+def test_corosync_conf_is_parsed_into_dotted_keys_with_numbered_nodes():
     values = parse_dotted_keys(configuration())
     assert values["totem.cluster_name"] == "hacloud"
     assert values["nodelist.node.0.name"] == "a"
@@ -103,19 +103,19 @@ def test_a_configuration_is_read_as_dotted_keys_with_its_nodes_numbered():
         ("totem {\n token: 5\n", {"totem.token": "5"}),
     ],
 )
-def test_any_layout_is_read(text, values):
+def test_corosync_conf_parser_tolerates_any_spacing_comments_and_unbalanced_braces(text, values):
     assert parse_dotted_keys(text) == values
 
 
 @pytest.mark.parametrize(("text", "name"), [(None, None), ("", None), ("totem {\n}", None), (configuration("x"), "x")])
-def test_the_clusters_name_may_be_missing(text, name):
+def test_cluster_name_is_read_from_corosync_conf_or_is_none_if_missing(text, name):
     assert parse_cluster_name(text) == name
 
 
 @pytest.mark.parametrize(
     "decision", [lambda: classify_existing_cluster(None, "hacloud"), lambda: decide_config_activation(None)]
 )
-def test_an_unknown_node_is_refused(decision):
+def test_cluster_setup_is_refused_if_a_nodes_corosync_state_cannot_be_read(decision):
     assert decision().action == "refuse"
     assert "cannot read" in decision().reason
 
@@ -127,23 +127,23 @@ def of(*peers):
     return dict(zip(NAMES, peers, strict=True))
 
 
-def test_a_key_is_made_where_no_node_has_one():
+def test_corosync_key_is_generated_if_no_node_has_one():
     assert decide_key_source(of(BARE, BARE, BARE)).action == "make"
 
 
-def test_a_key_that_is_there_is_carried_from_the_first_holder():
+def test_existing_corosync_key_is_copied_from_the_first_node_that_has_it():
     verdict = decide_key_source(of(BARE, peer(key="k"), peer(key="k")))
     assert (verdict.action, verdict.source) == ("carry", "b")
 
 
 @pytest.mark.parametrize("others", [(BARE, BARE), (peer(), peer()), (peer(), BARE)])
-def test_with_an_unknown_node_no_key_is_made_or_carried(others):
+def test_corosync_key_is_neither_generated_nor_copied_while_a_nodes_state_is_unknown(others):
     verdict = decide_key_source(of(others[0], others[1], None))
     assert (verdict.action, verdict.source) == ("refuse", None)
     assert "cannot tell whether c has a Corosync key" in verdict.reason
 
 
-def test_two_different_keys_are_not_chosen_between():
+def test_deploy_is_refused_if_two_nodes_have_different_corosync_keys():
     verdict = decide_key_source(of(peer(key="k"), BARE, peer(key="other")))
     assert verdict.action == "refuse"
     assert verdict.reason.startswith("a, c have different Corosync keys")
@@ -169,17 +169,17 @@ def test_two_different_keys_are_not_chosen_between():
         (peer(configuration=None), "refuse"),
     ],
 )
-def test_how_a_configuration_gets_in_force(one, action):
+def test_kind_of_change_in_corosync_conf_decides_between_reload_restart_and_refusal(one, action):
     assert decide_config_activation(one).action == action
 
 
-def test_the_reason_names_what_changed():
+def test_refusal_of_a_corosync_conf_change_names_the_changed_settings():
     verdict = decide_config_activation(peer(configuration=configuration(token=5000, name="shop")))
     assert verdict.differing == ("totem.cluster_name", "totem.token")
     assert "totem.cluster_name, totem.token changed" in verdict.reason
 
 
-def test_another_key_is_told_apart_from_another_configuration():
+def test_changed_corosync_key_is_reported_instead_of_other_configuration_changes():
     assert decide_config_activation(peer(running_key="old", configuration=configuration(token=5))).differing == (
         "authkey",
     )
@@ -189,7 +189,7 @@ def status(online=NAMES, known=NAMES, dc="a", quorate=True):
     return CrmStatus(dc, quorate, tuple(CrmNode(name, name in online) for name in known))
 
 
-def test_all_nodes_online_with_quorum_is_nothing_wrong():
+def test_membership_check_passes_when_all_nodes_are_online_with_quorum():
     assert find_membership_problems(status(), NAMES) == []
 
 
@@ -208,5 +208,5 @@ def test_all_nodes_online_with_quorum_is_nothing_wrong():
         ),
     ],
 )
-def test_what_keeps_the_nodes_from_being_one_cluster_is_said(seen, words):
+def test_membership_check_reports_offline_or_unknown_nodes_lost_quorum_and_no_coordinator(seen, words):
     assert find_membership_problems(seen, NAMES) == words

@@ -29,7 +29,7 @@ def resource(name, *nodes, failed=False, blocked=False):
     return CrmResource(name, nodes, failed, blocked)
 
 
-def test_the_key_is_made_where_no_node_has_one():
+def test_corosync_keygen_runs_only_if_no_node_has_a_key():
     assert "corosync-keygen" in perform(cluster.generate_authkey, NAMES, peers=of(BARE, BARE, BARE)).text
     assert perform(cluster.generate_authkey, NAMES, peers=of(BARE, peer(), BARE)).idle
     assert perform(cluster.generate_authkey, NAMES, peers=of(BARE, None, BARE)).refused
@@ -40,7 +40,7 @@ def carried(peers, on="nodoha3"):
         return perform(cluster.copy_authkey, NAMES, on=on, peers=peers), read
 
 
-def test_the_key_is_carried_on_standard_input_alone():
+def test_corosync_key_is_copied_on_standard_input_and_never_on_the_command_line():
     done, read = carried(of(BARE, peer(), BARE))
     assert read.call_args.args == ("nodoha2", "/etc/corosync/authkey")
     assert done.stdin == KEY
@@ -49,7 +49,7 @@ def test_the_key_is_carried_on_standard_input_alone():
     assert "chmod 400" in done.text
 
 
-def test_a_key_that_is_there_is_not_read():
+def test_corosync_key_is_not_fetched_for_a_node_that_already_has_it():
     done, read = carried(of(peer(), peer(), peer()))
     assert done.idle
     assert not read.called
@@ -58,18 +58,18 @@ def test_a_key_that_is_there_is_not_read():
 @pytest.mark.parametrize(
     "peers", [of(peer(), None, BARE), of(peer(), peer(), None), of(BARE, BARE, BARE), of(peer(), peer(key="x"), BARE)]
 )
-def test_a_key_that_is_unknown_or_ambiguous_is_not_carried(peers):
+def test_copying_the_corosync_key_is_refused_if_the_source_is_unknown_or_ambiguous(peers):
     done, read = carried(peers)
     assert done.refused
     assert not read.called
 
 
 @pytest.mark.parametrize("one", [peer(), BARE, peer(corosync="failed")])
-def test_a_configuration_in_force_and_a_stopped_corosync_are_left_alone(one):
+def test_corosync_is_not_reloaded_if_it_is_stopped_or_its_configuration_is_current(one):
     assert perform(cluster.activate_configuration, facts={Cluster: one}).idle
 
 
-def test_a_token_is_reloaded_and_noted():
+def test_changed_token_timeout_reloads_corosync_and_records_the_running_configuration():
     (command,) = perform(
         cluster.activate_configuration, facts={Cluster: peer(configuration=configuration(token=5000))}
     ).texts
@@ -79,7 +79,7 @@ def test_a_token_is_reloaded_and_noted():
     assert "systemctl" not in command
 
 
-def test_what_cannot_be_reloaded_restarts_this_node_and_waits_for_it():
+def test_unknown_running_configuration_restarts_corosync_and_waits_for_the_node():
     begin, wait = perform(
         cluster.activate_configuration, on="nodoha2", facts={Cluster: peer(running_configuration=None)}
     ).texts
@@ -88,18 +88,18 @@ def test_what_cannot_be_reloaded_restarts_this_node_and_waits_for_it():
 
 
 @pytest.mark.parametrize("one", [None, peer(running_key="old")])
-def test_an_unknown_node_or_another_key_is_not_restarted(one):
+def test_corosync_restart_is_refused_if_the_nodes_state_is_unknown_or_the_key_changed(one):
     assert perform(cluster.activate_configuration, facts={Cluster: one}).refused
 
 
-def test_all_nodes_online_is_nothing_to_do_and_anything_else_is_waited_for():
+def test_deploy_waits_for_pacemaker_nodes_only_if_they_are_not_all_online():
     assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: peer(status=crm())}).idle
     for one in (None, peer(), peer(status=crm(online=("nodoha",)))):
         (wait,) = perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: one}).texts
         assert "nodoha, nodoha2, nodoha3 to be online with quorum" in wait
 
 
-def test_a_stranger_in_the_cluster_is_not_waited_for():
+def test_waiting_for_nodes_is_refused_if_pacemaker_has_a_node_that_is_not_in_the_inventory():
     refused = perform(cluster.wait_for_nodes_online, NAMES[:2], facts={Cluster: peer(status=crm())}).refused
     assert "nodoha3 is not in the inventory" in refused
     assert "crm_node -R" in refused
@@ -108,7 +108,7 @@ def test_a_stranger_in_the_cluster_is_not_waited_for():
 LIVE = parse_live_cib('<cib admin_epoch="0" epoch="7"><configuration><crm_config/></configuration></cib>')
 
 
-def test_only_a_difference_is_sent_to_the_cib_in_one_transaction():
+def test_cib_is_updated_in_one_command_and_only_if_it_differs():
     done = perform(cluster.cib_objects, DesiredCib(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE})
     assert len(done.commands) == 1
     assert done.text.endswith("webha 0.7")
@@ -127,7 +127,7 @@ def test_only_a_difference_is_sent_to_the_cib_in_one_transaction():
         ('name="nodoha2" id="2" online="true"', 'name="nodoha2" id="2" online="false"', 1),
     ],
 )
-def test_the_wait_for_all_nodes_reads_crm_mon(tmp_path, suite, old, new, code):
+def test_wait_for_nodes_succeeds_only_if_crm_mon_shows_all_nodes_online_with_quorum(tmp_path, suite, old, new, code):
     shown = text(suite, "cluster").split("@@webha-begin status\n")[1].rsplit("@@webha-end", 1)[0]
     assert old in shown
     (tmp_path / "shown").write_text(shown.replace(old, new) if old else shown)
@@ -147,7 +147,7 @@ def running(*resources, **named):
     return perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **named)
 
 
-def test_a_web_server_everywhere_and_an_address_on_one_node_are_left_alone():
+def test_resources_are_left_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip_on_one():
     done = running(*EVERYWHERE, ON_ONE)
     assert done.idle
     assert done.noops == ["WebServer runs on all nodes, HA_VIP on nodoha"]
@@ -168,14 +168,14 @@ def test_a_web_server_everywhere_and_an_address_on_one_node_are_left_alone():
     ],
     ids=["one missing", "one stopped", "nowhere", "on two", "failed", "blocked", "no address", "no server", "nothing"],
 )
-def test_resources_that_do_not_run_as_they_should_are_cleaned_up_and_waited_for(resources):
+def test_failed_or_misplaced_pacemaker_resources_are_cleaned_up_and_waited_for(resources):
     first, second, wait = running(*resources).texts
     assert [first, second] == [f"crm_resource --cleanup --resource {name}" for name in RESOURCES]
     assert "WebServer to run on all nodes and HA_VIP on one" in wait
 
 
 @pytest.mark.parametrize(("shown", "code"), [("Starting nodoha", 1), ("Started nodoha (Monitoring)", 0)])
-def test_an_address_that_only_starts_is_waited_for(tmp_path, shown, code):
+def test_wait_for_resources_does_not_succeed_while_the_virtual_ip_is_still_starting(tmp_path, shown, code):
     places = f"case $2 in WebServer) set {' '.join(NAMES)};; *) set nodoha;; esac"
     fake_program(tmp_path, "crm_resource", f'{places}; printf "resource is running on: %s\\n" "$@"')
     fake_program(tmp_path, "crm_mon", f"echo '  * HA_VIP\t(ocf:heartbeat:IPaddr2):\t {shown}'")
@@ -185,7 +185,7 @@ def test_an_address_that_only_starts_is_waited_for(tmp_path, shown, code):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_converged_cluster_is_left_alone(suite):
+def test_cluster_operations_change_nothing_on_a_fully_deployed_cluster(suite):
     one = fact(suite, "cluster")
     assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: one}).idle
     assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: one}).idle
@@ -193,7 +193,7 @@ def test_a_converged_cluster_is_left_alone(suite):
 
 
 @pytest.mark.parametrize("one", [None, peer()])
-def test_without_pacemaker_no_resource_is_touched(one):
+def test_waiting_for_resources_is_refused_if_pacemaker_does_not_answer(one):
     assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: one}).refused
 
 
@@ -208,7 +208,9 @@ def test_without_pacemaker_no_resource_is_touched(one):
         ((), (), 1),
     ],
 )
-def test_the_wait_for_resources_counts_where_they_run(tmp_path, web, address, code):
+def test_wait_for_resources_succeeds_only_with_apache_on_all_nodes_and_the_virtual_ip_on_one(
+    tmp_path, web, address, code
+):
     said = {"WebServer": web, "HA_VIP": address}
     lines = "; ".join(
         f'[ "$2" != {name} ] || echo "resource {name} is running on: {place} "'
@@ -234,7 +236,7 @@ def test_the_wait_for_resources_counts_where_they_run(tmp_path, web, address, co
         *((page, False) for page in (PageResponse(0), PageResponse(200), PageResponse(200, "another"), None)),
     ],
 )
-def test_a_page_of_the_site_that_answers_is_not_waited_for(page, idle):
+def test_site_check_waits_unless_the_expected_site_already_answers_without_a_server_error(page, idle):
     told = []
     with patch.object(cluster.summary, "report_page_served", side_effect=lambda *words: told.append(words)):
         done = perform(
@@ -262,7 +264,7 @@ def test_a_page_of_the_site_that_answers_is_not_waited_for(page, idle):
     assert idle or "a page of this site at https://10.0.0.250/" in done.text
 
 
-def test_objects_leave_the_cib_and_what_is_unknown_is_refused():
+def test_reset_removes_objects_from_the_cib_and_is_refused_if_the_cib_cannot_be_read():
     live = parse_live_cib(
         '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive '
         'id="HA_VIP"/></resources></configuration></cib>'

@@ -30,7 +30,7 @@ DEBIANS = {"configuration": configuration("debian"), "shipped": True}
     ],
     ids=["ours", "bare", "shipped, never started", "our file of another name, never started", "no name"],
 )
-def test_our_cluster_or_none_is_left_alone(one):
+def test_node_with_a_managed_cluster_or_no_cluster_needs_no_cleanup_before_a_deploy(one):
     assert classify_existing_cluster(one, "hacloud").action == "nothing"
 
 
@@ -43,11 +43,11 @@ def test_our_cluster_or_none_is_left_alone(one):
     ],
     ids=["runs", "runs under our file", "left a CIB"],
 )
-def test_debians_own_one_node_cluster_goes(one):
+def test_debians_default_one_node_cluster_is_marked_for_removal(one):
     assert classify_existing_cluster(one, "hacloud").action == "remove"
 
 
-def test_a_cluster_that_is_to_be_called_debian_stays():
+def test_managed_cluster_named_debian_is_not_mistaken_for_debians_default_cluster():
     debian = f"# Written by pyinfra-webha.\n{configuration('debian')}"
     assert (
         classify_existing_cluster(peer(configuration=debian, running_configuration=None), "debian").action == "nothing"
@@ -64,13 +64,13 @@ def test_a_cluster_that_is_to_be_called_debian_stays():
         peer(configuration=configuration("debian"), running_configuration=configuration("shop")),
     ],
 )
-def test_somebody_elses_cluster_is_refused_by_name(one):
+def test_node_in_a_foreign_cluster_is_refused_with_that_clusters_name(one):
     verdict = classify_existing_cluster(one, "hacloud")
     assert verdict.action == "refuse"
     assert "'shop', not to 'hacloud'" in verdict.reason
 
 
-def test_the_shipped_cluster_that_somebody_uses_is_refused_with_its_resources():
+def test_debians_default_cluster_with_foreign_resources_is_refused_and_they_are_listed():
     used = peer(**DEBIANS, running_configuration=None, has_cib=True, resources=("shop_ip",))
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
     assert "(shop_ip)" in classify_existing_cluster(used, "hacloud").reason
@@ -87,7 +87,7 @@ def test_the_shipped_cluster_that_somebody_uses_is_refused_with_its_resources():
     ],
     ids=["a debian of their own", "without a name", "our name by hand", "no file", "a configuration left"],
 )
-def test_a_cluster_that_neither_we_nor_debian_made_is_refused(one):
+def test_node_with_a_hand_made_corosync_cluster_is_refused(one):
     assert classify_existing_cluster(one, "hacloud").action == "refuse"
     assert classify_existing_cluster(one, "hacloud", {"a": one, "b": peer(key="ours")}).action == "refuse"
 
@@ -106,27 +106,27 @@ OURS = {"has_cib": True, "resources": ("HA_VIP", "WebServer", "shop_ip"), "agent
     ],
     ids=["line 1 edited", "Debian's on disk", "no file", "Debian's, stopped", "line 1 edited, stopped"],
 )
-def test_a_cluster_of_ours_that_lost_its_file_is_given_it_again(one):
+def test_managed_cluster_with_a_lost_or_edited_corosync_conf_gets_the_file_restored(one):
     verdict = classify_existing_cluster(one, "hacloud")
     assert verdict.action == "nothing"
     assert "is restored" in verdict.reason
 
 
-def test_another_node_with_our_file_and_the_same_key_proves_it_too():
+def test_edited_corosync_conf_is_accepted_if_a_managed_node_has_the_same_corosync_key():
     edited = peer(configuration="# by hand\n" + configuration(), running_configuration=None, resources=("shop_ip",))
     assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": peer()}).action == "nothing"
     assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": peer(key="another")}).action == "refuse"
     assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": edited}).action == "refuse"
 
 
-def test_ours_that_runs_as_debians_is_stopped_and_its_resources_are_kept_where_nobody_else_has_them():
+def test_node_that_fell_back_to_debians_corosync_conf_keeps_its_cib_unless_a_peer_runs_the_cluster():
     """dpkg's question was answered with the package's file, and Corosync started with it."""
     lost = peer(**DEBIANS, **OURS, running_configuration=configuration("debian"))
     assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": peer()}).action == "remove"
     assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": lost, "c": None}).action == "stop"
 
 
-def test_what_is_called_as_ours_and_is_not_is_refused_without_asking_for_our_resources_to_be_deleted():
+def test_refusal_of_a_hand_made_cluster_does_not_advise_deleting_resources_with_managed_names():
     """The document's own names, in a cluster made by hand."""
     by_hand = peer(**DEBIANS, running_configuration=None, has_cib=True, resources=("HA_VIP", "WebServer"))
     assert "remove that cluster first" in classify_existing_cluster(by_hand, "hacloud").reason
@@ -146,11 +146,11 @@ def test_what_is_called_as_ours_and_is_not_is_refused_without_asking_for_our_res
         (peer(configuration=configuration("shop")), "'shop'"),
     ],
 )
-def test_a_stray_cluster_goes_or_is_refused(one, words):
+def test_default_cluster_removal_stops_debians_cluster_and_refuses_a_foreign_or_unknown_one(one, words):
     assert words in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(one, BARE, BARE)).text
 
 
-def test_ours_that_runs_as_debians_is_stopped_with_its_resources_kept():
+def test_default_cluster_removal_deletes_a_managed_cib_only_if_a_peer_runs_the_real_cluster():
     lost = peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
     (text,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(lost, lost, lost)).texts
     assert "systemctl stop pacemaker.service corosync.service" in text
@@ -159,5 +159,5 @@ def test_ours_that_runs_as_debians_is_stopped_with_its_resources_kept():
 
 
 @pytest.mark.parametrize("one", [peer(), BARE])
-def test_our_cluster_stays(one):
+def test_default_cluster_removal_does_nothing_on_a_managed_or_bare_node(one):
     assert perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(one, BARE, BARE)).idle

@@ -30,7 +30,7 @@ FIRST = DesiredCib(first_properties={"stonith-enabled": "false", "no-quorum-poli
         ("examples/whole-stack/deploy.py", {"Cluster: all nodes online"}),
     ],
 )
-def test_which_step_waits_on_bare_nodes(file, waiting):
+def test_first_deploy_waits_for_pacemakers_election_in_the_vip_step_and_other_runs_in_the_cluster_step(file, waiting):
     plan = context.RunPlan()
     with (
         patch.object(operations, "wait_for_nodes_online") as online,
@@ -52,7 +52,7 @@ def test_which_step_waits_on_bare_nodes(file, waiting):
         (replace(DEBIANS, agent=True), False),
     ],
 )
-def test_it_is_postponed_only_where_no_node_can_be_serving(third, postponed):
+def test_wait_for_pacemakers_election_is_postponed_only_if_no_node_can_be_serving_the_site(third, postponed):
     with patch.object(election, "is_wait_deferred", return_value=True):
         assert election.can_skip_election_wait([BARE, BARE, third]) is postponed
 
@@ -65,5 +65,5 @@ def test_it_is_postponed_only_where_no_node_can_be_serving(third, postponed):
         (DesiredCib(primitives=(VIP,)), []),
     ],
 )
-def test_the_last_step_gives_a_new_cluster_the_properties_that_it_lacks_and_changes_none(before, changes):
+def test_initial_pacemaker_properties_are_added_only_to_a_new_cluster_and_never_overwritten(before, changes):
     assert merge_desired_objects(Cib("0.2", merge_desired_objects(EMPTY, before)[0]), FIRST)[1] == changes

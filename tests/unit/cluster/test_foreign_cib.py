@@ -50,22 +50,22 @@ def seen(folder, cib):
         ("", ()),
     ],
 )
-def test_every_resource_is_seen_however_it_is_written(tmp_path, resources, names):
+def test_cluster_fact_finds_every_cib_resource_regardless_of_its_kind_or_xml_layout(tmp_path, resources, names):
     assert seen(tmp_path, CIB.format(resources)).resources == names
 
 
-def test_a_resource_of_our_own_agent_is_known(tmp_path):
+def test_cluster_fact_detects_a_resource_that_uses_the_webha_resource_agent(tmp_path):
     assert not seen(tmp_path, CIB.format(OURS)).agent
     ours = '<clone id="WebServer-clone"><primitive type="apache" provider="webha" class="ocf" id="WebServer"/></clone>'
     assert seen(tmp_path, CIB.format(ours)).agent
 
 
-def test_a_configuration_that_cannot_be_read_is_unknown(tmp_path):
+def test_cluster_fact_fails_on_a_truncated_cib_file(tmp_path):
     with pytest.raises(FactProcessError):
         seen(tmp_path, CIB[:30])
 
 
-def test_debians_one_node_cluster_with_such_a_resource_is_refused(tmp_path):
+def test_debians_default_cluster_is_refused_if_its_cib_file_has_a_foreign_resource(tmp_path):
     one = seen(tmp_path, CIB.format('<primitive class="ocf" id="ClusterIP"/>'))
     used = peer(**SHIPPED, has_cib=True, resources=one.resources)
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
@@ -90,7 +90,7 @@ def node(folder, command):
     return {one.name: one.read_text() for one in (folder / "var/backups").rglob("*") if one.is_file()}
 
 
-def test_what_is_erased_is_copied_first(tmp_path):
+def test_cib_of_debians_default_cluster_is_backed_up_before_it_is_deleted(tmp_path):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text("theirs")
     (command,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(peer(**SHIPPED), BARE, BARE)).texts
@@ -109,7 +109,7 @@ def test_what_is_erased_is_copied_first(tmp_path):
     ],
     ids=["ours alone", "one of somebody's", "a bundle", "damaged", "none"],
 )
-def test_a_reset_keeps_a_copy_of_what_is_not_ours_alone(tmp_path, cib, kept):
+def test_reset_backs_up_a_cib_that_is_damaged_or_has_foreign_resources(tmp_path, cib, kept):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     if cib is not None:
         (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text(cib)

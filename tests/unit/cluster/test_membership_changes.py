@@ -49,7 +49,7 @@ ALIVE = of(running(), running(), running())
 BARE = ClusterNodeState(False, "inactive", "inactive")
 
 
-def test_the_ring_is_read_in_the_order_of_its_numbers():
+def test_corosync_nodelist_is_parsed_in_the_order_of_node_ids():
     assert parse_nodelist(configuration()) == tuple((node.name, node.address) for node in NODES)
     assert parse_nodelist("nodelist {\n node {\n nodeid: 10\n name: b\n }\n node {\n nodeid: 9\n name: a\n }\n}") == (
         ("a", ""),
@@ -58,7 +58,7 @@ def test_the_ring_is_read_in_the_order_of_its_numbers():
     assert parse_nodelist("nonsense") == ()
 
 
-def test_the_cluster_of_the_inventory_bare_machines_and_stopped_ones_are_gone_on_with():
+def test_inventory_check_accepts_a_matching_cluster_bare_machines_and_stopped_nodes():
     stopped = running(corosync="inactive", running_configuration=None)
     for peers in (ALIVE, of(BARE, BARE, BARE), of(running(), BARE, running()), of(stopped, stopped, stopped)):
         assert find_inventory_mismatches(peers, NODES) == []
@@ -74,7 +74,7 @@ def test_the_cluster_of_the_inventory_bare_machines_and_stopped_ones_are_gone_on
         (NODES[0], NODES[1], Node("web3", "10.0.0.135", "x")),
     ],
 )
-def test_nodes_added_removed_readdressed_or_renamed_are_refused_with_the_command_that_changes_them(nodes):
+def test_deploy_refuses_added_removed_readdressed_or_renamed_nodes_and_points_to_the_nodes_task(nodes):
     (said,) = find_inventory_mismatches(ALIVE, nodes)
     assert (
         "on nodoha, nodoha2, nodoha3 consists of nodoha (10.0.0.133), nodoha2 (10.0.0.134), nodoha3 (10.0.0.135)"
@@ -84,7 +84,7 @@ def test_nodes_added_removed_readdressed_or_renamed_are_refused_with_the_command
     assert "'pyinfra inventory.py tasks/nodes.py'" in said
 
 
-def test_the_inventorys_order_is_none_of_corosyncs_business():
+def test_reordering_the_inventory_is_accepted_and_keeps_the_corosync_node_ids():
     assert find_inventory_mismatches(ALIVE, NODES[::-1]) == []
     assert assign_node_ids(ALIVE, NODES[::-1]) == dict(enumerate(NODES, 1))
 
@@ -101,7 +101,7 @@ NEW = Node("nodoha4", "10.0.0.136", "x")
         ((NODES[0], Node("nodoha9", "10.0.0.134", "x"), NODES[2]), [1, 3, 4]),
     ],
 )
-def test_a_node_keeps_its_number_and_no_number_gets_another_address(nodes, wanted):
+def test_nodes_keep_their_corosync_ids_and_no_id_is_reused_for_another_machine(nodes, wanted):
     found = assign_node_ids(of(running(), BARE, running()), nodes)
     assert list(found) == wanted
     assert set(found.values()) == set(nodes)
@@ -110,14 +110,14 @@ def test_a_node_keeps_its_number_and_no_number_gets_another_address(nodes, wante
     assert assign_node_ids(of(taken, BARE, taken), nodes) == found, "the next run"
 
 
-def test_a_run_that_was_cut_off_before_corosync_took_its_file_gives_the_same_numbers():
+def test_run_interrupted_before_the_corosync_reload_assigns_the_same_node_ids_next_time():
     nodes = (NODES[0], NEW, NODES[2])
     text = configuration(assign_node_ids(ALIVE, nodes))
     new = ClusterNodeState(True, "inactive", "inactive", configuration=text)
     assert assign_node_ids(of(running(configuration=text), new, running()), nodes) == assign_node_ids(ALIVE, nodes)
 
 
-def test_corosync_takes_another_list_of_nodes_while_it_runs():
+def test_adding_a_node_to_the_nodelist_only_reloads_corosync():
     peer = running(configuration=configuration((*NODES, NEW)), running_key=None)
     assert decide_config_activation(peer).action == "reload"
 
@@ -126,7 +126,7 @@ def status(*nodes):
     return CrmStatus("nodoha", True, tuple(CrmNode(name, online, id=number) for name, online, number in nodes))
 
 
-def test_pacemaker_forgets_who_is_off_and_no_longer_corosyncs():
+def test_only_offline_nodes_that_left_the_corosync_nodelist_are_removed_from_pacemaker():
     left = running(
         running_configuration=configuration({1: NODES[0], 3: NODES[2], 4: NEW}),
         status=status(("nodoha", True, "1"), ("nodoha2", False, "2"), ("nodoha3", False, "3")),
@@ -142,14 +142,14 @@ def test_pacemaker_forgets_who_is_off_and_no_longer_corosyncs():
     )
 
 
-def test_a_cluster_on_one_node_is_enough_and_an_unknown_one_is_no_yes():
+def test_inventory_check_reports_a_mismatch_on_a_single_node_and_a_node_that_cannot_be_read():
     assert len(find_inventory_mismatches(of(BARE, running(), BARE), NODES[:2])) == 1
     assert find_inventory_mismatches(of(running(), None, running()), NODES) == [
         "nodoha2: cannot tell whether a cluster runs there, and of which nodes: systemctl status corosync"
     ]
 
 
-def test_what_all_nodes_have_alike_is_not_changed_while_they_run():
+def test_changing_the_corosync_port_on_a_running_cluster_is_refused_but_timeouts_may_change():
     assert find_changes_needing_full_stop(ALIVE, configuration()) == []
     assert find_changes_needing_full_stop(ALIVE, configuration(token=1000, knet_ping_timeout=5000)) == [], (
         "what corosync reloads"
@@ -160,7 +160,7 @@ def test_what_all_nodes_have_alike_is_not_changed_while_they_run():
     assert find_changes_needing_full_stop(of(BARE, BARE, BARE), configuration(port=5407)) == []
 
 
-def test_a_cluster_of_ours_that_runs_counts_though_its_file_was_lost_and_debians_own_does_not():
+def test_running_cluster_checks_cover_a_managed_cluster_with_an_edited_conf_but_not_debians_default():
     lost = running(configuration="# edited\ntotem {\n}\n")
     assert len(find_inventory_mismatches(of(lost, lost, lost), NODES[:2])) == 1
     assert len(find_changes_needing_full_stop(of(lost, lost, lost), configuration(port=5407))) == 3

@@ -23,7 +23,7 @@ fi
 
 @pytest.mark.parametrize("node", ["web2", "2"])
 @pytest.mark.parametrize("missed", [0, 2])
-def test_the_request_is_repeated_only_while_the_node_is_listed(tmp_path, node, missed):
+def test_crm_node_remove_is_repeated_only_while_pacemaker_still_lists_the_node(tmp_path, node, missed):
     fake_program(tmp_path / "bin", "crm_node", CRM_NODE)
     environment = {"PATH": f"{tmp_path / 'bin'}:{os.environ['PATH']}", "MISSED": str(missed)}
     command = shell.build_script(_REMOVE_NODE_SCRIPT, node).get_raw_value()

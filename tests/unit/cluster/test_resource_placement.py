@@ -16,14 +16,14 @@ def resources(*found):
     return CrmStatus("a", True, (), found)
 
 
-def test_a_cloned_resource_has_an_instance_for_each_node_numbered_or_not():
+def test_instances_of_a_cloned_resource_are_found_with_or_without_a_number_suffix():
     found = (instance("Web", "a"), instance("Web:1", "b"), instance("Web:2"))
     status = resources(*found, instance("Website", "c"), instance("VIP", "a"))
     assert status.get_instances("Web") == found
     assert status.get_active_nodes("Web") == {"a", "b"}
 
 
-def test_a_resource_that_is_not_there_has_no_instance_and_no_place():
+def test_missing_or_stopped_pacemaker_resource_has_no_active_nodes():
     assert resources(instance("VIP")).get_active_nodes("VIP") == set()
     assert resources().get_instances("VIP") == ()
     assert resources().get_active_nodes("VIP") == set()
@@ -56,9 +56,9 @@ LOOK = "crm_mon -1rf"
         ((), [f"{one} is configured nowhere: run tasks/vip.py" for one in ("VIP", "Web")]),
     ],
 )
-def test_what_keeps_the_resources_from_their_places_is_said(found, words):
+def test_placement_check_reports_missing_stopped_duplicated_failed_and_blocked_resources(found, words):
     assert find_placement_problems(resources(*found), "Web", "VIP", NAMES) == words
 
 
-def test_a_node_that_is_none_of_ours_may_run_what_it_likes():
+def test_placement_check_ignores_a_web_server_on_a_node_outside_the_inventory():
     assert find_placement_problems(resources(*WEBS, instance("Web", "other"), ADDRESS), "Web", "VIP", NAMES) == []

@@ -13,7 +13,7 @@ from ..stubs import NAMES
 WEB = DesiredCib(clones=(Clone("WebServer-clone", "WebServer"),))
 
 
-def test_a_clone_of_ours_needs_no_quorum():
+def test_web_server_clone_is_configured_to_run_without_quorum():
     bare = Cib("0.1", '<configuration><resources><primitive id="WebServer"/></resources></configuration>')
     assert 'name="requires" value="nothing"' in merge_desired_objects(bare, WEB)[0]
 
@@ -29,7 +29,7 @@ def read_here() -> list[str]:
 @pytest.mark.skipif(not shutil.which("crm_simulate"), reason="needs Debian's package pacemaker-cli-utils")
 @pytest.mark.parametrize("suite", read_here())
 @pytest.mark.parametrize("own", NAMES)
-def test_apache_goes_on_and_the_virtual_ip_does_not(tmp_path, monkeypatch, suite, own):
+def test_pacemaker_keeps_apache_running_but_not_the_virtual_ip_when_quorum_is_lost(tmp_path, monkeypatch, suite, own):
     (tmp_path / "cib.xml").write_text(text(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip())
     monkeypatch.setenv("CIB_shadow_dir", str(tmp_path))  # or it works in /var/lib/pacemaker
     lost = [f"--node-fail={name}" for name in NAMES if name != own]

@@ -30,12 +30,12 @@ def secrets_dir(tmp_path, monkeypatch):
         ({NAMES[1]: {**IPMI[NAMES[1]], "pcmk_host_map": "a:1"}}, "with the parameter plug"),
     ],
 )
-def test_an_unsafe_setting_is_refused(change, message):
+def test_unsafe_fence_device_settings_are_refused(change, message):
     with pytest.raises(ValueError, match=message):
         read_devices(IPMI | change, NAMES)
 
 
-def test_a_nodes_own_password_wins_and_none_reaches_the_cib(tmp_path):
+def test_per_node_fence_password_overrides_the_common_one_and_no_password_reaches_the_cib(tmp_path):
     (tmp_path / "fence_password").write_text("common-secret\n")
     (tmp_path / f"fence_password_{NAMES[1]}").write_text("own-secret\n")
     devices = read_devices(IPMI | {NAMES[2]: {"agent": "fence_pve", "plug": "103"}}, NAMES)
@@ -46,13 +46,13 @@ def test_a_nodes_own_password_wins_and_none_reaches_the_cib(tmp_path):
     assert list_agent_packages(devices, 12) == ["fence-agents", "ipmitool"]
 
 
-def test_the_script_prints_the_password_unchanged():
+def test_fence_password_script_prints_the_password_unchanged():
     script = render_password_script(FenceDevice("a", "fence_pve", {}, SECRETS["WEBHA_FENCE_PASSWORD"])).raw.decode()
     output = subprocess.run(["sh"], input=script, capture_output=True, text=True, check=True).stdout
     assert output == SECRETS["WEBHA_FENCE_PASSWORD"] + "\n"
 
 
-def test_devices_converge_and_only_managed_ones_are_removed():
+def test_fence_device_setup_is_idempotent_and_removes_only_managed_devices():
     own = '<primitive id="my-fence" class="stonith" type="fence_apc"/>'
     before = Cib("0.1", EMPTY.configuration.replace("<resources/>", f"<resources>{own}</resources>"))
     devices = read_devices(IPMI, NAMES)
@@ -63,7 +63,7 @@ def test_devices_converge_and_only_managed_ones_are_removed():
     assert ("my-fence" in after, "webha-fence" in after) == (True, False)
 
 
-def test_the_devices_are_checked_before_fencing_is_enabled():
+def test_fence_devices_are_checked_before_fencing_is_enabled():
     steps = prepare("deploy.py", fencing=IPMI).operations
     assert steps.index("Fencing: every node reaches the others' devices") < steps.index(
         "Fencing: devices configured and enabled"
@@ -80,10 +80,10 @@ def test_the_devices_are_checked_before_fencing_is_enabled():
         ("fence_xvm", 12, ["fence-agents", "fence-virt"]),
     ],
 )
-def test_an_agent_comes_from_the_package_that_debian_ships_it_in(agent, debian, packages):
+def test_each_fence_agent_maps_to_the_debian_package_that_ships_it(agent, debian, packages):
     assert list_agent_packages([FenceDevice("web1", agent, {})], debian) == packages
 
 
-def test_nothing_can_refuse_between_new_passwords_and_their_parameters():
+def test_fence_devices_are_configured_immediately_after_their_passwords_are_written():
     steps = prepare("tasks/fencing.py", fencing=IPMI, sbd_nodes=list(NAMES)).operations
     assert steps[steps.index("Fencing: passwords and loop protection") + 1] == "Fencing: devices configured and enabled"

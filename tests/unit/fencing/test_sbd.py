@@ -38,7 +38,7 @@ WITH_SBD = replace(WITHOUT_SBD, configuration=CONFIG, is_watchdog_open=True, is_
         (None, "the state of its watchdog cannot be read"),
     ],
 )
-def test_an_unsuitable_node_is_refused_only_if_it_is_listed(state, message):
+def test_node_that_cannot_run_sbd_is_refused_only_if_it_is_listed_in_sbd_nodes(state, message):
     states = {"web1": WITH_SBD, "web2": state}
     (problem,) = find_sbd_problems(states, ["web1", "web2"], CONFIG)
     assert problem.startswith(f"web2 is in sbd_nodes, but {message}")
@@ -59,23 +59,23 @@ def test_an_unsuitable_node_is_refused_only_if_it_is_listed(state, message):
         (WITHOUT_SBD, False, False),
     ],
 )
-def test_corosync_restarts_only_where_sbd_must_change(state, is_listed, expected):
+def test_corosync_restarts_only_on_nodes_where_sbd_must_start_stop_or_be_reconfigured(state, is_listed, expected):
     assert bool(list_nodes_to_restart({"web1": state}, ["web1"] if is_listed else [], CONFIG)) == expected
 
 
-def test_no_node_restarts_while_another_is_down():
+def test_sbd_change_that_needs_restarts_is_refused_while_corosync_is_down_on_a_node():
     states = {"web1": WITHOUT_SBD, "web2": WITHOUT_SBD, "web3": SbdState(has_watchdog=True)}
     (problem,) = find_sbd_problems(states, list(states), CONFIG)
     assert "it is not running on web3" in problem
     assert find_sbd_problems(states | {"web1": WITH_SBD, "web2": WITH_SBD}, list(states), CONFIG) == []
 
 
-def test_the_fact_reads_a_machine_without_managed_sbd():
+def test_sbd_fact_reports_no_configuration_on_a_machine_without_managed_sbd():
     output = subprocess.run(["sh"], input=Sbd().command(), capture_output=True, text=True, check=True).stdout
     assert Sbd().process(output.splitlines()).configuration == ""
 
 
-def test_sbd_is_the_second_level_and_levels_go_with_the_device(tmp_path, monkeypatch):
+def test_sbd_is_the_second_fencing_level_and_the_levels_are_removed_with_the_fence_device(tmp_path, monkeypatch):
     monkeypatch.setattr(credentials, "SECRETS_DIR", tmp_path)
     first = NAMES[0]
     devices = read_devices({first: IPMI[first]}, NAMES, NAMES)
@@ -89,7 +89,7 @@ def test_sbd_is_the_second_level_and_levels_go_with_the_device(tmp_path, monkeyp
     assert ("webha-fence" in only_sbd, "fence_watchdog" in only_sbd) == (False, True)
 
 
-def test_a_node_that_nothing_can_fence_is_refused():
+def test_node_with_neither_a_fence_device_nor_sbd_is_refused():
     with pytest.raises(ValueError, match="every node needs a fence device, SBD or both"):
         read_devices({}, NAMES, NAMES[:2])
 
@@ -105,12 +105,12 @@ def test_sbd_starts_with_corosync_and_is_checked_before_fencing_is_enabled():
     assert [step for step in steps if step in expected] == expected
 
 
-def test_the_active_node_gets_its_head_start_with_sbd_alone():
+def test_virtual_ip_gets_fencing_priority_when_only_sbd_is_configured():
     assert build_vip_resource(Settings({"sbd_nodes": NAMES}), "10s").meta == {"priority": "1"}
     assert build_vip_resource(Settings({}), "10s").meta == {}
 
 
-def test_the_watchdogs_driver_is_loaded_at_boot():
+def test_sbd_nodes_load_the_watchdog_kernel_module_at_boot():
     rendered = prepare("tasks/cluster.py", sbd_nodes=list(NAMES)).rendered
     modules = {host: text.splitlines()[1:] for host, template, _, text in rendered if "watchdog" in template}
     assert modules == {name: ["softdog"] for name in NAMES}
@@ -126,5 +126,5 @@ def test_the_watchdogs_driver_is_loaded_at_boot():
         (WITHOUT_SBD, False, False),
     ],
 )
-def test_sbd_is_cleaned_up_unless_it_may_be_the_owners(state, has_resource, expected):
+def test_leftover_sbd_setup_is_cleaned_up_unless_it_may_have_been_made_by_hand(state, has_resource, expected):
     assert has_sbd_leftovers({"web1": state, "web2": WITHOUT_SBD}, has_resource) == expected

@@ -25,19 +25,19 @@ def parse(text):
     return parse_crm_mon(text).fencing_state
 
 
-def test_a_failed_attempt_counts_only_while_its_node_is_unclean():
+def test_failed_fencing_attempt_is_reported_only_while_its_target_node_is_unclean():
     faults = [(fault.code, fault.about) for fault in find_fencing_faults(parse(CRM_MON))]
     assert faults == [("fence-failed", "a"), ("fence-device", "fence-a")]
     assert not list(find_fencing_faults(parse(CRM_MON.replace('enabled="true"', 'enabled="false"'))))
 
 
 @pytest.mark.parametrize(("now", "expected"), [(1199, ["b was fenced"]), (1201, [])])
-def test_an_event_is_reported_for_ten_minutes(now, expected):
+def test_fenced_node_is_reported_for_ten_minutes(now, expected):
     assert [problem.text for problem in find_recent_fencing(parse(CRM_MON), now)] == expected
 
 
 @pytest.mark.parametrize(("timeout", "problem_count"), [("10s", 0), ("-1", 0), ("0", 1)])
-def test_diskless_sbd_needs_no_device(timeout, problem_count):
+def test_enabled_fencing_without_a_device_is_accepted_if_diskless_sbd_is_configured(timeout, problem_count):
     pairs = f'<nvpair name="have-watchdog" value="true"/><nvpair name="stonith-watchdog-timeout" value="{timeout}"/>'
     summary = parse_cib_summary(f"<cib><configuration><crm_config>{pairs}</crm_config></configuration></cib>")
     status = CrmStatus("a", quorate=True, nodes=(), properties={"stonith-enabled": "true"})

@@ -36,20 +36,20 @@ BETWEEN = [("tcp", one) for one in (4444, 4567, 4568, 24007, 49152, 60999)] + [(
 
 
 @pytest.mark.parametrize(("protocol", "port"), BETWEEN)
-def test_what_the_layers_need_is_for_the_nodes_alone(protocol, port):
+def test_firewall_opens_galera_gluster_and_corosync_ports_only_to_cluster_nodes(protocol, port):
     assert enters(opened(), MEMBER, protocol, port)
     assert not enters(opened(), STRANGER, protocol, port)
     assert not enters(opened(), STRANGER, protocol, port, at=VIP)
 
 
-def test_the_web_is_at_the_virtual_ip_and_for_the_nodes_and_web_sources_at_a_nodes_own_address():
+def test_firewall_opens_http_to_all_on_the_virtual_ip_but_only_to_nodes_and_web_sources_on_node_ips():
     assert enters(opened(), STRANGER, "tcp", 80, at=VIP)
     assert not enters(opened(), STRANGER, "tcp", 80)
     assert enters(opened(), MEMBER, "tcp", 80)
     assert enters(opened(web_sources=["10.0.0.64/30"]), STRANGER, "tcp", 80)
 
 
-def test_visitors_with_their_own_addresses_reach_the_site_but_not_the_health_url():
+def test_firewall_behind_a_load_balancer_can_admit_visitors_to_the_site_but_not_the_health_port():
     stack = list_stack_ports(https="acme", active_port=8082)
     rules = firewall.build_allow_rules(
         stack, NODES, "127.0.0.250", web_sources=["10.0.0.0/24"], extra_rules=["tcp 80", "tcp 443"]
@@ -57,13 +57,13 @@ def test_visitors_with_their_own_addresses_reach_the_site_but_not_the_health_url
     assert [port for port in (80, 443, 8082) if enters(rules, "203.0.113.7", "tcp", port)] == [80, 443]
 
 
-def test_the_database_is_for_database_sources_and_not_even_for_the_nodes():
+def test_firewall_opens_the_mariadb_port_only_to_database_sources_and_not_to_other_nodes():
     assert not enters(opened(), MEMBER, "tcp", 3306)
     assert enters(opened(database_sources=[STRANGER]), STRANGER, "tcp", 3306)
     assert not enters(opened(database_sources=[STRANGER]), MEMBER, "tcp", 3306)
 
 
-def test_an_operator_opens_more():
+def test_extra_firewall_rules_open_only_the_given_protocol_ports_and_sources():
     wishes = opened(extra_rules=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
     assert enters(wishes, STRANGER, "tcp", 9100)
     assert not enters(wishes, "10.0.1.1", "tcp", 9100)
@@ -71,7 +71,7 @@ def test_an_operator_opens_more():
     assert not enters(wishes, "8.8.8.8", "tcp", 60500)
 
 
-def test_a_protocol_without_ports_is_opened_by_its_number_and_so_is_what_switches_ask():
+def test_firewall_opens_portless_protocols_by_number_and_allows_igmp_along_with_vrrp():
     (vrrp, groups) = opened(extra_rules=["vrrp from 10.0.0.0/24"])[-2:]
     assert vrrp.rules == ["ip saddr { 10.0.0.0/24 } meta l4proto 112 accept"]
     assert groups.rules == ["meta l4proto 2 accept"]
@@ -79,7 +79,7 @@ def test_a_protocol_without_ports_is_opened_by_its_number_and_so_is_what_switche
     assert (esp.rules, esp.ports) == (["meta l4proto 50 accept"], "")
 
 
-def test_ssh_is_open_to_all_or_to_whom_it_is_said():
+def test_firewall_opens_every_ssh_port_to_everyone_or_only_to_the_configured_sources():
     everybody = ["0.0.0.0/0", "::/0"]
     assert firewall.build_ssh_rules([2222, 22], everybody)[0].rules == ["tcp dport 22 accept"]
     assert [one.first for one in firewall.build_ssh_rules([2222, 22], everybody)] == [22, 2222]
@@ -93,7 +93,7 @@ def test_ssh_is_open_to_all_or_to_whom_it_is_said():
 @given(
     st.lists(st.ip_addresses(v=4).map(str) | st.sampled_from(["10.0.0.0/8", "10.1.0.0/16", "0.0.0.0/0"]), min_size=1)
 )
-def test_networks_overlap_nowhere_and_hold_what_was_given(words):
+def test_parsed_source_networks_do_not_overlap_and_cover_every_given_address(words):
     found = parse_networks(words)
     assert not [(one, other) for one in found for other in found if one != other and one.overlaps(other)]
     assert all(any(one.overlaps(given) for one in found) for word in words for given in parse_networks([word]))
@@ -107,12 +107,12 @@ def test_networks_overlap_nowhere_and_hold_what_was_given(words):
         *("tcp 80 from 10.0.0.0/33", "tcp 80\n", " tcp 80", "tcp ٨٠", "tcp 80 from fe80::1%eth0", "tcp 80 accept"),
     ],
 )
-def test_what_is_no_opening_is_none(text):
+def test_malformed_firewall_allow_rule_is_rejected(text):
     with pytest.raises(ValueError):  # noqa: PT011 -- that is all that is promised
         ports.parse_allow_rule(text)
 
 
-def test_what_is_shut_out_is_named():
+def test_listening_service_that_the_firewall_blocks_is_reported():
     listeners = (Listener("tcp", 22, "sshd"), Listener("tcp", 9100, "node_exporter"), Listener("udp", 68, "dhclient"))
     state = replace(CLOSED, listeners=listeners)
     ssh = firewall.build_ssh_rules([22], ["10.0.0.1"])
@@ -132,7 +132,7 @@ def test_what_is_shut_out_is_named():
         (replace(CLOSED, unit="disabled"), "at the next boot"),
     ],
 )
-def test_a_node_that_is_not_closed_is_said(state, words):
+def test_firewall_status_reports_rules_that_are_unknown_missing_modified_or_not_enabled_at_boot(state, words):
     (line,) = firewall.find_firewall_problems(state, enabled=True)
     assert words in line
 
@@ -147,13 +147,13 @@ def test_a_node_that_is_not_closed_is_said(state, words):
         (Listener("tcp", 9100, "node_exporter"), None),  # closed by default, as is said when the rules come
     ],
 )
-def test_who_would_lock_an_administrator_out_or_have_two_nodes_take_one_address_is_said(listener, words):
+def test_firewall_status_reports_a_blocked_sshd_or_vrrp_daemon_but_no_other_blocked_service(listener, words):
     state = replace(CLOSED, rules="tcp dport 22 accept\nmeta l4proto 89 accept", listeners=(listener,))
     lines = firewall.find_firewall_problems(state, enabled=True)
     assert [words in line for line in lines] == ([True] if words else [])
 
 
-def test_a_closed_node_and_one_that_is_open_by_wish_are_well():
+def test_firewall_status_is_healthy_only_if_the_loaded_rules_match_the_firewall_setting():
     assert firewall.find_firewall_problems(CLOSED, enabled=True) == []
     assert firewall.find_firewall_problems(replace(CLOSED, rules=None, loaded=False), enabled=False) == []
     assert "but the setting firewall is False" in firewall.find_firewall_problems(CLOSED, enabled=False)[0]
@@ -175,19 +175,19 @@ def test_a_closed_node_and_one_that_is_open_by_wish_are_well():
         ),  # of a service that is not the stack's: it is named, and not cut off
     ],
 )
-def test_who_is_in_and_may_not_come_in_any_more_goes(connection, goes):
+def test_only_inbound_connections_to_cluster_ports_that_new_firewall_rules_forbid_are_closed(connection, goes):
     listeners = tuple(Listener("tcp", port, "x") for port in (22, 3306, 9100, 24007, 51234))
     state = replace(CLOSED, listeners=listeners)
     known = (*opened(), *firewall.build_ssh_rules([22], ["10.0.0.1"]))
     assert firewall.find_forbidden_connections([connection], state, known) == ([connection] if goes else [])
 
 
-def test_a_container_answers_for_itself():
+def test_port_published_by_docker_is_not_reported_as_blocked_by_the_firewall():
     state = replace(CLOSED, listeners=(Listener("tcp", 8080, "docker-proxy"),))
     assert firewall.describe_blocked_listeners(state, opened()) == []
 
 
-def test_a_host_address_with_a_prefix_gets_a_warning():
+def test_firewall_source_that_is_a_host_address_with_a_network_prefix_gets_a_warning():
     sources = {"ssh_sources": ["203.0.113.7/24", "203.0.113.0/24", "203.0.113.7", "::/0"], "web_sources": None}
     (warning,) = find_ambiguous_networks(sources)
     assert warning.startswith("ssh_sources has 203.0.113.7/24, which means all 256 addresses of 203.0.113.0/24")

@@ -55,7 +55,7 @@ def text_of(state=CLOSED):
 OPEN = replace(CLOSED, rules=None, loaded=False, in_force=None, unit="")
 
 
-def test_the_clock_of_the_way_back_runs_before_the_rules_are_loaded_and_they_land_after_the_knock():
+def test_firewall_rollback_timer_starts_before_new_rules_load_and_they_are_saved_after_the_ssh_test():
     shown = texts(run(OPEN)[0])
     assert shown[1] == "knock"
     trial = shown[0]
@@ -65,7 +65,7 @@ def test_the_clock_of_the_way_back_runs_before_the_rules_are_loaded_and_they_lan
     assert [RULES_FILE in one for one in shown[1:]] == [False, False, True]
 
 
-def test_rules_that_shut_the_run_itself_out_go_back_and_nothing_lands():
+def test_firewall_rules_that_block_new_ssh_connections_are_rolled_back_and_not_saved():
     commands, _ = run(OPEN, knock="timed out", sources=["192.0.2.0/24"])
     shown = texts(commands)
     assert "firewall.before" in shown[2]
@@ -74,7 +74,7 @@ def test_rules_that_shut_the_run_itself_out_go_back_and_nothing_lands():
     assert len(shown) == 4
 
 
-def test_a_closed_node_is_left_alone():
+def test_up_to_date_firewall_is_not_reloaded():
     rules = text_of()
     commands, noops = run(replace(CLOSED, rules=rules))
     assert (commands, len(noops)) == ([], 1)
@@ -89,16 +89,16 @@ def test_a_closed_node_is_left_alone():
         {"ssh": (2222,)},
     ],
 )
-def test_anything_else_is_closed_anew(changes):
+def test_firewall_is_reloaded_if_its_rules_are_modified_unloaded_or_the_ssh_port_changed(changes):
     assert run(replace(CLOSED, rules=text_of(), **changes))[0]
 
 
-def test_what_cannot_be_read_is_refused():
+def test_firewall_setup_is_refused_if_the_current_rules_cannot_be_read():
     (refusal,), _ = run(None)
     assert "cannot read" in refusal.get_raw_value()
 
 
-def test_what_is_shut_out_and_who_filters_beside_is_said_at_the_end(said):
+def test_deploy_summary_names_other_active_firewalls_and_newly_blocked_services(said):
     state = replace(OPEN, others=("ufw",), listeners=(Listener("tcp", 9100, "node_exporter"),))
     run(state)
     assert "nodoha: ufw filters there too" in said[0]
@@ -106,7 +106,7 @@ def test_what_is_shut_out_and_who_filters_beside_is_said_at_the_end(said):
     assert "node_exporter (tcp 9100)" in said[1]
 
 
-def test_who_came_before_and_may_not_come_any_more_is_shown_out(said):
+def test_established_connections_that_new_firewall_rules_forbid_are_closed_and_reported(said):
     state = replace(OPEN, listeners=(Listener("tcp", 24007, "glusterd"),))
     commands, _ = run(state, connections=(Connection(24007, "10.0.0.66", 1001), Connection(24007, "10.0.0.134", 1001)))
     assert [one for one in texts(commands) if "ss -K" in one] == [texts(commands)[-1]]
@@ -116,7 +116,7 @@ def test_who_came_before_and_may_not_come_any_more_is_shown_out(said):
     assert "cannot tell" in said[-1]
 
 
-def test_a_virtual_ip_that_the_rules_do_not_know_is_refused_before_it_moves():
+def test_virtual_ip_setup_is_refused_if_the_firewall_blocks_its_web_ports():
     rules = replace(CLOSED, rules=text_of())
     assert perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: rules}).idle
     assert perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: OPEN}).idle
@@ -129,12 +129,12 @@ def test_a_virtual_ip_that_the_rules_do_not_know_is_refused_before_it_moves():
     assert "cannot read" in perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: None}).refused
 
 
-def test_a_file_of_somebodys_is_not_replaced():
+def test_foreign_firewall_rules_file_is_not_overwritten():
     (refusal,), _ = run(replace(CLOSED, rules="table inet theirs {}\n", in_force=False))
     assert "was not written by pyinfra-webha" in refusal.get_raw_value()
 
 
-def test_the_rules_name_whom_they_are_for():
+def test_rendered_firewall_rules_restrict_http_to_the_virtual_ip_and_gluster_to_the_nodes():
     rules = text_of()
     assert rules.startswith("# Written by pyinfra-webha")
     assert f"ip daddr {VIP} tcp dport 80 accept" in rules
@@ -142,7 +142,7 @@ def test_the_rules_name_whom_they_are_for():
     assert "3306" not in rules
 
 
-def test_the_program_on_the_node_writes_the_same_rules_as_a_deploy():
+def test_ssh_port_update_on_the_node_writes_the_same_firewall_rules_as_a_deploy():
     """So the next deploy has nothing to change after sshd got another port."""
     for sources in (ANYBODY, ["10.0.0.1", "fe80::/10"]):
         texts_of = {
@@ -154,7 +154,7 @@ def test_the_program_on_the_node_writes_the_same_rules_as_a_deploy():
             assert followed(before, ()) == before
 
 
-def test_openness_takes_away_what_is_ours_and_is_nothing_where_there_is_nothing():
+def test_firewall_removal_deletes_the_managed_units_and_files_and_does_nothing_if_absent():
     assert perform(remove_firewall, facts={FirewallState: OPEN}).idle
     taken = perform(remove_firewall, facts={FirewallState: CLOSED})
     assert isinstance(taken.commands[0], StringCommand)

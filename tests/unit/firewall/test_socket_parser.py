@@ -29,19 +29,19 @@ def read_listeners(*lines):
         "RTNETLINK answers: Invalid argument",
     ],
 )
-def test_lines_that_no_rule_depends_on_are_skipped(line):
+def test_firewall_fact_skips_lines_of_ss_output_that_no_rule_depends_on(line):
     assert read_listeners(line) == read_listeners()
 
 
-def test_a_vrrp_socket_is_a_listener():
+def test_firewall_fact_lists_a_raw_vrrp_socket_as_a_listener():
     line = 'raw UNCONN 0 0 0.0.0.0%ens3:112 0.0.0.0:* users:(("keepalived",pid=800,fd=13))'
     assert read_listeners(line) - read_listeners() == {Listener("vrrp", 0, "keepalived")}
 
 
-def test_an_unreadable_socket_of_sshd_is_an_error_that_names_the_query_and_quotes_the_line():
+def test_firewall_fact_fails_on_an_unparsable_sshd_socket_and_quotes_the_query_and_the_line():
     with pytest.raises(FactProcessError, match=r"'sockets'.*tcp LISTEN somewhere"):
         read_listeners('tcp LISTEN somewhere users:(("sshd",pid=600,fd=3))')
 
 
-def test_an_unreadable_connection_makes_the_connections_unknown():
+def test_connections_fact_is_unknown_if_a_line_of_ss_output_cannot_be_parsed():
     assert Connections().process(frame_answers({"connections": "0 0 somewhere"}).splitlines()) is None

@@ -76,7 +76,7 @@ def others(text):
 @given(TEXTS)
 @example("127.0.1.1 nodoha\x85\n")
 @example(f"{BEGIN_MARKER}\n10.9.9.9 printer\n")
-def test_the_lines_of_others_stay_and_ours_are_there_once(text):
+def test_editing_any_hosts_file_keeps_foreign_lines_and_adds_the_managed_block_once(text):
     for own in ((), CLOUD_INIT_PLACEHOLDERS):
         done = add_node_entries(text, NODES, own)
         assert others(done) == others(text)
@@ -93,7 +93,7 @@ def test_the_lines_of_others_stay_and_ours_are_there_once(text):
 
 @modest
 @given(TEXTS)
-def test_only_a_loopback_line_with_a_name_of_ours_is_hidden(text):
+def test_only_loopback_lines_with_a_node_name_are_commented_out_in_any_hosts_file(text):
     plain = remove_node_entries(text)
     taken = {word for line in BLOCK[1:-1] for word in line.split()[1:]}
     for before, after in zip(plain.split("\n"), add_node_entries(text, NODES).split("\n"), strict=False):
@@ -103,7 +103,7 @@ def test_only_a_loopback_line_with_a_name_of_ours_is_hidden(text):
             assert taken & set(before.split("#")[0].split()[1:])
 
 
-def test_a_file_that_is_no_text_is_not_written_back_without_what_was_lost(tmp_path):
+def test_hosts_file_that_is_not_utf8_is_refused_instead_of_rewritten(tmp_path):
     (tmp_path / "hosts").write_bytes(b"127.0.0.1 localhost\n# Jos\xe9\n")
     command = HostsFiles().command().replace("/etc/hosts", str(tmp_path / "hosts"))
     done = execute(StringCommand(command))
@@ -113,7 +113,7 @@ def test_a_file_that_is_no_text_is_not_written_back_without_what_was_lost(tmp_pa
     assert "iconv -f latin1 -t utf-8 /etc/hosts" in refused
 
 
-def test_a_file_of_any_language_is_read_as_it_is(tmp_path):
+def test_hosts_file_with_non_ascii_characters_is_read_unchanged(tmp_path):
     text = "127.0.0.1 localhost\n# José\u2028\x85 impresora\n"
     (tmp_path / "hosts").write_text(text)
     command = HostsFiles().command().replace("/etc/hosts", str(tmp_path / "hosts"))

@@ -50,11 +50,11 @@ TEXTS = {
 every_text = pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS.keys())
 
 
-def test_the_nodes_stand_in_one_block_at_the_end():
+def test_node_entries_are_added_as_one_block_at_the_end_of_the_hosts_file():
     assert add_node_entries(DEBIAN, NODES).splitlines()[-5:] == BLOCK
 
 
-def test_the_loopback_line_of_the_nodes_own_name_is_hidden():
+def test_loopback_line_with_the_nodes_own_name_is_commented_out_in_the_hosts_file():
     assert (
         DISABLED_LINE_PREFIX + "127.0.1.1\tnodoha.gonzalonazareno.com nodoha"
         in add_node_entries(DEBIAN, NODES).splitlines()
@@ -62,22 +62,22 @@ def test_the_loopback_line_of_the_nodes_own_name_is_hidden():
 
 
 @every_text
-def test_what_was_added_can_be_taken_away(text):
+def test_removing_the_node_entries_restores_the_original_hosts_file(text):
     assert remove_node_entries(add_node_entries(text, NODES, CLOUD_INIT_PLACEHOLDERS)) == text
 
 
 @every_text
-def test_adding_twice_is_adding_once(text):
+def test_adding_node_entries_to_the_hosts_file_is_idempotent(text):
     once = add_node_entries(text, NODES, CLOUD_INIT_PLACEHOLDERS)
     assert add_node_entries(once, NODES, CLOUD_INIT_PLACEHOLDERS) == once
 
 
 @every_text
-def test_a_text_without_a_block_is_left_as_it_is(text):
+def test_removing_node_entries_leaves_a_hosts_file_without_them_unchanged(text):
     assert remove_node_entries(text) == text
 
 
-def test_all_other_lines_are_untouched():
+def test_adding_node_entries_leaves_the_other_lines_of_the_hosts_file_unchanged():
     before, after = DEBIAN.splitlines(), add_node_entries(DEBIAN, NODES).splitlines()
     assert [line for line in after[:-5] if not line.startswith(DISABLED_LINE_PREFIX)] == [before[0], *before[2:]]
 
@@ -94,12 +94,12 @@ def test_all_other_lines_are_untouched():
         "::1 nodoha",
     ],
 )
-def test_a_line_that_maps_no_node_to_a_loopback_alias_stays(line):
+def test_hosts_line_that_maps_no_node_to_a_loopback_alias_is_kept(line):
     assert line in add_node_entries(line + "\n", NODES).splitlines()
 
 
 @pytest.mark.parametrize("name", ["nodoha", "nodoha3", "nodoha2.gonzalonazareno.com"])
-def test_any_nodes_name_on_a_loopback_alias_is_hidden(name):
+def test_hosts_line_that_maps_any_node_to_a_loopback_alias_is_commented_out(name):
     assert (
         add_node_entries(f"127.0.1.1 {name} other\n", NODES).splitlines()[0]
         == f"{DISABLED_LINE_PREFIX}127.0.1.1 {name} other"
@@ -119,7 +119,7 @@ def test_any_nodes_name_on_a_loopback_alias_is_hidden(name):
     ],
 )
 @pytest.mark.parametrize("after", [False, True])
-def test_a_line_that_says_that_a_node_is_elsewhere_is_named(line, node, after):
+def test_hosts_line_that_maps_a_node_to_a_wrong_address_is_reported_as_a_conflict(line, node, after):
     text = add_node_entries(DEBIAN, NODES) + f"{line}\n" if after else add_node_entries(f"{line}\n{DEBIAN}", NODES)
     (said,) = find_conflicting_entries(text, NODES, "nodoha")
     assert node in said
@@ -141,33 +141,33 @@ def test_a_line_that_says_that_a_node_is_elsewhere_is_named(line, node, after):
         "",
     ],
 )
-def test_a_line_that_misleads_nobody_is_let_be(line):
+def test_harmless_hosts_lines_are_not_reported_as_conflicts(line):
     assert find_conflicting_entries(add_node_entries(f"{line}\n{DEBIAN}", NODES), NODES, "nodoha") == []
 
 
-def test_cloud_inits_placeholders_are_hidden_in_its_template_only():
+def test_loopback_line_with_cloud_init_placeholders_is_commented_out_only_in_the_hosts_template():
     line = "127.0.1.1 {{fqdn}} {{hostname}}"
     assert DISABLED_LINE_PREFIX + line in add_node_entries(TEMPLATE, NODES, CLOUD_INIT_PLACEHOLDERS).splitlines()
     assert line in add_node_entries(TEMPLATE, NODES).splitlines()
 
 
-def test_a_changed_address_replaces_the_block():
+def test_changed_node_address_replaces_the_managed_block_in_the_hosts_file():
     old = add_node_entries(DEBIAN, (Node("nodoha", "10.0.0.9", "nodoha.gonzalonazareno.com"), *NODES[1:]))
     assert add_node_entries(old, NODES) == add_node_entries(DEBIAN, NODES)
 
 
-def test_lines_added_after_the_block_survive():
+def test_hosts_lines_added_after_the_managed_block_are_kept():
     text = add_node_entries(DEBIAN, NODES) + "10.9.9.9 printer\n"
     assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()
     assert remove_node_entries(text) == DEBIAN + "10.9.9.9 printer\n"
 
 
-def test_a_block_whose_end_was_deleted_takes_no_line_of_the_administrators_along():
+def test_hosts_lines_after_a_managed_block_without_its_end_marker_are_kept():
     text = add_node_entries(DEBIAN, NODES).replace(END_MARKER + "\n", "") + "10.9.9.9 printer\n"
     assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()
 
 
-def test_the_sites_names_lead_to_the_node_unless_another_line_has_them():
+def test_hosts_file_maps_site_names_to_loopback_unless_another_line_already_lists_them():
     names = ["www.example.org", "own.example.org", NODES[0].fqdn]
     text = add_node_entries(f"192.0.2.1 Own.example.org\n{DEBIAN}", NODES, site_names=names)
     assert [line for line in text.splitlines() if line.startswith("127.0.80.1")] == ["127.0.80.1 www.example.org"]
@@ -185,6 +185,6 @@ def test_the_sites_names_lead_to_the_node_unless_another_line_has_them():
         ({"resolve_site_locally": False}, []),
     ],
 )
-def test_names_that_must_reach_another_machine_are_left_to_dns(settings, names):
+def test_site_names_that_must_reach_a_proxy_mail_relay_or_backup_host_are_not_resolved_locally(settings, names):
     site = {"server_name": "WWW.example.org", "server_aliases": ["example.org"]}
     assert Settings(site | settings).local_site_names == names

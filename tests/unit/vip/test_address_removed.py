@@ -12,19 +12,19 @@ def removed(devices):
     return perform(remove_address, VIP, facts={VipDevices: devices})
 
 
-def test_it_goes_from_each_device_that_holds_it():
+def test_leftover_virtual_ip_is_removed_from_every_interface_that_has_it():
     assert removed(("eth0 10.0.0.250/24", "lo 10.0.0.250/32")).texts == [
         "ip address del 10.0.0.250/24 dev eth0",
         "ip address del 10.0.0.250/32 dev lo",
     ]
 
 
-def test_where_it_is_not_nothing_happens_and_unknown_is_not_nowhere():
+def test_virtual_ip_removal_does_nothing_if_it_is_absent_and_is_refused_if_that_is_unknown():
     assert removed(()).idle
     assert "cannot tell" in removed(None).refused
 
 
-def test_the_kernels_line_is_read():
+def test_virtual_ip_fact_parses_the_interface_and_prefix_from_ip_address_output():
     said = (
         "2: eth0    inet 10.0.0.250/24 brd 10.0.0.255 scope global secondary eth0\\       valid_lft forever "
         "preferred_lft forever"

@@ -39,11 +39,11 @@ def below(folder, command, stdin=""):
     return subprocess.run(["sh", "-c", command], input=stdin, capture_output=True, text=True, check=False)
 
 
-def test_where_networkd_manages_the_link_it_is_told_to_leave_the_address():
+def test_networkd_drop_in_for_the_virtual_ip_is_installed_if_networkd_manages_the_link():
     assert placed(Link("eth0", NETPLANS)).text.endswith(f" {DROP_IN} 644 root:root")
 
 
-def test_where_it_does_not_nothing_is_placed_and_unknown_is_refused():
+def test_networkd_drop_in_is_skipped_for_an_unmanaged_link_and_an_unknown_link_is_refused():
     assert placed(Link("eth0")).idle
     assert "cannot tell" in placed(None).refused
 
@@ -59,7 +59,7 @@ in_name_spaces = pytest.mark.skipif(
 @pytest.mark.parametrize(
     ("link", "after"), [(Link("eth0"), "10.0.0.133/24"), (Link("eth0", NETPLANS), "10.0.0.133/24 10.0.0.250/32")]
 )
-def test_the_address_outlives_a_restart_of_networkd_with_what_a_deploy_places(tmp_path, link, after):
+def test_virtual_ip_survives_a_networkd_restart_only_with_the_deployed_drop_in(tmp_path, link, after):
     for command in placed(link).commands:
         assert below(tmp_path, command.get_raw_value(), given(command)).returncode == 0
     tmp_path.chmod(0o755)  # networkd is no longer root when it reads
@@ -70,7 +70,7 @@ def test_the_address_outlives_a_restart_of_networkd_with_what_a_deploy_places(tm
 
 @in_name_spaces
 @pytest.mark.parametrize(("prefix", "speaks_as"), [("24", VIP), (PREFIX_LENGTH, "10.0.0.133")])
-def test_a_node_whose_own_address_was_gone_for_a_moment_does_not_speak_as_the_virtual_ip(prefix, speaks_as):
+def test_32_bit_prefix_keeps_the_virtual_ip_from_becoming_the_source_address_after_a_link_flap(prefix, speaks_as):
     link = f"""
         ip link add eth0 type veth peer name eth1; ip link set eth0 up; ip link set eth1 up
         sysctl -qw net.ipv4.conf.eth0.promote_secondaries=1 # as networkd does on each of its links
@@ -102,7 +102,7 @@ def seen(folder):
     )
 
 
-def test_a_node_tells_which_file_the_link_has_and_whether_ours_is_beside(node):
+def test_vip_link_fact_reports_the_networkd_file_and_whether_the_managed_drop_in_exists(node):
     assert seen(node) == Link("eth0", NETPLANS, kept=False)
     assert seen(node).can_drop_address
     (node / "10-netplan-eth0.network.d").mkdir()
@@ -111,14 +111,14 @@ def test_a_node_tells_which_file_the_link_has_and_whether_ours_is_beside(node):
     assert not seen(node).can_drop_address
 
 
-def test_the_device_that_holds_the_address_comes_before_the_one_that_leads_to_it(node):
+def test_vip_link_fact_prefers_the_interface_that_has_the_virtual_ip_to_the_one_that_routes_to_it(node):
     fake_program(
         node / "bin", "ip", 'case "$*" in *address*) echo "4: br0    inet 10.0.0.250/32 scope global br0";; esac'
     )
     assert seen(node).device == "br0"
 
 
-def test_a_link_that_networkd_does_not_manage_has_no_file(node):
+def test_vip_link_fact_reports_no_network_file_if_networkd_does_not_manage_the_link(node):
     fake_program(node / "bin", "networkctl", 'echo \'{"Name":"eth0","AdministrativeState":"unmanaged"}\'')
     assert seen(node) == Link("eth0")
     fake_program(node / "bin", "systemctl", "exit 3")
@@ -126,7 +126,7 @@ def test_a_link_that_networkd_does_not_manage_has_no_file(node):
     assert seen(node) == Link("eth0")
 
 
-def test_without_an_answer_it_is_unknown_and_the_machine_is_known_all_the_same(node):
+def test_failed_link_query_makes_the_vip_link_unknown_without_failing_the_machine_fact(node):
     fake_program(node / "bin", "networkctl", "exit 1")
     assert seen(node) is None
     machine = Machine().process(
@@ -136,7 +136,7 @@ def test_without_an_answer_it_is_unknown_and_the_machine_is_known_all_the_same(n
     assert machine.vip_link is None
 
 
-def test_a_node_whose_link_has_no_drop_in_of_ours_is_named():
+def test_node_whose_networkd_link_lacks_the_virtual_ip_drop_in_is_reported():
     """After netplan gave its file another name, say."""
     machine = Machine().process(text("trixie", "machine").splitlines())
     links = {"a": None, "b": Link("eth0"), "c": Link("eth0", NETPLANS), "d": Link("eth0", NETPLANS, kept=True)}
@@ -145,7 +145,7 @@ def test_a_node_whose_link_has_no_drop_in_of_ours_is_named():
     assert said.startswith("c: systemd-networkd takes 10.0.0.250 off eth0 whenever it is restarted")
 
 
-def test_a_reset_takes_ours_away_and_leaves_somebodys(node):
+def test_reset_removes_the_managed_networkd_drop_in_and_keeps_a_foreign_one(node):
     ours, theirs = node / "10-netplan-eth0.network.d", node / "20-lan.network.d"
     for folder, words in ((ours, "# Written by pyinfra-webha.\n"), (theirs, "# Mine\n")):
         folder.mkdir()

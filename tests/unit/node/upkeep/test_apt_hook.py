@@ -29,20 +29,20 @@ def hook(tmp_path, monkeypatch):
     return run
 
 
-def test_only_an_upgrade_without_its_turn_is_stopped(hook):
+def test_apt_hook_blocks_an_unattended_upgrade_only_if_it_is_not_this_nodes_turn(hook):
     assert hook(apt_hook.NO_TURN_EXIT_STATUS) != 0
     assert hook(0) == 0
 
 
 @pytest.mark.parametrize("status", [1, 2, 64, 78])
-def test_a_program_that_is_broken_or_older_keeps_nobody_from_installing(hook, status):
+def test_apt_hook_does_not_block_installs_if_its_program_is_broken_or_outdated(hook, status):
     assert hook(status) == 0
 
 
-def test_whoever_else_installs_is_not_asked(hook):
+def test_apt_hook_does_not_block_if_no_unattended_upgrade_runs_or_its_program_is_missing(hook):
     assert hook(apt_hook.NO_TURN_EXIT_STATUS, upgrade=False) == 0
     assert hook(apt_hook.NO_TURN_EXIT_STATUS, archive="/nonexistent") == 0
 
 
-def test_who_called_is_found_above_this_process():
+def test_apt_hook_finds_no_unattended_upgrade_among_the_ancestors_of_an_ordinary_process():
     assert apt_hook.find_unattended_upgrade_ancestor(os.getpid()) is None

@@ -31,7 +31,7 @@ def crm_mon(suite="trixie"):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_pacemakers_view_of_a_healthy_cluster(suite):
+def test_maintenance_health_check_finds_no_problem_in_crm_mon_output_of_a_healthy_cluster(suite):
     seen = pacemaker.parse_status_xml(crm_mon(suite))
     assert seen.quorate
     assert seen.online == set(NAMES)
@@ -42,7 +42,7 @@ def test_pacemakers_view_of_a_healthy_cluster(suite):
     assert health.find_node_problems(VALUES, seen, READY, ()) == []
 
 
-def test_a_node_in_standby_is_named_unless_it_may_be_out():
+def test_maintenance_health_check_reports_a_standby_node_unless_that_node_is_excluded():
     standby = crm_mon().replace(
         f'<node name="{B}" id="2" online="true" standby="false"',
         f'<node name="{B}" id="2" online="true" standby="true"',
@@ -61,7 +61,7 @@ def board(scores):
     return f"Total Accesses: 12\nBusyWorkers: 1\nScoreboard: {scores}\n"
 
 
-def test_the_question_itself_is_no_request_and_an_idle_connection_none_either():
+def test_busy_apache_worker_count_excludes_the_status_request_and_idle_connections():
     assert drain.count_busy_workers(board("__W_....")) == 0
     assert drain.count_busy_workers(board("KKWR....")) == 0
     assert drain.count_busy_workers(board("KWWG....")) == 2
@@ -70,7 +70,7 @@ def test_the_question_itself_is_no_request_and_an_idle_connection_none_either():
     assert drain.count_busy_workers("<html>") == 0
 
 
-def test_a_wait_ends_when_two_looks_find_nothing_and_says_what_it_waits_for(monkeypatch, capsys):
+def test_wait_for_cluster_health_prints_the_problems_and_ends_after_two_clean_checks_in_a_row(monkeypatch, capsys):
     monkeypatch.setattr(health.time, "sleep", lambda _: None)
     looks = iter([["7 files need healing"], ["5 files need healing"], [], ["x"], [], []])
     health.wait_until_no_problems(lambda: next(looks), 60, "it")
@@ -89,5 +89,5 @@ SOCKETS = """\
 
 
 @pytest.mark.parametrize(("address", "number"), [("10.0.0.133", 1), ("10.0.0.134", 2), ("10.0.0.135", 0)])
-def test_a_bricks_clients_are_counted_by_their_node(address, number):
+def test_gluster_brick_clients_are_counted_per_node_address(address, number):
     assert health.count_brick_clients(SOCKETS, "7731", address) == number

@@ -63,13 +63,13 @@ def node(tmp_path, monkeypatch):
 WHOLE = ["prepare", "leave", "systemctl", "stop", "pin", "moved", "php"]
 
 
-def test_a_node_leaves_service_is_upgraded_and_restarts(node):
+def test_release_upgrade_takes_the_node_out_of_service_upgrades_it_and_requests_a_reboot(node):
     assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"
     assert node.done == WHOLE
     assert "ExecStartPost=\n" in debian.MARIADB_DROP_IN.read_text()
 
 
-def test_after_its_restart_it_comes_back_and_is_not_upgraded_again(node):
+def test_node_returns_to_service_after_the_release_upgrades_reboot_and_is_not_upgraded_again(node):
     debian.upgrade_node_release(VALUES, "trixie")
     node.done.clear()
     assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"  # the run was killed before the restart
@@ -78,7 +78,7 @@ def test_after_its_restart_it_comes_back_and_is_not_upgraded_again(node):
     assert node.done == ["back"]
 
 
-def test_an_upgrade_that_was_cut_off_is_finished(node):
+def test_interrupted_release_upgrade_is_resumed(node):
     debian.upgrade_node_release(VALUES, "trixie")
     node.done.clear()
     node.unfinished = True
@@ -90,20 +90,20 @@ def test_an_upgrade_that_was_cut_off_is_finished(node):
     assert node.done == WHOLE
 
 
-def test_a_node_that_pacemaker_rejects_has_no_service_to_leave(node):
+def test_release_upgrade_skips_standby_if_pacemaker_does_not_answer_on_the_node(node):
     node.pacemaker = None
     debian.upgrade_node_release(VALUES, "trixie")
     assert "leave" not in node.done
 
 
-def test_packages_that_a_person_left_half_installed_are_not_taken_for_an_upgrade_that_was_cut_off(node):
+def test_release_upgrade_is_refused_if_packages_were_half_installed_before_it_began(node):
     node.unfinished = True
     with pytest.raises(UpkeepError, match="half-installed packages: dpkg --configure -a"):
         debian.upgrade_node_release(VALUES, "trixie")
     assert node.done == []
 
 
-def test_sources_that_do_not_bring_the_release_are_put_back_while_the_node_serves(node):
+def test_apt_sources_are_restored_if_they_do_not_offer_the_next_debian_release(node):
     """A pin, a mirror that has no such release: apt would do nothing, and say nothing."""
     node.pending = ["bash"]
     with pytest.raises(UpkeepError, match="apt's sources bring no Debian trixie"):
@@ -111,7 +111,7 @@ def test_sources_that_do_not_bring_the_release_are_put_back_while_the_node_serve
     assert node.done == ["put back before"]
 
 
-def test_a_node_that_cannot_leave_service_keeps_its_sources(node, monkeypatch):
+def test_apt_sources_are_restored_if_the_node_cannot_leave_service_for_the_release_upgrade(node, monkeypatch):
     def leave(*_):
         raise UpkeepError("maintenance-mode is on")
 
@@ -121,13 +121,13 @@ def test_a_node_that_cannot_leave_service_keeps_its_sources(node, monkeypatch):
     assert node.done == ["prepare", "put back before"]
 
 
-def test_success_is_said_by_the_release_that_runs(node):
+def test_release_upgrade_fails_if_the_node_still_runs_the_old_debian_after_apt_finishes(node):
     node.stays = "bookworm"
     with pytest.raises(UpkeepError, match="apt has ended, but this node still runs bookworm"):
         debian.upgrade_node_release(VALUES, "trixie")
 
 
-def test_kernel_settings_are_read_as_before_and_encrypted_disks_opened(node):
+def test_release_upgrade_keeps_sysctl_conf_active_and_installs_cryptsetup_for_encrypted_disks(node):
     debian.SYSCTL_CONF.write_text("# a comment\nnet.core.somaxconn=4096\n")
     debian.CRYPTTAB.write_text("data UUID=1 none luks\n")
     debian.upgrade_node_release(VALUES, "trixie")
@@ -135,7 +135,7 @@ def test_kernel_settings_are_read_as_before_and_encrypted_disks_opened(node):
     assert debian.SYSCTL_LINK.read_text() == debian.SYSCTL_CONF.read_text()
 
 
-def test_kernel_settings_come_back_after_procps_has_moved_them_aside(node, monkeypatch):
+def test_release_upgrade_restores_sysctl_settings_after_procps_renames_sysctl_conf(node, monkeypatch):
     debian.SYSCTL_CONF.write_text("net.core.somaxconn=4096\n")
     install = debian.packages.install_release_upgrade
 
@@ -149,7 +149,7 @@ def test_kernel_settings_come_back_after_procps_has_moved_them_aside(node, monke
     assert debian.SYSCTL_LINK.read_text() == "net.core.somaxconn=4096\n"
 
 
-def test_the_last_step_is_done_once(node):
+def test_finishing_a_release_upgrade_runs_mariadb_upgrade_and_the_cleanup_only_once(node):
     debian.upgrade_node_release(VALUES, "trixie")
     node.done.clear()
     debian.finish_release_upgrade(VALUES)
@@ -169,5 +169,5 @@ def test_the_last_step_is_done_once(node):
         ("", 0, None),
     ],
 )
-def test_how_much_is_written_in_an_hour_and_kept(told, hour, kept):
+def test_galera_hourly_write_rate_and_gcache_size_are_parsed_from_mariadb_output(told, hour, kept):
     assert debian.parse_write_rate_and_gcache_size(told) == (hour, kept)

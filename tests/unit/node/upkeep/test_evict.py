@@ -31,7 +31,9 @@ HEALTHY = {"status": STATUS, "galera": "Synced", "pending": {}, "connections": [
         ({"status": None}, "Pacemaker does not answer on web1"),
     ],
 )
-def test_only_a_problem_of_the_remaining_nodes_prevents_an_eviction(monkeypatch, tmp_path, change, obstacle):
+def test_evicting_a_slow_node_is_blocked_only_by_problems_on_the_remaining_nodes(
+    monkeypatch, tmp_path, change, obstacle
+):
     world = HEALTHY | change
     rows = f"wsrep_cluster_status\tPrimary\nwsrep_local_state_comment\t{world['galera']}\n"
     monkeypatch.setattr(evict.pacemaker, "query_status", lambda: world["status"])
@@ -54,7 +56,9 @@ def test_only_a_problem_of_the_remaining_nodes_prevents_an_eviction(monkeypatch,
     ],
     ids=["in force", "Pacemaker does not answer", "a member has rebooted", "rules flushed", "a second node is lost"],
 )
-def test_an_eviction_ends_unless_a_majority_enforces_it_everywhere(monkeypatch, members, nft_status, published, reason):
+def test_evicted_node_is_readmitted_if_quorum_is_lost_or_a_member_stops_blocking_it(
+    monkeypatch, members, nft_status, published, reason
+):
     monkeypatch.setattr(evict.eviction, "run", lambda *_: subprocess.CompletedProcess((), nft_status))
     monkeypatch.setattr(evict.eviction.attributes, "set_private_attribute", lambda *_: True)
     monkeypatch.setattr(evict.eviction.attributes, "query_all_nodes", lambda _name: published)

@@ -19,11 +19,11 @@ from webha_node.upkeep import outdated
         ("6.12.48+deb13-amd64", [], "6.12.48+deb13-amd64"),
     ],
 )
-def test_the_newest_kernel_is_one_of_the_same_flavour(running, there, newest):
+def test_newest_installed_kernel_is_chosen_from_the_running_kernels_flavour(running, there, newest):
     assert outdated.find_newest_kernel(running, [f"vmlinuz-{one}" for one in there]) == newest
 
 
-def test_a_program_that_was_replaced_while_it_runs_is_seen(tmp_path, monkeypatch):
+def test_running_process_whose_executable_was_replaced_is_detected_as_outdated(tmp_path, monkeypatch):
     """A real process whose file an upgrade replaces, as dpkg does: by rename."""
     program = tmp_path / "cat"
     shutil.copy(shutil.which("cat"), program)
@@ -39,7 +39,7 @@ def test_a_program_that_was_replaced_while_it_runs_is_seen(tmp_path, monkeypatch
         assert outdated.has_replaced_code(maps.read_text())
 
 
-def test_the_unit_of_a_process_is_the_innermost():
+def test_systemd_service_of_a_process_is_parsed_from_its_cgroup():
     assert outdated.parse_cgroup_unit("0::/system.slice/mariadb.service\n") == "mariadb.service"
     assert (
         outdated.parse_cgroup_unit("12:cpu:/\n1:name=systemd:/system.slice/glusterd.service/x\n") == "glusterd.service"

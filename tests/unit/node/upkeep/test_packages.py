@@ -34,7 +34,7 @@ def apt(monkeypatch):
     return there
 
 
-def test_what_fits_is_fetched_and_not_installed(apt):
+def test_release_upgrade_downloads_packages_without_installing_them_if_they_fit_on_the_disk(apt):
     apt.said = FETCHED.format("343 MB")
     packages.download_release_upgrade()
     assert "--download-only" in apt.asked[-1]
@@ -48,7 +48,7 @@ def test_what_fits_is_fetched_and_not_installed(apt):
         ({"said": FETCHED.format("2,839 MB")}, "the packages need 2707 MB more below /usr, where 3000 MB are free"),
     ],
 )
-def test_what_would_take_the_site_or_the_disk_is_refused(apt, change, words):
+def test_release_upgrade_is_refused_if_it_would_remove_needed_packages_or_fill_the_disk(apt, change, words):
     vars(apt).update(change)
     with pytest.raises(UpkeepError, match=words):
         packages.download_release_upgrade()
@@ -64,12 +64,12 @@ def test_what_would_take_the_site_or_the_disk_is_refused(apt, change, words):
         ("it  bash\n", True),
     ],
 )
-def test_only_what_dpkg_left_half_done_is_unfinished(apt, states, cut):
+def test_only_half_installed_dpkg_states_count_as_an_unfinished_install(apt, states, cut):
     apt.states = states
     assert packages.has_unfinished_install() is cut
 
 
-def test_another_apt_is_waited_for_and_what_failed_is_named(apt):
+def test_apt_is_retried_while_locked_and_its_error_names_the_failed_packages(apt):
     locked = SimpleNamespace(returncode=100, stdout="", stderr="E: Could not get lock /var/lib/apt/lists/lock.")
     left = "dpkg: error\nErrors were encountered while processing:\n grub-pc\n shim\n"
     broken = SimpleNamespace(

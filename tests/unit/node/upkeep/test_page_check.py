@@ -20,7 +20,9 @@ from .test_debian import VALUES
         (500, 500, True, False),
     ],
 )
-def test_only_a_failure_of_this_node_alone_keeps_it_out(monkeypatch, here, there, held, stays):
+def test_node_stays_out_of_service_only_if_the_front_page_fails_there_but_works_elsewhere(
+    monkeypatch, here, there, held, stays
+):
     monkeypatch.setattr(page_check, "PAGE_TIMEOUT_SECONDS", 0)
     monkeypatch.setattr(page_check, "fetch_front_page", lambda _, address=None: Page(there if address else here))
     monkeypatch.setattr(page_check.vip, "is_vip_local", lambda _: held)

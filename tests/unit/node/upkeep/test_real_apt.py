@@ -58,7 +58,7 @@ def publish_package(root: Path, name: str, depends: str = "") -> Path:
 
 
 @pytest.mark.parametrize("depends", ["", "library"])
-def test_a_package_that_was_only_unpacked_is_pending_and_gets_configured(root, depends):
+def test_unpacked_but_unconfigured_package_is_listed_as_pending_and_configured_by_the_upgrade(root, depends):
     publish_package(root, "library")
     kernel = publish_package(root, "kernel", depends)
     subprocess.run(["dpkg", f"--log={root}/dpkg.log", "--unpack", kernel], check=True, capture_output=True)
@@ -69,7 +69,7 @@ def test_a_package_that_was_only_unpacked_is_pending_and_gets_configured(root, d
     assert not packages.has_unfinished_install()
 
 
-def test_a_package_published_just_after_the_last_refresh_is_found(root):
+def test_apt_list_refresh_finds_a_package_published_just_after_the_previous_refresh(root):
     publish_package(root, "library")
     packages.refresh_lists()
     publish_package(root, "kernel")
@@ -77,7 +77,7 @@ def test_a_package_published_just_after_the_last_refresh_is_found(root):
     assert packages.list_pending_upgrades(("install", "kernel")) == ["kernel"]
 
 
-def test_an_unreachable_mirror_is_an_error(root):
+def test_apt_list_refresh_fails_if_a_mirror_is_unreachable(root):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))  # ours, and not listening
         (root / "etc/apt/sources.list").write_text(
@@ -87,7 +87,7 @@ def test_an_unreachable_mirror_is_an_error(root):
             packages.refresh_lists()
 
 
-def test_the_hook_finds_the_upgrade_itself_and_not_its_short_lived_fork(root):
+def test_apt_hook_finds_the_unattended_upgrade_process_and_not_its_short_lived_fork(root):
     """Like libapt: the process forks to run its hook, and the fork keeps the name."""
     hook = (
         f"{sys.executable} -c 'import os; from webha_node.upkeep import apt_hook as invoked; "

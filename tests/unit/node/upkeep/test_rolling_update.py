@@ -46,7 +46,7 @@ NETWORK_UNITS = ["ifup@ens3.service", "networking.service", "bird.service", "frr
 
 
 @pytest.mark.parametrize("unit", [*NETWORK_UNITS, "docker.service"])
-def test_network_and_container_services_are_renewed_only_by_a_reboot(node, unit):
+def test_rolling_update_never_restarts_network_or_container_services_and_reboots_instead(node, unit):
     node.stale = {unit, "cron.service"}
     assert rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=False, reboot="never") == ""
     assert node.steps() == ["leave", "try-restart cron.service", "back"]
@@ -54,13 +54,13 @@ def test_network_and_container_services_are_renewed_only_by_a_reboot(node, unit)
 
 
 @pytest.mark.parametrize("unit", ["networking.service", "getty@tty1.service", "once.service"])
-def test_a_node_is_not_drained_for_a_unit_that_would_not_be_restarted(node, unit):
+def test_rolling_update_does_not_drain_a_node_for_a_unit_that_would_not_be_restarted(node, unit):
     node.stale = {unit}
     rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=False, reboot="never")
     assert node.steps() == []
 
 
-def test_booting_an_old_kernel_stops_the_run_with_the_node_in_service(node, tmp_path, monkeypatch):
+def test_rolling_update_fails_but_returns_the_node_to_service_if_it_boots_an_old_kernel(node, tmp_path, monkeypatch):
     monkeypatch.setattr(outdated.os, "uname", lambda: SimpleNamespace(release="6.1.0-9-amd64"))
     assert rolling_update.finish_reboot(VALUES) == ""
     (tmp_path / "vmlinuz-6.1.0-10-amd64").touch()
@@ -84,7 +84,7 @@ def test_booting_an_old_kernel_stops_the_run_with_the_node_in_service(node, tmp_
         ("  grub-pc/install_devices:\n* grub-pc/cloud_style_installation: true", None),
     ],
 )
-def test_an_upgrade_of_grub_that_would_fail_is_refused_before_the_node_leaves(
+def test_grub_upgrade_that_would_fail_is_refused_before_the_node_leaves_service(
     node, tmp_path, monkeypatch, debconf, problem
 ):
     fake_program(tmp_path / "bin", "debconf-show", f"echo '{debconf}'")
@@ -157,17 +157,19 @@ def database(tmp_path, monkeypatch):
         pytest.param("activating", "success", 7, ["start", "stop"], id="starting"),
     ],
 )
-def test_the_next_version_gets_a_cleanly_stopped_database(database, state, result, seqno, steps):
+def test_mariadb_is_shut_down_cleanly_before_an_upgrade_and_recovered_first_if_it_crashed(
+    database, state, result, seqno, steps
+):
     assert database(state, result, seqno) == steps
 
 
-def test_a_database_that_is_killed_while_it_stops_gets_one_more_try(database):
+def test_mariadb_that_is_killed_during_shutdown_is_started_and_stopped_once_more(database):
     assert database("active", "success", -1, ("timeout", "success")) == ["stop", "start", "stop"]
     with pytest.raises(UpkeepError, match="does not stop by itself"):
         database("active", "success", -1, ("timeout", "timeout"))
 
 
-def test_an_outdated_sbd_is_restarted_through_corosync(tmp_path, monkeypatch):
+def test_outdated_sbd_daemon_is_restarted_by_restarting_corosync(tmp_path, monkeypatch):
     (tmp_path / "7").mkdir()
     (tmp_path / "7/maps").write_text("7f00-7f01 r-xp 0 08:01 5 /usr/sbin/sbd (deleted)\n")
     (tmp_path / "7/cgroup").write_text("0::/system.slice/sbd.service\n")

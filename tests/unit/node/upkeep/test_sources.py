@@ -32,12 +32,12 @@ def moved(text, *, deb822=False):
         ("# deb http://deb.debian.org/debian bookworm main\n", "# deb http://deb.debian.org/debian bookworm main\n"),
     ],
 )
-def test_debians_lines_name_the_next_release(before, after):
+def test_debian_apt_source_lines_are_rewritten_to_the_next_release(before, after):
     assert moved(before) == (after, [])
     assert moved(after) == (after, [])
 
 
-def test_somebody_elses_line_is_switched_off_once():
+def test_release_upgrade_disables_a_third_party_apt_source_only_once():
     line = "deb https://packages.example/apt bookworm main\n"
     changed, off = moved(f"deb http://deb.debian.org/debian bookworm main\n{line}")
     assert changed == f"deb http://deb.debian.org/debian trixie main\n{sources.DISABLED_PREFIX}{line}"
@@ -60,7 +60,7 @@ Components: main
 """
 
 
-def test_stanzas_are_moved_and_switched_off_as_well():
+def test_release_upgrade_rewrites_debian_deb822_sources_and_disables_third_party_ones():
     changed, off = moved(STANZAS, deb822=True)
     assert "Suites: trixie trixie-updates\nComponents: main\n\nEnabled: no\nTypes: deb\n" in changed
     assert changed.startswith("# Debian\nTypes: deb\nURIs: http://mirror.example/debian/\n")
@@ -68,7 +68,7 @@ def test_stanzas_are_moved_and_switched_off_as_well():
     assert moved(changed, deb822=True) == (changed, [])
 
 
-def test_the_repository_that_a_deploy_set_up_is_moved_too():
+def test_managed_mariadb_apt_source_is_rewritten_to_the_next_release():
     ours = (
         f"# {sources.MANAGED_MARKER}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\n"
         "Components: main\n"
@@ -76,7 +76,7 @@ def test_the_repository_that_a_deploy_set_up_is_moved_too():
     assert moved(ours, deb822=True) == (ours.replace("bookworm", "trixie"), [])
 
 
-def test_files_are_put_back_as_they_were(tmp_path, monkeypatch):
+def test_rewritten_apt_source_files_can_be_restored_exactly(tmp_path, monkeypatch):
     monkeypatch.setattr(sources, "APT_DIR", tmp_path)
     monkeypatch.setattr(sources, "list_debian_archive_uris", lambda: set(DEBIANS))
     (tmp_path / "sources.list.d").mkdir()

@@ -36,7 +36,7 @@ def received(program, tmp_path, name):
     return subprocess.run(["sh", "-c", f"dir={folder}; . {program}"], capture_output=True, text=True, check=False)
 
 
-def test_what_a_newer_and_an_older_node_send_is_read(program, tmp_path):
+def test_patched_galera_sst_script_accepts_transfers_from_older_and_newer_mariadb(program, tmp_path):
     assert received(program, tmp_path, "mariadb_backup_galera_info").returncode == 32
     sst_patch.patch_sst_script()
     changed = program.read_text()
@@ -51,7 +51,7 @@ def test_what_a_newer_and_an_older_node_send_is_read(program, tmp_path):
 @pytest.mark.parametrize(
     "text", [OLDER.replace("xtrabackup", "mariadb_backup"), "INFO_FILE='xtrabackup_galera_info'\n"]
 )
-def test_another_program_stays_as_it_is(program, text):
+def test_galera_sst_script_of_a_newer_or_unknown_version_is_not_patched(program, text):
     program.write_text(text)
     sst_patch.patch_sst_script()
     assert program.read_text() == text

@@ -16,7 +16,7 @@ def note(tmp_path, monkeypatch):
     monkeypatch.setattr(unattended, "RETRY_INTERVAL_SECONDS", 0)
 
 
-def test_a_turn_that_never_comes_is_told_after_days(monkeypatch):
+def test_unattended_upgrades_that_are_postponed_for_days_are_reported_as_a_problem(monkeypatch):
     reasons = iter(("nodoha2 is away", "a run holds the lock", ""))
     monkeypatch.setattr(unattended, "_try_run_in_turn", lambda _values, _work: next(reasons))
     monkeypatch.setattr(postponed_upgrades.time, "time", lambda: 1000.0)
@@ -33,7 +33,7 @@ def test_a_turn_that_never_comes_is_told_after_days(monkeypatch):
     assert postponed_upgrades.read_postponement() is None
 
 
-def test_what_somebody_tried_once_is_not_told_for_ever():
+def test_record_of_a_postponed_upgrade_expires_if_no_further_attempt_is_made():
     postponed_upgrades.record_postponement("nodoha2 is away")
     assert postponed_upgrades.read_postponement()
     os.utime(postponed_upgrades.RECORD_FILE, (0, postponed_upgrades.RECORD_FILE.stat().st_mtime - 3 * DAY_SECONDS))
@@ -41,7 +41,7 @@ def test_what_somebody_tried_once_is_not_told_for_ever():
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"since": "x"}', "{"])
-def test_a_note_that_is_not_ours_says_nothing(text):
+def test_malformed_record_of_a_postponed_upgrade_is_ignored(text):
     postponed_upgrades.RECORD_FILE.parent.mkdir()
     postponed_upgrades.RECORD_FILE.write_text(text)
     assert postponed_upgrades.read_postponement() is None
