@@ -7,21 +7,16 @@ from webha.cluster.decisions import find_inventory_mismatches
 from webha.cluster.facts import Cluster
 from webha.galera import decisions, encryption
 from webha.galera import operations as galera
-from webha.galera.datadir import DATADIR
-from webha.galera.facts import (
-    GALERA_CONF_PATH,
-    LOADED_KEYS_DIGEST_PATH,
-    RUNNING_CONF_DIGEST_PATH,
-    SITE_CONF_PATH,
-    TLS_CA_PATH,
-    TLS_KEY_PAIR_PATH,
-    Galera,
-)
+from webha.galera.configuration import build_galera_file, build_service_files
+from webha.galera.facts import GALERA_CONF_PATH, TLS_CA_PATH, TLS_KEY_PAIR_PATH, Galera
 from webha.galera.key_files import build_galera_key_files
-from webha.galera.manifest import GALERA_OVERRIDE_PATH, MARIADB_DROP_IN, TRANSFER_ACCOUNT
+from webha.galera.manifest import GALERA_OVERRIDE_PATH, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
+<<<<<<< HEAD
 from webha.ground.render import render
 from webha.layers.lists import get_packages_by_layer
+=======
+>>>>>>> 4bf26b05 (Give Galera and machine errors a next step, and shorten two tasks)
 from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.releases import require_same_release
@@ -30,12 +25,12 @@ from webha.machine.resources import read_sizes
 from webha.run import context, survey
 from webha.secrets import keys
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
-from webha_node.backup.binlog import BINLOG_BASENAME
 
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_settings()
     names = [member.name for member in nodes]
+    addresses = {member.name: member.address for member in nodes}
     local_node = context.get_current_node(nodes)
     encrypted = data.galera_tls
     node_keys = (
@@ -53,9 +48,7 @@ if context.is_cluster_node():
                 members,
                 data.site.database,
                 cluster_name=data.galera_cluster_name,
-                addresses=None
-                if context.can_change_membership()
-                else {member.name: member.address for member in nodes},
+                addresses=None if context.can_change_membership() else addresses,
             )
             + (find_foreign_ca_problems(get_trusted_cas(members), node_keys.accepted) if node_keys else [])
         ),
@@ -82,51 +75,13 @@ if context.is_cluster_node():
     sizes = read_sizes(data, GALERA_CONF_PATH)
 
     transitional_configuration, configuration = (
-        machine.File(
-            GALERA_CONF_PATH,
-            render(
-                "galera/galera.cnf.j2",
-                node=local_node,
-                nodes=nodes,
-                cluster_name=data.galera_cluster_name,
-                bind_address=data.galera_bind_address or f"127.0.0.1,{local_node.address}",
-                sst_method=data.wsrep_sst_method,
-                applier_threads=data.wsrep_slave_threads,
-                binlog=BINLOG_BASENAME,
-                binlog_days=data.galera_binlog_days if data.galera_binlog else 0,
-                sizes=sizes,
-                provider_options=encryption.build_provider_options(
-                    mode, TLS_KEY_PAIR_PATH, TLS_CA_PATH, provider_options
-                ),
-                encryption=mode,
-                keys=TLS_KEY_PAIR_PATH,
-                authorities=TLS_CA_PATH,
-            ),
-        )
+        build_galera_file(mode, local_node, nodes, data, sizes=sizes, provider_options=provider_options)
         for mode in ("either", "on" if encrypted else "off")
     )
 
     validation.validate_config(name="Galera: MariaDB accepts its configuration", file=configuration, trial=MARIADB)
 
-    machine.managed_files(
-        name="Galera: systemd drop-in and site settings",
-        files=[
-            machine.File(SITE_CONF_PATH, render("galera/site.cnf.j2")),
-            machine.File(
-                MARIADB_DROP_IN,
-                render(
-                    "galera/mariadb.service.conf.j2",
-                    configuration=GALERA_CONF_PATH,
-                    started_with=RUNNING_CONF_DIGEST_PATH,
-                    data=DATADIR,
-                    keys=TLS_KEY_PAIR_PATH,
-                    authorities=TLS_CA_PATH,
-                    keys_taken=LOADED_KEYS_DIGEST_PATH,
-                    start_alone=GALERA_OVERRIDE_PATH,
-                ),
-            ),
-        ],
-    )
+    machine.managed_files(name="Galera: systemd drop-in and site settings", files=build_service_files())
 
     galera.configuration_file(
         name="Galera: configuration",

@@ -8,13 +8,16 @@ from webha.cluster.facts import Cluster
 from webha.firewall.state import find_ambiguous_networks
 from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
+<<<<<<< HEAD
 from webha.layers.lists import list_ports
 from webha.machine import clocks, state
 from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
+=======
+>>>>>>> 4bf26b05 (Give Galera and machine errors a next step, and shorten two tasks)
 from webha.machine.facts import Machine
-from webha.machine.releases import find_release_mismatch
+from webha.machine.preflight import check_machines
 from webha.machine.resources import NodeResources
-from webha.machine.vip_network import VipRoute, check_vip_network
+from webha.machine.vip_network import VipRoute
 from webha.replace import preflight
 from webha.replace.facts import ClusterMembership
 from webha.run import context, prefetch, summary, survey
@@ -42,6 +45,7 @@ if context.is_cluster_node():
     for ambiguity in find_ambiguous_networks({name: getattr(data, name) for name in source_settings}):
         summary.add_final_note(ambiguity)
 
+<<<<<<< HEAD
     def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
         routes = survey.query_all_nodes(VipRoute(), vip=data.active_address, interface=data.active_interface)
         network_problems, network_warnings = check_vip_network(routes, data)
@@ -61,8 +65,10 @@ if context.is_cluster_node():
             )
         )
 
+=======
+>>>>>>> 4bf26b05 (Give Galera and machine errors a next step, and shorten two tasks)
     survey.run_preflight_check(
-        check_machines,
+        lambda machines: check_machines(machines, addresses),
         Machine(),
         heading="these machines cannot become the cluster, nothing was changed:",
         vip=data.active_address,

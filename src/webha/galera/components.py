@@ -21,9 +21,9 @@ def describe_split_brain(members: GaleraNodeStates) -> str:
     )
     has_largest = _get_component_size(components[0]) > _get_component_size(components[1])
     others = sorted(name for component in components[1:] for name in component)
-    where = f"On {', '.join(others)}, the smaller side," if has_largest else "Decide whose data to keep; on the others,"
+    side = f"On {', '.join(others)}, the smaller side," if has_largest else "Decide whose data to keep; on the others,"
     return (
-        f"{len(components)} primary components: {listing}. Each accepts writes that the others never get. {where} one "
+        f"{len(components)} primary components: {listing}. Each accepts writes that the others never get. {side} one "
         f"node at a time: 'systemctl stop mariadb; rm {DATADIR}/grastate.dat; systemctl start mariadb'. "
         "It takes a full copy, and what was written only there since the split is lost (dump it first if you need it)"
     )

@@ -30,7 +30,9 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
     if unknown:
         message = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
         has_history = any(member.grastate and member.grastate.has_history for member in known.values())
-        return refuse(f"{message}. {describe_recovery_options(members)}" if has_history and not primary else message)
+        return refuse(
+            f"{message}. {describe_recovery_options(members) if has_history and not primary else 'Run tasks/status.py'}"
+        )
     if primary:
         return Verdict(Action.NOTHING, f"a primary component is on {', '.join(primary)}")
     running = sorted(name for name, member in known.items() if member.is_running)
@@ -73,7 +75,7 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
     """
     member = members[name]
     if member is None:
-        return refuse(f"cannot read the database state of {name}")
+        return refuse(f"cannot read the database state of {name}: run tasks/status.py")
     if member.is_synced:
         return Verdict(Action.NOTHING, f"{name} is Synced in a primary component of {member.cluster_size}")
     if message := describe_root_lockout(name, member):
@@ -131,7 +133,7 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     """
     member = members[name]
     if member is None:
-        return refuse(f"cannot read the database state of {name}")
+        return refuse(f"cannot read the database state of {name}: run tasks/status.py")
     if not member.needs_restart:
         return Verdict(Action.NOTHING, f"{name} runs the configuration on disk")
     if message := describe_root_lockout(name, member):
@@ -142,7 +144,7 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     if unsynced:
         return refuse(
             f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: "
-            "only one node may be down at a time"
+            "only one node may be down at a time. Run tasks/status.py"
         )
     if message := describe_split_brain(members):
         return refuse(message)
@@ -254,7 +256,10 @@ def _describe_foreign_data(
     ``is_first`` tells whether this is the first node of a new cluster. It is None if a cluster exists or has existed.
     """
     if member is None:
-        return "cannot read the state of its database (data directory, grastate.dat, systemd)"
+        return (
+            "cannot read the state of its database (data directory, grastate.dat, systemd): "
+            f"run 'systemctl status mariadb' there, and check {DATADIR}/grastate.dat"
+        )
     if member.elsewhere:
         return (
             f"mariadbd keeps its data in {', '.join(member.elsewhere)} (datadir in a file under /etc/mysql, or in its "
@@ -310,7 +315,7 @@ def describe_unmanaged_data(name: str, member: GaleraNodeState | None, managed_d
     ``managed_databases`` names the databases that are known to be managed even without the marker comment.
     """
     if member is None:
-        return [f"{name}: cannot read {DATADIR}"]
+        return [f"{name}: cannot read {DATADIR}: run 'ls -l {DATADIR}/' and 'systemctl status mariadb' there"]
     foreign = [
         *(database for database in member.unmanaged_databases if database not in managed_databases),
         *member.strangers,

@@ -24,8 +24,8 @@ def _describe_risky_variables(variables: Mapping[str, str]) -> Iterator[str]:
     if variables.get("log_bin", "OFF") != "OFF" and variables.get("sync_binlog", "1") != "1":
         yield (
             f"log_bin is ON and sync_binlog {variables['sync_binlog']}: nodes that crash one after the other lose "
-            "acknowledged writes: mariadb -e 'SET GLOBAL sync_binlog=1' there, and write it beside log_bin, "
-            "or take that out"
+            "acknowledged writes: mariadb -e 'SET GLOBAL sync_binlog=1' there, and add sync_binlog=1 to the file "
+            "under /etc/mysql that sets log_bin, or remove log_bin"
         )
     if variables.get("wsrep_on", "ON") != "ON":
         yield (

@@ -49,7 +49,7 @@ def reject_tls_options(configured: Mapping[str, str]) -> Mapping[str, str]:
     if conflicting := sorted(configured.keys() & build_provider_options("on", "", "", {}).keys()):
         raise ValueError(
             f"wsrep_provider_options sets {', '.join(conflicting)}: only galera_tls turns TLS on or off, "
-            "remove it there"
+            "so remove it from wsrep_provider_options"
         )
     return configured
 

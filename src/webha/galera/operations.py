@@ -131,7 +131,7 @@ def reload_tls_keys() -> Commands:
 
         reload_tls_keys()
     """
-    member = read_or_refuse(Galera, "cannot read the state of the database")
+    member = read_or_refuse(Galera, "cannot read the state of the database: run 'systemctl status mariadb' there")
     if member.keys is None or member.keys == member.keys_taken or member.tls_mode in (None, "off"):
         host.noop("mariadbd has read the keys on disk, or will when it starts")
     else:
@@ -153,7 +153,7 @@ def wait_for_start_or_stop(seconds: int = 1800) -> Commands:
 
         wait_for_start_or_stop(seconds=1800)
     """
-    member = read_or_refuse(Galera, "cannot read the state of the database")
+    member = read_or_refuse(Galera, "cannot read the state of the database: run 'systemctl status mariadb' there")
     if member.unit in ("activating", "deactivating"):
         yield shell.build_wait_command(
             "case $(systemctl show -p ActiveState --value mariadb) in activating|deactivating) false;; esac",
@@ -206,7 +206,9 @@ def account(account_name: str, grants: str) -> Commands:
     if member is None or not member.is_synced:
         raise shell.RefusedError(f"account {account_name}: this node is not a Synced member; run tasks/galera.py first")
     current_grants = read_or_refuse(
-        AccountGrants, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
+        AccountGrants,
+        f"account {account_name}: cannot read its grants from MariaDB: run 'journalctl -u mariadb' there",
+        account=account_name,
     )
     # Every account has USAGE, but SHOW GRANTS does not always list it.
     desired_grants = {grant.strip().upper() for grant in grants.split(",")} - {"USAGE"}

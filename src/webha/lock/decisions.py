@@ -98,7 +98,7 @@ def describe_lost_lock(run: LockHolder, name: str, lock_state: NodeLockState | N
     if lock_state is None:
         return f"{name}: cannot tell whether this run still holds the cluster's lock, so it stops here: run again"
     if lock_state.lock is None:
-        return f"{name}: somebody removed this run's lock, {LOCK_FILE}, so it stops here"
+        return f"{name}: somebody removed this run's lock, {LOCK_FILE}, so it stops here: run again"
     if lock_state.lock.run != run:
         return f"this run has lost the lock and stops here: {LockCopies(lock_state.lock, (name,)).describe_holder(now)}"
     return None

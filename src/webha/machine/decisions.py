@@ -82,7 +82,7 @@ def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded:
     remaining = f"{', '.join(older)} still to go" if older else "its last step is left"
     return [
         (
-            f"an upgrade to Debian {newest} is under way, {remaining}: finish it by tasks/upgrade.py --data "
+            f"an upgrade to Debian {newest} is under way, {remaining}: finish it with tasks/upgrade.py --data "
             f"release={newest}"
         )
     ]
@@ -178,8 +178,8 @@ def _find_node_problems(
         problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
     if machine.ram_mb < ram_mb:
         problems.append(
-            f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed (the document's first error: "
-            "MySQL ran out of memory): choose a larger flavor, or lower minimum_ram_mb"
+            f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed, or MariaDB may run out of memory: "
+            "choose a larger machine, or lower minimum_ram_mb"
         )
     if machine.disk_mb < data.minimum_disk_mb:
         problems.append(

@@ -46,7 +46,7 @@ def read_fingerprints(file: bytes) -> list[str]:
     """
     armour_match = _ARMOUR_PATTERN.fullmatch(file)
     if armour_match is None:
-        raise ValueError("it is not one block of an OpenPGP public key in text, and nothing else")
+        raise ValueError("the file must contain one ASCII-armoured OpenPGP public key block and nothing else")
     packets = _split_packets(_decode_armour(armour_match[1]))
     tags = {tag for tag, _ in packets}
     if (
@@ -54,7 +54,7 @@ def read_fingerprints(file: bytes) -> list[str]:
         or packets[0][0] != _KEY_TAG
         or tags - {_SIGNATURE_TAG, _KEY_TAG, _USER_ID_TAG, _SUBKEY_TAG, _USER_ATTRIBUTE_TAG}
     ):
-        raise ValueError("it holds something else than public keys")
+        raise ValueError("the file contains data other than OpenPGP public keys")
     return [_compute_fingerprint(body) for tag, body in packets if tag == _KEY_TAG]
 
 
@@ -72,7 +72,7 @@ def _split_packets(block: bytes) -> list[tuple[int, bytes]]:
     while offset < len(block):
         first_octet = block[offset]
         if not first_octet & 0x80:
-            raise ValueError("it holds something else than public keys")
+            raise ValueError("the file contains data other than OpenPGP public keys")
         try:
             tag, length, offset = (
                 _parse_new_format_header(block, offset + 1, first_octet)
@@ -80,9 +80,9 @@ def _split_packets(block: bytes) -> list[tuple[int, bytes]]:
                 else _parse_old_format_header(block, offset + 1, first_octet)
             )
         except IndexError as error:
-            raise ValueError("it ends in the middle of a key") from error
+            raise ValueError("the file ends in the middle of a key") from error
         if offset + length > len(block):
-            raise ValueError("it ends in the middle of a key")
+            raise ValueError("the file ends in the middle of a key")
         packets.append((tag, block[offset : offset + length]))
         offset += length
     return packets
@@ -114,4 +114,6 @@ def _compute_fingerprint(body: bytes) -> str:
         return digest.hexdigest().upper()
     if version == _VERSION_6:
         return sha256(b"\x9b" + len(body).to_bytes(4, "big") + body).hexdigest().upper()
-    raise ValueError(f"a key of version {version} and {len(body)} bytes is in it, only 4 and 6 are known")
+    raise ValueError(
+        f"the file contains a key of version {version} and {len(body)} bytes; only versions 4 and 6 are supported"
+    )

@@ -30,6 +30,7 @@ from webha_node.launcher import BYTECODE_CACHE_DIR
 Commands = Generator[StringCommand, None, None]
 # Reloads systemd, unless it reports that the unit $1 is unchanged on disk.
 RELOAD_IF_STALE_SCRIPT = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
+_CHECK_FILES_ADVICE = "check with 'ls -ld' there that each path is a regular file or absent"
 
 
 @dataclass(frozen=True)
@@ -125,7 +126,7 @@ def managed_files(files: Iterable[File]) -> Commands:
     desired = list(files)
     states = read_or_refuse(
         Files,
-        "cannot read the state of " + ", ".join(file.path for file in desired),
+        f"cannot read the state of {', '.join(file.path for file in desired)}: {_CHECK_FILES_ADVICE}",
         paths=tuple(file.path for file in desired),
     )
     outdated = [file for file in desired if file.needs_update(states[file.path])]
@@ -160,7 +161,9 @@ def remove_managed_files(paths: Iterable[str]) -> Commands:
         remove_managed_files(paths=["/etc/sysctl.d/webha.conf"])
     """
     all_paths = to_tuple(paths)
-    states = read_or_refuse(Files, "cannot read the state of " + ", ".join(all_paths), paths=all_paths)
+    states = read_or_refuse(
+        Files, f"cannot read the state of {', '.join(all_paths)}: {_CHECK_FILES_ADVICE}", paths=all_paths
+    )
     if present := [path for path, file_state in states.items() if file_state.exists and file_state.ours]:
         yield shell.build_command("rm", "-f", "--", *present)
         if any(path.startswith(f"{UNIT_DIR}/") for path in present):
@@ -187,7 +190,9 @@ def packages(names: str | Iterable[str]) -> Commands:
         packages(names=["corosync", "pacemaker"])
     """
     desired = to_tuple(names)
-    state = read_or_refuse(Packages, "cannot read from dpkg which packages are installed", names=desired)
+    state = read_or_refuse(
+        Packages, "cannot read from dpkg which packages are installed: run 'dpkg --audit' there", names=desired
+    )
     missing = [name for name in desired if name not in state.installed]
     if not missing and not state.interrupted and not state.start_blocked:
         host.noop("installed: " + " ".join(desired))
@@ -225,7 +230,7 @@ def unit(
     """
     states = host.get_fact(Units, names=(unit, *to_tuple(starts)))
     if not states:
-        raise shell.RefusedError(f"cannot read the state of {unit} from systemd")
+        raise shell.RefusedError(f"cannot read the state of {unit} from systemd: run 'systemctl status {unit}' there")
     state = next(iter(states.values()))
     if is_masked(state.enabled) and wish:
         host.noop(f"{unit} is masked by an administrator")
@@ -311,7 +316,7 @@ def remove_obsolete_programs(known: Iterable[str]) -> Commands:
             known=["/usr/local/lib/webha/node.pyz", "/etc/systemd/system/webha-watch.service"],
         )
     """
-    installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}")
+    installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}: run 'ls -l' on both there")
     current_paths = set(to_tuple(known))
     units = [
         path.rpartition("/")[2] for path in installed if path.startswith(f"{UNIT_DIR}/") and path not in current_paths

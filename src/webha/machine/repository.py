@@ -18,7 +18,7 @@ def _describe_key_problem(file: bytes, fingerprint: str | None) -> str:
     try:
         actual = sorted(set(openpgp.read_fingerprints(file)))
     except ValueError as error:
-        return f"{error}: take it from the repository's owner again"
+        return f"{error}: download the repository's signing key again"
     if fingerprint is None:
         return (
             f"its fingerprint is {', '.join(actual)}: compare it with the one that the repository's owner publishes, "
@@ -64,7 +64,11 @@ def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: st
     keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.convert_to_armour(path.read_bytes()))
     stanza = f"Types: deb\nURIs: {uri}\nSuites: {suite}\nComponents: main\nSigned-By: {keyring.path}\n"
     source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {MANAGED_HEADER}.\n{stanza}")
-    states = read_or_refuse(Files, "cannot read the state of the apt sources", paths=(keyring.path, source.path))
+    states = read_or_refuse(
+        Files,
+        f"cannot read the state of the apt sources: run 'ls -ld {keyring.path} {source.path}' there",
+        paths=(keyring.path, source.path),
+    )
     source_state = states[source.path]
     # A file with only the stanza also counts as managed, because versions up to 0.2 wrote it without the header.
     if source_state.exists and not source_state.ours and source_state.sha256 != sha256(stanza.encode()).hexdigest():

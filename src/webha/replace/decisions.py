@@ -50,7 +50,7 @@ def find_node_change_problems(
         for node, membership in memberships.items()
         if membership is None or None in (membership.galera, membership.cluster, membership.gluster)
     ]:
-        return [f"{node}: cannot read its state" for node in unreadable]
+        return [f"{node}: cannot read its state: run tasks/status.py" for node in unreadable]
     reported = {node: membership for node, membership in memberships.items() if membership is not None}
     others = {node: membership for node, membership in reported.items() if node not in new_nodes}
     departing = find_departing_nodes(nodes, others)
@@ -229,7 +229,7 @@ def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membershi
     return [
         (
             f"{len(online)} members are no majority of the inventory's {len(nodes)} nodes, "
-            "and the site would stop until the new ones are in: take in fewer at a time"
+            "and the site would stop until the new nodes have joined: add fewer nodes at a time"
         )
     ]
 

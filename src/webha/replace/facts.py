@@ -53,10 +53,10 @@ class ClusterMembership(ParallelProbe[Membership]):
                 "serves": f"pgrep -f '^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)} '",
                 # With -b, every request is broadcast, so that a second machine with the address receives it too
                 # (arping(8)).
-                "answering": f"for one in {' '.join(map(quote, addresses))}; do "
-                "dev=$(ip -4 route get $one | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); "
-                'arping -b -c 3 -w 3 -I "$dev" $one | sed -n "s/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/$one '
-                '\\1/p"; done | sort -u',
+                "answering": f"for address in {' '.join(map(quote, addresses))}; do "
+                "dev=$(ip -4 route get $address | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'); "
+                'arping -b -c 3 -w 3 -I "$dev" $address | '
+                'sed -n "s/^Unicast reply .*\\[\\([0-9A-Fa-f:]*\\)\\].*/$address \\1/p"; done | sort -u',
                 "vip": f"ip -4 -o address show to {quote(vip)}/32",
             },
             QUERY_TIMEOUT_SECONDS,

@@ -73,7 +73,7 @@ def parse_job_result(name: str, lines: Sequence[str]) -> str:
     if last.startswith(FAILED_PREFIX):
         raise PyinfraError(f"{name}: {last.removeprefix(FAILED_PREFIX)}")
     if last.partition(" ")[0] != DONE_PREFIX:
-        last_output = " ".join(lines[-3:]) or "it was ended from outside"
+        last_output = " ".join(lines[-3:]) or "another process stopped it"
         raise PyinfraError(f"{name}: the work did not come to its end: {last_output} (journalctl -u {JOB_UNIT})")
     return last.removeprefix(DONE_PREFIX).strip()
 
@@ -148,7 +148,7 @@ def _poll_job(nodes: NodeRunner, name: str) -> tuple[bool, list[str]]:
             return answers["state"].text.strip() not in ("inactive", "failed", ""), answers["said"].lines
         if time.monotonic() > deadline:
             raise PyinfraError(
-                f"{name} does not answer for {NO_RESPONSE_TIMEOUT_SECONDS:.0f} s; what was begun there goes on: "
+                f"{name} has not answered for {NO_RESPONSE_TIMEOUT_SECONDS:.0f} s; its maintenance job keeps running: "
                 "run this again"
             )
         _reconnect_host(host)

@@ -38,9 +38,9 @@ def parse_target_release(release_option: object, reboot: object = None) -> str:
     codename = next((name for name in PREVIOUS_RELEASE if requested in (name, str(VERSION_BY_CODENAME[name]))), None)
     if codename is None:
         supported = ", ".join(f"{name} (Debian {VERSION_BY_CODENAME[name]})" for name in PREVIOUS_RELEASE)
-        raise ValueError(f"release={requested}: there is a way to {supported} only")
+        raise ValueError(f"release={requested}: only an upgrade to {supported} is supported")
     if reboot is False:
-        raise ValueError("reboot=False does not go with release: each machine starts anew into the new Debian")
+        raise ValueError("reboot=False cannot be combined with release: each node must reboot into the new Debian")
     return codename
 
 
@@ -59,7 +59,10 @@ def decide_release_upgrade(
     """
     readable = {name: state for name, state in nodes.items() if state is not None}
     if unknown := [name for name in nodes if name not in readable]:
-        return refuse(f"{', '.join(unknown)}: cannot tell what it runs: apt-get update there, or deploy first")
+        return refuse(
+            f"{', '.join(unknown)}: cannot read its Debian release and package state: "
+            "run 'apt-get update' there to see why, or deploy first"
+        )
     begun = any(state.begun for state in readable.values())
     older = {name: state for name, state in readable.items() if state.release != to}
     if not older and not begun:
@@ -80,13 +83,13 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
         return [
             (
                 f"{name} runs {state.release or 'an unknown release'}: only Debian "
-                f"{VERSION_BY_CODENAME[PREVIOUS_RELEASE[to]]} goes to {VERSION_BY_CODENAME[to]}"
+                f"{VERSION_BY_CODENAME[PREVIOUS_RELEASE[to]]} can be upgraded to {VERSION_BY_CODENAME[to]}"
             )
         ]
     problems = []
     # On resume, packages may be downloaded already; apt checks the space
     if state.free < MIN_FREE_DISK_MB and not begun:
-        problems.append(f"{name} has {state.free} MB of free disk, {MIN_FREE_DISK_MB} MB are needed")
+        problems.append(f"{name} has {state.free} MB of free disk, {MIN_FREE_DISK_MB} MB are needed: free some")
     if state.boot < MIN_FREE_BOOT_MB and not begun:
         problems.append(
             f"{name} has {state.boot} MB free on /boot, {MIN_FREE_BOOT_MB} MB are needed for the next kernel: "

@@ -101,4 +101,7 @@ def run_on_nodes_in_order(
 
 
 def _describe_unreadable_node(name: str) -> str:
-    return f"{name}: cannot tell what there is to upgrade or to restart: apt-get update there, or deploy first"
+    return (
+        f"{name}: cannot tell what there is to upgrade or to restart: "
+        "run 'apt-get update' there to see why, or deploy first"
+    )

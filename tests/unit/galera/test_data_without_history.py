@@ -35,7 +35,7 @@ def of(*members):
         of(MARKED, CUT, BARE),
     ],
 )
-def test_where_several_nodes_hold_ours_and_none_a_history_nothing_is_bootstrapped(members):
+def test_galera_bootstrap_is_refused_if_several_nodes_have_site_data_but_no_cluster_history(members):
     verdict = decide_bootstrap(members)
     assert verdict.action == "refuse"
     assert find_deploy_blockers(members) == [verdict.reason]
@@ -46,19 +46,19 @@ def test_where_several_nodes_hold_ours_and_none_a_history_nothing_is_bootstrappe
     assert "'rm -f /var/lib/mysql/grastate.dat; galera_new_cluster', then run this again" in verdict.reason
 
 
-def test_a_copy_that_was_cut_off_is_said_beside_its_node():
+def test_galera_bootstrap_refusal_marks_the_node_with_an_interrupted_state_transfer():
     assert "b (drupal, a copy that was cut off)" in decide_bootstrap(of(MARKED, CUT, BARE)).reason
 
 
 @pytest.mark.parametrize("others", [(BARE, BARE), (stopped(Grastate(NO_HISTORY_UUID, -1, False)), BARE)])
 @pytest.mark.parametrize("first", [MARKED, ZERO])
-def test_the_first_alone_brings_its_databases_to_machines_that_hold_none(first, others):
+def test_galera_is_bootstrapped_if_only_the_first_node_has_databases(first, others):
     members = of(first, *others)
     assert decide_bootstrap(members).action == "bootstrap"
     assert find_deploy_blockers(members, "drupal") == []
 
 
-def test_another_node_alone_is_not_copied_over_by_an_empty_first():
+def test_galera_bootstrap_is_refused_if_the_first_node_would_overwrite_another_nodes_database():
     for members in (of(BARE, MARKED, BARE), of(stopped(databases=("old",)), MARKED, BARE)):
         reason = decide_bootstrap(members).reason
         assert decide_bootstrap(members).action == "refuse"
@@ -66,13 +66,13 @@ def test_another_node_alone_is_not_copied_over_by_an_empty_first():
         assert find_deploy_blockers(members) == [reason]
 
 
-def test_copies_that_were_cut_off_make_no_cluster():
+def test_galera_bootstrap_advises_a_restore_if_only_incomplete_database_copies_exist():
     for members in (of(CUT, BARE, BARE), of(CUT, CUT, BARE)):
         assert "none of them is complete. Restore a backup" in decide_bootstrap(members).reason
         assert "galera_new_cluster" not in decide_bootstrap(members).reason
 
 
-def test_without_our_configuration_the_way_is_the_inventorys_order():
+def test_deploy_advises_listing_the_node_with_the_database_first_if_galera_is_not_configured():
     bare = replace(MARKED, configured=None)
     (said,) = find_deploy_blockers(of(bare, bare, BARE))
     assert (
@@ -84,7 +84,7 @@ def test_without_our_configuration_the_way_is_the_inventorys_order():
     assert "Put b first in inventory.py, then run this again" in said
 
 
-def test_the_sites_database_of_before_the_mark_counts_and_is_not_told_to_be_dropped():
+def test_site_database_without_the_marker_comment_blocks_the_deploy_with_no_advice_to_drop_it():
     (said,) = find_deploy_blockers(of(UNMARKED, UNMARKED, UNMARKED), "drupal")
     assert "a (drupal); b (drupal); c (drupal)" in said
     assert "drop" not in said
@@ -93,7 +93,7 @@ def test_the_sites_database_of_before_the_mark_counts_and_is_not_told_to_be_drop
     )
 
 
-def test_one_that_starts_may_be_primary_when_its_turn_comes():
+def test_starting_mariadb_without_cluster_history_passes_preflight_but_blocks_the_bootstrap():
     members = of(replace(MARKED, unit="activating"), MARKED, MARKED)
     assert find_deploy_blockers(members) == []
     verdict = decide_bootstrap(members)
@@ -102,13 +102,13 @@ def test_one_that_starts_may_be_primary_when_its_turn_comes():
     assert "Cannot tell which node has the newest data" in verdict.reason
 
 
-def test_who_never_was_a_member_and_runs_is_stopped_first():
+def test_galera_recovery_advice_is_to_stop_mariadb_if_no_node_was_ever_a_member():
     assert "No node was ever in a cluster: stop MariaDB where it runs" in describe_recovery_options(
         of(replace(BARE, unit="active"), BARE, BARE)
     )
 
 
-def test_beside_a_history_a_node_without_one_is_compared_by_hand_and_not_called_behind():
+def test_galera_recovery_advice_asks_for_a_manual_comparison_if_a_node_lacks_grastate():
     words = describe_recovery_options(of(stopped(Grastate(OURS, 12, True)), MARKED, BARE))
     assert "No grastate.dat records the position of b, so webha-galera-keeper leaves the decision to you" in words
     assert "was the last to stop" not in words
@@ -117,7 +117,7 @@ def test_beside_a_history_a_node_without_one_is_compared_by_hand_and_not_called_
     assert "(on b 'rm -f /var/lib/mysql/grastate.dat; galera_new_cluster')" in words
 
 
-def test_a_join_says_what_it_copies_over():
+def test_galera_join_reports_the_databases_that_the_full_copy_replaces():
     assert decide_join("c", of(synced(), synced(), MARKED)).reason == (
         "c can join a, b, with a full copy that replaces its own databases of unknown age (drupal)"
     )
@@ -153,7 +153,7 @@ MEMBERS = st.tuples(*[st.one_of(STOPPED, st.just(BARE), st.just(MARKED), st.none
 
 
 @given(MEMBERS)
-def test_no_bootstrap_is_followed_by_a_copy_over_databases_of_ours(found):
+def test_galera_bootstrap_never_leads_to_overwriting_another_nodes_managed_databases(found):
     """Whatever the three hold while none is primary."""
     members = of(*found)
     verdict = decide_bootstrap(members)
@@ -171,7 +171,7 @@ def test_no_bootstrap_is_followed_by_a_copy_over_databases_of_ours(found):
 
 
 @given(MEMBERS)
-def test_what_the_bootstrap_refuses_for_its_age_was_refused_before_anything_changed(found):
+def test_preflight_check_also_catches_every_bootstrap_refusal_for_databases_of_unknown_age(found):
     members = of(*found)
     verdict = decide_bootstrap(members)
     if "of unknown age" in verdict.reason and not any(one and one.unit == "activating" for one in found):

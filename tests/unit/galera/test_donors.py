@@ -3,7 +3,7 @@ from webha.galera.decisions import choose_sst_donors
 from .test_galera import BARE, of, stopped, synced
 
 
-def test_what_a_node_lacks_comes_from_a_member_without_the_virtual_ip():
+def test_state_transfer_donor_is_a_synced_node_without_the_virtual_ip():
     members = of(synced(), synced(), BARE)
     assert choose_sst_donors("c", members, ["a"]) == "b,"
     assert choose_sst_donors("c", members, []) == "", "nobody has it yet"

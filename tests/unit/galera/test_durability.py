@@ -32,7 +32,7 @@ def of(*members):
         {"log_bin": "ON", "sync_binlog": "1"},
     ],
 )
-def test_what_the_argument_does_not_need_is_not_said(said):
+def test_mariadb_settings_that_cannot_lose_writes_cause_no_warning(said):
     assert find_durability_problems(of(runs(**said), BARE, None)) == []
 
 
@@ -47,13 +47,13 @@ def test_what_the_argument_does_not_need_is_not_said(said):
         ({"wsrep_osu_method": "RSU"}, ("not altered on the other nodes", "'SET GLOBAL wsrep_OSU_method=TOI'")),
     ],
 )
-def test_what_loses_writes_is_said_with_the_statement_that_ends_it(said, words):
+def test_mariadb_setting_that_can_lose_writes_is_reported_with_the_sql_that_fixes_it(said, words):
     (line,) = find_durability_problems(of(synced(), runs(**said), synced()))
     assert line.startswith("nodoha2: ")
     assert [word for word in words if word not in line] == []
 
 
-def test_a_deploy_says_it_at_its_end_and_is_not_refused(monkeypatch):
+def test_unsafe_mariadb_setting_is_a_final_note_and_does_not_stop_the_deploy(monkeypatch):
     said = []
     monkeypatch.setattr(summary, "add_final_note", said.append)
     done = perform(galera.assert_synced, NAMES, peers=of(synced(), runs(wsrep_on="OFF"), synced()))
@@ -61,7 +61,7 @@ def test_a_deploy_says_it_at_its_end_and_is_not_refused(monkeypatch):
     assert said == find_durability_problems({"nodoha2": runs(wsrep_on="OFF")})
 
 
-def test_every_variable_of_a_rule_is_asked_for():
+def test_galera_fact_queries_every_variable_that_the_durability_check_needs():
     asked = {name.lower() for name in _QUERIED_VARIABLES.split()}
     needed = {"innodb_flush_log_at_trx_commit", "log_bin", "sync_binlog", "wsrep_on", "wsrep_osu_method"}
     assert needed <= asked

@@ -37,7 +37,7 @@ def of(*modes):
 
 
 @pytest.mark.parametrize("mode", SAID)
-def test_a_member_says_how_it_speaks(mode):
+def test_galera_tls_mode_is_read_from_the_provider_options(mode):
     assert speaks(mode).tls_mode == mode
     assert synced().tls_mode is None
 
@@ -60,11 +60,11 @@ def test_a_member_says_how_it_speaks(mode):
         (of("off", "off", "off"), False, "off"),
     ],
 )
-def test_nobody_is_alone_on_the_way(members, wished, mode):
+def test_next_galera_tls_mode_accepts_both_while_a_node_accepts_only_the_old_mode(members, wished, mode):
     assert choose_next_tls_mode(members, encrypted=wished) == mode
 
 
-def test_both_kinds_are_never_together_without_the_one_that_speaks_both():
+def test_galera_nodes_can_reach_each_other_at_every_step_of_switching_tls_on_or_off():
     """From any state of three running members, whoever restarts next with what the configuration then says can speak
     to all others.
     """
@@ -79,7 +79,7 @@ def test_both_kinds_are_never_together_without_the_one_that_speaks_both():
         assert state == ["on" if wished else "off"] * 3
 
 
-def test_while_both_kinds_are_taken_nobody_is_suspected_soon():
+def test_galera_timeouts_are_relaxed_during_a_tls_switch_and_manual_tls_options_are_rejected():
     fast = {"evs.suspect_timeout": "PT2S", "gcache.size": "256M"}
     assert build_provider_options("off", "/k", "/a", fast) == fast
     assert build_provider_options("on", "/k", "/a", fast)["evs.suspect_timeout"] == "PT2S"
@@ -93,7 +93,7 @@ def test_while_both_kinds_are_taken_nobody_is_suspected_soon():
         reject_tls_options({"socket.ssl": "no", "socket.ssl_cipher": "AES"})
 
 
-def test_the_status_names_who_does_not_speak_as_is_wished():
+def test_status_names_nodes_whose_tls_mode_differs_from_the_galera_tls_setting():
     assert find_tls_mismatches(of("on", "on", "on"), encrypted=True) == []
     assert find_tls_mismatches(of(None, BARE, "on"), encrypted=True) == []
     (words,) = find_tls_mismatches(of("on", "either", "on"), encrypted=True)
@@ -114,7 +114,7 @@ def configured(*modes, tls=True):
     )
 
 
-def test_a_cluster_in_clear_is_made_patient_and_given_the_configuration_of_both_kinds():
+def test_enabling_galera_tls_first_relaxes_timeouts_and_writes_the_transitional_configuration():
     patient, place = configured("off", "off", "off").texts
     assert "wsrep_provider_evs_suspect_timeout=5" in patient
     assert "evs.suspect_timeout=PT5S" in patient
@@ -124,7 +124,7 @@ def test_a_cluster_in_clear_is_made_patient_and_given_the_configuration_of_both_
     assert "wsrep_provider" not in only, "this one is patient already"
 
 
-def test_others_are_given_the_wished_one_at_once():
+def test_final_galera_configuration_is_written_at_once_if_no_node_is_plaintext_only():
     for modes in ((BARE, BARE, BARE), ("on", "on", "on"), ("either",) * 3):
         assert configured(*modes).stdin.strip() == "d2lzaGVk"  # wished
 
@@ -139,7 +139,7 @@ def test_others_are_given_the_wished_one_at_once():
         ("on", None, None, True),
     ],
 )
-def test_new_keys_are_read_by_who_runs_in_tls(mode, keys, taken, idle):
+def test_mariadb_reloads_changed_tls_keys_only_if_it_runs_with_tls(mode, keys, taken, idle):
     done = perform(galera.reload_tls_keys, facts={Galera: speaks(mode, keys=keys, keys_taken=taken)})
     assert done.idle == idle
     assert idle or "socket_ssl_reload" in done.text

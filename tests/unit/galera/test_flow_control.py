@@ -28,13 +28,13 @@ SEARCHES = {"webha_searched": "556.814 UPDATE old_log SET"}
         ({"webha_locked": ""}, ("a table lock stalls", "an idle connection")),
     ],
 )
-def test_the_node_that_the_others_wait_for_is_named(status, words):
+def test_galera_flow_control_check_names_the_node_that_delays_writes(status, words):
     lines = describe_slow_nodes({"a": GaleraNodeState(installed=True, unit="active", status=status), "b": None})
     assert len(lines) == bool(words)
     assert all(line.startswith("a: ") and one in line for line in lines for one in words)
 
 
-def test_a_long_schema_change_is_named_once_instead_of_the_nodes_that_wait():
+def test_long_schema_change_is_reported_once_instead_of_once_per_waiting_node():
     status = WAITS | {"webha_altered": "7 ALTER TABLE\\norders ADD ", "webha_locked": ""}
     (line,) = describe_slow_nodes(dict.fromkeys("abc", GaleraNodeState(installed=True, unit="active", status=status)))
     assert line.startswith('"ALTER TABLE orders ADD …" has been running for 7 s, and all writes wait')

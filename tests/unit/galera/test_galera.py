@@ -53,7 +53,7 @@ def grastate(uuid=OURS, seqno="-1", safe="0"):
         (grastate(safe=""), Grastate(OURS, -1, False)),
     ],
 )
-def test_grastate_is_read(text, state):
+def test_grastate_parser_reads_uuid_seqno_and_safe_to_bootstrap(text, state):
     assert parse_grastate(text) == state
 
 
@@ -70,24 +70,24 @@ def test_grastate_is_read(text, state):
         grastate()[:40],
     ],
 )
-def test_a_damaged_grastate_is_an_error_and_no_bare_directory(text):
+def test_grastate_parser_raises_an_error_for_a_damaged_file(text):
     with pytest.raises(ProbeError, match=r"grastate\.dat is damaged"):
         parse_grastate(text)
 
 
 @pytest.mark.parametrize(("uuid", "history"), [(NO_HISTORY_UUID, False), (OURS, True)])
-def test_the_zero_uuid_is_no_history(uuid, history):
+def test_grastate_with_the_zero_uuid_counts_as_having_no_cluster_history(uuid, history):
     assert parse_grastate(grastate(uuid)).has_history is history
 
 
-def test_status_is_read_by_lower_case_name_and_empty_values_stay():
+def test_wsrep_status_parser_lowercases_names_and_keeps_empty_values():
     assert parse_status("WSREP_ready\tON\nwsrep_evs_delayed\t\n\n") == {"wsrep_ready": "ON", "wsrep_evs_delayed": ""}
 
 
 @pytest.mark.parametrize(
     "change", [{"cluster": "non-Primary"}, {"comment": "Donor/Desynced"}, {"ready": "OFF"}, {"connected": "OFF"}]
 )
-def test_active_is_not_synced(change):
+def test_running_mariadb_counts_as_synced_only_if_primary_ready_and_connected(change):
     member = synced(**change)
     assert member.is_running
     assert not member.is_synced
@@ -104,32 +104,32 @@ def test_active_is_not_synced(change):
         ("failed", False),
     ],
 )
-def test_a_starting_or_stopping_daemon_runs(unit, runs):
+def test_mariadb_counts_as_running_while_its_unit_starts_or_stops(unit, runs):
     assert GaleraNodeState(True, unit).is_running is runs
 
 
-def test_three_bare_nodes_are_bootstrapped():
+def test_galera_is_bootstrapped_on_three_freshly_installed_nodes():
     assert decide_bootstrap(of(BARE, BARE, BARE)).action == "bootstrap"
 
 
 @pytest.mark.parametrize(
     "member", [stopped(Grastate(NO_HISTORY_UUID, -1, False)), stopped(databases=("old",)), stopped(unit="failed")]
 )
-def test_nodes_without_a_clusters_history_are_bootstrapped(member):
+def test_galera_is_bootstrapped_if_no_node_has_a_cluster_history(member):
     assert decide_bootstrap(of(member, BARE, BARE)).action == "bootstrap"
 
 
 @pytest.mark.parametrize(
     "others", [(BARE, BARE), (synced(), synced()), (WAS_MEMBER, BARE)], ids=["bare", "primary", "stopped"]
 )
-def test_a_node_that_did_not_answer_is_unknown_and_nothing_is_bootstrapped(others):
+def test_galera_bootstrap_is_refused_if_a_node_does_not_answer(others):
     verdict = decide_bootstrap(of(others[0], None, others[1]))
     assert verdict.action == "refuse"
     assert "cannot read the database state of b" in verdict.reason
 
 
 @pytest.mark.parametrize("others", [(BARE, BARE), (WAS_MEMBER, BARE), (stopped(unit="activating"), BARE)])
-def test_where_a_primary_component_lives_nothing_is_bootstrapped(others):
+def test_galera_is_not_bootstrapped_if_a_primary_component_exists(others):
     verdict = decide_bootstrap(of(others[0], synced(), others[1]))
     assert verdict.action == "nothing"
     assert "is on b" in verdict.reason
@@ -138,7 +138,7 @@ def test_where_a_primary_component_lives_nothing_is_bootstrapped(others):
 @pytest.mark.parametrize(
     "member", [synced(cluster="non-Primary"), stopped(unit="activating"), GaleraNodeState(True, "active")]
 )
-def test_a_daemon_that_runs_without_a_primary_component_stops_the_bootstrap(member):
+def test_galera_bootstrap_is_refused_while_mariadb_runs_without_a_primary_component(member):
     verdict = decide_bootstrap(of(BARE, BARE, member))
     assert verdict.action == "refuse"
     assert "runs on c without a primary component" in verdict.reason
@@ -146,7 +146,7 @@ def test_a_daemon_that_runs_without_a_primary_component_stops_the_bootstrap(memb
 
 @pytest.mark.parametrize("seqno", [-1, 0, 1424])
 @pytest.mark.parametrize("where", NAMES)
-def test_a_clusters_history_on_any_node_stops_the_bootstrap(where, seqno):
+def test_galera_bootstrap_is_refused_if_any_node_has_a_cluster_history(where, seqno):
     members = of(BARE, BARE, BARE) | {where: stopped(Grastate(OURS, seqno, False))}
     verdict = decide_bootstrap(members)
     assert verdict.action == "refuse"
@@ -154,18 +154,18 @@ def test_a_clusters_history_on_any_node_stops_the_bootstrap(where, seqno):
     assert "galera_recovery" in verdict.reason
 
 
-def test_after_a_clean_stop_the_last_node_to_stop_is_named():
+def test_galera_bootstrap_refusal_names_the_last_node_to_stop_after_a_clean_shutdown():
     verdict = decide_bootstrap(of(WAS_MEMBER, stopped(Grastate(OURS, 14, True)), WAS_MEMBER))
     assert verdict.action == "refuse"
     assert "b was the last to stop: run 'galera_new_cluster' there" in verdict.reason
 
 
-def test_two_nodes_that_both_claim_to_be_last_are_not_believed():
+def test_galera_recovery_is_advised_if_two_nodes_are_marked_safe_to_bootstrap():
     safe = stopped(Grastate(OURS, 14, True))
     assert "galera_recovery" in decide_bootstrap(of(safe, safe, WAS_MEMBER)).reason
 
 
-def test_a_bare_node_joins_the_primary_nodes():
+def test_freshly_installed_node_may_join_the_galera_primary_component():
     verdict = decide_join("c", of(synced(), synced(), BARE))
     assert verdict.action == "join"
     assert "a, b" in verdict.reason
@@ -181,35 +181,35 @@ def test_a_bare_node_joins_the_primary_nodes():
         synced(comment="Joined"),
     ],
 )
-def test_a_member_that_stopped_or_is_on_its_way_joins(member):
+def test_stopped_or_still_starting_galera_member_may_join_the_cluster(member):
     assert decide_join("b", of(synced(), member, BARE)).action == "join"
 
 
-def test_a_synced_member_has_nothing_to_join():
+def test_galera_join_is_skipped_for_a_synced_node():
     assert decide_join("b", of(None, synced(size=1), None)).action == "nothing"
 
 
-def test_an_unknown_node_does_not_join():
+def test_galera_join_is_refused_for_a_node_whose_state_is_unknown():
     assert decide_join("b", of(synced(), None, synced())).action == "refuse"
 
 
 @pytest.mark.parametrize(
     "others", [(BARE, BARE), (None, None), (synced(cluster="non-Primary"), BARE), (WAS_MEMBER, None)]
 )
-def test_without_a_primary_component_there_is_nothing_to_join(others):
+def test_galera_join_is_refused_without_a_primary_component(others):
     verdict = decide_join("b", of(others[0], BARE, others[1]))
     assert verdict.action == "refuse"
     assert "nothing to join" in verdict.reason
 
 
-def test_two_clusters_are_not_chosen_between():
+def test_galera_join_is_refused_if_the_primary_nodes_belong_to_different_clusters():
     verdict = decide_join("c", of(synced(), synced(uuid=OTHER), BARE))
     assert verdict.action == "refuse"
     assert OURS in verdict.reason
     assert OTHER in verdict.reason
 
 
-def test_a_node_with_another_clusters_history_keeps_its_data():
+def test_galera_join_is_refused_for_a_node_with_data_of_another_cluster():
     verdict = decide_join("c", of(synced(), synced(), stopped(Grastate(OTHER, 7, False), ("shop",))))
     assert verdict.action == "refuse"
     assert OTHER in verdict.reason
@@ -217,7 +217,7 @@ def test_a_node_with_another_clusters_history_keeps_its_data():
 
 
 @pytest.mark.parametrize("state", [None, Grastate(NO_HISTORY_UUID, -1, False)])
-def test_a_node_with_databases_that_was_never_a_member_keeps_them(state):
+def test_galera_join_is_refused_if_it_would_erase_a_new_nodes_own_databases(state):
     verdict = decide_join("c", of(synced(), synced(), stopped(state, ("blog", "shop"))))
     assert verdict.action == "refuse"
     assert "blog, shop" in verdict.reason
@@ -228,27 +228,27 @@ def stale(running="old"):
 
 
 @pytest.mark.parametrize("running", ["old", None])
-def test_a_stale_member_restarts_while_all_others_are_synced(running):
+def test_mariadb_with_an_outdated_configuration_restarts_if_all_other_nodes_are_synced(running):
     assert decide_restart("b", of(synced(), stale(running), synced())).action == "restart"
 
 
 @pytest.mark.parametrize("other", [None, BARE, synced(comment="Donor/Desynced"), synced(cluster="non-Primary")])
-def test_never_two_down_at_once(other):
+def test_mariadb_restart_is_refused_while_another_node_is_not_synced(other):
     verdict = decide_restart("b", of(synced(), stale(), other))
     assert verdict.action == "refuse"
     assert "c is not Synced" in verdict.reason
 
 
 @pytest.mark.parametrize("member", [synced(), stopped()])
-def test_what_runs_its_configuration_or_does_not_run_needs_no_restart(member):
+def test_mariadb_needs_no_restart_if_it_is_stopped_or_runs_the_current_configuration(member):
     assert decide_restart("b", of(None, member, BARE)).action == "nothing"
 
 
-def test_an_unknown_node_is_not_restarted():
+def test_mariadb_restart_is_refused_on_a_node_whose_state_is_unknown():
     assert decide_restart("b", of(synced(), None, synced())).action == "refuse"
 
 
-def test_three_synced_members_are_whole():
+def test_galera_health_check_finds_no_problem_with_three_synced_nodes():
     assert find_cluster_problems(of(synced(), synced(), synced())) == []
 
 
@@ -261,7 +261,7 @@ def test_three_synced_members_are_whole():
         (synced(size=1), "b: sees 1 of 3 nodes"),
     ],
 )
-def test_what_keeps_the_cluster_from_being_whole_is_said(member, words):
+def test_galera_health_check_names_the_unhealthy_node_and_its_state(member, words):
     assert find_cluster_problems(of(synced(), member, synced())) == [words]
 
 
@@ -282,5 +282,5 @@ def test_what_keeps_the_cluster_from_being_whole_is_said(member, words):
         ("", set()),
     ],
 )
-def test_a_grant_on_everything_is_told_from_others(text, granted):
+def test_show_grants_parser_distinguishes_global_from_per_database_privileges(text, granted):
     assert parse_grants(text) == granted

@@ -14,55 +14,55 @@ def of(*members):
     return dict(zip(NAMES, members, strict=True))
 
 
-def test_three_bare_nodes_get_a_primary_component_and_it_is_waited_for():
+def test_bootstrap_operation_runs_galera_new_cluster_on_fresh_nodes_and_waits_until_synced():
     begin, wait = perform(galera.bootstrap_cluster, NAMES, peers=of(BARE, BARE, BARE)).texts
     assert "galera_new_cluster" in begin
     assert "Synced in a primary component of 1 or more" in wait
 
 
-def test_a_primary_component_that_lives_is_not_made_again():
+def test_bootstrap_operation_does_nothing_if_a_galera_primary_component_exists():
     assert perform(galera.bootstrap_cluster, NAMES, peers=of(BARE, synced(), BARE)).idle
 
 
 @pytest.mark.parametrize(
     "members", [(None, BARE, BARE), (WAS_MEMBER, BARE, BARE), (synced(cluster="non-Primary"), BARE, BARE)]
 )
-def test_what_is_unknown_or_has_a_history_is_refused_without_a_bootstrap(members):
+def test_bootstrap_operation_refuses_if_a_galera_node_is_unknown_or_has_a_cluster_history(members):
     done = perform(galera.bootstrap_cluster, NAMES, peers=of(*members))
     assert done.refused
     assert not done.text.startswith("sh")
 
 
-def test_a_bare_node_is_started_and_waited_for():
+def test_galera_join_operation_starts_mariadb_on_a_fresh_node_and_waits_until_synced():
     begin, wait = perform(galera.join_cluster, "nodoha3", NAMES, peers=of(synced(), synced(), BARE)).texts
     assert "systemctl start mariadb.service" in begin
     assert "galera_new_cluster" not in begin
     assert "primary component of 2 or more" in wait
 
 
-def test_a_synced_member_is_left_alone():
+def test_galera_join_operation_does_nothing_on_a_synced_node():
     assert perform(galera.join_cluster, "nodoha3", NAMES, peers=of(None, None, synced())).idle
 
 
 @pytest.mark.parametrize("member", [None, stopped(Grastate("0" * 8, 1, False)), stopped(databases=("own",))])
-def test_a_node_that_may_not_join_is_not_started(member):
+def test_galera_join_operation_refuses_a_node_with_unknown_state_or_foreign_data(member):
     done = perform(galera.join_cluster, "nodoha3", NAMES, peers=of(synced(), synced(), member))
     assert "nodoha3" in done.refused
 
 
-def test_a_stale_member_is_restarted_and_waited_for_among_all():
+def test_changed_galera_configuration_restarts_mariadb_and_waits_for_the_full_cluster():
     begin, wait = perform(galera.activate_configuration, "nodoha2", NAMES, peers=of(synced(), stale(), synced())).texts
     assert begin == "systemctl restart mariadb.service"
     assert "primary component of 3 or more" in wait
 
 
-def test_a_member_in_force_is_left_alone_and_no_two_are_down_at_once():
+def test_mariadb_is_not_restarted_if_its_configuration_is_current_or_another_node_is_down():
     assert perform(galera.activate_configuration, "nodoha", NAMES, peers=of(synced(), None, BARE)).idle
     done = perform(galera.activate_configuration, "nodoha", NAMES, peers=of(stale(), BARE, synced()))
     assert "nodoha2 is not Synced" in done.refused
 
 
-def test_a_whole_cluster_is_asserted_without_any_command():
+def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_nodes():
     assert perform(galera.assert_synced, NAMES, peers=of(synced(), synced(), synced())).idle
     refused = perform(galera.assert_synced, NAMES, peers=of(synced(), None, BARE)).refused
     assert "nodoha2: state unknown" in refused
@@ -80,12 +80,12 @@ def test_a_whole_cluster_is_asserted_without_any_command():
         ({"USAGE", "SELECT ON `shop`.*"}, "USAGE"),
     ],
 )
-def test_an_account_that_can_do_enough_is_left_alone(known, grants):
+def test_mariadb_account_with_sufficient_grants_is_not_changed(known, grants):
     assert perform(galera.account, "mysql", grants, facts={Galera: synced(), AccountGrants: frozenset(known)}).idle
 
 
 @pytest.mark.parametrize("known", [set(), {"USAGE"}, {"RELOAD"}, {"RELOAD", "PROCESS ON `shop`.*"}])
-def test_an_account_that_cannot_is_given_its_grants(known):
+def test_mariadb_account_with_insufficient_grants_is_given_the_missing_ones(known):
     (command,) = perform(
         galera.account, "mysql", "RELOAD, PROCESS", facts={Galera: synced(), AccountGrants: known}
     ).texts
@@ -95,16 +95,16 @@ def test_an_account_that_cannot_is_given_its_grants(known):
 
 
 @pytest.mark.parametrize("member", [None, BARE, synced(cluster="non-Primary"), synced(comment="Joining")])
-def test_no_account_is_made_on_a_node_that_is_no_synced_member(member):
+def test_mariadb_account_is_not_created_on_a_node_that_is_not_synced(member):
     assert perform(galera.account, "mysql", "USAGE", facts={Galera: member, AccountGrants: None}).refused
 
 
-def test_an_account_that_is_not_there_is_made_and_one_that_is_unknown_is_not():
+def test_mariadb_account_is_created_if_absent_but_refused_if_its_grants_are_unreadable():
     assert not perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}).idle
     assert perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: None}).refused
 
 
-def test_the_statement_that_reaches_mariadb_names_the_account(tmp_path):
+def test_create_user_statement_reaches_mariadb_with_the_account_name_filled_in(tmp_path):
     fake_program(tmp_path, "mariadb", f'printf "%s\\n" "$@" > {tmp_path}/said')
     (command,) = perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}).commands
     assert execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}).returncode == 0
@@ -122,7 +122,7 @@ def waited(tmp_path, answer, size=3):
     return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
 
-def test_the_wait_ends_when_the_node_is_synced(tmp_path):
+def test_wait_for_galera_sync_succeeds_once_the_node_is_synced(tmp_path):
     assert waited(tmp_path, status()).returncode == 0
     assert waited(tmp_path, status(size=2), size=2).returncode == 0
 
@@ -139,7 +139,7 @@ def test_the_wait_ends_when_the_node_is_synced(tmp_path):
         status(connected="OFF"),
     ],
 )
-def test_the_wait_fails_while_anything_of_it_is_missing(tmp_path, answer):
+def test_wait_for_galera_sync_times_out_and_shows_the_log_if_the_node_is_not_fully_synced(tmp_path, answer):
     done = waited(tmp_path, answer)
     assert done.returncode == 1
     assert "timed out after 0 s waiting for this node to be Synced in a primary component of 3 or more" in done.stderr

@@ -24,13 +24,13 @@ KILLED = replace(
 )
 
 
-def test_a_member_that_was_killed_while_a_structure_changed_comes_back():
+def test_galera_node_killed_during_a_schema_change_may_rejoin():
     members = of(synced(), synced(), KILLED)
     assert find_deploy_blockers(members, "drupal") == []
     assert decide_join("c", members).action == "join"
 
 
-def test_nothing_is_bootstrapped_beside_it():
+def test_galera_bootstrap_is_refused_if_nodes_were_killed_during_a_schema_change():
     assert decide_bootstrap(of(stopped(), KILLED, KILLED)).action == "refuse"
     assert decide_bootstrap(of(WAS_MEMBER, KILLED, KILLED)).action == "refuse"
 
@@ -38,14 +38,14 @@ def test_nothing_is_bootstrapped_beside_it():
 @pytest.mark.parametrize(
     "member", [replace(KILLED, made=()), replace(KILLED, grastate=None), replace(KILLED, configured=None)]
 )
-def test_what_may_be_somebodys_stays_and_is_dropped_on_nobodys_advice(member):
+def test_deploy_refusal_advises_moving_foreign_databases_and_never_dropping_them(member):
     (said,) = find_deploy_blockers(of(synced(), synced(), member), "drupal")
     assert f"c: has databases of its own ({'drupal, ' * (not member.made)}{OWN})" in said
     assert "drop" not in said
     assert "then stop MariaDB there and move them out of /var/lib/mysql" in said
 
 
-def test_the_history_of_another_cluster_on_one_node_is_that_nodes_matter():
+def test_join_refusal_for_data_of_another_galera_cluster_advises_cleaning_only_that_node():
     said = decide_join("c", of(synced(), synced(), stopped(Grastate(OTHER, 5, False)))).reason
     assert f"({OTHER}, the others: {OURS})" in said
     assert "reset" not in said
@@ -66,12 +66,12 @@ def test_the_history_of_another_cluster_on_one_node_is_that_nodes_matter():
         "f mysqld-relay-bin-shop.index",
     ],
 )
-def test_what_the_daemons_put_there_is_no_strangers(entry):
+def test_leftover_mariadb_and_galera_files_in_the_datadir_do_not_count_as_foreign(entry):
     assert parse_datadir_listing(f"d .\nd mysql\nf grastate.dat\n{entry}").strangers == ()
 
 
 @pytest.mark.parametrize(("state", "said"), [("activating", ""), ("active", "data /srv/db\n")])
-def test_the_shell_that_starts_mariadbd_keeps_no_data(tmp_path, state, said):
+def test_mariadb_working_directory_counts_as_its_datadir_only_once_the_unit_is_active(tmp_path, state, said):
     """It is the unit's main process until then, and stands in /."""
     place = "/" if state == "activating" else "/srv/db"
     fake_program(

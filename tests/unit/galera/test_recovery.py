@@ -28,14 +28,14 @@ def told(*members):
     return describe_recovery_options(dict(zip(NAMES, members, strict=True)))
 
 
-def test_all_that_is_known_of_each_node_is_said():
+def test_galera_recovery_advice_lists_each_nodes_uuid_seqno_and_unit_state():
     words = told(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
     assert f"{A}: cluster {OURS}, seqno 411, safe_to_bootstrap 0, failed;" in words
     assert f"{B}: cluster {OURS}, seqno -1, safe_to_bootstrap 0, recovered seqno 412, activating;" in words
     assert f"{C}: not reached." in words
 
 
-def test_with_a_node_lost_for_good_the_most_advanced_of_the_others_is_named_with_the_commands():
+def test_galera_recovery_advice_for_a_lost_node_names_the_most_advanced_survivor_and_commands():
     words = told(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
     assert f"{C} may have newer transactions" in words
     assert f"of the others {B} is the most advanced (seqno 412)" in words
@@ -48,48 +48,48 @@ def test_with_a_node_lost_for_good_the_most_advanced_of_the_others_is_named_with
     assert f"if {C} is ever started again, run 'rm /var/lib/mysql/grastate.dat' there" in words
 
 
-def test_where_a_position_is_unknown_no_node_is_called_the_most_advanced():
+def test_galera_recovery_advice_names_no_most_advanced_node_if_a_seqno_is_unknown():
     words = told(stopped(411), stopped(), None)
     assert "is the most advanced" not in words
     assert "on the most advanced one" in words
     assert "galera_recovery" in words
 
 
-def test_with_every_node_there_the_keeper_is_named_first():
+def test_galera_recovery_advice_mentions_automatic_recovery_if_all_nodes_are_reachable():
     words = told(stopped(411), stopped(412), stopped(410))
     assert "webha-galera-keeper recovers the cluster by itself" in words
     assert "rm /var/lib/mysql" not in words
     assert f"{B} is the most advanced (seqno 412)" in words
 
 
-def test_a_tie_goes_to_the_one_that_is_safe():
+def test_galera_recovery_advice_prefers_the_safe_to_bootstrap_node_if_seqnos_are_equal():
     assert f'on {B} "sed' in told(stopped(412), stopped(412, safe=True), None)
 
 
-def test_who_claims_to_be_safe_and_is_behind_is_not_named_the_last():
+def test_galera_recovery_advice_ignores_safe_to_bootstrap_on_a_node_that_is_behind():
     assert "was the last to stop" not in told(stopped(412), stopped(411, safe=True), stopped(410))
     assert f"{C} was the last to stop" in told(stopped(411), stopped(410), stopped(412, safe=True))
 
 
-def test_between_two_clusters_a_person_decides():
+def test_galera_recovery_advice_asks_whose_data_to_keep_if_cluster_uuids_differ():
     words = told(stopped(7), stopped(9, OTHER), stopped(7))
     assert "decide whose data to keep" in words
     assert "galera_new_cluster" not in words
 
 
-def test_a_node_without_history_and_what_the_keeper_said_are_told():
+def test_galera_recovery_advice_shows_missing_history_and_the_recovery_services_last_message():
     words = told(stopped(7), stopped(uuid=NO_HISTORY_UUID), stopped(7, keeper="the nodes do not agree"))
     assert f"{B}: no cluster history, failed;" in words
     assert "failed, webha-galera-keeper: the nodes do not agree" in words
 
 
-def test_a_position_of_another_cluster_does_not_count():
+def test_recovered_galera_seqno_counts_only_if_its_uuid_matches_and_grastate_has_none():
     assert stopped(recovered=(OTHER, 9)).last_seqno is None
     assert stopped(recovered=(OURS, 9)).last_seqno == 9
     assert stopped(8, recovered=(OURS, 9)).last_seqno == 8
 
 
-def test_the_position_at_the_start_says_nothing_of_one_that_answers():
+def test_recovered_galera_seqno_is_ignored_once_mariadb_answers_queries():
     assert stopped(recovered=(OURS, 9), status={"wsrep_cluster_status": "non-Primary"}).last_seqno is None
 
 
@@ -103,7 +103,7 @@ def test_the_position_at_the_start_says_nothing_of_one_that_answers():
         ("", None),
     ],
 )
-def test_the_position_of_a_start_is_read(line, position):
+def test_wsrep_start_position_parser_reads_uuid_and_seqno(line, position):
     assert parse_position(line) == position
 
 
@@ -114,12 +114,12 @@ def answered(question, said):
     )
 
 
-def test_the_fact_knows_where_a_waiting_mariadbd_stands_and_what_its_keeper_says():
+def test_galera_fact_reads_the_start_position_and_the_recovery_services_last_message():
     assert answered("position", f"--wsrep_start_position={OURS}:12").recovered == (OURS, 12)
     assert answered("keeper", "all is well").keeper == "all is well"
 
 
-def test_a_node_that_was_not_asked_has_neither():
+def test_galera_fact_tolerates_output_without_start_position_and_recovery_service_message():
     old = text(CONVERGED, "galera")
     for question in ("position", "keeper"):
         old = re.sub(_FRAME.format(question), "", old)

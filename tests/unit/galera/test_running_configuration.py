@@ -39,7 +39,7 @@ def of(*members):
     return dict(zip(NAMES, members, strict=True))
 
 
-def test_a_password_for_root_is_said_and_no_second_cluster_is_advised():
+def test_denied_mariadb_root_login_is_reported_without_advising_a_new_bootstrap():
     for members in (of(BLIND, BLIND, BLIND), of(stopped(Grastate(OURS, 3, True)), BLIND, None)):
         verdict = decide_bootstrap(members)
         assert verdict.action == "refuse"
@@ -50,13 +50,13 @@ def test_a_password_for_root_is_said_and_no_second_cluster_is_advised():
     assert decide_bootstrap(of(synced(), BLIND, BLIND)).action == "nothing"
 
 
-def test_a_run_is_refused_before_anything_changes():
+def test_deploy_is_refused_if_root_cannot_log_in_to_mariadb():
     for members in (of(BLIND, synced(), synced()), of(ASKED_OTHERWISE, synced(), synced())):
         (said,) = find_deploy_blockers(members)
         assert said.startswith("a: root cannot log in to MariaDB through the socket on a")
 
 
-def test_nobody_joins_restarts_or_counts_as_well_where_root_is_shut_out():
+def test_denied_mariadb_root_login_blocks_join_restart_health_check_and_account_creation():
     assert "root cannot log in" in decide_join("b", of(synced(), BLIND, synced())).reason
     blind = GaleraNodeState(True, "active", {}, configured="x", running="y", shut_out=DENIED)
     assert "root cannot log in" in decide_restart("b", of(synced(), blind, synced())).reason
@@ -65,7 +65,7 @@ def test_nobody_joins_restarts_or_counts_as_well_where_root_is_shut_out():
     assert "root cannot log in to MariaDB through the socket on this node" in refused
 
 
-def test_the_status_names_it_and_does_not_speak_of_a_lost_primary_component():
+def test_status_reports_a_denied_mariadb_root_login_instead_of_a_lost_primary_component():
     layer = _check_galera({name: NodeStatus(galera=BLIND) for name in NAMES}, expecting(galera_tls=False))
     assert len(layer.problems) == 3
     assert all("root cannot log in" in one for one in layer.problems)
@@ -75,7 +75,7 @@ def test_the_status_names_it_and_does_not_speak_of_a_lost_primary_component():
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_what_mariadb_said_of_root_is_read_beside_what_it_told_the_other_account(suite):
+def test_galera_fact_parses_the_root_login_error_and_the_status_from_the_fallback_account(suite):
     begin = "@@webha-begin status\n"
     answer = text(suite, "galera").replace(begin, f"{begin}{DENIED}\n")
     found = Galera().process(answer.splitlines())
@@ -95,7 +95,7 @@ def runs(name="warner", addresses="10.0.0.1,10.0.0.2:4567,10.0.0.3?pc.wait_prim=
 WANTED = {"cluster_name": "warner", "addresses": {"c": "10.0.0.3", "a": "10.0.0.1", "b": "10.0.0.2"}}
 
 
-def test_a_cluster_of_that_name_and_of_these_nodes_is_gone_on_with():
+def test_deploy_accepts_a_running_galera_whose_name_and_addresses_match_the_inventory():
     assert find_deploy_blockers(of(runs(), runs(), runs()), **WANTED) == []
     assert find_deploy_blockers(of(synced(), synced(), synced()), **WANTED) == [], (
         "one that does not say is not another one"
@@ -121,12 +121,12 @@ def test_a_cluster_of_that_name_and_of_these_nodes_is_gone_on_with():
         (runs(addresses="10.0.0.1,10.0.0.2,10.0.0.9"), "10.0.0.9, but the inventory has"),
     ],
 )
-def test_another_name_and_other_nodes_are_refused_while_it_runs(member, words):
+def test_deploy_is_refused_if_the_running_galera_has_another_name_or_other_addresses(member, words):
     (said,) = find_deploy_blockers(of(runs(), member, runs()), **WANTED)
     assert words in said
 
 
-def test_a_line_that_is_no_row_is_no_status():
+def test_wsrep_status_parser_skips_lines_that_are_not_table_rows():
     assert parse_status("ERROR 1045 (28000): no\nwsrep_ready\tON\nlonely\n") == {"wsrep_ready": "ON"}
 
 
@@ -148,7 +148,7 @@ WHOLE = (
         (re.sub("my_uuid: .*", "my_uuid: 00000000-0000-0000-0001-000000000000", WHOLE), False),
     ],
 )
-def test_a_gvwstate_that_a_power_cut_tore_is_gone_before_mariadbd_starts(tmp_path, content, stays):
+def test_damaged_gvwstate_file_is_removed_before_mariadb_starts(tmp_path, content, stays):
     if content is not None:
         (tmp_path / "gvwstate.dat").write_text(content)
     paths = {name: f"/{name}" for name in ("configuration", "started_with", "keys", "authorities", "keys_taken")}
@@ -163,7 +163,7 @@ def test_a_gvwstate_that_a_power_cut_tore_is_gone_before_mariadbd_starts(tmp_pat
 @pytest.mark.parametrize(
     ("grastate", "stays"), [("safe_to_bootstrap: 1", True), ("safe_to_bootstrap: 0", False), (None, True)]
 )
-def test_a_recovered_node_starts_alone_only_until_another_has_joined(tmp_path, grastate, stays):
+def test_recovered_mariadb_starts_alone_only_until_another_node_has_joined(tmp_path, grastate, stays):
     if grastate:
         (tmp_path / "grastate.dat").write_text(f"seqno:   -1\n{grastate}\n")
     override = tmp_path / "recovered.cnf"

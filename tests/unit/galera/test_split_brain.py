@@ -40,19 +40,19 @@ WORDS = (
 )
 
 
-def test_the_smaller_side_is_named_with_what_is_lost():
+def test_galera_split_brain_message_names_the_smaller_side_and_the_writes_it_loses():
     assert describe_split_brain(PARTED) == WORDS
     assert describe_split_brain(of(TWO, TWO, sees("c", uuid=OTHER))) == WORDS
     assert describe_split_brain(of(synced(size=2), synced(size=2), synced(size=1, uuid=OTHER))) == WORDS
 
 
-def test_it_stands_in_the_place_of_what_each_sees():
+def test_galera_split_brain_is_reported_once_instead_of_each_nodes_cluster_size():
     assert find_cluster_problems(PARTED) == [WORDS]
     layer = _check_galera({name: NodeStatus(galera=one) for name, one in PARTED.items()}, expecting(galera_tls=False))
     assert layer.problems == (WORDS,)
 
 
-def test_between_equal_sides_a_person_decides():
+def test_galera_split_brain_with_equal_sides_asks_the_administrator_to_choose():
     words = describe_split_brain(of(sees("a"), BARE, sees("c")))
     assert "2 primary components: a (1 node) and c (1 node)" in words
     assert "Decide whose data to keep; on the others, one node at a time" in words
@@ -72,11 +72,11 @@ def test_between_equal_sides_a_person_decides():
         of(sees("c"), BARE, None),
     ],
 )
-def test_a_component_that_changes_between_the_answers_is_one(members):
+def test_galera_membership_change_between_two_queries_is_not_reported_as_split_brain(members):
     assert describe_split_brain(members) == ""
 
 
-def test_nothing_is_changed_joined_or_restarted_before_a_person_chose():
+def test_galera_split_brain_blocks_deploy_join_and_restart():
     assert find_deploy_blockers(PARTED) == [WORDS]
     assert decide_join("b", of(sees("a"), BARE, sees("c"))).action == "refuse"
     assert "primary components" in decide_join("b", of(sees("a"), BARE, sees("c"))).reason
@@ -88,5 +88,5 @@ def test_nothing_is_changed_joined_or_restarted_before_a_person_chose():
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_real_node_says_who_is_in_its_component(suite):
+def test_galera_fact_reads_the_member_addresses_from_captured_output(suite):
     assert fact(suite, "galera").component_addresses == {"10.0.0.133:3306", "10.0.0.134:3306", "10.0.0.135:3306"}

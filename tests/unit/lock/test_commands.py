@@ -38,7 +38,7 @@ def node(tmp_path):
     return say
 
 
-def test_the_first_one_has_it_and_the_second_one_learns_who(node):
+def test_first_run_acquires_the_node_lock_and_the_second_is_shown_its_owner(node):
     assert node.take(run(1)) == REPLY_ACQUIRED
     assert node.take(run(2)) == encoded(run(1).file_content)
     assert node.take(run(2), Lock("0" * 64, None)) == encoded(run(1).file_content)
@@ -47,7 +47,7 @@ def test_the_first_one_has_it_and_the_second_one_learns_who(node):
     assert [one.name for one in node.folder.iterdir()] == ["lock"]
 
 
-def test_exactly_the_lock_that_was_seen_is_replaced(node):
+def test_lock_takeover_replaces_only_the_exact_lock_that_was_seen(node):
     node.take(run(1))
     assert node.take(run(2), lock(run(1))) == REPLY_ACQUIRED
     assert node.take(run(3), lock(run(1))) == encoded(run(2).file_content)
@@ -56,7 +56,7 @@ def test_exactly_the_lock_that_was_seen_is_replaced(node):
 
 
 @pytest.mark.parametrize("raw", [b"", b"\xff\x00", b"x" * 100_000])
-def test_whatever_lies_there_can_be_replaced(node, raw):
+def test_lock_file_with_invalid_content_can_be_taken_over(node, raw):
     node.folder.mkdir()
     node.lock.write_bytes(raw)
     seen = state.decode_lock(node.take(run(1)))
@@ -65,7 +65,7 @@ def test_whatever_lies_there_can_be_replaced(node, raw):
 
 
 @pytest.mark.parametrize("instead", [None, run(0)])
-def test_of_many_at_once_one_has_it(node, instead):
+def test_exactly_one_of_many_simultaneous_runs_acquires_the_node_lock(node, instead):
     if instead:
         node.take(instead)
     seen = instead and lock(instead)
@@ -76,7 +76,7 @@ def test_of_many_at_once_one_has_it(node, instead):
     assert answers[int(winner, 16) - 1] == REPLY_ACQUIRED
 
 
-def test_a_program_on_the_node_has_it_as_long_as_it_lives(node):
+def test_lock_of_a_node_program_is_held_only_while_its_process_lives(node):
     """It keeps the file locked (flock); what a deploy leaves is no such thing."""
     node.folder.mkdir()
     program = run(1, flock=True)
@@ -90,35 +90,35 @@ def test_a_program_on_the_node_has_it_as_long_as_it_lives(node):
     assert node.take(run(2)) == REPLY_ACQUIRED
 
 
-def test_what_a_killed_taker_left_is_cleaned_away(node):
+def test_acquiring_the_lock_cleans_up_the_temporary_file_of_a_killed_run(node):
     node.folder.mkdir()
     (node.folder / ".lock").touch()
     node.take(run(1))
     assert [one.name for one in node.folder.iterdir()] == ["lock"]
 
 
-def test_ones_own_is_given_back_and_the_folder_goes_with_it(node):
+def test_releasing_the_lock_removes_the_lock_file_and_its_empty_directory(node):
     node.take(run(1))
     assert node.give_back(run(1), None) == REPLY_RELEASED
     assert not node.folder.exists()
     assert node.give_back(run(1), None) == REPLY_RELEASED, "gone is given back"
 
 
-def test_anothers_is_not_given_back(node):
+def test_releasing_the_lock_does_not_remove_another_runs_lock(node):
     node.take(run(1))
     assert node.give_back(run(2), entry(run(2))) == REPLY_RELEASED
     assert node.lock.read_bytes() == run(1).file_content
     assert node.journal.read_bytes() == entry(run(2)).raw
 
 
-def test_what_else_is_in_the_folder_stays(node):
+def test_releasing_the_lock_keeps_other_files_in_its_directory(node):
     node.take(run(1))
     (node.folder / "packages").write_text("mariadb-server\n")
     assert node.give_back(run(1), None) == REPLY_RELEASED
     assert [one.name for one in node.folder.iterdir()] == ["packages"]
 
 
-def test_lines_come_one_after_the_other_and_a_node_that_forgets_has_none(node):
+def test_lock_release_appends_to_the_run_journal_or_deletes_it_on_request(node):
     node.take(run(1))
     node.give_back(run(1), entry(run(1), changed={"it's $(reboot) `x`": ("nodoha",)}))
     with node.journal.open("ab") as file:
@@ -132,7 +132,7 @@ def test_lines_come_one_after_the_other_and_a_node_that_forgets_has_none(node):
     assert not node.folder.exists()
 
 
-def test_the_journal_is_kept_to_a_size(node):
+def test_run_journal_is_limited_to_a_maximum_number_of_lines(node):
     node.folder.mkdir()
     node.journal.write_text("x\n" * MAX_JOURNAL_LINES)
     node.journal.chmod(0o640)
@@ -144,7 +144,7 @@ def test_the_journal_is_kept_to_a_size(node):
     assert [one.name for one in node.folder.iterdir()] == ["journal"]
 
 
-def test_nothing_of_a_run_stands_in_the_process_list():
+def test_lock_commands_keep_run_details_off_the_command_line():
     one = run(folder="/srv/'; reboot; '")
     for command in (commands.build_acquire_command(one), commands.build_release_command(one, entry(one))):
         assert "reboot" not in command.get_raw_value()

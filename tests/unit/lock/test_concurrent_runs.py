@@ -179,7 +179,7 @@ QUIET = st.lists(st.integers(0, 1), max_size=60)
 @settings(deadline=None)
 @given(QUIET, st.booleans())
 @example([0, 1] * 30, False)
-def test_of_two_that_live_at_most_one_works_and_nothing_stays(schedule, changes):
+def test_only_one_of_two_concurrent_runs_works_at_a_time_and_no_lock_is_left(schedule, changes):
     world = World()
     with world.patched():
         pair = [world.taker(changes=changes), world.taker(changes=changes)]
@@ -196,7 +196,7 @@ def test_of_two_that_live_at_most_one_works_and_nothing_stays(schedule, changes)
 
 @settings(deadline=None)
 @given(SCHEDULE, st.sampled_from(NAMES), st.booleans())
-def test_whatever_happens_one_works_at_most_and_a_person_can_always_go_on(schedule, lossy, deaf):
+def test_cluster_lock_stays_exclusive_through_crashes_and_outages_and_can_always_be_taken_over(schedule, lossy, deaf):
     """Some are killed, and one node is away for a while. Without a death nothing stays that needs a person."""
     world = World()
     node = world.nodes[lossy]
@@ -228,7 +228,7 @@ def test_whatever_happens_one_works_at_most_and_a_person_can_always_go_on(schedu
 
 @settings(deadline=None)
 @given(st.integers(0, 14), QUIET)
-def test_a_run_that_was_killed_keeps_all_others_away_or_left_nothing(steps, schedule):
+def test_killed_run_blocks_later_runs_only_if_it_had_locked_every_node(steps, schedule):
     """Where it had the lock on all nodes a person's word is needed; on its way there, or back, it had begun nothing
     or ended.
     """
@@ -251,7 +251,7 @@ def test_a_run_that_was_killed_keeps_all_others_away_or_left_nothing(steps, sche
 
 @settings(deadline=None)
 @given(QUIET)
-def test_of_two_that_have_seen_the_same_dead_run_and_take_it_over_one_goes_on(schedule):
+def test_only_one_of_two_runs_taking_over_the_same_dead_lock_works_at_a_time(schedule):
     """One that looks later sees the other one's lock, and takes that over: a person has said so."""
     world = World()
     with world.patched():
@@ -274,7 +274,7 @@ def test_of_two_that_have_seen_the_same_dead_run_and_take_it_over_one_goes_on(sc
     world.end()
 
 
-def test_a_run_whose_lock_was_taken_over_stops_before_its_next_operation():
+def test_simulated_run_whose_lock_was_taken_over_stops_before_its_next_operation():
     world = World()
     with world.patched():
         slow = world.taker()

@@ -21,11 +21,11 @@ WAY_OUT = ": wait for it; if it is dead: --data takeover=True"
 
 
 @pytest.mark.parametrize("takeover", [True, False])
-def test_what_nobody_holds_may_be_taken(takeover):
+def test_free_cluster_lock_can_be_acquired(takeover):
     assert decisions.find_lock_conflicts(FREE, takeover, NOW) == []
 
 
-def test_what_a_run_holds_is_refused_with_who_from_where_since_when_and_the_way_out():
+def test_held_cluster_lock_is_reported_with_user_folder_start_time_and_takeover_option():
     nodes = dict.fromkeys(NAMES, held(run()))
     assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{SENTENCE}{A}, {B}, {C}{WAY_OUT}"]
     assert decisions.find_lock_conflicts(nodes, True, NOW) == []
@@ -33,42 +33,42 @@ def test_what_a_run_holds_is_refused_with_who_from_where_since_when_and_the_way_
 
 @pytest.mark.parametrize("on", [(A,), (C,), (A, C)])
 @pytest.mark.parametrize("names", [(), NAMES], ids=["of version 0.2.0", "that says where it lies"])
-def test_a_lock_that_is_missing_on_one_of_its_nodes_is_over(on, names):
+def test_cluster_lock_missing_on_one_of_its_nodes_does_not_block_a_new_run(on, names):
     """Its run has ended, or is still on its way there and has begun nothing."""
     assert decisions.find_lock_conflicts(FREE | {name: held(run(nodes=names)) for name in on}, False, NOW) == []
 
 
-def test_a_lock_of_a_run_that_does_without_a_node_counts_although_that_one_is_free():
+def test_cluster_lock_of_a_run_that_excluded_a_node_blocks_although_that_node_is_unlocked():
     nodes = {A: held(run(nodes=(A, B))), B: held(run(nodes=(A, B))), C: free()}
     assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{SENTENCE}{A}, {B}{WAY_OUT}"]
 
 
-def test_what_is_left_of_several_runs_without_a_free_node_takes_a_persons_word():
+def test_locks_of_several_runs_that_cover_all_nodes_require_a_takeover():
     nodes = {A: held(run(1)), B: held(run(2)), C: held(run(1))}
     assert len(decisions.find_lock_conflicts(nodes, False, NOW)) == 2
     assert decisions.find_lock_conflicts(nodes, True, NOW) == []
 
 
-def test_a_program_on_a_node_has_its_lock_there_alone():
+def test_lock_held_by_a_program_on_a_single_node_blocks_a_new_run():
     assert decisions.find_lock_conflicts(FREE | {B: held(run(nodes=(B,), flock=True))}, False, NOW) == [
         f"{SENTENCE.removeprefix('a run of ')}{B}{WAY_OUT}"
     ]
 
 
 @pytest.mark.parametrize("takeover", [True, False])
-def test_a_node_that_does_not_say_is_not_free_and_cannot_be_taken_over(takeover):
+def test_node_with_an_unreadable_lock_blocks_a_new_run_even_with_takeover(takeover):
     (said,) = decisions.find_lock_conflicts(FREE | {B: None}, takeover, NOW)
     assert said.startswith(f"{B}: cannot read /var/lib/webha/lock, so another run may hold the cluster's lock")
 
 
-def test_an_invalid_lock_is_held_by_somebody():
+def test_invalid_lock_file_blocks_a_new_run_unless_takeover_is_set():
     nodes = FREE | {B: replace(free(), lock=STRANGE)}
     (said,) = decisions.find_lock_conflicts(nodes, False, NOW)
     assert said == f"{B}: /var/lib/webha/lock is not a valid lock file; the cluster counts as locked{WAY_OUT}"
     assert decisions.find_lock_conflicts(nodes, True, NOW) == []
 
 
-def test_a_run_whose_lock_is_still_there_goes_on():
+def test_run_continues_while_it_still_holds_the_cluster_lock():
     assert decisions.describe_lost_lock(run(), A, held(run()), NOW) is None
 
 
@@ -81,11 +81,11 @@ def test_a_run_whose_lock_is_still_there_goes_on():
         (replace(free(), lock=STRANGE), "/var/lib/webha/lock is not a valid lock file"),
     ],
 )
-def test_a_run_whose_lock_is_anything_else_by_now_stops(notes, words):
+def test_run_stops_if_its_lock_was_replaced_removed_or_is_unreadable(notes, words):
     assert words in decisions.describe_lost_lock(run(), A, notes, NOW)
 
 
-def test_a_line_of_the_journal_for_a_person():
+def test_run_journal_entry_is_formatted_with_result_operations_and_replaced_locks():
     many = {f"Operation {number}": (A, B) for number in range(5)}
     said = decisions.format_journal_entry(
         entry(run(), result="failed", changed=many, unfinished={"Galera: packages": (C,)})

@@ -38,7 +38,7 @@ def told(control, name=FIRST):
     return [json.loads(line) for line in control.journal(name)]
 
 
-def test_a_run_leaves_a_line_of_what_it_changed_on_every_node_and_no_lock(here):
+def test_finished_run_leaves_a_journal_entry_of_its_changes_on_every_node_and_no_lock(here):
     done = here.run()
     assert done.code == 0, done.err
     assert left(here) == []
@@ -53,14 +53,14 @@ def test_a_run_leaves_a_line_of_what_it_changed_on_every_node_and_no_lock(here):
     assert looks == [2, 1, 1]
 
 
-def test_the_lock_is_no_operation_and_a_run_that_changes_nothing_leaves_nothing(here):
+def test_run_without_changes_counts_no_lock_operation_and_leaves_no_lock_directory(here):
     totals = json.loads(here.run("", "--json").out)["results"]["totals"]
     assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, len(NAMES))
     assert folders(here) == []
 
 
 @pytest.mark.parametrize(("words", "typed"), [(["--dry"], ""), ([], "no\n")])
-def test_what_executes_nothing_takes_nothing(here, words, typed):
+def test_dry_or_declined_run_checks_the_cluster_lock_but_does_not_acquire_it(here, words, typed):
     assert here.run(CHANGE, *words, yes=False, typed=typed).code == 0
     commands = "".join((here.nodes / name / "commands").read_text() for name in NAMES)
     assert "base64 -w0" in commands, "it looked"
@@ -68,7 +68,7 @@ def test_what_executes_nothing_takes_nothing(here, words, typed):
     assert folders(here) == []
 
 
-def test_a_second_run_is_refused_before_it_changes_anything(here, there):
+def test_second_run_is_refused_before_any_change_while_the_first_holds_the_lock(here, there):
     run = here.held()
     assert here.locks() == list(NAMES)
     refused = there.run()
@@ -83,7 +83,7 @@ def test_a_second_run_is_refused_before_it_changes_anything(here, there):
     assert ended(run).code == 0
 
 
-def test_two_that_have_both_looked_do_not_both_go_on(here, there):
+def test_run_is_refused_if_another_acquired_the_lock_while_it_waited_at_the_prompt(here, there):
     """The second one waits at pyinfra's question while the first one takes the lock."""
     asked = there.start(CHANGE, yes=False)
     looked = [here.nodes / name / "commands" for name in NAMES]
@@ -100,7 +100,7 @@ def test_two_that_have_both_looked_do_not_both_go_on(here, there):
     assert left(here) == []
 
 
-def test_a_killed_run_keeps_the_lock_until_a_person_says_on_the_command_line_that_it_is_dead(here, there):
+def test_lock_of_a_killed_run_stays_until_takeover_is_given_on_the_command_line(here, there):
     killed(here.held())
     here.go()
     data = there.place / "group_data/all.py"
@@ -138,7 +138,7 @@ def test_a_run_whose_lock_was_taken_over_stops_before_its_next_operation(here, t
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGHUP])
-def test_a_run_that_a_person_ends_gives_the_lock_back_at_once(here, how):
+def test_run_interrupted_by_a_signal_releases_the_cluster_lock_at_once(here, how):
     """Although pyinfra itself waits for what it began on the nodes: its pool is full."""
     run = here.held()
     run.send_signal(how)
@@ -150,7 +150,7 @@ def test_a_run_that_a_person_ends_gives_the_lock_back_at_once(here, how):
     assert (said["result"], said["unfinished"]) == ("interrupted", {"It lasts": list(NAMES)})
 
 
-def test_a_run_that_a_person_ends_while_it_takes_the_lock_gives_back_what_it_has(here, there):
+def test_run_interrupted_while_acquiring_the_lock_releases_the_nodes_already_locked(here, there):
     (here.nodes / SECOND / "slow").touch()
     run = here.start()
     asked = here.nodes / SECOND / "commands"  # the first has answered by then
@@ -167,7 +167,7 @@ def test_a_run_that_a_person_ends_while_it_takes_the_lock_gives_back_what_it_has
     assert left(here) == []
 
 
-def test_a_failed_run_gives_the_lock_back_and_says_what_it_did(here):
+def test_failed_run_releases_the_lock_and_journals_its_changed_and_unfinished_operations(here):
     failed = here.run(CHANGE + 'says(name="It fails", command="[ $(basename $PWD) != nodoha2 ]")\n')
     assert failed.code == 1
     assert left(here) == []
@@ -177,7 +177,7 @@ def test_a_failed_run_gives_the_lock_back_and_says_what_it_did(here):
     assert said["unfinished"] == {"It fails": [SECOND]}
 
 
-def test_a_refused_run_gives_the_lock_back_and_a_refusal_is_no_change(here):
+def test_refused_run_releases_the_lock_and_does_not_journal_the_refusal_as_a_change(here):
     assert here.run(CHANGE + 'refuses(name="It refuses")\n').code == 1
     (said,) = told(here)
     assert (said["result"], list(said["changed"]), said["unfinished"]) == ("refused", ["A change"], {})
@@ -185,7 +185,7 @@ def test_a_refused_run_gives_the_lock_back_and_a_refusal_is_no_change(here):
 
 
 @pytest.mark.parametrize("body", [CHANGE, ""], ids=["changed", "unchanged"])
-def test_a_node_that_dies_keeps_its_copy_and_the_next_run_cleans_it_away(here, there, body):
+def test_lock_left_on_an_unreachable_node_is_removed_by_the_next_run(here, there, body):
     run = here.start(f"{body}waits(name='Waits', file='{here.nodes / 'go'}')\n")
     eventually(lambda: here.locks() == list(NAMES) and (here.nodes / THIRD / "changed").exists() == bool(body), run)
     (here.nodes / THIRD / "gone").touch()
@@ -202,7 +202,7 @@ def test_a_node_that_dies_keeps_its_copy_and_the_next_run_cleans_it_away(here, t
     assert left(here) == []
 
 
-def test_a_node_that_dies_while_it_is_worked_on_is_named_with_what_to_do(here):
+def test_node_that_dies_during_a_run_is_named_with_advice_to_run_again(here):
     failed = here.run(
         CHANGE + 'says(name="It dies", command="[ $(basename $PWD) != nodoha3 ] || { touch gone; false; }")\n'
     )
@@ -210,7 +210,7 @@ def test_a_node_that_dies_while_it_is_worked_on_is_named_with_what_to_do(here):
     assert "nodoha3 did not answer at the end of this run. When every node answers, run the same" in failed.err
 
 
-def test_a_lock_in_no_form_of_ours_is_held_and_can_be_taken_over(here):
+def test_run_is_refused_by_a_corrupt_lock_file_but_can_take_it_over(here):
     (here.nodes / SECOND / "webha").mkdir()
     (here.nodes / SECOND / "webha/lock").write_bytes(b"\xff\x00 nonsense")
     refused = here.run()
@@ -220,14 +220,14 @@ def test_a_lock_in_no_form_of_ours_is_held_and_can_be_taken_over(here):
     assert left(here) == []
 
 
-def test_a_node_that_does_not_say_is_not_free_even_for_a_takeover(here):
+def test_run_with_takeover_is_still_refused_if_a_nodes_lock_is_unreadable(here):
     (here.nodes / SECOND / "webha/lock").mkdir(parents=True)
     refused = here.run(CHANGE, *TAKEOVER)
     assert refused.code == 1
     assert "nodoha2: cannot read /var/lib/webha/lock, so another run may hold the cluster's lock" in refused.err
 
 
-def test_a_node_that_cannot_make_the_lock_says_why(here):
+def test_run_shows_the_nodes_error_if_the_lock_cannot_be_created(here):
     (here.nodes / SECOND / "webha").touch(0o755)
     refused = here.run()
     assert refused.code == 1
@@ -235,7 +235,7 @@ def test_a_node_that_cannot_make_the_lock_says_why(here):
     assert here.locks() == []
 
 
-def test_operations_without_roots_privileges_take_no_lock(here):
+def test_run_without_root_takes_no_lock_and_is_refused_if_only_some_nodes_have_root(here):
     for name in NAMES:
         (here.nodes / name / "powerless").touch()
     assert here.run().code == 0
@@ -248,7 +248,7 @@ def test_operations_without_roots_privileges_take_no_lock(here):
     assert folders(here) == []
 
 
-def test_a_run_that_leaves_nothing_takes_the_journal_with_it_if_it_ends_well(here):
+def test_run_that_asks_to_remove_the_journal_removes_it_only_on_success(here):
     assert (
         here.run(f'{CHANGE}deploy_lock.remove_journal_on_success()\nsays(name="It fails", command="false")\n').code == 1
     )

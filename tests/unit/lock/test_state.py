@@ -39,40 +39,40 @@ JSON = st.recursive(
 
 
 @given(st.fixed_dictionaries(WORDS), st.integers(0, 2**22), st.integers(0, 2**35))
-def test_what_a_run_says_of_itself_is_read_again_whatever_its_folder_is_called(words, pid, since):
+def test_lock_file_round_trips_with_any_user_folder_and_task_text(words, pid, since):
     one = run(7, **{key: sanitize_for_display(word) for key, word in words.items()}, pid=pid, since=since)
     assert state.decode_lock(encoded(one.file_content)).run == one
     assert len(one.file_content.splitlines()) == 1
 
 
-def test_a_line_is_read_again():
+def test_run_journal_entry_round_trips_as_a_single_line():
     assert state.decode_journal(encoded(RICH.raw)) == (RICH,)
     assert len(RICH.raw.splitlines()) == 1
 
 
 @given(st.binary(max_size=300))
-def test_anything_at_all_is_a_lock_in_no_form_of_ours(raw):
+def test_lock_file_with_random_bytes_is_parsed_as_a_lock_with_unknown_owner(raw):
     found = state.decode_lock(encoded(raw))
     assert found.run is None
     assert len(found.digest) == 64
 
 
 @given(st.sampled_from(sorted(asdict(run()))), JSON)
-def test_a_lock_with_anything_in_one_place_harms_no_screen(key, value):
+def test_lock_file_with_an_arbitrary_field_value_never_prints_control_characters(key, value):
     found = state.decode_lock(encoded(json.dumps(asdict(run()) | {key: value}).encode())).run
     assert found is None or found.describe_lock(NOW).isprintable()
 
 
 @pytest.mark.parametrize("changes", [{"pid": "?"}, {"since": 1e300}, {"since": 2**63}, {"nodes": 5}])
-def test_a_lock_with_an_impossible_value_is_not_valid(changes):
+def test_lock_file_with_an_impossible_pid_time_or_node_list_has_no_valid_owner(changes):
     assert state.decode_lock(encoded(json.dumps(asdict(run()) | changes).encode())).run is None
 
 
-def test_a_newer_versions_lock_is_understood():
+def test_lock_file_with_extra_fields_from_a_newer_version_is_parsed():
     assert state.decode_lock(encoded(json.dumps(asdict(run()) | {"more": 1}).encode())).run == run()
 
 
-def test_version_0_2_0_understands_this_ones_lock_and_journal():
+def test_lock_file_and_run_journal_keep_the_fields_that_version_0_2_0_needs():
     """It reads these keys, and refuses the text that is longer than 200 characters, or not of one line."""
     found = json.loads(RICH.raw)
     assert {"run", "until", "result", "changed", "unfinished", "took", "left"} <= set(found)
@@ -81,13 +81,13 @@ def test_version_0_2_0_understands_this_ones_lock_and_journal():
 
 
 @given(st.integers(0, len(RICH.raw)))
-def test_a_line_that_is_cut_off_is_passed_over_and_harms_no_other(end):
+def test_truncated_run_journal_line_does_not_affect_the_next_entry(end):
     text = RICH.raw[:end] + b"\n" + entry(run(3)).raw
     assert state.decode_journal(encoded(text))[-1] == entry(run(3))
 
 
 @given(st.sampled_from(sorted(RICH.to_json())), JSON)
-def test_a_line_with_anything_in_one_place_is_read_or_passed_over(key, value):
+def test_run_journal_entry_with_an_arbitrary_field_value_is_sanitised_or_skipped(key, value):
     for one in state.decode_journal(encoded(json.dumps(json.loads(RICH.raw) | {key: value}).encode())):
         assert isinstance(one, JournalEntry)
         assert all(text.isprintable() for text in (*one.changed, *one.unfinished, *one.left, one.result))
@@ -95,11 +95,11 @@ def test_a_line_with_anything_in_one_place_is_read_or_passed_over(key, value):
 
 
 @given(st.binary(max_size=300))
-def test_foreign_text_is_no_line(raw):
+def test_run_journal_parser_skips_random_bytes(raw):
     assert state.decode_journal(encoded(raw)) == ()
 
 
-def test_a_line_is_bounded():
+def test_run_journal_entry_limits_the_number_and_length_of_operation_names():
     many = {f"Operation {number} {'x' * 300}": ("nodoha",) for number in range(100)}
     (read,) = state.decode_journal(encoded(entry(run(), changed=many).raw))
     assert len(read.changed) == state.MAX_OPERATIONS_PER_ENTRY + 1
@@ -108,7 +108,7 @@ def test_a_line_is_bounded():
 
 
 @pytest.mark.parametrize("text", ["no base64", "cat: /var/lib/webha/lock: Permission denied", "eA=", "é"])
-def test_what_is_no_base64_is_unknown_and_not_free(text):
+def test_lock_parser_raises_an_error_for_output_that_is_not_base64(text):
     with pytest.raises(ValueError, match=r"."):
         state.decode_lock(text)
 
@@ -120,11 +120,11 @@ def asked(tmp_path, **arguments):
     return LockAndJournal().process(done.stdout.splitlines())
 
 
-def test_a_node_without_the_folder_is_free(tmp_path):
+def test_node_without_a_lock_directory_counts_as_unlocked(tmp_path):
     assert asked(tmp_path, last=3, ids=("0" * 32,)) == free()
 
 
-def test_a_node_says_its_lock_the_last_lines_and_those_of_a_run(tmp_path):
+def test_lock_fact_reads_the_lock_and_the_requested_journal_entries(tmp_path):
     (tmp_path / "webha").mkdir()
     (tmp_path / "webha/lock").write_bytes(run(9).file_content)
     lines = [entry(run(number)) for number in range(8)]
@@ -135,7 +135,7 @@ def test_a_node_says_its_lock_the_last_lines_and_those_of_a_run(tmp_path):
     assert asked(tmp_path, last=1, ids=(run(7).id, run(2).id)) == held(run(9), lines[7], lines[7], lines[2])
 
 
-def test_a_lock_that_is_no_file_is_unknown(tmp_path):
+def test_lock_fact_fails_if_the_lock_is_a_directory_or_a_broken_symlink(tmp_path):
     (tmp_path / "webha/lock").mkdir(parents=True)
     with pytest.raises(FactProcessError):
         asked(tmp_path)
@@ -154,12 +154,12 @@ def test_a_lock_that_is_no_file_is_unknown(tmp_path):
         [f"{probe.BEGIN_MARKER} lock"],
     ],
 )
-def test_an_output_that_is_cut_off_is_unknown(output):
+def test_lock_fact_fails_on_truncated_output(output):
     with pytest.raises(FactProcessError):
         LockAndJournal().process(output)
 
 
-def test_a_journal_that_cannot_be_read_is_unknown_and_the_lock_is_known():
+def test_lock_fact_still_reports_the_lock_if_the_journal_is_unreadable():
     frames = (("lock", encoded(run().file_content), 0), ("journal", "Permission denied", 1))
     output = [
         line

@@ -39,12 +39,12 @@ def heard(top: Path, program: str) -> list[str]:
     return (top / program).read_text().splitlines() if (top / program).exists() else []
 
 
-def test_a_failed_installation_removes_the_start_block(tmp_path):
+def test_failed_package_installation_removes_the_policy_rc_d_start_block(tmp_path):
     assert installed(tmp_path, 'test -x "$TOP/policy-rc.d"; exit 100').returncode == 100
     assert not (tmp_path / "policy-rc.d").exists()
 
 
-def test_one_that_a_killed_run_left_does_not_take_the_block_from_the_next(tmp_path):
+def test_apt_left_running_by_a_killed_deploy_does_not_remove_the_next_runs_policy_rc_d(tmp_path):
     with ThreadPoolExecutor() as beside:
         left = beside.submit(installed, tmp_path, 'touch "$TOP/begun"; sleep 0.5')
         while not (left.done() or (tmp_path / "begun").exists()):
@@ -54,7 +54,7 @@ def test_one_that_a_killed_run_left_does_not_take_the_block_from_the_next(tmp_pa
 
 
 @pytest.mark.parametrize("there", [False, True])
-def test_translations_that_the_machine_has_are_kept_up(tmp_path, there):
+def test_apt_update_downloads_translations_only_if_the_machine_already_has_some(tmp_path, there):
     (tmp_path / "lists").mkdir()
     if there:
         (tmp_path / "lists/debian_dists_trixie_main_i18n_Translation-es").touch()
@@ -64,7 +64,7 @@ def test_translations_that_the_machine_has_are_kept_up(tmp_path, there):
     assert ("Acquire::Languages=none" not in update) == there
 
 
-def test_a_reset_knows_this_apt_in_apts_history(tmp_path):
+def test_reset_recognises_packages_installed_by_the_deploy_in_the_apt_history(tmp_path):
     installed(tmp_path)
     assert find_managed_packages((), f"Commandline: apt-get {heard(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n") == {
         "x"
@@ -80,6 +80,6 @@ def test_a_reset_knows_this_apt_in_apts_history(tmp_path):
         ("php php-apcu", ["php php-apcu"]),
     ],
 )
-def test_phps_extensions_come_before_php(missing, transactions):
+def test_php_extensions_are_installed_in_an_apt_run_before_php_itself(missing, transactions):
     done = perform(operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)})
     assert [one.rpartition(" webha ")[2] for one in done.texts] == transactions

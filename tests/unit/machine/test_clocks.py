@@ -33,18 +33,18 @@ def nodes(monkeypatch):
     return they
 
 
-def test_a_slow_answer_is_no_wrong_clock(nodes):
+def test_slow_answer_from_a_node_is_not_mistaken_for_clock_skew(nodes):
     found = nodes(a=(0.0, 0.0), b=(0.0, 0.4), c=(0.0, 0.0))
     assert abs(found["a"] - found["b"]) < 0.1
 
 
 @pytest.mark.parametrize("slow", [0.0, 0.3])
-def test_a_wrong_clock_is_one_however_slow_the_answer(nodes, slow):
+def test_clock_skew_is_detected_even_if_the_node_answers_slowly(nodes, slow):
     found = nodes(a=(0.0, 0.0), b=(-2.0, slow))
     assert 1.5 < found["a"] - found["b"] < 2.1
 
 
-def test_clocks_that_agree_are_not_asked_again(monkeypatch):
+def test_node_clocks_are_not_measured_again_if_they_agree(monkeypatch):
     monkeypatch.setattr(clocks, "run_or_none", None)
     same = {"a": SEEN["a"], "b": SEEN["a"], "c": None}
     assert clocks.refine_clock_offsets(same, 1.0) == same

@@ -30,7 +30,7 @@ def changed(**changes):
     return DaemonState(**{key: getattr(RUNS, key) for key in ("active", "enabled", "configured", "running")} | changes)
 
 
-def test_a_daemon_that_runs_what_is_on_disk_is_left_alone():
+def test_webha_service_that_runs_the_current_program_is_not_restarted():
     assert daemon(RUNS).idle
 
 
@@ -47,7 +47,7 @@ def test_a_daemon_that_runs_what_is_on_disk_is_left_alone():
     ],
     ids=["changed", "started before it took notes", "stopped", "failed", "not up yet", "disabled", "new"],
 )
-def test_any_other_is_enabled_and_started_again(state):
+def test_outdated_stopped_or_disabled_webha_service_is_enabled_and_restarted(state):
     (command,) = daemon(state).texts
     assert command.endswith(f" webha {UNIT}")
     assert ("-q enable" in command) == (state.enabled != "enabled")
@@ -56,7 +56,7 @@ def test_any_other_is_enabled_and_started_again(state):
 
 
 @pytest.mark.parametrize("state", [None, changed(configured=None)])
-def test_what_is_unknown_or_not_there_is_not_started(state):
+def test_webha_service_is_not_started_if_its_state_or_files_are_unreadable(state):
     refused = daemon(state).refused
     assert UNIT in refused
     assert PROGRAM in refused
@@ -69,7 +69,7 @@ def started(tmp_path, body, enabled="disabled"):
     return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
 
-def test_a_daemon_that_never_failed_is_restarted_too(tmp_path):
+def test_service_restart_goes_ahead_even_if_systemctl_reset_failed_fails(tmp_path):
     done = started(tmp_path, '[ "$1" != reset-failed ] || exit 1')
     assert (done.returncode, done.stderr) == (0, "")
     assert (tmp_path / "done").read_text().splitlines() == [
@@ -82,7 +82,7 @@ def test_a_daemon_that_never_failed_is_restarted_too(tmp_path):
 
 
 @pytest.mark.parametrize(("answer", "reloads"), [("echo no", False), ("echo yes", True), ("exit 1", True)])
-def test_for_an_enabled_daemon_systemd_reloads_unless_it_says_that_it_need_not(tmp_path, answer, reloads):
+def test_restart_of_an_enabled_service_reloads_systemd_unless_no_reload_is_needed(tmp_path, answer, reloads):
     done = started(tmp_path, f'[ "$1" != show ] || {answer}', enabled="enabled")
     assert (done.returncode, done.stderr) == (0, "")
     assert (tmp_path / "done").read_text().splitlines()[1:] == [
@@ -93,7 +93,7 @@ def test_for_an_enabled_daemon_systemd_reloads_unless_it_says_that_it_need_not(t
     ]
 
 
-def test_a_daemon_that_does_not_start_fails_with_its_last_words(tmp_path):
+def test_webha_service_that_fails_to_start_shows_its_last_journal_lines(tmp_path):
     done = started(tmp_path, '[ "$1" != restart ] || exit 1')
     assert (done.returncode, done.stderr) == (1, "its last words\n")
 
@@ -114,12 +114,12 @@ def said(unit="ActiveState=active\nUnitFileState=enabled", configured="abc  -", 
         (said("UnitFileState=\nActiveState=inactive", "", ""), DaemonState("inactive", "", None, None)),
     ],
 )
-def test_a_daemons_state_is_read(answers, state):
+def test_daemon_fact_parses_the_unit_state_and_the_running_and_on_disk_digests(answers, state):
     assert Daemon().process(answers) == state
 
 
 @pytest.mark.parametrize("answers", [said(status=1), said(unit="ActiveState=active"), said(unit="no systemd here")])
-def test_a_daemon_that_systemd_says_nothing_of_is_unknown(answers):
+def test_daemon_fact_fails_if_systemctl_output_is_missing_or_incomplete(answers):
     with pytest.raises(FactProcessError):
         Daemon().process(answers)
 
@@ -171,7 +171,7 @@ def on_disk(tmp_path):
     return path, units / UNIT, values, look, begin
 
 
-def test_what_the_unit_notes_at_its_start_is_what_the_fact_finds_on_disk(on_disk):
+def test_digest_recorded_at_service_start_matches_the_digest_of_its_files_on_disk(on_disk):
     *_, look, begin = on_disk
     assert look().running is None
     begin()
@@ -181,7 +181,7 @@ def test_what_the_unit_notes_at_its_start_is_what_the_fact_finds_on_disk(on_disk
 
 
 @pytest.mark.parametrize("which", [0, 1, 2], ids=["program", "unit", "values"])
-def test_a_program_unit_or_value_that_changed_since_shows(on_disk, which):
+def test_daemon_fact_detects_a_program_unit_or_setting_changed_since_the_service_started(on_disk, which):
     *files, look, begin = on_disk
     begin()
     if which == 0:
@@ -198,7 +198,7 @@ def test_a_program_unit_or_value_that_changed_since_shows(on_disk, which):
 
 
 @pytest.mark.parametrize("which", [0, 1, 2], ids=["program", "unit", "values"])
-def test_where_one_of_them_is_missing_nothing_is_configured(on_disk, which):
+def test_daemon_fact_has_no_on_disk_digest_if_the_program_unit_or_settings_file_is_missing(on_disk, which):
     *files, look, begin = on_disk
     begin()
     files[which].unlink()

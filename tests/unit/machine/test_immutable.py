@@ -13,7 +13,7 @@ from ..stubs import execute, fake_program
     ("attributes", "said"),
     [("----i---------e-------", True), ("--------------e-------", False), ("", False)],
 )
-def test_an_immutable_file_is_named_with_the_way_out(tmp_path, attributes, said):
+def test_writing_an_immutable_file_fails_with_the_chattr_command_that_fixes_it(tmp_path, attributes, said):
     target = tmp_path / "etc/immutable-hosts"
     target.parent.mkdir()
     target.write_text("theirs\n")

@@ -40,7 +40,7 @@ def found(**changes):
     return find_machine_problems({"a": machine(1), "b": machine(2, **changes), "c": machine(3)}, ADDRESSES, *NEEDS)
 
 
-def test_three_good_machines_have_no_shortcomings():
+def test_preflight_check_finds_no_problem_on_three_suitable_machines():
     assert found() == []
 
 
@@ -75,7 +75,7 @@ def test_three_good_machines_have_no_shortcomings():
         "vip on a node",
     ],
 )
-def test_what_is_good_enough_is_not_complained_about(changes):
+def test_preflight_check_accepts_machines_that_just_meet_the_requirements(changes):
     assert found(**changes) == []
 
 
@@ -108,13 +108,13 @@ def test_what_is_good_enough_is_not_complained_about(changes):
         ),
     ],
 )
-def test_a_sentence_names_the_node_what_was_found_and_what_to_do(changes, finding, way_out):
+def test_preflight_message_names_the_node_the_unmet_requirement_and_the_fix(changes, finding, way_out):
     (sentence,) = found(**changes)
     assert sentence.startswith(f"b: {finding}")
     assert sentence.endswith(way_out) or way_out in sentence.split(": ", 2)[2]
 
 
-def test_an_unknown_machine_is_named_and_the_others_are_still_judged():
+def test_preflight_check_reports_an_unreadable_machine_and_still_checks_the_others():
     machines = {"a": None, "b": machine(2, root=False), "c": machine(3)}
     first, second = find_machine_problems(machines, ADDRESSES, *NEEDS)
     assert first.startswith("a: cannot read its state: ")
@@ -122,18 +122,18 @@ def test_an_unknown_machine_is_named_and_the_others_are_still_judged():
 
 
 @pytest.mark.parametrize("offset", [-1.5, 1.5])
-def test_two_clocks_apart_are_named_as_a_pair(offset):
+def test_clock_skew_is_reported_for_each_pair_of_nodes(offset):
     sentences = found(clock_offset=offset)
     assert [one.split(":")[0] for one in sentences] == ["a and b", "b and c"]
     assert all("1.5 s apart, at most 1 s are allowed: install chrony" in one for one in sentences)
 
 
-def test_clocks_that_agree_with_each_other_may_differ_from_this_machines():
+def test_node_clocks_that_agree_with_each_other_may_differ_from_the_control_machine():
     machines = {name: machine(i, clock_offset=900.0) for i, name in enumerate("abc", 1)}
     assert find_machine_problems(machines, ADDRESSES, *NEEDS) == []
 
 
-def test_a_vip_that_a_stranger_answers_for_is_refused_once():
+def test_virtual_ip_in_use_by_a_foreign_machine_is_reported_once():
     machines = {name: machine(i, vip_holder="52:54:00:00:00:99") for i, name in enumerate("abc", 1)}
     (sentence,) = find_machine_problems(machines, ADDRESSES, *NEEDS)
     assert sentence.startswith(
@@ -141,7 +141,7 @@ def test_a_vip_that_a_stranger_answers_for_is_refused_once():
     )
 
 
-def test_every_shortcoming_is_listed():
+def test_preflight_check_lists_every_unmet_requirement_of_a_machine():
     assert len(found(root=False, ram_mb=1, disk_mb=1, listeners=(Listener(80, "nginx"),))) == 4
 
 
@@ -165,14 +165,14 @@ def test_automatic_reboots_at_the_same_time_are_reported(times, colliding):
 
 @pytest.mark.skipif(shutil.which("apt-config") is None, reason="needs apt")
 @pytest.mark.parametrize(("enabled", "time"), [("true", "02:00\n"), ("false", "")])
-def test_the_reboot_time_is_read_from_apt(tmp_path, enabled, time):
+def test_unattended_upgrades_reboot_time_is_read_from_the_apt_configuration(tmp_path, enabled, time):
     config = tmp_path / "apt.conf"
     config.write_text(f'Unattended-Upgrade {{ Automatic-Reboot "{enabled}"; Automatic-Reboot-Time "02:00"; }};\n')
     script = _REBOOT_TIME_QUERY.replace("/usr/bin/unattended-upgrade", str(config))
     assert execute(shell.build_script(script), env={**os.environ, "APT_CONFIG": str(config)}).stdout == time
 
 
-def test_a_machine_of_one_gigabyte_gets_a_warning():
+def test_machine_with_one_gigabyte_of_memory_gets_a_warning():
     (warning,) = find_memory_shortage({"a": machine(1), "b": machine(2, ram_mb=967), "c": None})
     assert warning.startswith("little memory on b (967 MB): ")
     assert find_memory_shortage({"a": machine(1, ram_mb=1974)}) == []

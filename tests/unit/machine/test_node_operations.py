@@ -35,7 +35,7 @@ def states(plain=None, secret=None):
     return {Files: {PLAIN.path: plain or in_place(PLAIN), SECRET.path: secret or in_place(SECRET)}}
 
 
-def test_files_that_are_as_they_should_be_are_left_alone():
+def test_managed_files_that_are_up_to_date_are_not_rewritten():
     assert perform(node.managed_files, [PLAIN, SECRET], facts=states()).idle
 
 
@@ -43,7 +43,7 @@ def test_files_that_are_as_they_should_be_are_left_alone():
     "state",
     [ABSENT, in_place(SECRET, mode="644"), in_place(SECRET, owner="root:root"), in_place(SECRET, sha256="0" * 64)],
 )
-def test_only_the_file_that_differs_is_placed_and_its_content_is_on_no_command_line(state):
+def test_only_the_outdated_file_is_written_and_its_content_is_not_on_the_command_line(state):
     done = perform(node.managed_files, [PLAIN, SECRET], facts=states(secret=state))
     assert len(done.commands) == 1
     assert SECRET.path in done.text
@@ -53,11 +53,11 @@ def test_only_the_file_that_differs_is_placed_and_its_content_is_on_no_command_l
     assert done.stdin == b64encode(b"s3cr3t").decode()
 
 
-def test_unknown_files_are_not_placed():
+def test_managed_file_is_not_written_if_its_current_state_is_unreadable():
     assert PLAIN.path in perform(node.managed_files, [PLAIN], facts={Files: None}).refused
 
 
-def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced():
+def test_foreign_file_at_a_managed_path_is_not_overwritten():
     theirs = in_place(SECRET, sha256="0" * 64, ours=False)
     done = perform(node.managed_files, [PLAIN, SECRET], facts=states(secret=theirs))
     assert done.refused.startswith("/etc/secret exists, but was not written by pyinfra-webha")
@@ -66,7 +66,7 @@ def test_a_file_of_somebodys_under_one_of_our_names_is_not_replaced():
 
 
 @pytest.mark.parametrize("content", ["text\nwith 'quotes' and $HOME\n", "", b"\x00\xff\n", "no newline", "ñ\n"])
-def test_a_placed_file_has_its_content_mode_and_owner(tmp_path, content):
+def test_file_written_to_a_node_has_the_requested_content_and_mode(tmp_path, content):
     owner = f"{getpass.getuser()}:{grp.getgrgid(os.getgid()).gr_name}"
     file = File(str(tmp_path / "new folder" / "it's a file"), content, mode="640", owner=owner)
     done = execute(node.build_write_command(file))
@@ -77,7 +77,7 @@ def test_a_placed_file_has_its_content_mode_and_owner(tmp_path, content):
     assert list(path.parent.iterdir()) == [path]
 
 
-def test_a_file_that_cannot_be_placed_leaves_the_old_one_and_no_trace(tmp_path):
+def test_failed_file_write_keeps_the_old_file_and_leaves_no_temporary_file(tmp_path):
     path = tmp_path / "file"
     path.write_text("old")
     done = execute(node.build_write_command(File(str(path), "new", owner="nobody-of-that-name:root")))
@@ -86,7 +86,7 @@ def test_a_file_that_cannot_be_placed_leaves_the_old_one_and_no_trace(tmp_path):
     assert list(tmp_path.iterdir()) == [path]
 
 
-def test_systemd_reads_its_unit_files_again_when_one_was_placed():
+def test_systemd_is_reloaded_only_after_a_unit_file_was_written():
     drop_in = File("/etc/systemd/system/x.service.d/webha.conf", "[Service]\n")
     done = perform(node.managed_files, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: ABSENT}})
     assert done.texts[-1] == "systemctl daemon-reload"
@@ -96,7 +96,7 @@ def test_systemd_reads_its_unit_files_again_when_one_was_placed():
     assert "daemon-reload" not in done.text
 
 
-def test_a_unit_is_enabled_when_it_is_first_written_and_systemd_reloads_once():
+def test_new_unit_file_is_enabled_when_first_written_with_a_single_systemd_reload():
     new, old = (File(f"/etc/systemd/system/{name}.timer", "[Timer]\n", at_boot=True) for name in ("new", "old"))
     plain = File("/etc/systemd/system/new.service", "[Service]\n")
     there = {new.path: ABSENT, old.path: in_place(old, sha256="0" * 64), plain.path: ABSENT}
@@ -114,14 +114,14 @@ def test_a_unit_is_enabled_when_it_is_first_written_and_systemd_reloads_once():
     ],
     ids=["one", "both", "dpkg interrupted", "block left behind"],
 )
-def test_missing_packages_are_installed_with_starts_blocked(state, missing):
+def test_missing_packages_are_installed_with_service_starts_blocked(state, missing):
     (command,) = perform(node.packages, ["apache2", "php"], facts={Packages: state}).texts
     assert command.endswith(f" webha {missing}".rstrip())
     assert "policy-rc.d" in command
     assert "--no-install-recommends" in command
 
 
-def test_installed_packages_are_left_alone_and_unknown_ones_too():
+def test_package_installation_skips_installed_packages_and_refuses_if_dpkg_is_unreadable():
     state = PackageState(frozenset({"apache2", "php", "more"}), False, False)
     assert perform(node.packages, ["apache2", "php"], facts={Packages: state}).idle
     assert perform(node.packages, ["apache2"], facts={Packages: None}).refused
@@ -147,7 +147,7 @@ def unit(state, **named):
         (UnitState(True, "active", "disabled", False), {"enabled": None}),
     ],
 )
-def test_a_unit_that_is_as_it_should_be_is_left_alone(state, named):
+def test_systemd_unit_already_in_the_desired_state_is_not_changed(state, named):
     assert unit(state, **named).idle
 
 
@@ -161,7 +161,7 @@ def test_a_unit_that_is_as_it_should_be_is_left_alone(state, named):
         (UnitState(True, "activating", "enabled", False), {}, ["systemctl start"]),
     ],
 )
-def test_a_unit_is_changed_step_by_step_and_never_restarted(state, named, words):
+def test_systemd_unit_is_enabled_reloaded_started_or_stopped_in_order_but_never_restarted(state, named, words):
     done = unit(state, **named)
     assert len(done.texts) == len(words)
     assert all(word in text for word, text in zip(words, done.texts, strict=True))
@@ -169,19 +169,19 @@ def test_a_unit_is_changed_step_by_step_and_never_restarted(state, named, words)
 
 
 @pytest.mark.parametrize("states", [None, {}])
-def test_a_unit_that_systemd_says_nothing_of_is_refused(states):
+def test_systemd_unit_whose_state_is_unreadable_is_refused(states):
     assert "x.service" in perform(node.unit, "x.service", facts={Units: states}).refused
 
 
 @pytest.mark.parametrize("named", [{}, {"running": None}, {"enabled": None}])
 @pytest.mark.parametrize("enabled", ["masked", "masked-runtime"])
-def test_a_masked_unit_is_refused_with_the_way_out(enabled, named):
+def test_starting_a_masked_unit_is_refused_with_the_unmask_command(enabled, named):
     state = UnitState(False, "inactive", enabled, False)
     assert "is masked, so nothing starts it: run systemctl unmask x.service there" in unit(state, **named).refused
     assert unit(state, running=False, enabled=False).refused is None
 
 
-def test_a_unit_that_does_not_start_fails_with_its_last_words(tmp_path):
+def test_systemd_unit_that_fails_to_start_shows_its_last_journal_lines(tmp_path):
     fake_program(tmp_path, "systemctl", "exit 1")
     fake_program(tmp_path, "journalctl", "echo its last words")
     (command,) = unit(UnitState(True, "failed", "enabled", False)).commands
@@ -189,7 +189,7 @@ def test_a_unit_that_does_not_start_fails_with_its_last_words(tmp_path):
     assert (done.returncode, done.stderr) == (1, "its last words\n")
 
 
-def test_files_of_ours_go_and_those_of_somebody_stay():
+def test_file_removal_deletes_managed_files_and_keeps_foreign_ones():
     ours, theirs = FileState("600", "root:root", "0"), FileState("600", "root:root", "0", ours=False)
     assert perform(node.remove_managed_files, ("/a",), facts={Files: {"/a": ABSENT}}).idle
     assert perform(node.remove_managed_files, ("/a",), facts={Files: {"/a": theirs}}).idle
@@ -203,7 +203,7 @@ NODES = (Node("nodoha", "10.0.0.133", "nodoha.example.org"), Node("nodoha2", "10
 BEFORE = "127.0.0.1 localhost\n127.0.1.1 nodoha\n"
 
 
-def test_names_that_are_there_are_left_alone():
+def test_etc_hosts_is_not_rewritten_if_up_to_date_and_is_refused_if_unreadable():
     assert perform(
         hosts.node_entries, NODES, facts={HostsFiles: HostsState(add_node_entries(BEFORE, NODES), None)}
     ).idle
@@ -211,7 +211,7 @@ def test_names_that_are_there_are_left_alone():
     assert perform(hosts.node_entries, NODES, facts={HostsFiles: None}).refused
 
 
-def test_a_name_that_is_somebody_elses_is_refused_and_may_be_taken_away():
+def test_conflicting_etc_hosts_entry_blocks_adding_node_entries_but_not_removing_them():
     theirs = HostsState(add_node_entries(f"10.9.9.9 nodoha2\n{BEFORE}", NODES), None)
     assert "nodoha2 is 10.9.9.9" in perform(hosts.node_entries, NODES, facts={HostsFiles: theirs}).refused
     assert "nodoha2 is 10.9.9.9" in perform(hosts.assert_node_entries, NODES, facts={HostsFiles: theirs}).refused
@@ -221,7 +221,7 @@ def test_a_name_that_is_somebody_elses_is_refused_and_may_be_taken_away():
     ).idle
 
 
-def test_missing_names_are_placed_and_cloud_init_is_told_only_where_it_is():
+def test_missing_etc_hosts_entries_are_added_and_cloud_init_is_configured_only_if_present():
     done = perform(hosts.node_entries, NODES, facts={HostsFiles: HostsState(BEFORE, None)})
     assert len(done.commands) == 1
     assert done.stdin == b64encode(add_node_entries(BEFORE, NODES).encode()).decode()
@@ -231,14 +231,14 @@ def test_missing_names_are_placed_and_cloud_init_is_told_only_where_it_is():
     assert "/etc/cloud/templates/hosts.debian.tmpl" in second
 
 
-def test_names_are_taken_away_again():
+def test_node_entries_are_removed_from_etc_hosts_along_with_the_cloud_init_file():
     facts = {HostsFiles: HostsState(add_node_entries(BEFORE, NODES), add_node_entries(BEFORE, NODES))}
     done = perform(hosts.node_entries, NODES, present=False, facts=facts)
     assert b64encode(BEFORE.encode()).decode() in done.stdin
     assert "rm -f /etc/cloud/cloud.cfg.d/99-webha-hosts.cfg" in done.texts
 
 
-def test_a_part_is_erased_while_something_is_left_of_it():
+def test_reset_removes_a_component_only_if_leftovers_of_it_exist():
     part = Component(
         "php",
         files=("/etc/php",),

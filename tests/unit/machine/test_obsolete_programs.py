@@ -8,7 +8,7 @@ from webha.machine.facts import ManagedPrograms
 from ..stubs import perform
 
 
-def test_what_another_version_left_is_stopped_and_removed():
+def test_obsolete_units_and_programs_of_another_webha_version_are_stopped_and_removed():
     known = ("/usr/local/lib/webha/ready", "/etc/systemd/system/webha-ready.service")
     users = {known[0]: ("webha-ready.service",), known[1]: ()}
     assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: users}).idle
@@ -22,7 +22,7 @@ def test_what_another_version_left_is_stopped_and_removed():
     assert remove.endswith("webha /usr/local/lib/webha/older /etc/systemd/system/webha-older.service")
 
 
-def test_a_program_of_another_version_stays_while_a_unit_that_stays_runs_it():
+def test_obsolete_program_is_kept_while_a_remaining_unit_still_runs_it():
     """tasks/vip.py alone, on a cluster of before: the units of the other steps still run the programs of before."""
     known = ("/etc/systemd/system/webha-aside.service",)
     written = {
@@ -42,7 +42,7 @@ def test_a_program_of_another_version_stays_while_a_unit_that_stays_runs_it():
     )
 
 
-def test_who_names_a_program_is_found_in_the_units(tmp_path):
+def test_managed_programs_fact_lists_the_units_that_use_each_program(tmp_path):
     library, units, etc = (tmp_path / name for name in ("lib", "units", "etc"))
     for folder in (library, units, etc):
         folder.mkdir()

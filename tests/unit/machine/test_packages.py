@@ -38,21 +38,21 @@ def asked_for(file, **settings):
         ({"backup_target": "/srv/points"}, ["Firewall: packages", AT_ONCE, *STEPS, "Backup: restic"]),
     ],
 )
-def test_no_step_of_a_deploy_needs_a_package_that_was_not_installed_at_once(settings, steps):
+def test_combined_package_installation_covers_the_packages_of_every_deploy_step(settings, steps):
     asked = asked_for("deploy.py", **settings)
     assert list(asked) == steps
     assert asked[AT_ONCE] == set().union(*(names for name, names in asked.items() if name != AT_ONCE))
 
 
 @pytest.mark.parametrize("step", ["firewall", "galera", "apache", "cluster", "gluster"])
-def test_a_step_alone_installs_what_it_needs(step):
+def test_deploy_step_run_on_its_own_installs_its_packages(step):
     (names,) = asked_for(f"tasks/{step}.py").values()
     assert names == set(DEFAULTS[f"{step}_packages"]) | {"firewall": {"python3"}, "apache": {"php-fpm"}}.get(
         step, set()
     )
 
 
-def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():
+def test_stunnel_is_installed_only_for_rsync_state_transfers_with_tls():
     def of_galera(**settings):
         return get_packages_by_layer(SimpleNamespace(**DEFAULTS | settings))["galera"]
 
@@ -61,13 +61,13 @@ def test_stunnel_comes_with_a_state_transfer_by_rsync_that_is_encrypted():
     assert "stunnel4" not in of_galera()
 
 
-def test_a_reset_knows_the_packages_of_a_layer_that_is_off_now():
+def test_package_list_used_by_reset_includes_layers_that_are_switched_off():
     off = SimpleNamespace(**DEFAULTS | {"firewall": False, "backup_target": None})
     assert get_packages_by_layer(off)["firewall"] == ("nftables", "python3")
     assert get_packages_by_layer(off)["backup"] == ("restic", "rsync")
 
 
-def test_mariadbs_own_repository_is_there_before_its_packages():
+def test_mariadb_apt_repository_is_added_before_packages_are_installed():
     own = {"mariadb_repository": "https://deb.mariadb.org/11.8/debian", "mariadb_repository_key": "mariadb.asc"}
     planned = prepare("deploy.py", **own).operations
     assert planned.index("Packages: MariaDB's apt repository") < planned.index(AT_ONCE)

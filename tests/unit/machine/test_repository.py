@@ -47,7 +47,7 @@ def placed(tmp_path):
     return perform_with
 
 
-def test_it_needs_its_key_on_the_control_machine(placed):
+def test_apt_repository_is_refused_if_its_key_file_is_missing_on_the_control_machine(placed):
     assert "no such key file on the control machine" in placed(None).refused
     done = perform(repository, "mariadb", "https://x", "trixie", None, None, facts={Files: NEITHER})
     assert "no such key file on the control machine" in done.refused
@@ -56,7 +56,7 @@ def test_it_needs_its_key_on_the_control_machine(placed):
 @pytest.mark.parametrize(
     "fingerprint", [FINGERPRINT, FINGERPRINT.lower(), "66A6 DD2E 79B4 2A45 66A2  1E70 C4E6 B4B2 0BB4 A6C3"]
 )
-def test_it_is_placed_with_its_key_and_its_lists_are_fetched_once(placed, fingerprint):
+def test_apt_repository_is_installed_with_its_key_and_apt_update_runs_only_after_a_change(placed, fingerprint):
     done = placed(KEY, fingerprint)
     assert [path in text for path, text in zip(PATHS, done.texts, strict=False)] == [True, True]
     assert done.texts[-1] == "apt-get -q update"
@@ -70,7 +70,7 @@ def test_it_is_placed_with_its_key_and_its_lists_are_fetched_once(placed, finger
 
 
 @pytest.mark.parametrize("raw", [KEY.replace("\n", "\r\n").encode(), KEY.encode("utf-8-sig"), PACKETS])
-def test_a_key_that_windows_saved_or_a_binary_one_is_placed_as_text(tmp_path, monkeypatch, raw):
+def test_binary_or_windows_formatted_apt_key_is_installed_as_ascii_armour(tmp_path, monkeypatch, raw):
     (tmp_path / "key.gpg").write_bytes(raw)
     monkeypatch.setenv("HOME", str(tmp_path))
     done = perform(repository, "mariadb", "https://x", "trixie", "~/key.gpg", FINGERPRINT, facts={Files: NEITHER})
@@ -79,7 +79,7 @@ def test_a_key_that_windows_saved_or_a_binary_one_is_placed_as_text(tmp_path, mo
     assert read_fingerprints(sent) == [FINGERPRINT]
 
 
-def test_a_key_that_is_in_place_already_needs_no_name(placed):
+def test_already_installed_apt_key_needs_no_configured_fingerprint(placed):
     assert placed(KEY, None, {PATHS[0]: in_place(File(PATHS[0], KEY)), PATHS[1]: in_place(OURS)}).idle
 
 
@@ -90,14 +90,14 @@ def test_a_key_that_is_in_place_already_needs_no_name(placed):
         (KEY, "A" * 40, f"it holds {FINGERPRINT}, but mariadb_repository_fingerprint is {'A' * 40}"),
         (armoured(PACKETS + EVIL), FINGERPRINT, f"it holds {FINGERPRINT}, "),
         (armoured(EVIL), FINGERPRINT, "but mariadb_repository_fingerprint is"),
-        (armoured(PACKETS[:40]), FINGERPRINT, "it ends in the middle of a key"),
-        (armoured(PACKETS[:1]), FINGERPRINT, "it ends in the middle of a key"),
+        (armoured(PACKETS[:40]), FINGERPRINT, "the file ends in the middle of a key"),
+        (armoured(PACKETS[:1]), FINGERPRINT, "the file ends in the middle of a key"),
         (armoured(b"\x9b"), FINGERPRINT, "a packet has no length"),
         (KEY.replace("mDME", "mD=E"), FINGERPRINT, "its armour is damaged"),
-        ("<html>404</html>", FINGERPRINT, "it is not one block"),
-        (armoured(b"\x98\x02\x03\x00"), FINGERPRINT, "a key of version 3 and 2 bytes is in it"),
-        (armoured(b"\xcd\x02hi"), FINGERPRINT, "something else than public keys"),
-        (armoured(b"hi"), FINGERPRINT, "something else than public keys"),
+        ("<html>404</html>", FINGERPRINT, "must contain one ASCII-armoured OpenPGP public key block"),
+        (armoured(b"\x98\x02\x03\x00"), FINGERPRINT, "contains a key of version 3 and 2 bytes"),
+        (armoured(b"\xcd\x02hi"), FINGERPRINT, "data other than OpenPGP public keys"),
+        (armoured(b"hi"), FINGERPRINT, "data other than OpenPGP public keys"),
         (
             armoured(b"\x9a" + (70000).to_bytes(4, "big") + b"\x04" + bytes(69999)),
             FINGERPRINT,
@@ -105,7 +105,7 @@ def test_a_key_that_is_in_place_already_needs_no_name(placed):
         ),
     ],
 )
-def test_a_key_that_nobody_has_named_is_refused(placed, key, fingerprint, words):
+def test_apt_key_that_is_damaged_or_lacks_a_matching_fingerprint_is_refused(placed, key, fingerprint, words):
     done = placed(key, fingerprint)
     assert words in done.refused
     assert len(done.texts) == 1
@@ -124,11 +124,11 @@ SMUGGLED = {
 
 
 @pytest.mark.parametrize("key", SMUGGLED.values(), ids=SMUGGLED)
-def test_a_key_beside_the_named_one_is_seen_or_the_file_refused(placed, key):
+def test_apt_key_file_that_could_hide_a_second_key_is_refused(placed, key):
     assert placed(key).refused
 
 
-def test_a_packet_of_each_form_is_read():
+def test_openpgp_parser_reads_every_packet_length_encoding():
     body = PACKETS[2:53]
     assert PACKETS[1] == len(body)
     size = len(body).to_bytes(4, "big")

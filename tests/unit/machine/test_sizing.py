@@ -28,11 +28,11 @@ EXISTING = Resources(32000, 16, "128M")
         ),
     ],
 )
-def test_sizes(node, settings, sizes):
+def test_database_and_php_sizes_follow_memory_and_cores_unless_configured(node, settings, sizes):
     assert choose_sizes(node, Settings(settings)) == sizes
 
 
-def test_the_fact_reads_this_machine_and_an_existing_configuration(tmp_path):
+def test_resources_fact_reads_memory_cores_and_the_existing_mariadb_sizes(tmp_path):
     def read():
         command = NodeResources().command(str(tmp_path / "galera.cnf"))
         return NodeResources().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())

@@ -32,7 +32,7 @@ def answered(suite, name, question, said, status):
     ("fact", "name", "question"),
     [(Gluster, "gluster", "glusterd"), (Galera, "galera", "unit"), (Cluster, "cluster", "units")],
 )
-def test_what_systemd_did_not_say_is_unknown(suite, fact, name, question, unsaid):
+def test_facts_fail_instead_of_guessing_if_systemctl_gives_no_unit_state(suite, fact, name, question, unsaid):
     active = "\n".join(["active"] * (1 + (name == "cluster")))
     assert fact().process(answered(suite, name, question, active, 0)) is not None
     with pytest.raises(
@@ -42,21 +42,21 @@ def test_what_systemd_did_not_say_is_unknown(suite, fact, name, question, unsaid
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_brick_that_could_not_be_looked_at_is_none_of_the_four(suite):
+def test_gluster_fact_fails_if_the_brick_directory_cannot_be_read(suite):
     with pytest.raises(FactProcessError, match="neither absent nor"):
         Gluster().process(answered(suite, "gluster", "brick", "find: '/gluster': Input/output error", 0))
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 @pytest.mark.parametrize(("fact", "name"), [(Packages, "packages"), (LayerLeftovers, "remains")])
-def test_without_dpkg_nothing_is_known_of_packages(suite, fact, name):
+def test_package_facts_fail_if_dpkg_query_is_missing_or_broken(suite, fact, name):
     assert fact().process(answered(suite, name, "packages", "dpkg-query: no packages found matching x", 1)) is not None
     for status in (2, 127):
         with pytest.raises(FactProcessError, match=r"dpkg does not say|dpkg-query: not found"):
             fact().process(answered(suite, name, "packages", "sh: 1: dpkg-query: not found", status))
 
 
-def test_a_text_is_one_name_and_not_its_letters():
+def test_single_package_unit_or_path_given_as_a_string_is_not_split_into_characters():
     assert to_tuple("bash") == to_tuple(["bash"]) == to_tuple(iter(("bash",))) == ("bash",)
     for fact, argument in ((Packages, "names"), (Units, "names"), (Files, "paths")):
         assert fact().command(**{argument: "bash"}) == fact().command(**{argument: ("bash",)})

@@ -27,20 +27,20 @@ def run(trial, content, tmp_path, **programs):
     return execute(build_validation_command(trial, content), env={"PATH": path, "TMPDIR": str(tmp_path)})
 
 
-def test_a_candidate_that_is_taken_says_nothing_and_leaves_nothing(tmp_path):
+def test_validation_of_an_accepted_configuration_prints_nothing_and_leaves_no_files(tmp_path):
     done = run(PICKY, b"good", tmp_path)
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_candidate_that_is_refused_fails_with_the_daemons_own_words_under_the_files_own_name(tmp_path):
+def test_validation_of_a_rejected_configuration_fails_with_the_daemons_error_and_file_name(tmp_path):
     done = run(PICKY, b"bad", tmp_path)
     assert done.returncode == 1
     assert done.stderr == "Picky refuses this configuration, nothing was changed:\nread picky.conf twice\n"
     assert list(tmp_path.iterdir()) == []
 
 
-def test_only_what_differs_is_tried_and_nothing_lands():
+def test_configuration_is_validated_only_if_it_differs_from_the_installed_file():
     file = File(PICKY.path, "")
     right = FileState("644", "root:root", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
     (trying,) = perform(validate_config, file, PICKY, facts={Files: {file.path: ABSENT}}).texts
@@ -49,7 +49,7 @@ def test_only_what_differs_is_tried_and_nothing_lands():
     assert perform(validate_config, file, PICKY, facts={Files: None}).idle
 
 
-def test_corosync_is_asked_about_the_candidate_and_not_about_what_runs(tmp_path):
+def test_corosync_validation_checks_the_candidate_file_instead_of_the_installed_one(tmp_path):
     done = run(COROSYNC, b"totem {", tmp_path, corosync='echo "$@"; cat "$3"; exit 8')
     assert done.returncode == 1
     said = done.stderr.splitlines()[1:]
@@ -58,7 +58,7 @@ def test_corosync_is_asked_about_the_candidate_and_not_about_what_runs(tmp_path)
 
 
 @pytest.mark.parametrize(("warns", "code"), [("", 0), ('echo; echo "Warning: Invalid memory_limit"', 1)])
-def test_php_that_warns_of_a_setting_refuses_it_although_it_ends_well(tmp_path, warns, code):
+def test_php_validation_rejects_a_setting_that_causes_a_warning_despite_exit_status_zero(tmp_path, warns, code):
     done = run(
         build_php_validator(13), b"memory_limit = 256 MB", tmp_path, php=f'[ "$2 $4" = "-c -d" ] || exit 9\n{warns}'
     )
@@ -79,7 +79,7 @@ def mariadb(tmp_path, said):
     return done, note, (note / "given").read_text().splitlines()
 
 
-def test_mariadb_is_started_apart_with_the_candidate_in_its_place(tmp_path):
+def test_mariadb_validation_starts_a_sandboxed_server_with_the_candidate_configuration(tmp_path):
     done, note, given = mariadb(tmp_path, "exit 0")
     assert (done.returncode, done.stderr) == (0, "")
     assert (note / "etc" / MARIADB.path.removeprefix("/etc/mysql/")).read_text() == "[mysqld]"
@@ -105,7 +105,7 @@ def test_mariadb_is_started_apart_with_the_candidate_in_its_place(tmp_path):
         ("Finished with result: timeout", ["Finished with result: timeout"]),
     ],
 )
-def test_what_mariadb_says_of_the_candidate_is_what_is_said(tmp_path, said, words):
+def test_failed_mariadb_validation_shows_mariadbs_error_lines(tmp_path, said, words):
     (tmp_path / "said").write_text(said)
     done, _, given = mariadb(tmp_path, f"cat {tmp_path}/said; exit 1")
     assert done.returncode == 1
@@ -113,7 +113,7 @@ def test_what_mariadb_says_of_the_candidate_is_what_is_said(tmp_path, said, word
     assert given.count("--wait") == 1
 
 
-def test_where_galera_lost_its_words_in_a_race_it_is_asked_again(tmp_path):
+def test_mariadb_validation_is_retried_if_a_galera_race_hides_the_error_message(tmp_path):
     done, _, given = mariadb(tmp_path, "echo '[ERROR] Failed to read thread schedparams: System error: 3'; exit 1")
     assert done.returncode == 1
     assert given.count("--wait") == 3

@@ -17,7 +17,7 @@ def check(network, data):
 
 
 @pytest.mark.skipif(not shutil.which("ip"), reason="needs iproute2")
-def test_the_fact_reads_an_interface_or_its_absence():
+def test_virtual_ip_route_fact_reads_an_existing_interface_and_detects_a_missing_one():
     def read(interface):
         output = subprocess.check_output(["sh", "-c", VipRoute().command("127.0.0.250", interface)], text=True)
         return VipRoute().process(output.splitlines())
@@ -37,23 +37,23 @@ def test_the_fact_reads_an_interface_or_its_absence():
         (VipNetwork(flags=("UP",), addresses=("192.0.2.10",)), PUBLIC, "set vip_gateway"),
     ],
 )
-def test_a_network_that_cannot_carry_the_address_is_refused(network, data, message):
+def test_network_that_cannot_carry_the_virtual_ip_is_refused(network, data, message):
     (problem,), warnings = check(network, data)
     assert message in problem
     assert warnings == []
 
 
-def test_a_public_interface_needs_a_gateway_or_an_address_of_its_own():
+def test_separate_virtual_ip_interface_is_accepted_with_a_gateway_or_its_own_address():
     assert check(VipNetwork("10.0.0.1", ("UP",)), {**PUBLIC, "vip_gateway": "192.0.2.1"}) == ([], [])
     assert check(VipNetwork(None, ("UP",), ("192.0.2.11",)), PUBLIC) == ([], [])
 
 
-def test_a_running_cluster_on_a_routed_network_is_only_warned():
+def test_routed_network_only_causes_a_warning_if_a_node_already_has_the_virtual_ip():
     problems, (warning,) = check(VipNetwork(router="10.0.0.1", addresses=("10.0.0.133", "10.0.0.250")), {})
     assert (problems, "use a load balancer" in warning) == ([], True)
 
 
-def test_a_routed_cloud_is_named_unless_there_is_no_virtual_ip():
+def test_cloud_provider_without_arp_failover_causes_a_warning_only_if_a_virtual_ip_is_set():
     problems, (warning,) = check(VipNetwork(vendor="Hetzner"), {})
     assert (problems, "the nodes run at Hetzner" in warning) == ([], True)
     assert check(VipNetwork(router="10.0.0.1", vendor="Hetzner"), {"vip": None}) == ([], [])

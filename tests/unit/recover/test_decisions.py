@@ -26,7 +26,7 @@ def build_survivor(galera: GaleraNodeState = DATABASE, gluster: GlusterNodeState
     return SurvivorState(Membership(galera=galera, gluster=gluster))
 
 
-def test_a_node_with_both_copies_that_reaches_nobody_may_go_on() -> None:
+def test_last_node_may_recover_alone_if_it_has_database_and_files_and_reaches_no_peer() -> None:
     assert find_recovery_problems({"web3": SURVIVOR}, LOST) == []
 
 
@@ -42,12 +42,14 @@ def test_a_node_with_both_copies_that_reaches_nobody_may_go_on() -> None:
         (build_survivor(gluster=replace(BRICK, brick="absent")), "no complete copy of the files"),
     ],
 )
-def test_recovery_is_refused(survivor: SurvivorState | None, problem: str) -> None:
+def test_single_node_recovery_is_refused_if_peers_are_visible_or_data_are_incomplete(
+    survivor: SurvivorState | None, problem: str
+) -> None:
     (found,) = find_recovery_problems({"web3": survivor}, LOST)
     assert problem in found
 
 
-def test_an_interrupted_recovery_may_have_removed_the_grastate_file() -> None:
+def test_interrupted_single_node_recovery_may_resume_without_the_grastate_file() -> None:
     survivor = replace(build_survivor(replace(DATABASE, grastate=None)), is_marked=True)
     assert find_recovery_problems({"web3": survivor}, LOST) == []
 
@@ -67,11 +69,13 @@ def test_an_interrupted_recovery_may_have_removed_the_grastate_file() -> None:
         ({"confirm": "hacloud", "fencing": {"web1": FENCING["web1"]}, "off": "web2"}, True),
     ],
 )
-def test_it_needs_the_clusters_name_and_every_lost_node_off(data: dict[str, object], is_confirmed: bool) -> None:
+def test_single_node_recovery_needs_the_cluster_name_and_every_lost_node_off_or_fenceable(
+    data: dict[str, object], is_confirmed: bool
+) -> None:
     assert (find_missing_confirmation(LOST, Settings(data)) == "") is is_confirmed
 
 
-def test_the_report_shows_the_age_of_the_data_and_the_risks() -> None:
+def test_single_node_recovery_report_shows_the_age_of_the_data_and_the_risks() -> None:
     survivor = replace(SURVIVOR, left_galera_at="2026-11-25 12:00:03", heartbeats={"web1": "2026-11-25 11:59:58"})
     report = "\n".join(describe_recovery("web3", survivor, LOST, Settings({"gluster_tls": False})))
     assert "in sync until 2026-11-25 12:00:03, last transaction 42" in report
@@ -80,7 +84,7 @@ def test_the_report_shows_the_age_of_the_data_and_the_risks() -> None:
     assert "new keys cannot lock them out" in report
 
 
-def test_before_a_recovery_one_node_may_not_back_up_or_roll_back_alone() -> None:
+def test_one_node_of_three_may_not_back_up_or_roll_back_before_it_is_recovered() -> None:
     assert find_absence_problems(LOST, {"web3": SURVIVOR.membership}) == [
         "only web3 answered, which is not a majority: see docs/recovery.md"
     ]
@@ -112,11 +116,13 @@ def build_report(lacking: int) -> tuple[Heartbeat, ...]:
         ),
     ],
 )
-def test_the_report_says_whether_the_copy_of_the_files_is_verified(survivor: SurvivorState, line: str) -> None:
+def test_single_node_recovery_report_says_whether_the_copy_of_the_files_is_verified(
+    survivor: SurvivorState, line: str
+) -> None:
     assert line in "\n".join(describe_recovery("web3", survivor, LOST, Settings({})))
 
 
-def test_an_unverified_copy_needs_a_second_confirmation() -> None:
+def test_recovery_from_an_unverified_copy_of_the_files_needs_a_second_confirmation() -> None:
     def find(**data: object) -> str:
         return find_missing_confirmation(LOST, Settings(data), is_verified=False)
 
@@ -135,7 +141,7 @@ def test_an_unverified_copy_needs_a_second_confirmation() -> None:
         (BRICK, True, []),
     ],
 )
-def test_new_bricks_that_would_have_quorum_are_filled_before_they_are_mounted(
+def test_only_filled_gluster_brick_is_identified_when_empty_bricks_would_form_a_quorum(
     new: GlusterNodeState, is_changing_nodes: bool, only_copies: list[str]
 ) -> None:
     volume = Volume("fs_ha", "Started", 3, ("web1:/gluster", "web2:/gluster", "web3:/gluster"))
@@ -144,7 +150,7 @@ def test_new_bricks_that_would_have_quorum_are_filled_before_they_are_mounted(
     assert find_only_copies("fs_ha", states | {"web2": BRICK}, is_changing_nodes=is_changing_nodes) == []
 
 
-def test_the_node_with_the_only_filled_brick_cannot_be_replaced() -> None:
+def test_node_with_the_only_filled_gluster_brick_cannot_be_replaced() -> None:
     volume = Volume("fs_ha", "Started", 3, ("web1:/gluster", "web2:/gluster", "web3:/gluster"))
     unfilled = Membership(DATABASE, PEER, replace(BRICK, volumes=(volume,), unfilled=True))
     memberships = {"web1": unfilled, "web2": unfilled, "web3": replace(unfilled, gluster=GlusterNodeState(False, ""))}

@@ -53,7 +53,7 @@ def told(nodes=ADDRESSES, new=(B,), **changes):
     return describe_node_changes(new, nodes, places(**changes), "fs_ha")
 
 
-def test_a_bare_machine_among_whole_nodes_is_taken_in():
+def test_fresh_machine_may_replace_a_lost_node_if_the_other_nodes_are_healthy():
     assert said() == ""
     first, database, files, keys = told()
     assert first == "nodoha2 (10.0.0.134) takes its place in the cluster; nodoha and nodoha3 keep serving."
@@ -62,7 +62,7 @@ def test_a_bare_machine_among_whole_nodes_is_taken_in():
     assert keys == "A machine that was a member has its keys: it must stay off."
 
 
-def test_a_run_that_was_cut_off_goes_on():
+def test_interrupted_node_replacement_can_be_resumed():
     half = replace(BARE, galera=MEMBER, gluster=member(B, replacing=True, brick="empty"))
     assert said(nodoha2=half) == ""
     _, database, files, _ = told(nodoha2=half)
@@ -70,13 +70,13 @@ def test_a_run_that_was_cut_off_goes_on():
     assert "the others fill its brick" in files
 
 
-def test_a_copy_that_is_under_way_is_no_trouble():
+def test_node_replacement_is_allowed_while_another_node_is_a_state_transfer_donor():
     member = whole(C).galera
     donor = replace(member, status=member.status | {"wsrep_local_state_comment": "Donor/Desynced"})
     assert said(nodoha3=whole(C, galera=donor)) == ""
 
 
-def test_a_member_whose_database_and_brick_are_whole_lacks_nothing():
+def test_replacement_plan_copies_nothing_to_a_node_with_a_synced_database_and_filled_brick():
     _, database, files, _ = told(nodoha2=whole(B))
     assert "it is a member" in database
     assert "its brick belongs to the volume" in files
@@ -102,7 +102,7 @@ CONNECTED = tuple(PoolMember((name,), True, "3", name) for name in (B, C))
         ({"answering": ("10.0.0.134 02:00:0a:00:00:86", "10.0.0.134 52:54:00:00:00:01")}, "both answer for 10.0.0.134"),
     ],
 )
-def test_the_old_machine_that_is_still_on_is_noticed(changes, words):
+def test_node_replacement_is_refused_while_the_old_machine_is_still_running(changes, words):
     found = said(nodoha=whole(A, **changes))
     assert "the old machine nodoha2 is still on" in found
     assert words in found
@@ -119,24 +119,24 @@ def test_the_old_machine_that_is_still_on_is_noticed(changes, words):
         ({"debts": None}, "cannot tell"),
     ],
 )
-def test_the_others_must_be_whole(changes, words):
+def test_node_replacement_is_refused_if_a_remaining_node_is_unhealthy(changes, words):
     found = said(nodoha3=whole(C, **changes))
     assert words in found
     assert "the other nodes must be healthy first" in found
 
 
 @pytest.mark.parametrize("silent", [None, replace(BARE, galera=None)])
-def test_what_is_unknown_is_refused(silent):
-    assert said(nodoha2=silent) == "nodoha2: cannot read its state"
+def test_node_replacement_is_refused_if_a_nodes_state_is_unreadable(silent):
+    assert said(nodoha2=silent) == "nodoha2: cannot read its state: run tasks/status.py"
 
 
-def test_only_a_node_of_the_inventory_is_replaced():
+def test_node_to_replace_must_be_in_the_inventory():
     assert preflight.validate_node_name(B, NAMES) == B
     with pytest.raises(ValueError, match="node is 'other', but must be one of nodoha, "):
         preflight.validate_node_name("other", NAMES)
 
 
-def test_the_plan_is_printed_where_nothing_is_in_the_way(capsys):
+def test_node_replacement_plan_is_printed_only_if_no_problem_is_found(capsys):
     judge = preflight.make_node_change_check([B], ADDRESSES, "fs_ha")
     assert judge(places()) == []
     assert "takes its place in the cluster" in capsys.readouterr().err
@@ -154,14 +154,14 @@ class TestOtherNodes:
     def renamed(self, **changes):
         return {A: whole(A), D: BARE, C: whole(C)} | changes
 
-    def test_a_machine_of_another_name_takes_the_brick_of_the_one_that_left(self):
+    def test_new_node_with_a_different_name_takes_over_the_departed_nodes_brick(self):
         assert find_node_change_problems([D], RENAMED, self.renamed(), "fs_ha") == []
         first, _, files, last, _ = describe_node_changes([D], RENAMED, self.renamed(), "fs_ha")
         assert first.startswith("nodoha4 (10.0.0.136) takes its place in the cluster; nodoha and nodoha3 keep")
         assert "the others fill its brick" in files
         assert last == "nodoha2 (10.0.0.134) leaves the cluster."
 
-    def test_a_machine_of_another_address_may_not_meet_the_old_one(self):
+    def test_replacement_with_a_new_address_is_refused_while_the_old_machine_is_online(self):
         nodes = ADDRESSES | {B: "10.0.0.200"}
         assert find_node_change_problems([B], nodes, places(), "fs_ha") == []
         online = whole(A, cluster=peer(nodes=ONLINE))
@@ -170,7 +170,7 @@ class TestOtherNodes:
             in find_node_change_problems([B], nodes, places(nodoha=online), "fs_ha")[0]
         )
 
-    def test_a_fourth_and_a_fifth_node_mount_the_volume(self):
+    def test_fourth_and_fifth_node_mount_the_gluster_volume_without_getting_a_brick(self):
         nodes = ADDRESSES | {D: "10.0.0.136", E: "10.0.0.137"}
         there = {name: whole(name, cluster=peer(), debts={}) for name in NAMES} | {D: BARE, E: BARE}
         assert find_node_change_problems([D, E], nodes, there, "fs_ha") == []
@@ -178,20 +178,20 @@ class TestOtherNodes:
         assert len(lines) == 6
         assert lines[5].endswith("it mounts the volume, whose copies stay on nodoha, nodoha2, nodoha3")
 
-    def test_who_is_on_does_not_leave(self):
+    def test_node_cannot_be_removed_from_the_cluster_while_it_is_online(self):
         nodes = {A: "10.0.0.133", C: "10.0.0.135", D: "10.0.0.136"}
         there = {A: whole(A, cluster=peer(nodes=ONLINE)), C: whole(C), D: whole(C)}
         (said,) = find_node_change_problems([], nodes, there, "fs_ha")
         assert said.startswith("the old machine nodoha2 is still on (nodoha sees it in Corosync)")
 
     @pytest.mark.parametrize(("name", "address"), [("web2", "10.0.0.134"), (B, "10.0.0.200")])
-    def test_a_node_that_runs_keeps_its_name_and_address(self, name, address):
+    def test_changing_the_name_or_address_of_a_running_node_is_refused(self, name, address):
         nodes = {A: "10.0.0.133", name: address, C: "10.0.0.135"}
         there = {one: whole(A, cluster=peer(nodes=ONLINE), debts={}) for one in nodes}
         (said,) = find_node_change_problems([], nodes, there, "fs_ha")
         assert said.startswith(f"{name} ({address}) runs as nodoha2 (10.0.0.134): a node keeps its name")
 
-    def test_a_cluster_of_the_inventory_is_left_alone_whatever_its_state(self):
+    def test_node_change_check_plans_nothing_if_the_cluster_already_matches_the_inventory(self):
         there = {name: whole(name, debts={A: 5}) for name in NAMES}
         assert (
             find_node_change_problems([], ADDRESSES, there, "fs_ha")
@@ -199,12 +199,12 @@ class TestOtherNodes:
             == []
         )
 
-    def test_new_machines_never_outnumber_the_members_that_are_there(self):
+    def test_adding_nodes_is_refused_if_the_online_members_would_not_be_a_majority(self):
         nodes = RENAMED | {E: "10.0.0.137"}
         (said,) = find_node_change_problems([D, E], nodes, self.renamed(nodoha5=BARE), "fs_ha")
         assert said.startswith("2 members are no majority of the inventory's 4 nodes")
 
-    def test_a_run_that_was_cut_off_before_the_volume_left_the_lost_node_goes_on(self):
+    def test_node_replacement_interrupted_between_corosync_and_gluster_can_be_resumed(self):
         """Corosync has the new list by then, and the bricks still owe the lost node what was written since."""
         ring = configuration(
             {1: Node(A, "10.0.0.133", "a"), 3: Node(C, "10.0.0.135", "c"), 4: Node(D, "10.0.0.136", "d")}

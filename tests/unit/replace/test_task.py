@@ -21,7 +21,7 @@ END = ["Nodes: all files healed", "Nodes: new machines are ready to serve"]
 
 
 @pytest.mark.parametrize(("task", "data"), [("replace", {"node": "nodoha2"}), ("nodes", {})])
-def test_a_new_machine_gets_all_that_a_deploy_does_and_is_waited_for(monkeypatch, task, data):
+def test_adding_or_replacing_a_node_runs_a_full_deploy_and_then_waits_until_it_is_ready(monkeypatch, task, data):
     monkeypatch.setattr(preflight, "make_node_change_check", lambda *_: lambda _places: [])
     operations = prepare(f"tasks/{task}.py", **data).operations
     assert [one for one in operations if one in OWN] == OWN

@@ -39,7 +39,7 @@ def wait(monkeypatch):
     return wait_for
 
 
-def test_a_release_may_take_hours_and_its_progress_is_shown(wait):
+def test_wait_for_a_new_node_lasts_hours_while_it_unpacks_the_site_and_shows_progress(wait):
     def get_state(now):
         if now < 7200:
             return ReadinessState("", MISSING, "first", f"{now // 72:.0f}")
@@ -48,12 +48,12 @@ def test_a_release_may_take_hours_and_its_progress_is_shown(wait):
     assert "unpacking the release, 50 %" in wait(get_state)
 
 
-def test_a_timeout_names_the_cause_that_the_node_found(wait):
+def test_timeout_waiting_for_a_new_node_names_the_problem_that_the_node_reported(wait):
     with pytest.raises(PyinfraError, match="not ready to serve the site in time: volume: the current release is not"):
         wait(lambda _: ReadinessState("", MISSING, "", ""))
 
 
 @pytest.mark.parametrize("restarts", [True, False], ids=["keeps starting again", "hangs"])
-def test_a_fetch_without_progress_is_not_waited_for_for_ever(wait, restarts):
+def test_wait_for_a_new_node_times_out_if_unpacking_the_site_hangs_or_keeps_restarting(wait, restarts):
     with pytest.raises(PyinfraError, match="webha-release"):
         wait(lambda now: ReadinessState("", MISSING, f"attempt {now // 60 * restarts}", f"{now % 60 * restarts}"))

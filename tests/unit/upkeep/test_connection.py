@@ -13,7 +13,7 @@ from webha.run.remote import run_or_none
 from webha.upkeep import jobs
 
 
-def test_a_machine_that_is_still_away_does_not_answer_and_ends_nothing():
+def test_failed_ssh_reconnect_to_a_rebooting_node_does_not_abort_the_run():
     with socket.socket() as one:  # a port of this machine that nobody listens on
         one.bind(("127.0.0.1", 0))
         port = one.getsockname()[1]

@@ -27,7 +27,7 @@ def peers(*standby, notes=None, is_stopping=False):
     return dict.fromkeys(NAMES, seen)
 
 
-def test_one_node_at_a_time_leaves():
+def test_only_one_node_at_a_time_may_be_taken_out_of_service():
     assert decisions.decide_leave_service(A, peers()).action == "leave"
     assert decisions.decide_leave_service(A, peers(A)).action == "nothing"
     refused = decisions.decide_leave_service(A, peers(B))
@@ -39,19 +39,19 @@ def test_a_node_in_standby_is_not_out_of_service_until_apache_has_stopped():
     assert decisions.decide_leave_service(A, peers(A, is_stopping=True)).action == "leave"
 
 
-def test_what_nobody_says_is_not_taken_for_well():
+def test_without_an_answer_from_pacemaker_maintenance_is_refused_but_returning_a_node_is_tried():
     assert decisions.decide_leave_service(A, dict.fromkeys(NAMES)).action == "refuse"
     assert decisions.decide_return_to_service(A, dict.fromkeys(NAMES)).action == "back"
 
 
-def test_a_node_comes_back_until_its_note_is_gone():
+def test_node_is_returned_to_service_if_it_is_in_standby_or_has_a_maintenance_note():
     assert decisions.decide_return_to_service(A, peers()).action == "nothing"
     assert decisions.decide_return_to_service(A, peers(A)).action == "back"
     assert decisions.decide_return_to_service(A, peers(notes={A: SINCE})).action == "back"
     assert decisions.decide_return_to_service(A, peers(notes={B: SINCE})).action == "nothing"
 
 
-def test_the_status_says_since_when_and_why_and_the_way_back():
+def test_status_shows_start_time_and_reason_of_maintenance_and_the_command_to_end_it():
     noted = peers(A, notes={A: SINCE})[A]
     assert describe_overrides(noted, ()) == [
         f"{A} is out of service for planned work since {SINCE}: tasks/back.py --data node={A} brings it back"
@@ -59,7 +59,7 @@ def test_the_status_says_since_when_and_why_and_the_way_back():
     assert describe_overrides(peers(A)[A], ()) == [f"{A} is in standby: crm node online {A}"]
 
 
-def test_the_note_is_read_from_the_configuration():
+def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():
     cib = text("trixie", "cib").partition("@@webha-begin cib\n")[2].partition("\n@@webha-end")[0]
     attributes = (
         '<instance_attributes id="nodes-1"><nvpair id="x" name="webha-maintenance" '
@@ -71,25 +71,25 @@ def test_the_note_is_read_from_the_configuration():
 
 
 @pytest.mark.parametrize("task", ["tasks/maintenance.py", "tasks/back.py"])
-def test_a_node_has_to_be_named(task):
+def test_maintenance_and_back_tasks_require_a_node_name_from_the_inventory(task):
     with pytest.raises(PyinfraError, match=f"say which node: --data node=NAME, one of {', '.join(NAMES)}"):
         prepare(task)
     with pytest.raises(PyinfraError, match="www is not in the inventory"):
         prepare(task, node="www")
 
 
-def test_the_holder_comes_last_and_what_is_half_done_first():
+def test_rolling_update_visits_out_of_service_nodes_first_and_the_active_node_last():
     assert decisions.sort_nodes_for_update(NAMES, [], [A]) == [B, C, A]
     assert decisions.sort_nodes_for_update(NAMES, [C], [A]) == [C, B, A]
     assert decisions.sort_nodes_for_update(NAMES, [B], [B]) == [B, A, C]
 
 
-def test_a_node_out_of_service_comes_before_one_that_pacemaker_lacks():
+def test_rolling_update_visits_out_of_service_nodes_before_nodes_offline_in_pacemaker():
     assert decisions.sort_nodes_for_update(NAMES, [C], [B], absent=[A]) == [C, A, B]
     assert decisions.sort_nodes_for_update(NAMES, [], [A], absent=[C]) == [C, B, A]
 
 
-def test_where_it_stopped_says_what_is_done_and_how_it_goes_on():
+def test_stopped_rolling_update_reports_finished_and_remaining_nodes_and_how_to_resume():
     said = decisions.describe_stopped_rollout(C, [B, C, A], f"{C}: mariadb.service does not start")
     assert said == (
         f"stopped at {C}: mariadb.service does not start; done: {B}; not begun: {A}. "
@@ -97,13 +97,13 @@ def test_where_it_stopped_says_what_is_done_and_how_it_goes_on():
     )
 
 
-def test_who_is_out_is_known_by_the_note_as_well():
+def test_node_counts_as_out_of_service_if_it_is_in_standby_or_has_a_maintenance_note():
     assert decisions.find_out_of_service_nodes(peers()) == []
     assert decisions.find_out_of_service_nodes(peers(B)) == [B]
     assert decisions.find_out_of_service_nodes(peers(notes={C: SINCE})) == [C]
 
 
-def test_what_there_is_to_do_is_said_in_a_line():
+def test_pending_upgrades_restarts_and_reboot_are_summarised_in_one_line():
     assert PendingWork((), (), "").describe_work() == "nothing to do"
     assert PendingWork(("bash", "tar"), ("ssh.service",), "a kernel").describe_work() == (
         "2 newer packages (bash tar); ssh.service run replaced code; the machine needs a restart: a kernel"
@@ -111,5 +111,5 @@ def test_what_there_is_to_do_is_said_in_a_line():
 
 
 @pytest.mark.parametrize(("asked", "told"), [("needed", "needed"), (True, "always"), (False, "never")])
-def test_whether_machines_restart(asked, told):
+def test_reboot_option_is_normalised_to_always_never_or_needed(asked, told):
     assert decisions.normalize_reboot_option(asked) == told

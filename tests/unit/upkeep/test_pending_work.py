@@ -14,7 +14,7 @@ def said(answer: str) -> list[str]:
     return [f"{probe.BEGIN_MARKER} plan", *answer.splitlines(), "", f"{probe.END_MARKER} plan 0"]
 
 
-def test_the_last_line_of_the_nodes_program_counts() -> None:
+def test_pending_updates_fact_parses_the_last_output_line_of_the_node_program() -> None:
     found = {"packages": ["mariadb-server"], "units": ["mariadb.service"], "machine": KERNEL}
     pending = PendingUpdates().process(said(f"apt's lists are fetched\ndone {json.dumps(found)}"))
     assert pending == PendingWork(("mariadb-server",), ("mariadb.service",), KERNEL)
@@ -24,6 +24,6 @@ def test_the_last_line_of_the_nodes_program_counts() -> None:
 
 
 @pytest.mark.parametrize("answer", ["", "done", "done {}", "Traceback (most recent call last):"])
-def test_anything_else_is_no_answer(answer: str) -> None:
+def test_pending_updates_fact_fails_on_malformed_output(answer: str) -> None:
     with pytest.raises(Exception, match=r"cannot read PendingUpdates"):
         PendingUpdates().process(said(answer))

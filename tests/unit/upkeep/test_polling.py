@@ -8,7 +8,7 @@ from webha.upkeep import jobs
 
 
 @pytest.mark.parametrize(("poll_seconds", "pause"), [(0.1, 1), (4, 4), (60, jobs.MAX_POLL_PAUSE_SECONDS)])
-def test_a_slow_poll_is_followed_by_as_long_a_pause_within_limits(monkeypatch, poll_seconds, pause):
+def test_pause_between_polls_of_a_node_matches_the_polls_duration_within_limits(monkeypatch, poll_seconds, pause):
     pauses = []
     monkeypatch.setattr(time, "monotonic", lambda: poll_seconds)
     monkeypatch.setattr(jobs.gevent, "sleep", pauses.append)

@@ -19,7 +19,7 @@ umask 077
 exec 9> "$INSTALL_LOCK_FILE"
 umask 022
 flock -w 1800 9 || {
-  echo "refused: an earlier run still installs packages: look for its apt-get, then run this again" >&2
+  echo "refused: an earlier run still installs packages: wait for its apt-get to end, then run this again" >&2
   exit 1
 }
 if ! [ -e "$POLICY_RC_FILE" ]; then
