@@ -4,11 +4,8 @@ By default it allows only web traffic to the virtual IP, SSH, and traffic betwee
 open.
 """
 
-from webha.firewall import operations
-from webha.firewall.decisions import build_allow_rules
-from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT
-from webha.ground.manifest import UNIT_DIR, build_program_command
-from webha.ground.render import render
+from webha.firewall import operations, setup
+from webha.firewall.state import SSH_UNIT, UNIT
 from webha.layers.lists import get_packages_by_layer, list_ports
 from webha.machine import operations as machine
 from webha.programs import rights
@@ -24,17 +21,7 @@ if context.is_cluster_node():
 
         operations.firewall_rules(
             name="Firewall: rules, closed by default",
-            openings=build_allow_rules(
-                list_ports(data),
-                nodes,
-                data.active_address,
-                web_sources=data.web_sources,
-                database_sources=data.database_sources,
-                metrics_sources=data.metrics_sources,
-                extra_rules=data.firewall_open,
-                vip6=data.vip6,
-                is_vip_private=data.active_interface is None,
-            ),
+            openings=setup.build_configured_rules(data, nodes, list_ports(data)),
             vip=data.active_address,
             ssh_sources=data.ssh_sources,
             private_sources=[node.address for node in nodes] if data.vip_interface else (),
@@ -44,22 +31,7 @@ if context.is_cluster_node():
             name="Firewall: systemd unit and drop-in",
             files=[
                 *build_program_files(nodes),
-                machine.File(
-                    f"{UNIT_DIR}/{SSH_UNIT}",
-                    render(
-                        "firewall/webha-ssh.service.j2",
-                        rules=RULES_FILE,
-                        program=build_program_command("ssh-ports"),
-                        rights=rights.get_program_rights("ssh-ports"),
-                    ),
-                    at_boot=True,
-                ),
-                machine.File(
-                    f"{UNIT_DIR}/{UNIT}",
-                    render("firewall/webha-firewall.service.j2", rules=RULES_FILE, rights=rights.FIREWALL_RIGHTS),
-                    at_boot=True,
-                ),
-                machine.File(NFTABLES_DROP_IN, render("firewall/nftables.service.conf.j2", rules=RULES_FILE)),
+                *setup.build_unit_files(rights.get_program_rights("ssh-ports"), rights.FIREWALL_RIGHTS),
             ],
         )
 

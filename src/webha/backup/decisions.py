@@ -33,7 +33,7 @@ def decide_repository_init(states: Mapping[str, BackupState | None], target: str
     if any(state is not None and state.target == "remote" and state.begun == target for state in states.values()):
         return Verdict(Action.NOTHING, f"restore points are kept in {target}")
     if site is None:
-        return refuse("cannot tell whether there is a site")
+        return refuse("cannot tell whether there is a site: run tasks/status.py")
     if site.code != "complete":
         return Verdict(Action.NOTHING, "there is no site to save yet")
     return Verdict(Action.BEGIN, f"no restore point in {target} is known yet")
@@ -45,7 +45,7 @@ def _find_repository_init_problems(states: Mapping[str, BackupState | None], tar
     target_states = {name: state.target for name, state in known.items()}
     lacking = [name for name, target_state in target_states.items() if target_state not in USABLE_TARGET_STATES]
     if unknown := [name for name in states if name not in known]:
-        yield f"cannot read {target} on {', '.join(unknown)}"
+        yield f"cannot read {target} on {', '.join(unknown)}: check that it is mounted or reachable there"
     if absent := [name for name, target_state in target_states.items() if target_state == "absent"]:
         yield (
             f"{', '.join(absent)}: {target} (backup_target) does not exist: mount the disk or share on all nodes, "

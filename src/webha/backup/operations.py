@@ -65,7 +65,7 @@ def disable_backups(parts: Iterable[Component], why: str) -> Commands:
     for part in parts:
         states = read_or_refuse(
             Files,
-            "cannot read whether backup timers are installed",
+            "cannot read whether backup timers are installed: systemctl list-timers 'webha-*'",
             paths=tuple(f"{UNIT_DIR}/{unit}" for unit in part.units),
         )
         installed_parts += [part] if any(file.exists and file.ours for file in states.values()) else []

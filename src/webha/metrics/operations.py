@@ -43,7 +43,9 @@ def exporter_services(exporters: Iterable[ExporterUnit]) -> Commands:
     """
     desired_digests = {exporter.unit: exporter.digest for exporter in exporters}
     states = read_or_refuse(
-        Exporters, "cannot read the state of the exporters from systemd", units=tuple(desired_digests)
+        Exporters,
+        "cannot read the state of the exporters from systemd: systemctl status 'prometheus-*'",
+        units=tuple(desired_digests),
     )
     outdated_units = [
         unit for unit in find_units_to_restart(states, desired_digests) if not is_masked(states[unit].enabled)
@@ -65,7 +67,9 @@ def disable_exporters() -> Commands:
 
         disable_exporters()
     """
-    states = read_or_refuse(Files, "cannot read whether exporters are set up", paths=DROP_INS)
+    states = read_or_refuse(
+        Files, "cannot read whether exporters are set up: systemctl status 'prometheus-*'", paths=DROP_INS
+    )
     if not any(file.exists and file.ours for file in states.values()):
         host.noop("metrics is False: no exporters are set up")
         return

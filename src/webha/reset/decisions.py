@@ -139,7 +139,11 @@ def find_foreign_data_problems(
     Each message names the node, the location and a remedy. ``database`` is the site's database. It counts as managed if
     it carries the project's marker, or if the volume or a brick holds a managed release with managed settings.
     """
-    problems = [f"{name}: cannot read what there is to erase" for name, state in nodes.items() if state is None]
+    problems = [
+        f"{name}: cannot read what there is to erase: run tasks/status.py"
+        for name, state in nodes.items()
+        if state is None
+    ]
     readable = {name: state for name, state in nodes.items() if state is not None}
     sites = [state.drupal for state in readable.values() if state.drupal is not None]
     bricks = [state.gluster.brick_site for state in readable.values() if state.gluster is not None]

@@ -19,6 +19,7 @@ from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER, PROGRAM_DIR, RUNTIME_DIR, Component
 from webha.ground.ownership import RELEASE_MARKER
+from webha.ground.scripts import load_script
 from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE, LEGACY_INSTALL_DIR
 from webha.machine.facts import INSTALLED_PACKAGES_FILE
 from webha.machine.operations import Commands
@@ -30,61 +31,14 @@ from webha.site.decisions import describe_unmanaged_site
 from webha.site.facts import SiteInstallation
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
-# Apt decides which packages are unneeded: the managed packages are marked as automatic, and only what becomes
-# autoremovable through that is purged. Packages installed by others keep their dependencies, and packages that were
-# autoremovable before stay. A directory is removed only if it is empty and belongs to no package, so a foreign file
-# keeps its directory.
 _REMOVE_PART_SCRIPT = (
-    """
-prepare=$1 packages=$2 empty=$3; shift 3
-lists=$(mktemp -d); trap 'rm -rf "$lists"' EXIT
-{ours}
-superfluous() { {superfluous}; }
-: > "$lists/paths"; : > "$lists/installed"; : > "$lists/configured"
-# List the managed paths before any files around them are removed.
-for path do ! ours "$path" || printf '%s\\n' "$path" >> "$lists/paths"; done
-eval "$prepare"
-if [ -n "$packages" ]; then
-  export DEBIAN_FRONTEND=noninteractive
-  {at rest}
-  for package in $(printf '%s\\n' $packages | sort); do
-    case $(dpkg-query -W -f '${db:Status-Abbrev}' "$package" 2>/dev/null) in
-      ?i*) echo "$package" >> "$lists/installed";;
-      ?[!n]*) echo "$package" >> "$lists/configured";;
-    esac
-  done
-  if [ -s "$lists/installed" ]; then
-    # Restore the manual marks, in case an earlier run was interrupted after apt-mark auto below.
-    apt-mark manual $(cat "$lists/installed") >/dev/null
-    superfluous > "$lists/before"
-    trap 'apt-mark manual $(dpkg-query -W -f "\\${db:Status-Abbrev} \\${Package}\\n" $(cat "$lists/installed") \
-2>/dev/null | sed -n "s/^ii  *//p") >/dev/null; rm -rf "$lists"' EXIT
-    apt-mark auto $(cat "$lists/installed") >/dev/null
-    superfluous > "$lists/after"
-    comm -13 "$lists/before" "$lists/after" > "$lists/going"
-    [ ! -s "$lists/going" ] || apt-get -q -y -o DPkg::Lock::Timeout=600 purge $(cat "$lists/going")
-    trap 'rm -rf "$lists"' EXIT
-    for package in $(comm -23 "$lists/installed" "$lists/going"); do echo "kept, for something else needs it: \
-$package"; done
-  fi
-  [ ! -s "$lists/configured" ] || apt-get -q -y -o DPkg::Lock::Timeout=600 purge $(cat "$lists/configured")
-  for package in $packages; do sed -i "/^$package$/d" {record}; done 2>/dev/null || :
-  [ -s {record} ] || rm -f {record}
-fi
-while read -r path; do rm -rf --one-file-system -- "$path"; done < "$lists/paths"
-rm -rf {of apt}
-for folder in $empty {library} /var/lib/webha {notes}; do
-  [ ! -d "$folder" ] || [ -L "$folder" ] || dpkg -S "$folder" >/dev/null 2>&1 || \
-find "$folder" -xdev -depth -type d -empty -delete
-done
-systemctl daemon-reload; systemctl reset-failed
-""".replace("{record}", INSTALLED_PACKAGES_FILE)
-    .replace("{superfluous}", decisions.LIST_AUTOREMOVABLE_SCRIPT)
-    .replace("{of apt}", f"{LEGACY_INSTALL_DIR} {INSTALL_LOCK_FILE}")
-    .replace("{library}", PROGRAM_DIR)
-    .replace("{notes}", RUNTIME_DIR)
-    .replace("{ours}", decisions.IS_MANAGED_PATH_SCRIPT)
-    .replace("{at rest}", FINISH_DPKG_SCRIPT)
+    f"{decisions.IS_MANAGED_PATH_SCRIPT}\nlist_autoremovable() {{ {decisions.LIST_AUTOREMOVABLE_SCRIPT}; }}\n"
+    f"finish_dpkg() {{\n{FINISH_DPKG_SCRIPT}\n}}\n"
+) + load_script(
+    "reset/remove_part",
+    RECORD=INSTALLED_PACKAGES_FILE,
+    APT_LEFTOVERS=f"{LEGACY_INSTALL_DIR} {INSTALL_LOCK_FILE}",
+    OWN_DIRS=f"{PROGRAM_DIR} /var/lib/webha {RUNTIME_DIR}",
 )
 
 
@@ -103,29 +57,16 @@ def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
         remove_part(part=Component("firewall", units=("webha-firewall.service",)), packages=["nftables"])
     """
     leftovers = read_or_refuse(
-        LayerLeftovers, "cannot read what is left of this layer", packages=to_tuple(packages), paths=part.paths
+        LayerLeftovers,
+        "cannot read what is left of this layer: check dpkg --audit, then run this again",
+        packages=to_tuple(packages),
+        paths=part.paths,
     )
     if not leftovers.packages and not leftovers.paths:
         host.noop("nothing is left of it")
     else:
         packages_and_folders = " ".join(leftovers.packages), " ".join(part.folders)
         yield shell.build_script(_REMOVE_PART_SCRIPT, part.stop_script, *packages_and_folders, *part.paths)
-
-
-_UNMOUNT_SCRIPT = """
-unit=$1 root=$2 what=$3
-if grep -qs '^# {header}' "/etc/systemd/system/$unit"; then
-  systemctl -q disable --now "$unit" || :; rm -f "/etc/systemd/system/$unit" "{drop_in}"; systemctl daemon-reload
-  rmdir "/etc/systemd/system/$unit.d" 2>/dev/null || :
-fi
-while [ "$(findmnt -n -o SOURCE --mountpoint "$root" | tail -n 1)" = "$what" ]; do umount -l "$root"; done
-# Brick and self-heal processes outlive glusterd (KillMode=process), but systemd still tracks them in its unit.
-systemctl kill --kill-whom=all -s KILL glusterd.service 2>/dev/null || :; \
-systemctl stop glusterd.service 2>/dev/null || :
-if [ -d "$root" ] && ! mountpoint -q "$root"; then
-  case $(lsattr -d "$root" 2>/dev/null) in *i*" $root") chattr -i "$root"; rmdir "$root";; esac
-fi
-""".format(header=MANAGED_HEADER, drop_in=ONLY_COPY_DROP_IN.format(unit="$unit"))
 
 
 @operation()
@@ -147,36 +88,12 @@ def unmount_volume(unit: str, volume: str, brick: str, root: str) -> Commands:
     state = host.get_fact(Gluster, brick=brick, root=root)
     unit_leftovers = host.get_fact(LayerLeftovers, packages=(), paths=(f"/etc/systemd/system/{unit}",))
     if state is None or unit_leftovers is None:
-        yield shell.build_refusal(f"cannot tell what is mounted at {root}")
+        yield shell.build_refusal(f"cannot tell what is mounted at {root}: findmnt {root}")
     elif state.glusterd == "inactive" and not state.mounted and not state.sealed and not unit_leftovers.paths:
         host.noop(f"nothing is mounted at {root}")
     else:
-        yield shell.build_script(_UNMOUNT_SCRIPT, unit, root, f"localhost:/{volume}")
-
-
-# The markers that prove the brick is managed are removed last, and the volume ID last of all, so that the next run
-# still recognizes the directory after an interruption. If the brick is a mount point, it stays as an empty directory.
-_ERASE_BRICK_SCRIPT = """
-if [ "$3" = used ]; then
-  cd "$1"
-  if [ "$(getfattr -h -n trusted.glusterfs.volume-id --only-values . | od -An -tx1 | tr -d ' \\n')" != "$2" ]; then
-    echo "refused: $1 does not carry the id $2 any more: it is not erased" >&2; exit 1
-  fi
-  find . -mindepth 1 -maxdepth 1 ! -name lost+found ! -name .webha-release -exec rm -rf --one-file-system {} +
-  rm -f .webha-release
-  id=trusted.glusterfs.volume-id
-  # lost+found belongs to e2fsck and stays, but loses the gfid that the volume gave it.
-  for entry in lost+found .; do
-    for name in $(getfattr -h -d -m '^trusted\\.' $entry 2>/dev/null | sed -n 's/=.*//p' | grep '^trusted' | grep \
--vx $id); do setfattr -h -x "$name" $entry; done
-  done
-  setfattr -h -x $id .
-  cd /
-  mountpoint -q "$1" || [ -L "$1" ] || rmdir "$1"
-fi
-# If glusterd stays because it was installed before this project, it must forget the volume and its peers.
-rm -rf "/var/lib/glusterd/vols/$4" /var/lib/glusterd/peers/*
-"""
+        script = load_script("reset/unmount_volume", HEADER=MANAGED_HEADER, DROP_IN=ONLY_COPY_DROP_IN.format(unit=unit))
+        yield shell.build_script(script, unit, root, f"localhost:/{volume}")
 
 
 @operation()
@@ -195,7 +112,7 @@ def erase_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Com
 
         erase_brick(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
-    state = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
+    state = read_or_refuse(Gluster, f"cannot read the state of {brick}: run tasks/status.py", brick=brick, root=root)
     is_erased = state.brick in ("absent", "empty")
     if is_erased and volume not in state.known:
         host.noop(f"{brick} is {state.brick}")
@@ -204,23 +121,7 @@ def erase_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Com
     ):
         yield shell.build_refusal(f"{brick} does not belong to the volume {volume}, so it was not erased")
     else:
-        yield shell.build_script(_ERASE_BRICK_SCRIPT, brick, str(state.brick_id), state.brick, volume)
-
-
-# If MariaDB stays installed, removing Galera's state files turns it into a standalone server instead of a member of a
-# cluster that no longer exists. The marker for a purged MariaDB is removed with the data: it must not be there when the
-# administrator later installs MariaDB for another purpose.
-_ERASE_DATA_SCRIPT = f"""
-if [ "$1" = all ]; then
-  cd {DATADIR}; find . -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf --one-file-system {{}} +
-  cd /; mountpoint -q {DATADIR} || [ -L {DATADIR} ] || rmdir {DATADIR}
-  # Remove what the package leaves behind.
-  rm -f /etc/mysql/debian.cnf; rmdir /etc/mysql 2>/dev/null || :
-elif [ "$1" = state ]; then
-  rm -f {DATADIR}/grastate.dat {DATADIR}/gvwstate.dat {DATADIR}/galera.cache
-fi
-rm -f {PURGED_MARKER_PATH}; rmdir $(dirname {PURGED_MARKER_PATH}) 2>/dev/null || :
-"""
+        yield shell.build_script(load_script("reset/erase_brick"), brick, str(state.brick_id), state.brick, volume)
 
 
 @operation()
@@ -248,7 +149,9 @@ def erase_databases(database: str) -> Commands:
     if scope == "note" and not member.purged:
         host.noop("MariaDB and its data stay" if member.installed else f"nothing from pyinfra-webha is in {DATADIR}")
     else:
-        yield shell.build_script(_ERASE_DATA_SCRIPT, scope)
+        yield shell.build_script(
+            load_script("reset/erase_databases", DATADIR=DATADIR, PURGED_MARKER=PURGED_MARKER_PATH), scope
+        )
 
 
 @operation()
@@ -267,11 +170,11 @@ def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands
 
         remove_pacemaker_objects(ids=["HA_VIP", "WebServer", "WebServer-clone"], seconds=120)
     """
-    peer = read_or_refuse(Cluster, "cannot read the state of the cluster")
+    peer = read_or_refuse(Cluster, "cannot read the state of the cluster: run tasks/status.py")
     if not peer.installed or peer.pacemaker != "active":
         host.noop("pacemaker does not run here")
         return
-    live_cib = read_or_refuse(LiveCib, "Pacemaker does not answer, so its configuration cannot be read")
+    live_cib = read_or_refuse(LiveCib, "Pacemaker does not answer, so its configuration cannot be read: crm_mon -1rf")
     names = to_tuple(ids)
     configuration, removed = cib.remove_objects(live_cib, names)
     if not removed:
@@ -312,9 +215,9 @@ def erase_site(nodes: Iterable[str], root: str, database: str, user: str, code: 
     site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     member = host.get_fact(Galera)
     if site is None or member is None:
-        raise shell.RefusedError("cannot read what is left of the site")
+        raise shell.RefusedError("cannot read what is left of the site: run tasks/status.py")
     if member.is_running and not member.is_synced:
-        raise shell.RefusedError("the database is not in a reachable primary component")
+        raise shell.RefusedError("the database is not in a reachable primary component: run tasks/status.py")
     sites = get_fact_from_hosts(SiteInstallation, nodes, root=root, database=database, user=user)
     is_managed = any(state is not None and state.is_managed for state in sites.values())
     erase_database = member.is_synced and site.database
@@ -353,7 +256,9 @@ def remove_database_account(account_name: str, grants: str) -> Commands:
         host.noop("MariaDB is not a Synced member here: its accounts are removed together with its data")
         return
     current_grants = read_or_refuse(
-        AccountGrants, f"account {account_name}: cannot read its grants from MariaDB", account=account_name
+        AccountGrants,
+        f"account {account_name}: cannot read its grants from MariaDB: systemctl status mariadb",
+        account=account_name,
     )
     if current_grants != {grant.strip().upper() for grant in grants.split(",")}:
         host.noop(

@@ -27,7 +27,7 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
     ``checksum`` and ``version`` describe the configured release. They are None if the settings name none.
     """
     if site is None or site.code is None:
-        return refuse("cannot read the docroot")
+        return refuse("cannot read the docroot: run tasks/status.py")
     if not site.mounted:
         return refuse("the volume is not mounted at the docroot: run tasks/gluster.py first")
     if site.code == "foreign":
@@ -90,7 +90,10 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
     user has confirmed, or if nothing is to be installed.
     """
     if site is None or not site.primary or site.tables is None:
-        return refuse("cannot tell whether a site exists: the database is not in a reachable primary component")
+        return refuse(
+            "cannot tell whether a site exists: the database is not in a reachable primary component. "
+            "Run tasks/status.py"
+        )
     if site.importing:
         return refuse(IMPORT_INTERRUPTED_MESSAGE)
     if site.has_foreign_tables:
@@ -129,7 +132,11 @@ def find_data_conflicts(
     database holds foreign tables; the database lacks the tables of the site on the volume (``confirm`` as in
     :func:`decide_install`); the volume holds an application other than ``app``.
     """
-    messages = [f"{name}: cannot read {root} and the database" for name, site in sites.items() if site is None]
+    messages = [
+        f"{name}: cannot read {root} and the database: run tasks/status.py"
+        for name, site in sites.items()
+        if site is None
+    ]
     is_managed = any(site is not None and site.is_managed for site in sites.values())
     foreign_site = next((site for site in sites.values() if site is not None and site.has_foreign_tables), None)
     if foreign_site is not None and not is_managed:
@@ -206,7 +213,7 @@ def describe_unmanaged_site(name: str, site: SiteState | None, database: str, ro
     ``is_managed`` means that there is other proof that the database is managed.
     """
     if site is None:
-        return [f"{name}: cannot read the docroot {root} and the database {database}"]
+        return [f"{name}: cannot read the docroot {root} and the database {database}: run tasks/status.py"]
     messages = []
     if site.mounted and (site.code == "foreign" or (site.code == "complete" and site.release is None)):
         messages.append(

@@ -11,6 +11,7 @@ from webha.galera.state import GaleraNodeState, parse_status
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.ownership import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
+from webha.ground.scripts import load_script
 from webha.site.source.archive import PackageCandidate
 from webha.site.state import (
     CLUSTER_SETTINGS_FILE,
@@ -40,29 +41,6 @@ def _detect_app_name(settings: list[str], marker: dict[str, str]) -> str | None:
     """
     app_name = next((line.removeprefix("app ") for line in settings if line.startswith("app ")), None)
     return app_name or marker.get("app") or (DRUPAL.name if marker else None)
-
-
-# Reports which application's settings file exists and whether it is managed. A symlink, a directory or an unreadable
-# file counts as foreign. If the volume does not respond, the state is unknown. The readiness check writes its file only
-# while the release marker exists. Symlinks to the active release's code are followed.
-_SETTINGS_SCRIPT = """
-timeout 10 ls {root}/sites/default >/dev/null 2>&1; [ $? != 124 ] || exit 1
-app= s={root}/sites/default/settings.php
-for one in {known}; do
-  [ -e {root}/${{one#*:}} ] || [ -L {root}/${{one#*:}} ] || continue
-  app=${{one%%:*}} s={root}/${{one#*:}}; break
-done
-if [ -z "$app" ]; then echo absent; elif [ -f $s ] && [ ! -L $s ] && head -n 3 $s | grep -qF {header}; \
-then echo ours; else echo foreign; fi
-! grep -qsE '^[^#*]*(include|require).*{values}' $s || echo included
-! grep -qsF {closed} $s || echo closed
-[ -z "$app" ] || echo "app $app"
-[ -e {root}/{marker} ] || ! ls {root}/.webha-ready.* >/dev/null 2>&1 || echo unmarked
-cd {root} 2>/dev/null || exit 0
-find -H index.php core wp wp-admin wp-includes $s -maxdepth 0 ! -type l '(' -user www-data -o -group www-data -perm \
--g+w -o -perm -o+w ')' \
-  -printf 'writable %p\n' 2>/dev/null | sed "s,{root}/,," || :
-"""
 
 
 class AptCandidate(Probe[PackageCandidate]):
@@ -137,13 +115,14 @@ class SiteInstallation(Probe[SiteState]):
                     f"timeout 10 ls -d {quoted_root}/{RELEASE_MARKER} >/dev/null 2>&1; [ $? != 124 ] || exit 1; "
                     f"[ ! -e {quoted_root}/{RELEASE_MARKER} ] || timeout 10 cat {quoted_root}/{RELEASE_MARKER}"
                 ),
-                "settings": _SETTINGS_SCRIPT.format(
-                    root=quoted_root,
-                    known=" ".join(f"{name}:{app.settings}" for name, app in APPS.items()),
-                    header=quote(SETTINGS_HEADER),
-                    values=CLUSTER_SETTINGS_FILE,
-                    closed=quote(MAINTENANCE_STATEMENT),
-                    marker=RELEASE_MARKER,
+                "settings": load_script(
+                    "site/describe_settings",
+                    ROOT=root,
+                    KNOWN=" ".join(f"{name}:{app.settings}" for name, app in APPS.items()),
+                    HEADER=SETTINGS_HEADER,
+                    INCLUDED=CLUSTER_SETTINGS_FILE,
+                    CLOSED=MAINTENANCE_STATEMENT,
+                    MARKER=RELEASE_MARKER,
                 ),
                 "status": f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep%'\"",
                 "database": (

@@ -10,6 +10,7 @@ from webha.galera.datadir import MANAGED_DATABASE_COMMENT
 from webha.galera.facts import SQL_COMMAND, SQL_STDIN_COMMAND
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.scripts import load_script
 from webha.ground.verdict import Action
 from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands, File, build_write_command, build_write_if_absent_command
@@ -145,7 +146,9 @@ def writable_directories(paths: Iterable[str], owner: str = "www-data") -> Comma
         writable_directories(paths=["/var/www/html/drupal/sites/default/files"])
     """
     directories = to_tuple(paths)
-    state = read_or_refuse(Directories, "cannot read the state of " + ", ".join(directories), paths=directories)
+    state = read_or_refuse(
+        Directories, f"cannot read the state of {', '.join(directories)}: run tasks/status.py", paths=directories
+    )
     to_fix = [path for path in directories if state[path] != f"2775 {owner}:{owner}"]
     if not to_fix:
         host.noop("the folders exist and are writable")
@@ -166,32 +169,20 @@ def template_cache(path: str) -> Commands:
 
         template_cache(path="/var/cache/webha-twig")
     """
-    state = read_or_refuse(Directories, f"cannot read the state of {path}", paths=(path,))
+    state = read_or_refuse(Directories, f"cannot read the state of {path}: run tasks/status.py", paths=(path,))
     if state[path] != "750 www-data:www-data":
         yield shell.build_command("systemd-tmpfiles", "--create", "/etc/tmpfiles.d/webha-drupal.conf")
     else:
         host.noop(f"{path} is as it should be")
 
 
-# The script runs under a lock and uses a marker table. It therefore waits for the installer of a killed run and does
-# not repeat a finished installation. It empties a database only if this installer left it partly filled.
-_INSTALL_SCRIPT = f"""
-database=$1 installer=$2
-configuration=$(cat)
-exec 9>/run/webha-install.lock; flock -w 3600 9
-tables=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database'")
-mark=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND \
-table_name='{INSTALLING_TABLE}'")
-importing=$({SQL_COMMAND} "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database' AND \
-table_name='{IMPORTING_TABLE}'")
-if [ "$importing" = 1 ]; then echo "refused: {IMPORT_INTERRUPTED_MESSAGE}" >&2; exit 1; fi
-if [ "$tables" -gt 0 ] && [ "$mark" = 0 ]; then exit 0; fi
-if [ "$mark" = 1 ]; then {SQL_COMMAND} "DROP DATABASE $database; \
-CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '{MANAGED_DATABASE_COMMENT}'"; fi
-{SQL_COMMAND} "CREATE TABLE $database.{INSTALLING_TABLE} (id INT PRIMARY KEY)"
-printf '%s' "$configuration" | timeout 3600 runuser -u www-data -- php -d memory_limit=512M "$installer" >&2
-{SQL_COMMAND} "DROP TABLE $database.{INSTALLING_TABLE}"
-"""
+_INSTALL_SCRIPT = f'run_sql() {{ {SQL_COMMAND} "$1"; }}\n' + load_script(
+    "site/install_site",
+    INSTALLING=INSTALLING_TABLE,
+    IMPORTING=IMPORTING_TABLE,
+    REFUSAL=IMPORT_INTERRUPTED_MESSAGE,
+    COMMENT=MANAGED_DATABASE_COMMENT,
+)
 
 
 @operation()
@@ -260,7 +251,9 @@ def site(
     files = host.get_fact(Files, paths=(desired_file.path, *(file.path for file in extra_files)))
     if files is None or verdict.action == Action.REFUSE:
         raise shell.RefusedError(
-            verdict.reason if verdict.action == Action.REFUSE else f"cannot read {desired_file.path}"
+            verdict.reason
+            if verdict.action == Action.REFUSE
+            else f"cannot read {desired_file.path}: run tasks/status.py"
         )
     missing = [file for file in extra_files if not files[file.path].exists]
     yield from map(build_write_if_absent_command, missing)

@@ -4,35 +4,15 @@ Such files are missing after a failover, and no restore point contains them.
 """
 
 from dataclasses import dataclass
-from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
+from webha.ground.scripts import load_script
 from webha_node.site.apps import APPS
 from webha_node.site.code_repair import build_changed_files_script
 from webha_node.site.webroot import get_document_root
 
 # Drupal's settings for upload directories. Their values are relative to the served directory.
 UPLOAD_PATH_SETTINGS = "file_private_path file_public_path"
-# File systems that all nodes may share at the same path: network shares and the volume itself.
-_SHARED_FILESYSTEMS = "nfs|nfs4|cifs|smb3|ceph|fuse.*|ocfs2|gfs2|lustre|glusterfs|9p|virtiofs"
-_LOCAL_PATHS_SCRIPT = r"""
-root={root}; cd "$root" || exit 1
-say() {{
-  leads=$(readlink -m -- "$3"); case $leads/ in "$root"/*) return;; esac
-  there=$leads; while [ ! -e "$there" ]; do there=$(dirname -- "$there"); done
-  case $(findmnt -n -o FSTYPE -T "$there" | tail -n 1) in {shared}) return;; esac
-  printf '%s\t%s\t%s\n' "$1" "$2" "$leads"
-}}
-for one in {uploads} sites/*/files sites/*/private sites/*/files/private; do [ ! -L "$one" ] || say link "$one" "$one"; done
-cd "$(readlink -m -- {served})" || exit 1
-for file in "$root"/sites/*/settings*.php; do
-  for name in {settings}; do
-    path=$(sed -nE "s/^[[:space:]]*[$]settings\[.$name.\][[:space:]]*=[[:space:]]*.([A-Za-z0-9_.\/-]+).;.*/\1/p" "$file" 2>/dev/null | tail -n 1)
-    [ -z "$path" ] || say "$name" "$file" "$path"
-  done
-done
-{first_changed_file} | sed 's/^/code\t\t/'
-"""  # noqa: E501
 
 
 @dataclass(frozen=True)
@@ -54,14 +34,11 @@ def build_local_paths_script(root: str, served: str = str(get_document_root())) 
     It checks only the known locations, so it costs the volume just a few lookups.
     """
     uploads = " ".join(dict.fromkeys(app.uploads for app in APPS.values()))
-    return _LOCAL_PATHS_SCRIPT.format(
-        root=quote(root),
-        shared=_SHARED_FILESYSTEMS,
-        uploads=uploads,
-        served=quote(served),
-        settings=UPLOAD_PATH_SETTINGS,
-        first_changed_file=build_first_changed_file_script(root),
+    first_changed_file = build_first_changed_file_script(root)
+    script = load_script(
+        "site/list_local_paths", ROOT=root, UPLOADS=uploads, SERVED=served, SETTINGS=UPLOAD_PATH_SETTINGS
     )
+    return f"{script}\n{first_changed_file} | sed 's/^/code\\t\\t/'"
 
 
 def build_first_changed_file_script(root: str) -> str:

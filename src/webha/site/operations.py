@@ -237,7 +237,7 @@ def activate_first_release(
         raise shell.RefusedError(verdict.reason if verdict.action == Action.REFUSE else missing_message)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     if volumes.get(host.name) is None:
-        raise shell.RefusedError("cannot read the volume")
+        raise shell.RefusedError("cannot read the volume: run tasks/status.py")
     all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
 
     def activate_on_nodes() -> None:

@@ -23,7 +23,7 @@ def build_release_name(version: str | None, checksum: str, local: bool = False) 
 def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | None) -> str:  # noqa: PLR0911 (one return per case)
     """Return the reason why releases cannot be changed now, or an empty string."""
     if volume is None or site is None:
-        return "cannot read the volume"
+        return "cannot read the volume: run tasks/status.py"
     if not volume.mounted:
         return "the volume is not mounted at the docroot: run tasks/gluster.py first"
     if site.code != "complete" or site.release is None:
@@ -62,7 +62,7 @@ def decide_unpack_first_release(volume: ReleaseState | None, site: SiteState | N
         return Verdict(Action.NOTHING, f"the release {release} is on the volume")
     verdict = decide_unpack(site, None)
     if verdict.action == Action.UNPACK and volume is None:
-        return refuse("cannot read the volume")
+        return refuse("cannot read the volume: run tasks/status.py")
     return Verdict(Action.NOTHING, verdict.reason) if verdict.action == Action.MARK else verdict
 
 
@@ -72,7 +72,7 @@ def decide_activation(  # noqa: PLR0911 (one return per case)
     """Decide whether to activate ``release``. The change runs on the node that has the virtual IP."""
     unreadable_nodes = [name for name, volume in volumes.items() if volume is None]
     if unreadable_nodes:
-        return refuse(f"cannot read the volume on {', '.join(unreadable_nodes)}")
+        return refuse(f"cannot read the volume on {', '.join(unreadable_nodes)}: run tasks/status.py")
     states = [volume for volume in volumes.values() if volume is not None]
     if obstacle := _describe_release_obstacle(states[0], site):
         return refuse(obstacle)
@@ -189,7 +189,7 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     Each file is imported only once, and a dump only into an empty database.
     """
     if volume is None or site is None or site.code is None:
-        return refuse("cannot read the volume")
+        return refuse("cannot read the volume: run tasks/status.py")
     if checksum in volume.imported and (kind != "database" or (site.tables and not site.importing)):
         return Verdict(
             Action.NOTHING, "the files were already imported" if kind != "database" else "the dump was already imported"
@@ -200,7 +200,9 @@ def decide_import(  # noqa: PLR0911 (one return per case)
             "drupal_install=False first"
         )
     if kind == "database" and (not site.primary or site.tables is None):
-        return refuse("cannot tell whether the database is empty: it is not in a reachable primary component")
+        return refuse(
+            "cannot tell whether the database is empty: it is not in a reachable primary component. Run tasks/status.py"
+        )
     if kind == "database" and site.installing:
         return refuse(
             "the installation of a site has not finished: run tasks/drupal.py, or wait for the run that does it"

@@ -366,7 +366,7 @@ def _describe_link_problem(answers: probe.Answers) -> str:
     if "public link" not in answers:
         return ""
     answer = answers["public link"]
-    return answer.text.strip() if answer.ok else "unknown, cannot check the public link"
+    return answer.text.strip() if answer.ok else "unknown, cannot check the public link: run tasks/vip.py"
 
 
 def _has_query_failed(query: str, answers: probe.Answers) -> bool:

@@ -193,7 +193,7 @@ def _resolve_offline_release(request: ReleaseSettings, reason: str, today: date)
                 f"{reason}, so cannot check Drupal {request.version}: set drupal_checksum (sha512:… or sha256:…) too, "
                 "or drupal_archive to a file that you fetched"
             )
-        warning = f"{reason}, so cannot tell whether Drupal {request.version} is insecure"
+        warning = f"{reason}, so cannot tell whether Drupal {request.version} is insecure: see drupal.org/security"
         return Release(ARCHIVE_URL_TEMPLATE.format(request.version), request.checksum), [warning]
     if not archive:
         raise ReleaseError(

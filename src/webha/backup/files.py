@@ -1,0 +1,70 @@
+"""The files that the backup step writes on every node."""
+
+from webha.backup import access, manifest
+from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
+from webha.ground.render import render
+from webha.machine.operations import File
+from webha.run import context
+from webha.secrets.credentials import get_or_create_secret
+from webha.settings.schema import Settings
+from webha_node import protocol
+
+_GATE_CONTENT = f"# {MANAGED_HEADER}: pages go through here"
+
+
+def build_credentials_file(target: str) -> File:
+    """Return restic's environment: the repository, its password and the target's own credentials."""
+    text = render(
+        "backup/backup.env.j2",
+        target=target,
+        password=context.call_or_abort(get_or_create_secret, "backup_password"),
+        more=context.call_or_abort(access.build_target_environment, target),
+    )
+    return File(manifest.ENVIRONMENT_PATH, text, mode="600")
+
+
+def build_ssh_files(target: str, host_key: str | None) -> list[File]:
+    """Return the key and the known host for an SFTP target; nothing for other targets."""
+    texts = context.call_or_abort(access.build_ssh_files, target, host_key)
+    return [File(path, text, mode="600") for path, text in texts.items()]
+
+
+def build_gate_files() -> list[File]:
+    """Return the lock files by which a backup pauses pages, and the configuration that creates them at boot."""
+    tmpfiles = render("backup/tmpfiles.conf.j2", gates=manifest.GATE_LOCK_PATHS, content=_GATE_CONTENT)
+    return [File(manifest.TMPFILES_PATH, tmpfiles), *(File(path, _GATE_CONTENT) for path in manifest.GATE_LOCK_PATHS)]
+
+
+def build_unit_files(data: Settings, rights: object) -> list[File]:
+    """Return the services, which run with ``rights``, and the timers for backups, drills and binary logs."""
+
+    def build_service(unit: str, description: str, request: type[protocol.BackupRequest]) -> File:
+        text = render(
+            "backup/points.service.j2",
+            description=description,
+            action=request.verb,
+            program=build_program_command(request.program),
+            rights=rights,
+            docroot=data.volume_mount,
+        )
+        return File(f"{UNIT_DIR}/{unit}", text)
+
+    files = [
+        build_service(manifest.BACKUP_SERVICE, "A restore point of database and files", protocol.RunScheduledBackup),
+        build_service(
+            manifest.DRILL_SERVICE, "The newest restore point is restored to try it", protocol.RunScheduledDrill
+        ),
+        _build_timer(manifest.BACKUP_TIMER, "A restore point every day", f"*-*-* {data.backup_at}"),
+        _build_timer(manifest.DRILL_TIMER, "A restore point is tried every week", data.backup_drill_at),
+    ]
+    if data.galera_binlog:
+        schedule = f"*:0/{data.backup_log_minutes}"
+        files += [
+            build_service(manifest.LOGS_SERVICE, "The binary logs are saved", protocol.SaveBinlogs),
+            _build_timer(manifest.LOGS_TIMER, "The binary logs are saved every few minutes", schedule),
+        ]
+    return files
+
+
+def _build_timer(unit: str, description: str, schedule: str) -> File:
+    return File(f"{UNIT_DIR}/{unit}", render("backup/points.timer.j2", description=description, at=schedule))

@@ -1,0 +1,98 @@
+"""What the site's tasks decide before their first operation: the release to deploy, and the installer's input."""
+
+import json
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from pyinfra.context import host
+
+from webha.firewall.state import parse_networks
+from webha.ground.inventory import Node
+from webha.run import context, summary
+from webha.secrets.credentials import get_or_create_secret
+from webha.settings.schema import Settings
+from webha.site import settings_files
+from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer
+from webha.site.facts import AptCandidate, SiteInstallation, SiteReleases
+from webha.site.manifest import TWIG_CACHE, get_installer_path
+from webha.site.source.archive import Release
+from webha.site.source.download import choose_release
+from webha.site.source.feed import read_release_settings
+from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
+from webha_node.site.state_folders import TEMPORARY_DIR
+from webha_node.system.vip import FLOATING_IP_PATH
+
+
+@dataclass(frozen=True)
+class FirstRelease:
+    """The release that the settings name, and the one to unpack. That is None if the volume already has code."""
+
+    named: Release | None = None
+    to_unpack: RequestedRelease | None = None
+
+
+def plan_first_release(data: Settings) -> FirstRelease:
+    """Choose a deploy's release, and warn if the web installer stays open. Only the first node has a plan."""
+    if not context.is_first_node():
+        return FirstRelease()
+    state = host.get_fact(SiteInstallation, **data.site.storage)
+    has_code = (state is not None and state.code == "complete") or context.is_restore_run()
+    named, to_unpack = _choose_release(data, has_code), None
+    if named is not None and state is not None and not has_code:
+        to_unpack = context.call_or_abort(resolve_release, named, data.site.code_location != "volume")
+    if warning := describe_exposed_installer(state, data.site.is_installer_closed):
+        summary.add_final_note(warning)
+    return FirstRelease(named, to_unpack)
+
+
+def plan_update(data: Settings) -> RequestedRelease:
+    """Return the release that an update deploys."""
+    release, site = _choose_release(data, None), data.site
+    is_local = is_stored_locally(site.code_location, host.get_fact(SiteReleases, root=site.root, vip=site.vip))
+    return context.call_or_abort(resolve_release, release, is_local)
+
+
+def _choose_release(data: Settings, has_code: bool | None) -> Release | None:
+    site, debian = data.site, context.get_debian_release()
+    uses_debian_package = site.app.package and not site.source and not has_code
+    candidate = host.get_fact(AptCandidate, package=site.app.package) if uses_debian_package else None
+    settings = read_release_settings(data, debian)
+    return context.call_or_abort(choose_release, settings, debian, site.release.feed, has_code, candidate)
+
+
+def build_installation_arguments(data: Settings, nodes: Iterable[Node], password: str) -> dict[str, Any]:
+    """Return the settings files and the installer's input, as arguments of :func:`webha.site.installation.site`."""
+    site = data.site
+    variables = {
+        "database": site.database,
+        "user": site.user,
+        "password": password,
+        "hash_salt": context.call_or_abort(get_or_create_secret, "drupal_hash_salt"),
+        "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), site.trusted_hosts),
+        "trusted_proxies": list(map(str, parse_networks(data.http_proxies))),
+        "twig_cache": TWIG_CACHE,
+        "temporary": f"{site.root}/{TEMPORARY_DIR}",
+        "server_name": data.server_name,
+        "certified": data.has_trusted_certificate,
+        "floating_ip_file": str(FLOATING_IP_PATH) if data.trusts_allocated_ip else None,
+    }
+    installer_input = {
+        "root": site.root,
+        "host": data.vip or data.server_name,
+        "profile": site.profile,
+        "site_name": site.title,
+        "mail": site.admin_mail,
+        "admin": site.admin,
+        "password": context.call_or_abort(get_or_create_secret, "drupal_admin_password"),
+    }
+    return {
+        **site.storage,
+        "settings": settings_files.render_site_settings(site.app, site.root, variables),
+        "closed_settings": settings_files.render_site_settings(site.app, site.root, variables, closed=True),
+        "values": settings_files.render_cluster_settings(site.app, site.root, variables),
+        "looked_for": settings_files.render_optional_files(site.app, site.root),
+        "installer": get_installer_path(site.app),
+        "configuration": json.dumps(installer_input),
+        "install": site.install and site.app.tables,
+    }
