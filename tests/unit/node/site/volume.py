@@ -5,7 +5,7 @@ import json
 import tarfile
 from pathlib import Path
 
-from webha_node.site import layout
+from webha_node.site import layout, model
 from webha_node.site.application import DatabaseCheck
 from webha_node.system.refusal import ChangeError
 
@@ -53,7 +53,7 @@ def volume(root: Path) -> Path:
 class Site:
     """A site with its database; ``cut``: the step before which the power goes; ``fails``: the step that fails."""
 
-    account = "web"
+    site = model.Site("/srv/site", "10.0.0.250", "drupal", "web")
 
     def __init__(self, root: Path, updates: int = 3, cut: int = -1, fails: str = "") -> None:
         self.root, self.updates, self.fails = root, updates, fails
