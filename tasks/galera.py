@@ -12,11 +12,7 @@ from webha.galera.facts import GALERA_CONF_PATH, TLS_CA_PATH, TLS_KEY_PAIR_PATH,
 from webha.galera.key_files import build_galera_key_files
 from webha.galera.manifest import GALERA_OVERRIDE_PATH, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
-<<<<<<< HEAD
-from webha.ground.render import render
 from webha.layers.lists import get_packages_by_layer
-=======
->>>>>>> 4bf26b05 (Give Galera and machine errors a next step, and shorten two tasks)
 from webha.machine import operations as machine
 from webha.machine import packages, validation
 from webha.machine.releases import require_same_release

@@ -8,12 +8,7 @@ from webha.cluster.facts import Cluster
 from webha.firewall.state import find_ambiguous_networks
 from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
-<<<<<<< HEAD
 from webha.layers.lists import list_ports
-from webha.machine import clocks, state
-from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
-=======
->>>>>>> 4bf26b05 (Give Galera and machine errors a next step, and shorten two tasks)
 from webha.machine.facts import Machine
 from webha.machine.preflight import check_machines
 from webha.machine.resources import NodeResources
@@ -45,30 +40,8 @@ if context.is_cluster_node():
     for ambiguity in find_ambiguous_networks({name: getattr(data, name) for name in source_settings}):
         summary.add_final_note(ambiguity)
 
-<<<<<<< HEAD
-    def check_machines(machines: dict[str, state.Machine | None]) -> list[str]:
-        routes = survey.query_all_nodes(VipRoute(), vip=data.active_address, interface=data.active_interface)
-        network_problems, network_warnings = check_vip_network(routes, data)
-        for warning in (*find_memory_shortage(machines), *find_reboot_collisions(machines), *network_warnings):
-            summary.add_final_note(warning)
-        return (
-            network_problems
-            + find_machine_problems(
-                clocks.refine_clock_offsets(machines, data.maximum_clock_skew),
-                addresses,
-                data,
-                context.SUPPORTED_DEBIAN_RELEASES,
-                list_ports(data),
-            )
-            + find_release_mismatch(
-                {name: machine.release for name, machine in machines.items() if machine is not None}
-            )
-        )
-
-=======
->>>>>>> 4bf26b05 (Give Galera and machine errors a next step, and shorten two tasks)
     survey.run_preflight_check(
-        lambda machines: check_machines(machines, addresses),
+        lambda machines: check_machines(machines, addresses, list_ports(data)),
         Machine(),
         heading="these machines cannot become the cluster, nothing was changed:",
         vip=data.active_address,

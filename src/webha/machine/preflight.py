@@ -1,12 +1,15 @@
 """The check that the machines meet the cluster's requirements, which runs before any change."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
+from webha.ground.ports import Port
 from webha.machine import clocks, decisions, releases, state, vip_network
 from webha.run import context, summary, survey
 
 
-def check_machines(machines: Mapping[str, state.Machine | None], addresses: Mapping[str, str]) -> list[str]:
+def check_machines(
+    machines: Mapping[str, state.Machine | None], addresses: Mapping[str, str], ports: Sequence[Port]
+) -> list[str]:
     """Return the problems of the machines and their network, and add the warnings to the run's final notes."""
     data = context.get_settings()
     routes = survey.query_all_nodes(vip_network.VipRoute(), vip=data.active_address, interface=data.active_interface)
@@ -24,6 +27,7 @@ def check_machines(machines: Mapping[str, state.Machine | None], addresses: Mapp
             addresses,
             data,
             context.SUPPORTED_DEBIAN_RELEASES,
+            ports,
         )
         + releases.find_release_mismatch(
             {name: machine.release for name, machine in machines.items() if machine is not None}
