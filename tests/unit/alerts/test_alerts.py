@@ -1,4 +1,4 @@
-"""Whom the nodes tell, as it is set: what lands on the nodes, and what a run says."""
+"""Alert settings: what is written to the nodes, and what a run prints."""
 
 import json
 
@@ -45,7 +45,7 @@ def test_secret_alert_url_is_not_in_the_node_configuration_or_operation_names():
 
 @pytest.fixture
 def answered(monkeypatch):
-    """What the nodes answer to the test message, and what is said at the run's end."""
+    """Return a function that sends a test alert to fake nodes; its ``notes`` are the run's final notes."""
     said = []
     answers = {name: {"mail": [True, "the mail server answered 250 taken"]} for name in NAMES}
     monkeypatch.setattr(operations, "add_final_note", said.append)

@@ -1,4 +1,4 @@
-"""What may be done with a repository and a site, and what of restore points is not well."""
+"""Decisions on creating a backup repository and restoring a site, and the backup problems in the status."""
 
 from dataclasses import replace
 
@@ -95,7 +95,7 @@ def test_restore_needs_confirmation_unless_the_site_is_known_to_be_empty():
     assert decide_restore(SITE, True, "ha", "/b", WELL).action == "replace"
     asked = decide_restore(SITE, False, "ha", "/b", WELL)
     assert (asked.action, "confirm=ha" in asked.reason) == ("refuse", True)
-    for unseen in (replace(EMPTY, tables=None), replace(EMPTY, mounted=False)):  # which is not absent
+    for unseen in (replace(EMPTY, tables=None), replace(EMPTY, mounted=False)):  # unknown is not absent
         asked = decide_restore(unseen, False, "ha", "/b", WELL)
         assert (asked.action, "cannot tell whether there is one" in asked.reason) == ("refuse", True)
         assert decide_restore(unseen, True, "ha", "/b", WELL).action == "replace"

@@ -1,4 +1,4 @@
-"""Where the repository may be, and how a machine is reached by ssh."""
+"""Valid backup targets, and the credentials for SFTP and S3."""
 
 import re
 import shlex

@@ -1,4 +1,4 @@
-"""How Debian's exporters are started, and what turning them off leaves."""
+"""The systemd units of Debian's Prometheus exporters, and turning metrics off."""
 
 import re
 from types import SimpleNamespace
@@ -60,7 +60,7 @@ def test_exporter_unit_carries_a_config_hash_that_changes_with_the_listen_addres
     one, other = unit(NODE_EXPORTER), unit(NODE_EXPORTER, address="10.0.0.134")
     assert one.digest != other.digest
     assert f"\nEnvironment=WEBHA_CONFIGURATION={one.digest}\n" in one.file.content
-    assert repr(one).count("10.0.0") == 0  # operations are told apart by their arguments
+    assert repr(one).count("10.0.0") == 0  # operations are identified by their arguments
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ def test_masked_exporter_is_left_alone_and_an_unreadable_exporter_state_is_an_er
     assert "cannot read" in perform(operations.exporter_services, exporters, facts={Exporters: None}).refused
 
 
-def off(state, account={"USAGE"}, synced=True):  # noqa: B006 (nothing changes it)
+def off(state, account={"USAGE"}, synced=True):  # noqa: B006 (never mutated)
     facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(is_synced=synced), AccountGrants: account}
     return perform(operations.disable_exporters, facts=facts)
 
@@ -104,7 +104,7 @@ def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_managed_databas
     text = off(ours).text
     assert all(get_drop_in_path(one) in text for one in UNITS)
     assert "DROP USER" in text
-    assert "DROP USER" not in off(ours, account={"USAGE", "PROCESS"}).text  # somebody's own
+    assert "DROP USER" not in off(ours, account={"USAGE", "PROCESS"}).text  # an unmanaged account
     assert "DROP USER" not in off(ours, synced=False).text
 
 

@@ -1,4 +1,4 @@
-"""The alerts and the dashboard that travel with the package, by Prometheus' own judgement."""
+"""The packaged alert rules and dashboard, checked with promtool."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""A brick is emptied to what it was before: a folder of ours goes, a mount of its own stays, and lost+found with it."""
+"""Erasing a brick: a plain directory is deleted, and a mount point is emptied except for lost+found."""
 
 import os
 import subprocess
@@ -16,7 +16,7 @@ MARKS = {
     ".": ["trusted.gfid", "trusted.glusterfs.volume-id", "trusted.glusterfs.dht"],
     "lost+found": ["trusted.gfid"],
 }
-# The attributes of an entry are the lines of a file.
+# The stubs keep an entry's extended attributes as the lines of a file.
 GETFATTR = """
 case "$*" in *--only-values*) printf '\\001\\043\\105\\147\\211\\253\\315\\357'; exit;; esac
 for entry do :; done
@@ -30,7 +30,7 @@ SETFATTR = """
 
 @pytest.fixture
 def erase(tmp_path):
-    """Erase a brick that is a mount or is none, in a world of its own."""
+    """Return a function that erases a temporary brick, which is a mount point or a plain directory."""
     brick, marks, tools = tmp_path / "data/brick", tmp_path / "marks", tmp_path / "bin"
     for folder in (brick / ".glusterfs/00", brick / "sites", marks):
         folder.mkdir(parents=True)
@@ -63,7 +63,7 @@ def test_reset_empties_a_gluster_brick_that_is_a_mount_point_and_removes_its_xat
     brick, removed = erase(mount=True)
     assert [one.name for one in brick.iterdir()] == ["lost+found"]
     assert sorted(removed) == sorted(f"{entry} {name}" for entry, names in MARKS.items() for name in names)
-    assert removed[-1] == ". trusted.glusterfs.volume-id", "a reset that is cut off still knows the brick"
+    assert removed[-1] == ". trusted.glusterfs.volume-id", "an interrupted reset must still recognise the brick"
 
 
 def test_reset_deletes_a_gluster_brick_directory_but_keeps_its_parent(erase):

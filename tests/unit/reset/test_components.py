@@ -1,4 +1,4 @@
-"""What each layer's reset takes along: notes, accounts, packages; and what it leaves to another layer."""
+"""The runtime files, accounts and packages that each layer's reset removes, and those that it keeps."""
 
 import re
 from fnmatch import fnmatch
@@ -40,7 +40,7 @@ def test_reset_drops_a_database_account_whose_grants_are_as_deployed():
 @pytest.mark.parametrize(
     "known",
     [set(), {"USAGE", "SELECT ON `shop`.*"}, {"USAGE", "GRANT OPTION"}, {"SELECT"}, {"ALL PRIVILEGES"}],
-    ids=["none", "reads somebody's database", "may grant", "reads all", "MariaDB's own"],
+    ids=["none", "reads another database", "may grant", "reads all", "MariaDB's own"],
 )
 def test_reset_keeps_a_database_account_whose_grants_differ_from_the_deployed_ones(known):
     assert account(known).idle
@@ -53,9 +53,7 @@ def test_reset_skips_database_accounts_if_mariadb_is_down_and_refuses_if_grants_
 
 
 def test_every_run_webha_path_in_the_source_is_listed_for_removal_by_reset():
-    """Each that a line of our code names; the digests of daemons come with their units, and what was compiled goes
-    with the archive.
-    """
+    """Daemons' digest files are listed with their units, and the bytecode cache is removed with the archive."""
     known = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR)}
     named = set()
     for path in [*(ROOT / "src").rglob("*.py"), *(ROOT / "templates").rglob("*.j2")]:
@@ -122,7 +120,7 @@ def test_reset_keeps_an_automatically_installed_package_that_another_package_nee
 
 
 def test_reset_keeps_packages_shared_with_a_remaining_layer_regardless_of_list_order():
-    """A list that begins otherwise, or is somebody's own, leaves no more and no less."""
+    """The position of a package in its layer's list does not affect whether it is removed."""
     lists = {"cluster": ["python3", "crmsh", "corosync"], "apache": ["curl", "apache2", "python3"]}
     assert find_removable_packages(lists, "cluster", ("cluster",)) == ("crmsh", "corosync")
     assert find_removable_packages(lists, "apache", ("apache", "cluster")) == ("curl", "apache2", "python3")

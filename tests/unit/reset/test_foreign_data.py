@@ -1,4 +1,4 @@
-"""What a reset takes for ours, and what it therefore leaves."""
+"""How a reset tells managed data from unmanaged data, which it must keep."""
 
 from dataclasses import replace
 
@@ -51,8 +51,8 @@ BARE_BELONGINGS = NodeLayers(
         belongings(gluster=replace(BRICK, brick_holds=("core",), brick_site=frozenset({"unpack"}))),
         belongings(drupal=BARE_BELONGINGS.drupal, galera=replace(WAS_MEMBER, databases=("drupal",))),
     ],
-    ids=["deployed", "bare", "before the mark", "an unpacking cut off", "the same on the brick", (
-"before the mark, unmounted"
+    ids=["deployed", "bare", "database without marker", "interrupted unpacking", "interrupted unpacking on the brick", (
+"database without marker, unmounted"
 )],
 )  # fmt: skip
 def test_reset_is_allowed_on_nodes_that_have_only_managed_data(one):

@@ -1,4 +1,4 @@
-"""Archives as people bring them, made for a test."""
+"""Build test archives like those that users supply."""
 
 import io
 import tarfile
@@ -39,8 +39,8 @@ def below(folder, files):
 
 
 def unpacked(path: Path) -> dict[str, str]:
-    """Return what the nodes make of an archive, by their own program: each file with its text."""
-    from webha_node.site import release_store  # noqa: PLC0415 (a node's)
+    """Unpack an archive with the nodes' own code, and return each file's text by its name."""
+    from webha_node.site import release_store  # noqa: PLC0415 (node-side code)
 
     into = path.with_name(f"{path.name}.unpacked")
     into.mkdir()

@@ -35,7 +35,7 @@ def table(charset: str = "utf8mb4", collation: str = "utf8mb4_general_ci") -> st
 def mysqldump(
     body: str = table() + ROWS, first: str = "-- MySQL dump 10.13  Distrib 5.7.44, for Linux (x86_64)"
 ) -> str:
-    """As mysqldump and mariadb-dump write it."""
+    """Wrap ``body`` in the header and footer of mysqldump and mariadb-dump."""
     return (
         f"{first}\n--\n-- Host: localhost    Database: mysite\n{SAVED}{body}{GIVEN_BACK}\n"
         "-- Dump completed on 2026-11-01 12:00:00\n"
@@ -43,7 +43,7 @@ def mysqldump(
 
 
 def uncommented(text: str) -> str:
-    """As --skip-comments has it."""
+    """Remove the comments, as --skip-comments does."""
     return "".join(line for line in text.splitlines(keepends=True) if not line.startswith("--"))
 
 

@@ -1,4 +1,4 @@
-"""What every application has in common: its settings are known on the volume, its archive by what lies in it."""
+"""Behaviour common to all applications: detection from the settings file, and from an archive's contents."""
 
 import re
 import subprocess
@@ -31,7 +31,7 @@ from .test_drupal import site
 
 @pytest.mark.parametrize("app", APPS.values(), ids=list(APPS))
 def test_site_fact_detects_the_application_and_installer_lockout_from_the_settings_file(app, tmp_path):
-    """As they are rendered, by the fact's own question; and whose they are, of each application."""
+    """The fact's real script runs on rendered settings, both closed for the installation and open."""
     values = {
         "database": "d",
         "user": "u",

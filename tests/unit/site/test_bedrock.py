@@ -1,4 +1,4 @@
-"""A Bedrock project is deployed whole, with the cluster's settings and without exposing its .env."""
+"""A Bedrock project is deployed in full, with the cluster's settings and without exposing its .env."""
 
 import json
 import shutil

@@ -11,7 +11,7 @@ from webha_node.system.sql import hash_native_password
 @pytest.mark.parametrize(
     ("password", "hashed"),
     [
-        # MySQL's own PASSWORD() of these.
+        # The results of MySQL's PASSWORD().
         ("password", "*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19"),
         ("root", "*81F5E21E35407D884A6CD4A731AEBFB6AF209E1B"),
         ("drupal", "*7AFEAE5774E672996251E09B946CB3953FC67656"),
@@ -120,12 +120,12 @@ def test_site_whose_database_is_empty_is_not_reinstalled_without_confirmation():
 @pytest.mark.parametrize(
     ("changes", "action"),
     [
-        ({"settings": "absent"}, "install"),  # a first deploy that was cut off after the release
-        ({"closed": True}, "install"),  # and one before the installer's first table
+        ({"settings": "absent"}, "install"),  # a first deploy that was interrupted after unpacking
+        ({"closed": True}, "install"),  # interrupted before the installer's first table
         ({"closed": True, "installing": True, "tables": 30}, "install"),
         ({"closed": True, "tables": 70}, "nothing"),
         ({"tables": 70}, "nothing"),
-        ({"release": None}, "install"),  # a Drupal of somebody's own
+        ({"release": None}, "install"),  # an unmanaged Drupal
         ({"settings": "foreign"}, "nothing"),
     ],
 )

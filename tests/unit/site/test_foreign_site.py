@@ -1,4 +1,4 @@
-"""A site of somebody's own: its settings, its account, its files stay."""
+"""An unmanaged site keeps its settings, its database account and its files."""
 
 import hashlib
 from dataclasses import replace

@@ -266,6 +266,6 @@ def test_reset_erases_the_site_database_if_another_node_confirms_that_it_is_mana
 def test_reset_skips_an_absent_site_and_refuses_a_site_in_an_unknown_state():
     none = site(mounted=False, database=False, password_hash=None)
     assert erased(none, synced()).idle
-    assert erased(replace(none, password_hash=HASH), synced()).idle, "an account without the database may be somebody's"
+    assert erased(replace(none, password_hash=HASH), synced()).idle, "an account without the database may be unmanaged"
     for one, member in ((None, synced()), (DONE, None), (DONE, stopped(unit="active"))):
         assert erased(one, member).refused

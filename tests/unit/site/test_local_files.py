@@ -1,4 +1,4 @@
-"""Folders of a site that are on one node alone: looked for by a real shell."""
+"""Detection of site folders that exist on only one node, with the real shell script."""
 
 import os
 import subprocess
@@ -12,7 +12,7 @@ from webha_node.site import layout
 
 @pytest.fixture
 def site(tmp_path):
-    """A docroot, the folder of links that is served, and a larger disk; returns what is found."""
+    """Create a docroot, the served folder of links and a second disk; return a function that runs the search."""
     root, served, disk = tmp_path / "volume", tmp_path / "www", tmp_path / "disk"
     for folder in (root / "sites/default/files", served, disk):
         folder.mkdir(parents=True)

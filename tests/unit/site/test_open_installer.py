@@ -1,4 +1,4 @@
-"""A web installer that was left open for its owner, who has used it."""
+"""The warning about a web installer that is still open after the owner has used it."""
 
 import pytest
 
@@ -12,9 +12,9 @@ from .test_drupal import site
     [
         (site(app="drupal", tables=70), False, True),
         (site(app="drupal", tables=70), True, False),
-        (site(app="drupal", tables=0), False, False),  # it is needed
+        (site(app="drupal", tables=0), False, False),  # the installer is still needed
         (site(app="drupal", tables=9, installing=True), False, False),
-        (site(app="wordpress", tables=12), False, False),  # it refuses by itself
+        (site(app="wordpress", tables=12), False, False),  # WordPress blocks its own installer
         (None, False, False),
     ],
 )

@@ -1,4 +1,4 @@
-"""What is done about the site's releases: on which node, and what is said of how it ended."""
+"""Operations on the site's releases: which node gets each request, and how the result is reported."""
 
 import json
 from dataclasses import replace
@@ -65,24 +65,24 @@ SITES = {SiteInstallation: SITE}
 
 
 class Cluster:
-    """Three nodes that say how a change ended."""
+    """Three fake nodes that record requests and return ``reply`` as the result of an update."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, told: dict[str, str]) -> None:
         self.asked: list[tuple[str, dict[str, object]]] = []
         self.told = told
         monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda name: name))
         monkeypatch.setattr(remote, "get_operation_privileges", dict)
-        monkeypatch.setattr(remote, "run_or_raise", self.done)
+        monkeypatch.setattr(remote, "run_or_raise", self.answer)
         monkeypatch.setattr(site, "add_final_note", lambda _: None)
 
-    def done(self, name, command, _seconds, _more):
+    def answer(self, name, command, _seconds, _more):
         what = json.loads(given(command))
         self.asked.append((name, what))
         return "" if what["do"] in ("follow", "spread", "begin") else f"3 updates\n{json.dumps(self.told)}"
 
 
 def run(operation, volumes, *arguments, **named):
-    """Perform it as pyinfra does: what is a function is called before the next one is asked for."""
+    """Run an operation as pyinfra does: each function command is called before the next command is generated."""
     outcome = []
     peers = dict(zip(NAMES, volumes.values(), strict=True))
     facts = {SiteReleases: next(iter(volumes.values()))} | SITES

@@ -1,6 +1,4 @@
-"""The programs that talk to an application, run by PHP against stand-ins that answer as the application's own source
-does.
-"""
+"""The application scripts, run by the real PHP against stubs that mimic the application's code."""
 
 import re
 import shutil

@@ -1,4 +1,4 @@
-"""What may be done about the site's releases: placed, run, left again."""
+"""Decisions on unpacking, activating, rolling back and pruning the site's releases."""
 
 from dataclasses import replace
 
@@ -28,7 +28,7 @@ DISK = replace(RUNS, running=f"{NEW}-local", told=f"{NEW}-local", here=(f"{NEW}-
 
 
 def of(one: ReleaseState, **first):
-    """Three nodes that see the same; the first holds the virtual IP."""
+    """Return three nodes with the same state; the first has the virtual IP, and the changes in ``first``."""
     return {"nodoha": replace(one, holds=True, **first), "nodoha2": one, "nodoha3": one}
 
 

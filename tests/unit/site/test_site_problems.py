@@ -1,4 +1,4 @@
-"""What people do to a site that still answers, and the status says."""
+"""Manual changes that leave a site running, and how the status reports them."""
 
 import os
 import shutil
@@ -49,7 +49,7 @@ def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_sta
         site(tables=70, release=None, settings="foreign", writable=("core",)),
         site(tables=70, mounted=False, settings="absent"),
     ],
-    ids=["well", "somebody's code", "somebody's site, writable as its owner wants it", "not mounted: gluster says so"],
+    ids=["healthy", "unmanaged code", "unmanaged site with writable code", "not mounted (reported under gluster)"],
 )
 def test_no_site_problem_is_reported_for_a_healthy_unmanaged_or_unmounted_site(one):
     assert find_site_problems(one, ROOT) == []

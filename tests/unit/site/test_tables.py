@@ -1,4 +1,4 @@
-"""Tables that hold up a Galera cluster, or are missing from it: found and mended in a real MariaDB."""
+"""Tables that stall a Galera cluster or are not replicated: detection and repair in a real MariaDB."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A whole cluster's answers, from what real nodes said, to be changed by tests of the status."""
+"""The status data of a healthy cluster, captured from real nodes, for tests to modify."""
 
 from dataclasses import fields, is_dataclass, replace
 from datetime import UTC, datetime
@@ -24,7 +24,7 @@ DATA = {"vip": VIP, "backup_target": "/srv/backup", "cluster_properties": {}, "g
 
 
 def expecting(**data):
-    """Return what the status judges by, with these settings."""
+    """Return the expected stack for these settings."""
     return ExpectedStack(NAMES, Settings(DATA | data))
 
 
@@ -56,7 +56,7 @@ POINTS = BackupState(
     writable=True,
     installed=True,
 )
-MEMBER, STORE = (replace(one, certificates=CERTIFICATE) for one in (MEMBER, STORE))  # what was captured ends one day
+MEMBER, STORE = (replace(one, certificates=CERTIFICATE) for one in (MEMBER, STORE))  # the captured certificates will expire
 
 
 def machine(name, **changes):
@@ -80,7 +80,7 @@ def resources(**changes):
 
 
 def changed(seen, **changes):
-    """Return what a node said with these changes, each in the part that has it."""
+    """Return a node's status with these fields replaced, each in the part that has it."""
     for name, value in changes.items():
         part = PARTS.get(name)
         seen = replace(seen, **({part: replace(getattr(seen, part), **{name: value})} if part else {name: value}))
@@ -88,7 +88,7 @@ def changed(seen, **changes):
 
 
 def answer_of(seen, name):
-    """Return one thing that the node said, from the part that has it."""
+    """Return a field of a node's status, from the part that has it."""
     return getattr(getattr(seen, PARTS[name]) if name in PARTS else seen, name)
 
 
@@ -130,12 +130,12 @@ def whole():
 
 
 def with_(*names, **changes):
-    """Return a whole cluster's answers, changed on ``names`` (none named: on all)."""
+    """Return a healthy cluster's status data, with ``changes`` on ``names`` (default: on all nodes)."""
     return {name: changed(seen, **changes) if name in (names or NAMES) else seen for name, seen in whole().items()}
 
 
 def found(nodes, expected=EXPECTED):
-    """Return the problems of the layers that have some, after checking that healthy says the same."""
+    """Return the problems by layer, after checking that the ``healthy`` flags agree with them."""
     judged = build_report(nodes, expected)
     assert [name for name, layer in judged.layers.items() if not layer.healthy] == [
         name for name, layer in judged.layers.items() if layer.problems

@@ -10,8 +10,8 @@ def test_status_reports_a_second_machine_that_answers_for_a_nodes_ip_address():
     old = "52:54:00:00:00:01"
     (said,) = found(with_(A, neighbour=(HARDWARE[B], old)))["hosts"]
     assert said.startswith(f"{old}, not in the inventory, answers for the address of {B}, too")
-    assert found(with_(A, neighbour=(old,))) == {}, "a network that answers for everybody"
-    assert found(with_(A, neighbour=(HARDWARE[B], HARDWARE[A]))) == {}, "a node with two cards"
+    assert found(with_(A, neighbour=(old,))) == {}, "a network with proxy ARP"
+    assert found(with_(A, neighbour=(HARDWARE[B], HARDWARE[A]))) == {}, "a node with two network cards"
 
 
 def test_status_fact_separates_mac_addresses_of_the_virtual_ip_from_those_of_the_next_node():

@@ -1,4 +1,4 @@
-"""What a node's programs say to the status: a value, or unknown."""
+"""The status parsers turn a program's output into a value, or into unknown."""
 
 import pytest
 

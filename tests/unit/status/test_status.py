@@ -1,4 +1,4 @@
-"""What is wrong with the stack, judged from what every node said."""
+"""The problems that the status reports, given the data from every node."""
 
 from dataclasses import replace
 

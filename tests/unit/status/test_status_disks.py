@@ -1,4 +1,4 @@
-"""Whether a node's disk takes a write, asked of the disk, not of its mount; and whose disks are looked at for room."""
+"""The disk checks: a test write detects a read-only disk, and only relevant file systems are checked for space."""
 
 import os
 import subprocess
@@ -18,7 +18,7 @@ REFUSED = "mktemp: failed to create file via template '/x/webha.XXXXXX': "
         (None, ""),
         (f'echo "{REFUSED}Read-only file system" >&2; exit 1', "{}"),
         (f'echo "{REFUSED}Input/output error" >&2; exit 1', "{}"),
-        (f'echo "{REFUSED}No space left on device" >&2; exit 1', ""),  # that is said as such, by df
+        (f'echo "{REFUSED}No space left on device" >&2; exit 1', ""),  # df reports a full disk
     ],
 )
 def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_than_space(
@@ -35,7 +35,7 @@ def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_tha
     assert list(scratch.iterdir()) == []
 
 
-# df as a node has it: the path that it is asked about, and the file system which that lies on.
+# A stub of df that maps each path to its file system.
 DF = r"""
 for path do :; done
 case $path in
@@ -50,7 +50,7 @@ echo "Filesystem 1024-blocks Used Available Capacity Mounted on"; echo "$1 100 $
 
 
 def test_disk_usage_check_covers_only_file_systems_that_hold_the_system_data_or_logs(tmp_path, monkeypatch):
-    """Neither the image that is mounted at /mnt, always full, nor the backup disk at 96 % is asked about at all."""
+    """An always-full image at /mnt, or a nearly full backup disk, is never queried."""
     fake_program(tmp_path / "bin", "df", f'all=$*; echo "$@" >> {tmp_path}/asked\n{DF}')
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
     brick = tmp_path / "brick"

@@ -1,4 +1,4 @@
-"""All of a node's answers in one round trip: asked at the same time, taken apart again, each read by itself."""
+"""The status fact runs all checks of a node in parallel in one round trip, and parses each output separately."""
 
 import subprocess
 import time
@@ -68,7 +68,7 @@ SMALL = {
 
 
 def answered(suite, **changes):
-    """Return the output of a converged node, a (text, status) for each of ``changes``."""
+    """Return the output of a converged node; each of ``changes`` replaces a check's (text, exit status)."""
     answers = {name: (text(suite, name), 0) for name in PROBES} | {name: (said, 0) for name, said in SMALL.items()}
     lines = []
     for name, (said, code) in (answers | {"clock": ("0.5", 0)} | changes).items():
@@ -78,7 +78,7 @@ def answered(suite, **changes):
 
 
 def ask(questions, seconds, tmp_path, path=None):
-    """Run the questions in a real shell; return the answers and how long it took until its output ended."""
+    """Run the checks in a real shell; return their answers and the elapsed seconds."""
     start = time.monotonic()
     done = subprocess.run(
         ["sh", "-c", probe.build_parallel_script(questions, seconds)],
@@ -117,7 +117,7 @@ def test_status_check_that_ignores_sigterm_is_killed_in_time(tmp_path):
 
 
 def test_unkillable_status_check_is_not_waited_for(tmp_path):
-    """Stands in for a process that waits for a file system: a timeout(1) that does not come back."""
+    """A timeout(1) that never kills its command stands in for a process that is blocked on a file system."""
     fake_program(tmp_path / "bin", "timeout", 'shift 3; exec "$@"')
     answers, took = ask({"stuck": "sleep 7", "other": "echo 1"}, 1, tmp_path, tmp_path / "bin")
     assert (answers["stuck"].status, answers["other"].text) == (124, "1")
@@ -244,7 +244,7 @@ def test_status_check_with_corrupt_output_is_unknown_and_does_not_affect_the_oth
 @pytest.mark.parametrize(
     "output",
     [[], ["Welcome to Debian"], ["sh: 1: mktemp: not found"], answered(CONVERGED[0])[:-1]],
-    ids=["empty", "banner", "error", "cut off"],
+    ids=["empty", "banner", "error", "truncated"],
 )
 def test_empty_or_truncated_status_output_is_an_error_and_not_a_healthy_node(output):
     with pytest.raises(FactProcessError, match=r"Status.*the node did not answer"):

@@ -1,4 +1,4 @@
-"""The status as a page: it shows what the screen shows, and no judgement of its own."""
+"""The HTML status page shows the same findings as the text report, and adds none."""
 
 from dataclasses import replace
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What runs now and will not run after the next start: told before it comes."""
+"""The status warns about services that run now but would not after a restart."""
 
 from dataclasses import replace
 

@@ -1,6 +1,4 @@
-"""What the status makes of the page, and of the site's certificate: as it is on disk, as Apache shows it, and as it
-ages.
-"""
+"""The status of the front page and of the site's certificate: on disk, as Apache serves it, and near expiry."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -67,7 +65,7 @@ def test_status_reports_that_apache_serves_a_different_certificate_than_the_one_
         "apache": [f"{B}: Apache serves another certificate than the one on disk: run tasks/apache.py"]
     }
     assert found(with_(B, served=CERTIFICATE)) == {}
-    assert found(with_(B, served=None)) == {}  # whether the page is there is said by the page
+    assert found(with_(B, served=None)) == {}  # the page check reports whether HTTPS answers
 
 
 @pytest.mark.parametrize("public", [True, False])

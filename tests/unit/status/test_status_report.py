@@ -1,4 +1,4 @@
-"""The status as a person and as a program reads it."""
+"""The status as text and as JSON."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""What lets two halves of the cluster serve at once, set by hand and said by the status."""
+"""The status reports manual changes that would allow a split brain."""
 
 from dataclasses import replace
 

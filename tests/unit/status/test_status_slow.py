@@ -1,6 +1,4 @@
-"""A node with little of a processor is slow, and not broken: it is given time, and asked again for what it did not
-say.
-"""
+"""A node that is short of CPU is slow, not broken: the status waits longer and retries the unanswered checks."""
 
 import os
 import subprocess
@@ -22,7 +20,7 @@ from .test_status_fact import ARGUMENTS, answered
 
 
 def paced(seconds, **changes):
-    """What a node says that needed so long to say what time it is."""
+    """Return the status output of a node that took ``seconds`` to run date(1)."""
     return answered("trixie", **{"pace": (f"100.00 {100 + seconds:.2f}", 0), "bricks": (BRICK.format(1), 0), **changes})
 
 
@@ -47,7 +45,7 @@ def test_status_retries_failed_checks_only_on_a_slow_node():
 
 
 def test_status_rechecks_a_gluster_brick_that_is_reported_down():
-    """glusterd calls one down that it is just connecting to again."""
+    """glusterd reports a brick as down while it reconnects to it."""
     assert Status().plan_retry(paced(0.1, bricks=(BRICK.format(0), 0)), {}) == {
         "only": ("bricks",),
         "seconds": FIRST_RETRY_SECONDS,
@@ -73,13 +71,13 @@ def test_status_retries_a_very_slow_node_up_to_the_longest_timeout_even_without_
 
 
 def test_status_retries_a_node_of_normal_speed_only_once():
-    """Its database hangs, and the virtual IP has left it meanwhile: the page comes, the rest never will."""
+    """The database hangs and the virtual IP has moved: the page now answers, but the other checks never will."""
     first = Status().plan_retry(paced(0.1, **CUT_OFF), {})
     assert Status().plan_retry(paced(0.1, health=("", 28)), first) is None
 
 
 def time_out_inside(fact, question):
-    """Return a fact's output in which the `timeout` around one question has expired."""
+    """Return a fact's output in which the `timeout` around one check has expired."""
     return text("trixie", fact).replace(f"{probe.END_MARKER} {question} 0", f"{probe.END_MARKER} {question} 124"), 0
 
 

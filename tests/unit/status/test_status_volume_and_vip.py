@@ -63,7 +63,7 @@ def test_status_does_not_call_a_non_gluster_mount_at_the_docroot_unresponsive():
     assert "does not answer" not in line
 
 
-@pytest.mark.parametrize("who", [(A,), NAMES], ids=["one node says so", "all say so"])
+@pytest.mark.parametrize("who", [(A,), NAMES], ids=["one node reports it", "all nodes report it"])
 def test_status_reports_a_down_gluster_brick_once_with_the_command_to_start_it(who):
     nodes = with_(*who, bricks=BRICKS | {f"{B}:/gluster": False})
     words = f"{B}:/gluster: the brick is down: gluster volume start fs_ha force"

@@ -1,4 +1,4 @@
-"""A release made of the code at the volume's top is whole without the next one's help."""
+"""Code moved from the top of the volume into a release stays complete, whatever the next release contains."""
 
 from webha_node.site import layout
 
@@ -10,6 +10,6 @@ def test_moving_drupal_code_into_a_release_folder_keeps_autoload_runtime_php(tmp
     (root / "autoload_runtime.php").write_text("of 11.4")
     layout.move_flat_code_to_release(
         root, OLD, next_release_names={"index.php", "core"}
-    )  # the next one is a Drupal 11.3, which has none
+    )  # the next release is Drupal 11.3, which lacks the file
     assert (layout.get_release_dir(root, OLD) / "autoload_runtime.php").read_text() == "of 11.4"
     assert (root / "autoload_runtime.php").is_symlink()

@@ -1,4 +1,4 @@
-"""What an application that is no Drupal shares lies at the top under a name of ours, and every release leads to it."""
+"""WordPress and plain PHP sites keep their shared files in .webha-site, and every release links to them."""
 
 import json
 

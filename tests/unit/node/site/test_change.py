@@ -1,4 +1,4 @@
-"""From one release to another, and back: whatever fails, and wherever the power goes."""
+"""Site updates and rollbacks, with a failure or a power loss at any step."""
 
 import json
 
@@ -11,7 +11,7 @@ from webha_node.system.refusal import ChangeError
 
 from .volume import NEW, OLD, Cut, Site, archive, volume
 
-LONGEST = 20  # steps of a change
+LONGEST = 20  # an upper bound on the steps of an update
 
 
 @pytest.fixture
@@ -143,7 +143,7 @@ def test_site_update_cut_by_power_loss_at_any_step_recovers_with_matching_code_a
 
 
 def test_site_update_interrupted_after_leaving_maintenance_mode_loses_no_visitor_writes(root):
-    """The power goes when the site is open and before that is written down."""
+    """The power fails after maintenance mode ends, but before the journal records that."""
     site = Site(root)
     placed_steps = [
         "look",

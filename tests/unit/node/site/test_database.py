@@ -1,6 +1,4 @@
-"""Dumps and restores whose programs fail: nobody waits for one that has ended, and nothing is removed for a broken
-file.
-"""
+"""Dumps and restores whose programs fail: nothing hangs, and a broken dump drops no data."""
 
 import gzip
 import os

@@ -1,4 +1,4 @@
-"""Dumps of elsewhere: what becomes of their statements, and that their rows are never touched."""
+"""Rewriting of imported dumps: statements are adapted or dropped, and rows are never changed."""
 
 from pathlib import Path
 
@@ -162,7 +162,7 @@ def test_dump_may_name_its_single_database_with_any_quoting_or_letter_case():
 
 
 def test_dump_import_skips_the_mysql_system_database():
-    """As mysqldump --all-databases has them around the site's."""
+    """mysqldump --all-databases writes the system database next to the site's."""
     site = [b"CREATE TABLE `node` (i INT);\n", b"INSERT INTO `node` VALUES (1);\n"]
     accounts = (b"USE `mysql`;\n", b"CREATE TABLE `db` (\n", b"i INT);\n", b"INSERT INTO `db` VALUES\n", b"(1);\n")
     assert taken(*accounts, b"USE `shop`;\n", *site, *accounts) == site
@@ -271,9 +271,7 @@ VALUES = st.binary(max_size=80).map(
     st.booleans(),
 )
 def test_dump_import_never_changes_row_data(begins, rows, escaped):
-    """As dumps write them, and with line breaks as they are; the statement ends at the first semicolon that is no
-    text.
-    """
+    """With escaped or literal line breaks; the statement ends at the first semicolon outside a string."""
     written = [row.replace(b"\n", b"\\n") if escaped else row for row in rows]
     text = begins + b"\n" + b"".join(b"(" + row + b"),\n" for row in written) + b"('USE `x`;\nLOCK TABLES `b`;\n');\n"
     lines = [one + b"\n" for one in text.split(b"\n")[:-1]]

@@ -1,6 +1,4 @@
-"""Dumps into a real MariaDB: each statement is a write set of its own, whoever made the dump, and whatever fits a
-row fits its restore.
-"""
+"""Loading dumps into a real MariaDB: each statement is its own write set, and every row can be restored."""
 
 import gzip
 
@@ -15,7 +13,7 @@ from ..mariadb import LARGEST, PRESENT, server
 
 __all__ = ["server"]
 
-ROWS, ROW = 25, 100_000  # of which all are more than one transaction takes
+ROWS, ROW = 25, 100_000  # together, the rows exceed the write set limit
 BEGUN = b"SET @OLD_AUTOCOMMIT=@@AUTOCOMMIT, @@AUTOCOMMIT=0;\n"
 ENDED = b"COMMIT;\nSET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n"
 # As mariadb-dump 11.8 writes a table.
@@ -59,7 +57,7 @@ def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11
     restore._restore_table(plain, "large", "drupal")
     assert count(server) == ROWS
     server.run_query("DROP TABLE large")
-    server.load_dump(plain)  # what the drill does
+    server.load_dump(plain)  # as the restore drill does
     assert count(server) == ROWS
 
 
@@ -167,7 +165,7 @@ def test_database_restore_drops_objects_created_after_the_dump(server, tmp_path)
 
 
 def test_dump_loading_does_not_deadlock_when_the_sql_client_writes_a_lot_to_stderr():
-    """With -B it repeats a statement of megabytes, and dumps go on after it."""
+    """With -B the client echoes a failed statement, which can be megabytes, while more input is waiting."""
     says = (
         "head -c 1000000 /dev/zero | tr '\\0' x >&2; cat > /dev/null; "
         "printf -- '--------------\\nERROR 1197 here\\n' >&2; exit 1"

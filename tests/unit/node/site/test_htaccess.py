@@ -31,7 +31,7 @@ CLOSED = (
             {".htaccess": f"{SCAFFOLD}\nRedirect 301 /old /new\n", DRUPAL_TEMPLATE: SCAFFOLD},
             [".htaccess (Redirect)"],
         ),
-        # At the top nobody looks: what closed the whole site there is named, too.
+        # The top-level file is not read, so its access rules are reported too.
         (DRUPAL, {".htaccess": SCAFFOLD + CLOSED, DRUPAL_TEMPLATE: SCAFFOLD}, [(
 ".htaccess (AuthType, AuthName, AuthUserFile, Require)"
 )]),

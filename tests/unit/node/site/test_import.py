@@ -1,4 +1,4 @@
-"""Dumps of elsewhere in a real MariaDB: what arrives works as the site's own account, and what does not is said."""
+"""Imports into a real MariaDB: the result works under the site's account, and problems are reported."""
 
 import gzip
 import re
@@ -29,7 +29,7 @@ DEFINERS = "SELECT definer FROM information_schema.{} WHERE {}_schema='drupal'"
 
 @pytest.fixture
 def root(server, tmp_path):
-    """The web server's client has to reach the socket."""
+    """A volume, an empty database and the site's account, with a socket that the web server's user can reach."""
     Path(sql.SOCKET_PATH).parent.chmod(0o755)
     server.run_query(
         "DROP DATABASE drupal; CREATE DATABASE drupal; CREATE OR REPLACE USER web@localhost IDENTIFIED BY "
@@ -39,7 +39,7 @@ def root(server, tmp_path):
 
 
 def take(root: Path, tmp_path: Path, text: str | bytes) -> None:
-    """Go the whole way of a dump: the control machine's look at it, then the node's."""
+    """Prepare a dump as the control machine does, then import it as the node does."""
     dumps.convert_dump.cache_clear()
     (tmp_path / "d.sql").write_bytes(text.encode() if isinstance(text, str) else text)
     found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
@@ -66,7 +66,7 @@ def test_dumps_from_common_tools_import_with_accents_and_auto_increment_intact(r
 
 @pytest.mark.parametrize("collation", ["utf8_unicode_ci", "utf8_general_ci", "utf8_bin"])
 def test_dump_import_accepts_collations_under_their_old_utf8_names(root, tmp_path, collation):
-    """The server lists it as utf8mb3_… alone."""
+    """The server lists these collations only as utf8mb3_…."""
     take(root, tmp_path, mysqldump(table("utf8", collation) + sample_dumps.ROWS))
     assert as_the_site("SELECT title FROM node WHERE nid=1") == "Peña año"
 
@@ -90,7 +90,7 @@ def test_site_database_account_is_unchanged_after_a_successful_or_failed_import(
 
 
 def real(server, made: str, *more: str) -> bytes:
-    """Return the dump of another database, written by the mariadb-dump of this machine with ``more`` options."""
+    """Create a database with ``statements``, and return its dump from the real mariadb-dump."""
     server.run_query(
         "CREATE OR REPLACE DATABASE shop; CREATE OR REPLACE USER owner@localhost; "
         f"GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {made}"
@@ -152,7 +152,7 @@ def test_sequence_dumped_as_a_table_continues_from_its_last_value_after_import(r
 
 
 def test_check_after_import_reports_a_broken_trigger_without_changing_data(server, root, tmp_path, capsys):
-    """A trigger and a view that need another database of the old server."""
+    """The trigger needs another database of the old server; the view does not."""
     server.run_query("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
     dumped = real(
         server,
@@ -171,7 +171,7 @@ def test_check_after_import_reports_a_broken_trigger_without_changing_data(serve
 
 
 def test_dump_import_reports_values_that_the_database_server_altered(root, tmp_path, capsys):
-    """Here by a dump that lies about its character set in a way that only the server sees."""
+    """The first dump declares the wrong character set, in a way that only the server can detect."""
     take(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
     assert "LETTERS WERE LOST: " in capsys.readouterr().out
     take_again = mysqldump("CREATE TABLE n (i TINYINT PRIMARY KEY);\nINSERT INTO n VALUES (1),(999);\n")
@@ -181,7 +181,7 @@ def test_dump_import_reports_values_that_the_database_server_altered(root, tmp_p
 
 
 def test_dump_without_a_header_is_imported_with_mysqldumps_session_settings(root, tmp_path):
-    """0 stays 0 in a column that counts, and a table may come before the one that it refers to."""
+    """0 stays 0 in an AUTO_INCREMENT column, and a table may precede the one that it references."""
     child = "CREATE TABLE a (i INT PRIMARY KEY, n INT UNSIGNED, FOREIGN KEY (n) REFERENCES node (nid));\n"
     take(
         root,
@@ -206,7 +206,7 @@ def test_dump_import_error_for_a_rejected_statement_includes_advice(root, tmp_pa
 
 
 def test_imported_dump_runs_with_only_the_privileges_of_the_sites_database_account(server, root, tmp_path):
-    """Statements that the reader does not know as such reach the server, and are refused there."""
+    """Statements that the dump filter does not recognise reach the server, which refuses them."""
     server.run_query("CREATE OR REPLACE DATABASE others; CREATE TABLE others.t (i INT)")
     for statement in (
         "DELETE FROM others.t",

@@ -1,4 +1,4 @@
-"""A site that comes from elsewhere and goes there: with MariaDB's programs as small scripts, and real archives."""
+"""Site import and export on a node, with real archives and stub scripts for MariaDB's programs."""
 
 import gzip
 import io
@@ -45,7 +45,7 @@ def root(tmp_path, monkeypatch):
 
 @pytest.fixture
 def asked(monkeypatch):
-    """What root asked of MariaDB; ``tables`` are in the database, ours among them where it says so."""
+    """Record root's SQL statements, and answer the counts of all tables and of the import and install markers."""
     said = {"statements": [], "tables": 0, "ours": 0, "installing": 0}
 
     def ask(statements):

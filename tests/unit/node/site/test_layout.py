@@ -1,4 +1,4 @@
-"""Releases on the volume: what the code at the top becomes, what stays somebody's, and that no moment serves two."""
+"""Releases on the volume: unpacking, switching, the owner's files, and never serving a mix of two releases."""
 
 import errno
 import json
@@ -115,7 +115,7 @@ def test_release_switch_does_not_overwrite_a_robots_txt_that_the_owner_replaced(
 
 
 def test_modules_carried_over_to_a_new_release_lose_world_write_and_setuid_bits(root, tmp_path):
-    """Nobody else may write them, and none of them becomes somebody."""
+    """Modules are code: only the owner may write them, and none is setuid or setgid."""
     tree(root, "mine", ("modules/x/x.module", "modules/x/bin/x"))
     (root / "modules/x").chmod(0o777)
     (root / "modules/x/bin/x").chmod(0o6777)
@@ -163,7 +163,7 @@ def test_unmanaged_folder_in_place_of_the_current_release_symlink_is_refused(roo
 @given(st.integers(0, 40))
 @settings(deadline=None)
 def test_move_of_site_code_into_a_release_folder_resumes_after_an_interruption_at_any_rename(tmp_path_factory, moves):
-    """At each rename; what is served meanwhile is the old release, or one name of it is missing."""
+    """Meanwhile the old release is served, with at most one top-level entry missing."""
     path = tmp_path_factory.mktemp("v")
     (path / "www").mkdir()
     root = volume(path / "www")

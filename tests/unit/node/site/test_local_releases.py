@@ -1,4 +1,4 @@
-"""Releases on each node's own disk: the same everywhere, and the first one of an empty volume."""
+"""Releases stored on each node's local disk, and the first release of an empty volume."""
 
 import json
 import os
@@ -170,7 +170,7 @@ def test_first_release_is_refused_if_an_unmanaged_file_in_the_docroot_is_in_the_
 
 
 def test_first_release_half_installed_by_version_0_3_is_installed_again(empty):
-    """It wrote a release into the staging folder, noted that it was whole, and moved it name after name."""
+    """Version 0.3 unpacked into the staging folder, marked it complete, and moved the entries one by one."""
     place(empty)
     staging = empty / first_release.STAGING_DIR
     tree(staging, "former", ("index.php", "vendor/autoload.php", ".complete"))
@@ -198,7 +198,7 @@ def test_local_release_is_world_readable_even_if_unpacked_with_a_strict_umask(ro
 
 
 def test_local_copy_of_a_release_with_the_same_name_but_another_checksum_is_outdated(root):
-    """A node that was away while it was removed, and placed anew with other modules."""
+    """The node was offline while the release was removed and added again with other modules."""
     home = place(root)
     before = json.loads((layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").read_text())
     layout.write_release_metadata(

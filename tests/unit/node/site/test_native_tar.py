@@ -1,4 +1,4 @@
-"""A release on a node's disk is the same whether tar or Python has unpacked it, and the same is refused."""
+"""Unpacking with tar and with Python gives the same release and refuses the same archives."""
 
 import io
 import shlex
@@ -13,7 +13,7 @@ from ...stubs import fake_program
 from .volume import NEW, volume
 
 LOCAL = f"{NEW}{layout.LOCAL_SUFFIX}"
-FORMS = {"w": True, "w:gz": True, "w:xz": False, "w:bz2": False}  # to whether tar gets it
+FORMS = {"w": True, "w:gz": True, "w:xz": False, "w:bz2": False}  # archive mode: whether native tar unpacks it
 
 
 def member(name, mode=0o644, kind=tarfile.REGTYPE, target=""):
@@ -62,7 +62,7 @@ def test_unpacked_release_gets_standard_modes_and_owner_regardless_of_the_archiv
     assert {(home / name).owner() for name in modes} == {tmp_path.owner()}
     assert (home / long).read_text() == f"site/{long}"
     assert (home / "bin/index").read_text() == "site/index.php"
-    assert (home / "index.php").stat().st_mtime > 0, "of today, not the archive's"
+    assert (home / "index.php").stat().st_mtime > 0, "the time of unpacking, not the archive's"
 
 
 @pytest.mark.parametrize("form", ["w:gz", "w:xz"])

@@ -1,4 +1,4 @@
-"""What a run asks of a node, and what the node says: with PHP, MariaDB's programs and Apache as small scripts."""
+"""Requests to the node's site program and its replies, with stubs for PHP, MariaDB's programs and Apache."""
 
 import io
 import json
@@ -17,7 +17,7 @@ from ...stubs import fake_program
 from .volume import NEW, OLD, archive, volume
 
 VALUES = {"vip": "10.0.0.250", "database": "drupal", "user": "web", "hosts": "www.example.org"}
-# The application's program, in a line: what it is asked for is noted, and it says what the files beside it say.
+# A stub of the application's PHP script: it logs each request and replies from the files in {notes}.
 PHP = """
 case " $* " in *" updatedb "*) echo "$*" >> {notes}/drush; . {notes}/updatedb ;; esac
 said=$(cat); printf '%s\\n' "$said" >> {notes}/php
@@ -105,7 +105,7 @@ def test_failed_database_update_rolls_back_and_reports_the_applications_error(no
             "drush updatedb ended with 1: Update failed: system_update_1",
         ),
     ],
-    ids=["well", "does nothing", "fails"],
+    ids=["succeeds", "does nothing", "fails"],
 )
 def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails(node, ask, does, why):
     notes = node.parent / "notes"
@@ -184,7 +184,7 @@ def test_front_page_is_checked_after_an_import_only_if_apache_is_running(node, m
 
     monkeypatch.setattr(application.Application, "wait_for_front_page", broken)
     site = program.Application(program.Site(str(node), "10.0.0.250", "drupal", "web"))
-    program.verify_imported_front_page(site)  # none runs
+    program.verify_imported_front_page(site)  # Apache is not running
     apache.APACHE_PID_FILE.touch()
     with pytest.raises(ChangeError, match="the database is imported, but this node"):
         program.verify_imported_front_page(site)

@@ -1,4 +1,4 @@
-"""The note by which pages stay away while a database is put back."""
+"""The marker file that blocks page requests during a database restore."""
 
 import os
 import stat

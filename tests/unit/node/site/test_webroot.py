@@ -1,4 +1,4 @@
-"""Where the web server begins: at the release on this node's disk, and at the volume for all that belongs to none."""
+"""The DocumentRoot: the release's files come from the local disk, and everything else from the volume."""
 
 import pytest
 
@@ -11,7 +11,7 @@ LOCAL, NEXT = f"{OLD}{layout.LOCAL_SUFFIX}", f"{NEW}{layout.LOCAL_SUFFIX}"
 
 @pytest.fixture
 def root(tmp_path):
-    """A volume whose first release lies on this node's disk, and an owner's files beside it."""
+    """A volume with an uploaded file, whose first release is on this node's disk."""
     path = tmp_path / "drupal"
     (path / layout.RELEASES_DIR).mkdir(parents=True)
     place(path, LOCAL)

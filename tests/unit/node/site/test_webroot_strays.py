@@ -1,4 +1,4 @@
-"""A file that somebody put into the DocumentRoot is never deleted."""
+"""An unmanaged file in the DocumentRoot is never deleted."""
 
 from webha_node.site import webroot
 

@@ -1,4 +1,4 @@
-"""A volume as a folder, and a site whose every step may be the last one before the power goes."""
+"""A folder that stands in for the volume, and a fake site that can lose power at any step."""
 
 import io
 import json
@@ -14,7 +14,7 @@ CODE = ("index.php", "core/lib/Drupal.php", "modules/README.txt", "vendor/autolo
 
 
 class Cut(BaseException):
-    """The power goes."""
+    """A simulated power loss."""
 
 
 def tree(top: Path, version: str, names: tuple[str, ...] = CODE, docroot: str = "") -> None:
@@ -41,7 +41,7 @@ def archive(
 
 
 def volume(root: Path) -> Path:
-    """A site as tasks/drupal.py leaves it: its code at the top."""
+    """Create a site as tasks/drupal.py leaves it, with its code at the top of the volume."""
     tree(root, OLD)
     (root / "sites/default/files").mkdir(parents=True)
     (root / "sites/default/settings.php").write_text("ours")
@@ -51,7 +51,7 @@ def volume(root: Path) -> Path:
 
 
 class Site:
-    """A site with its database; ``cut``: the step before which the power goes; ``fails``: the step that fails."""
+    """A site with its database. ``cut``: the number of the step that loses power. ``fails``: the step that fails."""
 
     site = model.Site("/srv/site", "10.0.0.250", "drupal", "web")
 
@@ -59,8 +59,8 @@ class Site:
         self.root, self.updates, self.fails = root, updates, fails
         self.cut, self.steps = cut, 0
         self.database, self.closed = "old", False
-        self.rows = self.acknowledged = 0  # of visitors, who write whenever the site is open
-        self.kept: dict[str, int] = {}  # rows by dump
+        self.rows = self.acknowledged = 0  # written by visitors outside maintenance mode
+        self.kept: dict[str, int] = {}  # the dump's file name: its row count
         self.closed_while_updating = True
 
     def step(self, name: str) -> None:
@@ -89,7 +89,7 @@ class Site:
     def rebuild_caches(self, release: str) -> None:
         self.step(f"rebuild {release}")
 
-    def set_maintenance_mode(self, release: str, closed: bool) -> None:  # noqa: ARG002 (whichever code does it)
+    def set_maintenance_mode(self, release: str, closed: bool) -> None:  # noqa: ARG002 (the same for every release)
         self.step("close" if closed else "open")
         self.closed = closed
         self.step("closed" if closed else "opened")

@@ -1,4 +1,4 @@
-"""A release's archive: the one that was meant, whole, in one folder, and which version it is."""
+"""Verification of a release archive: its checksum, integrity, layout and version."""
 
 import bz2
 import gzip

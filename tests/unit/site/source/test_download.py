@@ -1,4 +1,4 @@
-"""A release named by a URL: fetched once to the control machine, kept only if it is the one that was meant."""
+"""A release URL is downloaded once to the control machine, and cached only if its checksum matches."""
 
 import io
 import threading

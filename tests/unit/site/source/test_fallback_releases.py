@@ -1,4 +1,4 @@
-"""What is installed where drupal.org's list cannot be asked: nothing old, nothing that is known to have a hole."""
+"""The default Drupal releases, used if drupal.org's feed is unavailable, are neither old nor known to be insecure."""
 
 import subprocess
 from datetime import date, timedelta
@@ -15,14 +15,14 @@ from webha.site.source.archive import Release, ReleaseError
 
 SUM = "sha512:" + "1" * 128
 TODAY = date(2026, 12, 18)
-OF_BEFORE = {  # a folder that an earlier release's `webha init` made has these
+OF_BEFORE = {  # as written by `webha init` of an earlier release
     "13": ("https://ftp.drupal.org/files/projects/drupal-11.4.4.tar.gz", SUM, "2026-07-15"),
     "12": ("https://ftp.drupal.org/files/projects/drupal-10.5.4.tar.gz", SUM, "2025-10-09"),
 }
 
 
 def outdated(releases: dict[str, Any] | None, today: date) -> list[str]:
-    """Which of our defaults nobody may be given any more: three months old, of an unknown day, or with a hole."""
+    """Return the default releases that are three months old, undated or known to be insecure."""
     return [
         archive
         for archive, _, *day in (releases or {}).values()

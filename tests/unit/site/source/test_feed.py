@@ -1,4 +1,4 @@
-"""Drupal's own list of its releases: which one a site gets, and what is refused or said of one that is named."""
+"""Drupal's release feed: which release a site gets, and the errors and warnings for a configured version."""
 
 from datetime import date
 from pathlib import Path
@@ -14,7 +14,7 @@ LIST = (Path(__file__).parent / "current.xml").read_bytes()
 DEFAULT = ("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", "sha512:" + "1" * 128, "2026-07-15")
 SUM = "sha256:" + "2" * 64
 TODAY = date(2026, 11, 28)
-MOST = 40  # releases of a drawn list
+MOST = 40  # in a generated feed
 
 
 def wish(version=None, checksum=None, insecure=False, default=DEFAULT):

@@ -1,6 +1,4 @@
-"""A dump that somebody brings: taken in whatever spelling and packing, or refused for what it is, before it reaches
-a node.
-"""
+"""A user's dump is accepted in any common format, or refused with the reason before it reaches a node."""
 
 import bz2
 import gzip
@@ -127,7 +125,7 @@ def test_sql_dump_declared_as_latin1_or_with_binary_values_is_accepted(tmp_path)
 
 @pytest.mark.parametrize("form", [one for one in TAKEN if one != "--compact"])
 def test_truncated_sql_dump_is_refused_as_incomplete(tmp_path, form):
-    """In the middle of the rows, and behind them, where phpMyAdmin's keys are still missing."""
+    """Cut within the rows, and after them, where phpMyAdmin has not yet added the keys."""
     text = TAKEN[form].encode()
     rows = text.index(b"Pe\xc3")
     for size in (rows, text.index(b";", text.index(b"b; c") + 4) + 2):
@@ -181,7 +179,7 @@ def test_file_that_is_not_a_usable_sql_dump_is_refused_with_its_detected_type_or
     assert what in refused(tmp_path, OTHERS[what])
 
 
-# Written by hand after files of their own programs, Adminer, DBeaver, Navicat and others.
+# Modelled on the output of each server's own tools, Adminer, DBeaver, Navicat and others.
 SCRIPTS = {
     "PostgreSQL": (
         "--\n-- PostgreSQL database dump\n--\n\nSET statement_timeout = 0;\n",

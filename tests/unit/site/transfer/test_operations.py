@@ -1,4 +1,4 @@
-"""What of somebody's site is sent and fetched: looked at on the control machine first."""
+"""Import, export and drush operations, and their checks on the control machine."""
 
 import base64
 import json
@@ -61,17 +61,17 @@ def test_database_import_is_allowed_for_a_site_with_unmanaged_settings():
 
 
 class Nodes:
-    """Nodes that note what they are asked, and say something."""
+    """Fake nodes that record each request and reply with ``output``."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, said: str = "") -> None:
         self.asked, self.said, self.told, self.pieces, self.sizes = [], said, [], [], []
         monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda name: name))
         monkeypatch.setattr(remote, "get_operation_privileges", dict)
-        monkeypatch.setattr(remote, "run_or_raise", self.answered)
+        monkeypatch.setattr(remote, "run_or_raise", self.answer)
         monkeypatch.setattr(operations, "add_final_note", self.told.append)
         monkeypatch.setattr(operations, "add_program_output", self.told.append)
 
-    def answered(self, name, command, _seconds, _more):
+    def answer(self, name, command, _seconds, _more):
         text = command.get_raw_value()
         if "exec /usr/bin/python3" in text:
             self.asked.append((name, json.loads(given(command))))

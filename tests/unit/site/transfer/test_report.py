@@ -1,4 +1,4 @@
-"""How far an import is, as the run sees it on the node: while the file is sent, and while it is read there."""
+"""The progress of an import, while the file is sent to the node and while the node reads it."""
 
 import gzip
 import subprocess
@@ -16,7 +16,7 @@ from webha_node.site import progress, release_store
 
 @pytest.fixture
 def seen(monkeypatch):
-    """Really run what the node is asked, here; return what was shown."""
+    """Return a function that runs the node's progress command locally and returns the displayed text."""
     monkeypatch.setattr(report, "_POLL_INTERVAL_SECONDS", 0.01)
     monkeypatch.setattr(Progress, "detail", "")
 

@@ -1,6 +1,4 @@
-"""Uploads come in from whatever archive they are brought in, all of them, or it is said why not before anything is
-sent.
-"""
+"""Uploads are imported in full from any common archive, or refused with the reason before anything is sent."""
 
 import shutil
 import zipfile
@@ -30,7 +28,7 @@ def arrived(path):
     with found.prepare_for_transfer(path.parent / "cache") as sent:
         seen = unpacked(sent)
     assert len(seen) == found.file_count
-    assert list((path.parent / "cache").glob("*.tar")) == [], "a copy that was made for the nodes goes"
+    assert list((path.parent / "cache").glob("*.tar")) == [], "the repacked copy must be deleted"
     return seen
 
 
@@ -130,14 +128,12 @@ def test_uploads_zip_with_file_names_in_an_unknown_code_page_is_refused(tmp_path
         read_uploads_archive(path)
     path.write_bytes(
         path.read_bytes().replace(b"pe\xa4a.png", "peña.pn".encode()[:8])
-    )  # a Mac's: UTF-8 without its flag
+    )  # as macOS writes it: UTF-8 without the flag
     assert read_uploads_archive(path).held.names == {"peña.pn"}
 
 
 def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_node(monkeypatch, tmp_path, capsys):
-    """From the archive on the control machine to the volume, with the node's own program; only the way between is
-    not there.
-    """
+    """From the archive on the control machine to the volume, with the node's program; only the transfer is faked."""
     root = tmp_path / "volume"
     (root / "sites/default/files").mkdir(parents=True)
     monkeypatch.setattr(importer, "WEB_SERVER_USER", None)  # nobody but root may give a file to another account
