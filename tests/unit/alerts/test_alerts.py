@@ -19,8 +19,13 @@ def test_node_reads_back_the_alert_channels_rendered_from_the_settings(tmp_path,
     data = Settings({"alert_mail": "ops@example.org", "site_mail_relay": "mail.example.org", "alert_url": SECRET})
     monkeypatch.setattr(on_the_node, "CHANNELS_FILE", tmp_path / "alerts.json")
     on_the_node.CHANNELS_FILE.write_text(channels.render_channels_file(data))
-    found = on_the_node.read_channels()
-    assert (found.names, found.url, found.relay, found.alive) == (("mail", "url"), SECRET, "mail.example.org", "")
+    configured = on_the_node.read_channels()
+    assert (configured.names, configured.url, configured.relay, configured.alive) == (
+        ("mail", "url"),
+        SECRET,
+        "mail.example.org",
+        "",
+    )
     on_the_node.CHANNELS_FILE.write_text(channels.render_channels_file(Settings({})))
     assert on_the_node.read_channels().names == ()
 
@@ -33,9 +38,9 @@ def test_alert_mail_without_a_mail_relay_is_refused_before_any_change():
 @pytest.mark.parametrize("value", ["ftp://a-secret", "https://me:a-secret@example.org/", "https://a secret", 5])
 @pytest.mark.parametrize("key", ["alert_url", "alert_alive_url"])
 def test_error_for_an_invalid_alert_url_does_not_show_the_url(key, value):
-    (said,) = find_invalid_value_problems({key: value}, {key: "a-secret"})
-    assert "secret" not in said
-    assert "a URL of http or https" in said
+    (problem,) = find_invalid_value_problems({key: value}, {key: "a-secret"})
+    assert "secret" not in problem
+    assert "a URL of http or https" in problem
 
 
 def test_secret_alert_url_is_not_in_the_node_configuration_or_operation_names():
@@ -44,27 +49,27 @@ def test_secret_alert_url_is_not_in_the_node_configuration_or_operation_names():
 
 
 @pytest.fixture
-def answered(monkeypatch):
+def send_test_alert(monkeypatch):
     """Return a function that sends a test alert to fake nodes; its ``notes`` are the run's final notes."""
-    said = []
+    notes = []
     answers = {name: {"mail": [True, "the mail server answered 250 taken"]} for name in NAMES}
-    monkeypatch.setattr(operations, "add_final_note", said.append)
-    monkeypatch.setattr(operations.NodeRunner, "__init__", lambda _self, _patience: None)
+    monkeypatch.setattr(operations, "add_final_note", notes.append)
+    monkeypatch.setattr(operations.NodeRunner, "__init__", lambda _self, _timeout: None)
     monkeypatch.setattr(
         operations.NodeRunner,
         "call_program_on_all",
-        lambda *_: {name: json.dumps(one) for name, one in answers.items()},
+        lambda *_: {name: json.dumps(answer) for name, answer in answers.items()},
     )
 
-    def tested():
-        command, *more = perform(operations.send_test_alert, NAMES).commands
+    def send():
+        command, *other_commands = perform(operations.send_test_alert, NAMES).commands
         command.function()
-        return [*more]
+        return [*other_commands]
 
-    tested.answers, tested.said = answers, said
-    return tested
+    send.answers, send.notes = answers, notes
+    return send
 
 
-def test_sending_a_test_alert_reports_the_mail_servers_reply_for_each_node(answered):
-    answered()
-    assert answered.said == [f"{name}, alert_mail: the mail server answered 250 taken" for name in NAMES]
+def test_sending_a_test_alert_reports_the_mail_servers_reply_for_each_node(send_test_alert):
+    send_test_alert()
+    assert send_test_alert.notes == [f"{name}, alert_mail: the mail server answered 250 taken" for name in NAMES]

@@ -16,11 +16,12 @@ from webha.settings.schema import VALIDATORS
 from webha.settings.types import S3_URL_PATTERN, SFTP_URL_PATTERN
 from webha_node.backup.repository import SFTP_COMMAND_VARIABLE as COMMAND
 
-FAR = "sftp://webha@backup.example.org//srv/points"
+SFTP_TARGET = "sftp://webha@backup.example.org//srv/points"
 
 
 @pytest.mark.parametrize(
-    "target", ["/srv/points", FAR, "sftp://a@10.0.0.1:2222//x", "s3:https://host/bucket", "s3:http://h:9000/b-1/p"]
+    "target",
+    ["/srv/points", SFTP_TARGET, "sftp://a@10.0.0.1:2222//x", "s3:https://host/bucket", "s3:http://h:9000/b-1/p"],
 )
 def test_backup_target_accepts_a_local_folder_an_sftp_url_or_an_s3_url(target):
     assert VALIDATORS["backup_target"].fits(target)
@@ -43,9 +44,9 @@ def test_malformed_or_unsafe_backup_target_is_rejected(target):
 @given(st.from_regex(SFTP_URL_PATTERN, fullmatch=True))
 def test_any_valid_sftp_backup_target_gives_a_well_formed_ssh_command(target):
     machine = parse_sftp_target(target)
-    words = shlex.split(machine.command)
-    assert words[-3:] == [f"{machine.user}@{machine.host}", "-s", "sftp"]
-    assert words[words.index("-i") + 1] == SSH_KEY_PATH
+    arguments = shlex.split(machine.command)
+    assert arguments[-3:] == [f"{machine.user}@{machine.host}", "-s", "sftp"]
+    assert arguments[arguments.index("-i") + 1] == SSH_KEY_PATH
     assert not machine.host.startswith("-")
 
 
@@ -57,23 +58,23 @@ def test_any_valid_s3_backup_target_is_recognised_and_has_no_newline(target):
 
 def test_backup_ssh_key_is_generated_once_and_is_readable_by_ssh_keygen(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    first = access.build_ssh_files(FAR, "ssh-ed25519 AAAA")
-    assert first == access.build_ssh_files(FAR, "ssh-ed25519 AAAA")
+    first = access.build_ssh_files(SFTP_TARGET, "ssh-ed25519 AAAA")
+    assert first == access.build_ssh_files(SFTP_TARGET, "ssh-ed25519 AAAA")
     assert first[KNOWN_HOSTS_PATH].splitlines()[1] == "backup.example.org ssh-ed25519 AAAA"
     assert parse_sftp_target("sftp://a@h:2222//x").format_known_hosts_line("k") == "[h]:2222 k"
     key = tmp_path / "key"
     key.write_text(first[SSH_KEY_PATH])
     key.chmod(0o600)
-    said = subprocess.run(["ssh-keygen", "-y", "-f", key], capture_output=True, text=True, check=True).stdout
+    derived_key = subprocess.run(["ssh-keygen", "-y", "-f", key], capture_output=True, text=True, check=True).stdout
     public = (tmp_path / "secrets/backup_ssh_key.pub").read_text()
-    assert said.split()[:2] == public.split()[:2]
+    assert derived_key.split()[:2] == public.split()[:2]
     assert stat.S_IMODE((tmp_path / "secrets/backup_ssh_key").stat().st_mode) == 0o600
 
 
 def test_sftp_backup_target_without_a_known_host_key_is_refused(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ValueError, match="any machine that answers as backup"):
-        access.build_ssh_files(FAR, None)
+        access.build_ssh_files(SFTP_TARGET, None)
     assert access.build_ssh_files("/srv/points", None) == {}
 
 
@@ -89,4 +90,4 @@ def test_s3_backup_target_requires_an_access_key_id_and_a_secret_key(tmp_path, m
         "AWS_SECRET_ACCESS_KEY": "word",
     }
     assert access.build_target_environment("/srv/points") == {}
-    assert COMMAND in access.build_target_environment(FAR)
+    assert COMMAND in access.build_target_environment(SFTP_TARGET)

@@ -22,11 +22,11 @@ from webha.programs import rights
 from ..prepared import prepare
 from ..stubs import NAMES, perform
 
-UNITS = [one.unit for one in EXPORTERS]
-WELL = ExporterState("active", "enabled", "abc")
+UNITS = [exporter.unit for exporter in EXPORTERS]
+RUNNING = ExporterState("active", "enabled", "abc")
 
 
-def unit(exporter, debian=13, address="10.0.0.133"):
+def build_unit(exporter, debian=13, address="10.0.0.133"):
     return build_exporter_unit(
         exporter,
         debian=debian,
@@ -38,9 +38,9 @@ def unit(exporter, debian=13, address="10.0.0.133"):
 
 
 @pytest.mark.parametrize("debian", [12, 13])
-@pytest.mark.parametrize("exporter", EXPORTERS, ids=lambda one: one.name)
+@pytest.mark.parametrize("exporter", EXPORTERS, ids=lambda exporter: exporter.name)
 def test_prometheus_exporter_listens_only_on_the_node_address_and_has_no_capabilities(exporter, debian):
-    text = unit(exporter, debian).file.content
+    text = build_unit(exporter, debian).file.content
     (line,) = re.findall(r"^ExecStart=(/.+)$", text, re.MULTILINE)
     assert re.findall(r"[\d.:]+:\d{4}(?=\s|$)", line) == [f"10.0.0.133:{exporter.port}"]
     assert f"{exporter.program} $ARGS " in line  # an administrator's own options stay
@@ -49,18 +49,20 @@ def test_prometheus_exporter_listens_only_on_the_node_address_and_has_no_capabil
 
 
 def test_exporter_options_match_the_exporter_versions_of_debian_12_and_13():
-    assert "--telemetry.address=10.0.0.133:9117" in unit(WEB_EXPORTER, 12).file.content
-    assert "--web.listen-address=10.0.0.133:9117" in unit(WEB_EXPORTER, 13).file.content
-    assert "DATA_SOURCE_NAME=prometheus@unix(/run/mysqld/mysqld.sock)/" in unit(DATABASE_EXPORTER, 12).file.content
-    assert "DATA_SOURCE_NAME" not in unit(DATABASE_EXPORTER, 13).file.content
-    assert "SetCredential=my.cnf:[client]\\nuser=prometheus\\n" in unit(DATABASE_EXPORTER, 13).file.content
+    assert "--telemetry.address=10.0.0.133:9117" in build_unit(WEB_EXPORTER, 12).file.content
+    assert "--web.listen-address=10.0.0.133:9117" in build_unit(WEB_EXPORTER, 13).file.content
+    assert (
+        "DATA_SOURCE_NAME=prometheus@unix(/run/mysqld/mysqld.sock)/" in build_unit(DATABASE_EXPORTER, 12).file.content
+    )
+    assert "DATA_SOURCE_NAME" not in build_unit(DATABASE_EXPORTER, 13).file.content
+    assert "SetCredential=my.cnf:[client]\\nuser=prometheus\\n" in build_unit(DATABASE_EXPORTER, 13).file.content
 
 
 def test_exporter_unit_carries_a_config_hash_that_changes_with_the_listen_address():
-    one, other = unit(NODE_EXPORTER), unit(NODE_EXPORTER, address="10.0.0.134")
-    assert one.digest != other.digest
-    assert f"\nEnvironment=WEBHA_CONFIGURATION={one.digest}\n" in one.file.content
-    assert repr(one).count("10.0.0") == 0  # operations are identified by their arguments
+    first, second = build_unit(NODE_EXPORTER), build_unit(NODE_EXPORTER, address="10.0.0.134")
+    assert first.digest != second.digest
+    assert f"\nEnvironment=WEBHA_CONFIGURATION={first.digest}\n" in first.file.content
+    assert repr(first).count("10.0.0") == 0  # operations are identified by their arguments
 
 
 @pytest.mark.parametrize(
@@ -72,14 +74,14 @@ def test_exporter_unit_carries_a_config_hash_that_changes_with_the_listen_addres
     ],
 )
 def test_only_a_failed_disabled_or_outdated_exporter_is_restarted(state):
-    wanted = dict.fromkeys(UNITS, "abc")
-    states = dict.fromkeys(UNITS, WELL) | {CLUSTER_EXPORTER.unit: state}
-    assert find_units_to_restart(states, wanted) == [CLUSTER_EXPORTER.unit]
-    exporters = [SimpleNamespace(unit=one, digest="abc") for one in UNITS]
-    done = perform(operations.exporter_services, exporters, facts={Exporters: states})
-    assert CLUSTER_EXPORTER.unit in done.text
-    assert NODE_EXPORTER.unit not in done.text
-    assert perform(operations.exporter_services, exporters, facts={Exporters: dict.fromkeys(UNITS, WELL)}).idle
+    digests = dict.fromkeys(UNITS, "abc")
+    states = dict.fromkeys(UNITS, RUNNING) | {CLUSTER_EXPORTER.unit: state}
+    assert find_units_to_restart(states, digests) == [CLUSTER_EXPORTER.unit]
+    exporters = [SimpleNamespace(unit=unit, digest="abc") for unit in UNITS]
+    outcome = perform(operations.exporter_services, exporters, facts={Exporters: states})
+    assert CLUSTER_EXPORTER.unit in outcome.text
+    assert NODE_EXPORTER.unit not in outcome.text
+    assert perform(operations.exporter_services, exporters, facts={Exporters: dict.fromkeys(UNITS, RUNNING)}).idle
 
 
 def test_masked_exporter_is_left_alone_and_an_unreadable_exporter_state_is_an_error():
@@ -89,35 +91,35 @@ def test_masked_exporter_is_left_alone_and_an_unreadable_exporter_state_is_an_er
     assert "cannot read" in perform(operations.exporter_services, exporters, facts={Exporters: None}).refused
 
 
-def off(state, account={"USAGE"}, synced=True):  # noqa: B006 (never mutated)
+def disable_exporters(state, account={"USAGE"}, synced=True):  # noqa: B006 (never mutated)
     facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(is_synced=synced), AccountGrants: account}
     return perform(operations.disable_exporters, facts=facts)
 
 
 def test_disabling_metrics_does_nothing_without_managed_exporter_drop_ins():
-    assert off(FileState(None, None, None)).idle
-    assert off(FileState("644", "root:root", "0", ours=False)).idle
+    assert disable_exporters(FileState(None, None, None)).idle
+    assert disable_exporters(FileState("644", "root:root", "0", ours=False)).idle
 
 
 def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_managed_database_account():
-    ours = FileState("644", "root:root", "0", ours=True)
-    text = off(ours).text
-    assert all(get_drop_in_path(one) in text for one in UNITS)
+    managed = FileState("644", "root:root", "0", ours=True)
+    text = disable_exporters(managed).text
+    assert all(get_drop_in_path(unit) in text for unit in UNITS)
     assert "DROP USER" in text
-    assert "DROP USER" not in off(ours, account={"USAGE", "PROCESS"}).text  # an unmanaged account
-    assert "DROP USER" not in off(ours, synced=False).text
+    assert "DROP USER" not in disable_exporters(managed, account={"USAGE", "PROCESS"}).text  # an unmanaged account
+    assert "DROP USER" not in disable_exporters(managed, synced=False).text
 
 
 def test_firewall_opens_the_exporter_ports_only_to_metrics_sources():
-    assert {one.port for one in EXPORTERS} == {
-        one.first for one in list_stack_ports(metrics=True) if one.source == "metrics_sources"
+    assert {exporter.port for exporter in EXPORTERS} == {
+        port.first for port in list_stack_ports(metrics=True) if port.source == "metrics_sources"
     }
-    assert not [one for one in list_stack_ports() if one.source == "metrics_sources"]
+    assert not [port for port in list_stack_ports() if port.source == "metrics_sources"]
     plan = prepare("tasks/firewall.py", metrics=True, metrics_sources=["192.0.2.10"])
     (rules,) = {text for _, name, _, text in plan.rendered if name == "firewall/firewall.nft.j2"}
-    for one in EXPORTERS:
-        assert re.findall(rf"^\s*(.*dport {one.port} .*)$", rules, re.MULTILINE) == [
-            f"ip saddr {{ 192.0.2.10/32 }} tcp dport {one.port} accept"
+    for exporter in EXPORTERS:
+        assert re.findall(rf"^\s*(.*dport {exporter.port} .*)$", rules, re.MULTILINE) == [
+            f"ip saddr {{ 192.0.2.10/32 }} tcp dport {exporter.port} accept"
         ]
 
 

@@ -17,24 +17,24 @@ MONITORING = ROOT / "monitoring"
 RULES = (MONITORING / "rules.yml").read_text()
 DASHBOARD = json.loads((MONITORING / "dashboard.json").read_text())
 TARGETS = [target for panel in DASHBOARD["panels"] for target in panel["targets"]]
-PROMTOOL = pytest.mark.skipif(shutil.which("promtool") is None, reason="needs Debian's package prometheus")
+needs_promtool = pytest.mark.skipif(shutil.which("promtool") is None, reason="needs Debian's package prometheus")
 
 
-def promtool(*words: str, folder: Path) -> None:
-    done = subprocess.run(["promtool", *words], cwd=folder, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+def run_promtool(*arguments: str, folder: Path) -> None:
+    result = subprocess.run(["promtool", *arguments], cwd=folder, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-@PROMTOOL
+@needs_promtool
 def test_promtool_accepts_the_example_prometheus_config_and_rules() -> None:
-    promtool("check", "config", "prometheus.yml", folder=MONITORING)
+    run_promtool("check", "config", "prometheus.yml", folder=MONITORING)
 
 
-@PROMTOOL
+@needs_promtool
 def test_each_prometheus_alert_fires_on_its_fault_and_none_on_a_healthy_cluster(tmp_path: Path) -> None:
     for path in (MONITORING / "rules.yml", Path(__file__).with_name("alerts.yml")):
         shutil.copy(path, tmp_path)
-    promtool("test", "rules", "alerts.yml", folder=tmp_path)
+    run_promtool("test", "rules", "alerts.yml", folder=tmp_path)
 
 
 def test_every_prometheus_alert_has_a_promtool_test() -> None:
@@ -44,24 +44,24 @@ def test_every_prometheus_alert_has_a_promtool_test() -> None:
 
 def test_every_prometheus_alert_has_a_summary_and_a_valid_link_to_the_manual() -> None:
     alerts = RULES.count("- alert: ")
-    places = re.findall(r"^ +manual: (\S+)$", RULES, re.MULTILINE)
-    assert len(places) == len(re.findall(r"^ +summary: \".+\.\"$", RULES, re.MULTILINE)) == alerts
-    for place in places:
-        page, _, anchor = place.partition("#")
-        assert not anchor or anchor in anchors(ROOT / page), place
+    links = re.findall(r"^ +manual: (\S+)$", RULES, re.MULTILINE)
+    assert len(links) == len(re.findall(r"^ +summary: \".+\.\"$", RULES, re.MULTILINE)) == alerts
+    for link in links:
+        page, _, anchor = link.partition("#")
+        assert not anchor or anchor in anchors(ROOT / page), link
 
 
-@PROMTOOL
+@needs_promtool
 def test_every_grafana_dashboard_query_is_valid_promql(tmp_path: Path) -> None:
     rules = [
-        {"record": f"panel:{number}", "expr": one["expr"].replace("$__rate_interval", "5m")}
-        for number, one in enumerate(TARGETS)
+        {"record": f"panel:{number}", "expr": target["expr"].replace("$__rate_interval", "5m")}
+        for number, target in enumerate(TARGETS)
     ]
     (tmp_path / "panels.yml").write_text(json.dumps({"groups": [{"name": "panels", "rules": rules}]}))
-    promtool("check", "rules", "panels.yml", folder=tmp_path)
+    run_promtool("check", "rules", "panels.yml", folder=tmp_path)
 
 
 def test_every_webha_metric_used_by_the_alert_rules_or_dashboard_exists() -> None:
     source = Path(metrics.__file__).read_text()
-    asked = RULES + "".join(one["expr"] for one in TARGETS)
-    assert [name for name in set(re.findall(r"\bwebha_\w+", asked)) if f'"{name}"' not in source] == []
+    queries = RULES + "".join(target["expr"] for target in TARGETS)
+    assert [name for name in set(re.findall(r"\bwebha_\w+", queries)) if f'"{name}"' not in source] == []

@@ -12,7 +12,7 @@ from ..gluster.test_gluster import store
 from ..stubs import fake_program, perform
 
 ID = "0123456789abcdef"
-MARKS = {
+XATTRS = {
     ".": ["trusted.gfid", "trusted.glusterfs.volume-id", "trusted.glusterfs.dht"],
     "lost+found": ["trusted.gfid"],
 }
@@ -31,8 +31,8 @@ SETFATTR = """
 @pytest.fixture
 def erase(tmp_path):
     """Return a function that erases a temporary brick, which is a mount point or a plain directory."""
-    brick, marks, tools = tmp_path / "data/brick", tmp_path / "marks", tmp_path / "bin"
-    for folder in (brick / ".glusterfs/00", brick / "sites", marks):
+    brick, xattrs_dir, tools = tmp_path / "data/brick", tmp_path / "marks", tmp_path / "bin"
+    for folder in (brick / ".glusterfs/00", brick / "sites", xattrs_dir):
         folder.mkdir(parents=True)
     for name in ("index.php", ".webha-release", ".glusterfs/00/x"):
         (brick / name).write_text("x")
@@ -42,27 +42,27 @@ def erase(tmp_path):
     def run(mount):
         if mount:
             (brick / "lost+found").mkdir()
-        for name, lines in MARKS.items():
-            (marks / f"of {name}").write_text("".join(f"{line}\n" for line in lines))
+        for name, lines in XATTRS.items():
+            (xattrs_dir / f"of {name}").write_text("".join(f"{line}\n" for line in lines))
         fake_program(tools, "mountpoint", f"exit {0 if mount else 1}")
-        one = store(brick="used", brick_id=ID, known={"fs_ha": ID})
-        where = {"brick": str(brick), "root": "/srv/www"}
+        state = store(brick="used", brick_id=ID, known={"fs_ha": ID})
+        paths = {"brick": str(brick), "root": "/srv/www"}
         (command,) = perform(
-            reset.erase_brick, "fs_ha", ["nodoha"], facts={Gluster: one}, peers={"nodoha": one}, **where
+            reset.erase_brick, "fs_ha", ["nodoha"], facts={Gluster: state}, peers={"nodoha": state}, **paths
         ).commands
         text = command.get_raw_value().replace("/var/lib/glusterd", str(tmp_path / "glusterd"))
-        environment = {"PATH": f"{tools}:{os.environ['PATH']}", "marks": str(marks)}
-        done = subprocess.run(["sh", "-c", text], env=environment, capture_output=True, text=True, check=False)
-        assert (done.returncode, done.stderr) == (0, "")
-        return brick, (marks / "log").read_text().splitlines()
+        environment = {"PATH": f"{tools}:{os.environ['PATH']}", "marks": str(xattrs_dir)}
+        result = subprocess.run(["sh", "-c", text], env=environment, capture_output=True, text=True, check=False)
+        assert (result.returncode, result.stderr) == (0, "")
+        return brick, (xattrs_dir / "log").read_text().splitlines()
 
     return run
 
 
 def test_reset_empties_a_gluster_brick_that_is_a_mount_point_and_removes_its_xattrs(erase):
     brick, removed = erase(mount=True)
-    assert [one.name for one in brick.iterdir()] == ["lost+found"]
-    assert sorted(removed) == sorted(f"{entry} {name}" for entry, names in MARKS.items() for name in names)
+    assert [path.name for path in brick.iterdir()] == ["lost+found"]
+    assert sorted(removed) == sorted(f"{entry} {name}" for entry, names in XATTRS.items() for name in names)
     assert removed[-1] == ". trusted.glusterfs.volume-id", "an interrupted reset must still recognise the brick"
 
 

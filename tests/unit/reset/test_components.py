@@ -22,74 +22,74 @@ from ..prepared import prepare
 from ..stubs import ROOT, execute, perform
 
 
-def account(known, member=None, **named):
+def remove_account(found_grants, member=None, **kwargs):
     return perform(
         operations.remove_database_account,
-        **{**HEALTH_ACCOUNT, **named},
-        facts={Galera: member or synced(), AccountGrants: known},
+        **{**HEALTH_ACCOUNT, **kwargs},
+        facts={Galera: member or synced(), AccountGrants: found_grants},
     )
 
 
 def test_reset_drops_a_database_account_whose_grants_are_as_deployed():
-    assert account({"USAGE"}).text.endswith("webha www-data")
-    assert account({"RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR"}, **TRANSFER_ACCOUNT).text.endswith(
+    assert remove_account({"USAGE"}).text.endswith("webha www-data")
+    assert remove_account({"RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR"}, **TRANSFER_ACCOUNT).text.endswith(
         "webha mysql"
     )
 
 
 @pytest.mark.parametrize(
-    "known",
+    "grants",
     [set(), {"USAGE", "SELECT ON `shop`.*"}, {"USAGE", "GRANT OPTION"}, {"SELECT"}, {"ALL PRIVILEGES"}],
     ids=["none", "reads another database", "may grant", "reads all", "MariaDB's own"],
 )
-def test_reset_keeps_a_database_account_whose_grants_differ_from_the_deployed_ones(known):
-    assert account(known).idle
+def test_reset_keeps_a_database_account_whose_grants_differ_from_the_deployed_ones(grants):
+    assert remove_account(grants).idle
 
 
 def test_reset_skips_database_accounts_if_mariadb_is_down_and_refuses_if_grants_are_unknown():
-    assert account({"USAGE"}, BARE).idle
-    assert account({"USAGE"}, stopped(unit="active")).idle
-    assert account(None).refused
+    assert remove_account({"USAGE"}, BARE).idle
+    assert remove_account({"USAGE"}, stopped(unit="active")).idle
+    assert remove_account(None).refused
 
 
 def test_every_run_webha_path_in_the_source_is_listed_for_removal_by_reset():
     """Daemons' digest files are listed with their units, and the bytecode cache is removed with the archive."""
-    known = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR)}
-    named = set()
+    listed = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR)}
+    referenced = set()
     for path in [*(ROOT / "src").rglob("*.py"), *(ROOT / "templates").rglob("*.j2")]:
-        named |= set(re.findall(r"/run/webha[-/][a-z][A-Za-z0-9./_-]*[a-z0-9]", path.read_text()))
-    assert len(named) > 8
-    assert named - known == set()
+        referenced |= set(re.findall(r"/run/webha[-/][a-z][A-Za-z0-9./_-]*[a-z0-9]", path.read_text()))
+    assert len(referenced) > 8
+    assert referenced - listed == set()
 
 
 @pytest.mark.parametrize("path", ["/run/webha/stepped-aside", "/run/webha/detached", "/run/webha-install.lock"])
 def test_reset_treats_run_webha_files_as_managed_but_not_similarly_named_paths(path):
-    places = re.search(r"case \$1 in (\S+)\)", IS_MANAGED_PATH_SCRIPT)[1].split("|")
-    assert any(fnmatch(path, one) for one in places)
-    assert not any(fnmatch("/run/webhard", one) for one in places)
+    patterns = re.search(r"case \$1 in (\S+)\)", IS_MANAGED_PATH_SCRIPT)[1].split("|")
+    assert any(fnmatch(path, pattern) for pattern in patterns)
+    assert not any(fnmatch("/run/webhard", pattern) for pattern in patterns)
 
 
-def layers(*names):
+def list_reset_operations(*names):
     plan = prepare("tasks/reset.py", confirm="hacloud", layer=",".join(names) or None)
     return plan.operations
 
 
 def test_galera_recovery_service_is_removed_by_a_reset_of_the_cluster_layer_before_mariadb():
-    assert "Reset cluster: Galera recovery service" in layers("cluster")
-    assert not [one for one in layers("galera") if "keeper" in one]
-    whole = layers()
-    assert whole.index("Reset cluster: Galera recovery service") < whole.index("Reset galera: MariaDB")
+    assert "Reset cluster: Galera recovery service" in list_reset_operations("cluster")
+    assert not [operation for operation in list_reset_operations("galera") if "keeper" in operation]
+    full_reset = list_reset_operations()
+    assert full_reset.index("Reset cluster: Galera recovery service") < full_reset.index("Reset galera: MariaDB")
 
 
 def test_reset_drops_database_accounts_before_it_removes_mariadb():
-    whole = layers()
-    assert whole.index("Reset drupal: health page's database account") < whole.index("Reset galera: MariaDB")
-    assert whole.index("Reset galera: state transfer account") < whole.index("Reset galera: MariaDB")
+    full_reset = list_reset_operations()
+    assert full_reset.index("Reset drupal: health page's database account") < full_reset.index("Reset galera: MariaDB")
+    assert full_reset.index("Reset galera: state transfer account") < full_reset.index("Reset galera: MariaDB")
 
 
-def remains(installed, record, history="", manual=(), superfluous=()):
+def list_packages_to_purge(installed, record, history="", manual=(), superfluous=()):
     frames = {
-        "packages": [f"ii  {one}" for one in installed],
+        "packages": [f"ii  {package}" for package in installed],
         "record": record,
         "history": history.splitlines(),
         "manual": manual or installed,
@@ -105,18 +105,18 @@ def remains(installed, record, history="", manual=(), superfluous=()):
 
 
 def test_reset_removes_curl_only_if_the_deploy_installed_it():
-    assert remains(["apache2", "curl"], ["apache2"]) == ("apache2",)
-    assert remains(["apache2", "curl"], ["apache2", "curl"]) == ("apache2", "curl")
+    assert list_packages_to_purge(["apache2", "curl"], ["apache2"]) == ("apache2",)
+    assert list_packages_to_purge(["apache2", "curl"], ["apache2", "curl"]) == ("apache2", "curl")
 
 
 def test_reset_keeps_a_package_that_an_administrator_reinstalled():
     history = "Start-Date: x\nCommandline: apt install curl\nInstall: curl:amd64 (8.14)\n"
-    assert remains(["apache2", "curl"], ["apache2", "curl"], history) == ("apache2",)
+    assert list_packages_to_purge(["apache2", "curl"], ["apache2", "curl"], history) == ("apache2",)
 
 
 def test_reset_keeps_an_automatically_installed_package_that_another_package_needs():
-    assert remains(["curl"], ["curl"], manual=["htop"]) == ()
-    assert remains(["curl"], ["curl"], manual=["htop"], superfluous=["curl"]) == ("curl",)
+    assert list_packages_to_purge(["curl"], ["curl"], manual=["htop"]) == ()
+    assert list_packages_to_purge(["curl"], ["curl"], manual=["htop"], superfluous=["curl"]) == ("curl",)
 
 
 def test_reset_keeps_packages_shared_with_a_remaining_layer_regardless_of_list_order():
@@ -126,16 +126,16 @@ def test_reset_keeps_packages_shared_with_a_remaining_layer_regardless_of_list_o
     assert find_removable_packages(lists, "apache", ("apache", "cluster")) == ("curl", "apache2", "python3")
 
 
-@pytest.mark.parametrize("left", [".webha-ready.nodoha2", ".webha-new", "lost+found"])
-def test_leftover_health_check_files_and_lost_and_found_are_not_taken_for_an_unmanaged_site(tmp_path, left):
-    (tmp_path / left).write_text("1795600000\n")
+@pytest.mark.parametrize("leftover", [".webha-ready.nodoha2", ".webha-new", "lost+found"])
+def test_leftover_health_check_files_and_lost_and_found_are_not_taken_for_an_unmanaged_site(tmp_path, leftover):
+    (tmp_path / leftover).write_text("1795600000\n")
     command = SiteInstallation().command(str(tmp_path), "drupal", "drupal")
-    question = probe.find_command(command, "code")
-    done = execute_text(question)
-    assert done == "none"
+    script = probe.find_command(command, "code")
+    answer = execute_text(script)
+    assert answer == "none"
     (tmp_path / "shop.php").write_text("")
-    assert execute_text(question) == "foreign"
+    assert execute_text(script) == "foreign"
 
 
-def execute_text(question):
-    return execute(StringCommand(question)).stdout.strip()
+def execute_text(script):
+    return execute(StringCommand(script)).stdout.strip()

@@ -17,23 +17,23 @@ from ..site.test_drupal import site
 from ..stubs import perform
 
 
-def belongings(**changes):
-    ours = NodeLayers(
+def build_layers(**changes):
+    deployed = NodeLayers(
         galera=replace(WAS_MEMBER, databases=("drupal",), made=("drupal",)),
         cluster=ClusterNodeState(True, "active", "active", configuration=configuration("hacloud")),
         gluster=replace(BRICK, brick_holds=("index.php",), brick_site=frozenset({"release", "settings"})),
         drupal=site(tables=70),
     )
-    return replace(ours, **changes)
+    return replace(deployed, **changes)
 
 
-def resets(one, layers=reset.LAYERS):
+def find_reset_problems(node, layers=reset.LAYERS):
     return reset.find_foreign_data_problems(
-        {"nodoha": one}, layers, database="drupal", volume="fs_ha", brick="/gluster", root="/r", cluster_name="hacloud"
+        {"nodoha": node}, layers, database="drupal", volume="fs_ha", brick="/gluster", root="/r", cluster_name="hacloud"
     )
 
 
-BARE_BELONGINGS = NodeLayers(
+BARE_NODE = NodeLayers(
     BARE,
     ClusterNodeState(False, "inactive", "inactive"),
     NOTHING,
@@ -42,78 +42,78 @@ BARE_BELONGINGS = NodeLayers(
 
 
 @pytest.mark.parametrize(
-    "one",
+    "node",
     [
-        belongings(),
-        BARE_BELONGINGS,
-        belongings(drupal=site(tables=70, made=False), galera=replace(WAS_MEMBER, databases=("drupal",))),
-        belongings(drupal=site(code="partial", release=None, tables=0, settings="absent", made=False)),
-        belongings(gluster=replace(BRICK, brick_holds=("core",), brick_site=frozenset({"unpack"}))),
-        belongings(drupal=BARE_BELONGINGS.drupal, galera=replace(WAS_MEMBER, databases=("drupal",))),
+        build_layers(),
+        BARE_NODE,
+        build_layers(drupal=site(tables=70, made=False), galera=replace(WAS_MEMBER, databases=("drupal",))),
+        build_layers(drupal=site(code="partial", release=None, tables=0, settings="absent", made=False)),
+        build_layers(gluster=replace(BRICK, brick_holds=("core",), brick_site=frozenset({"unpack"}))),
+        build_layers(drupal=BARE_NODE.drupal, galera=replace(WAS_MEMBER, databases=("drupal",))),
     ],
     ids=["deployed", "bare", "database without marker", "interrupted unpacking", "interrupted unpacking on the brick", (
 "database without marker, unmounted"
 )],
 )  # fmt: skip
-def test_reset_is_allowed_on_nodes_that_have_only_managed_data(one):
-    assert resets(one) == []
+def test_reset_is_allowed_on_nodes_that_have_only_managed_data(node):
+    assert find_reset_problems(node) == []
 
 
 @pytest.mark.parametrize(
-    ("one", "layer", "words"),
+    ("node", "layer", "message"),
     [
         (None, "vip", "cannot read"),
-        (belongings(galera=None), "galera", "cannot read"),
-        (belongings(galera=replace(WAS_MEMBER, databases=("drupal", "shop"), made=("drupal",))), "galera", "(shop)"),
-        (belongings(galera=replace(WAS_MEMBER, strangers=("shop.sql",))), "galera", "(shop.sql)"),
-        (replace(BARE_BELONGINGS, galera=SHOP), "galera", "(shop)"),
-        (replace(BARE_BELONGINGS, galera=replace(SHOP, databases=("drupal",))), "galera", "(drupal)"),
-        (belongings(gluster=None), "gluster", "cannot read"),
-        (belongings(gluster=replace(NOTHING, brick="foreign", brick_holds=("photos",))), "gluster", (
+        (build_layers(galera=None), "galera", "cannot read"),
+        (build_layers(galera=replace(WAS_MEMBER, databases=("drupal", "shop"), made=("drupal",))), "galera", "(shop)"),
+        (build_layers(galera=replace(WAS_MEMBER, strangers=("shop.sql",))), "galera", "(shop.sql)"),
+        (replace(BARE_NODE, galera=SHOP), "galera", "(shop)"),
+        (replace(BARE_NODE, galera=replace(SHOP, databases=("drupal",))), "galera", "(drupal)"),
+        (build_layers(gluster=None), "gluster", "cannot read"),
+        (build_layers(gluster=replace(NOTHING, brick="foreign", brick_holds=("photos",))), "gluster", (
 "not a brick of fs_ha (photos)"
 )),
-        (belongings(gluster=replace(BRICK, brick_id="b" * 32)), "gluster", "another volume"),
-        (belongings(gluster=replace(BRICK, known={})), "gluster", "another volume"),
-        (belongings(gluster=replace(BRICK, known={"fs_ha": ID, "theirs": "c"})), "gluster", (
+        (build_layers(gluster=replace(BRICK, brick_id="b" * 32)), "gluster", "another volume"),
+        (build_layers(gluster=replace(BRICK, known={})), "gluster", "another volume"),
+        (build_layers(gluster=replace(BRICK, known={"fs_ha": ID, "theirs": "c"})), "gluster", (
 "also has the volume theirs"
 )),
-        (belongings(gluster=replace(BRICK, brick_holds=("photos",)), drupal=BARE_BELONGINGS.drupal), "gluster", (
+        (build_layers(gluster=replace(BRICK, brick_holds=("photos",)), drupal=BARE_NODE.drupal), "gluster", (
 "did not put there (photos)"
 )),
-        (belongings(gluster=replace(BRICK, brick_site=frozenset({"release", "own-settings"}))), "gluster", (
+        (build_layers(gluster=replace(BRICK, brick_site=frozenset({"release", "own-settings"}))), "gluster", (
 "settings.php of its own"
 )),
-        (belongings(drupal=None), "drupal", "cannot read"),
-        (belongings(drupal=site(code="foreign", release=None)), "drupal", "did not put there"),
-        (belongings(drupal=site(release=None)), "drupal", "did not put there"),
-        (belongings(drupal=site(settings="foreign")), "drupal", "settings.php is not from pyinfra-webha"),
-        (replace(BARE_BELONGINGS, drupal=site(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), (  # noqa: E501
+        (build_layers(drupal=None), "drupal", "cannot read"),
+        (build_layers(drupal=site(code="foreign", release=None)), "drupal", "did not put there"),
+        (build_layers(drupal=site(release=None)), "drupal", "did not put there"),
+        (build_layers(drupal=site(settings="foreign")), "drupal", "settings.php is not from pyinfra-webha"),
+        (replace(BARE_NODE, drupal=site(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), (  # noqa: E501
 "drupal"
 ), (
 "was not made by pyinfra-webha"
 )),
-        (belongings(cluster=ClusterNodeState(True, "active", "active", configuration=configuration("shop"))), (
+        (build_layers(cluster=ClusterNodeState(True, "active", "active", configuration=configuration("shop"))), (
 "cluster"
 ), (
 "'shop', not to 'hacloud'"
 )),
-        (belongings(cluster=None), "cluster", "cannot read"),
+        (build_layers(cluster=None), "cluster", "cannot read"),
     ],
 )  # fmt: skip
-def test_reset_is_refused_if_a_node_has_unmanaged_data_or_cannot_be_read(one, layer, words):
-    (said,) = resets(one, (layer,))
-    assert said.startswith("nodoha: ")
-    assert words in said
+def test_reset_is_refused_if_a_node_has_unmanaged_data_or_cannot_be_read(node, layer, message):
+    (problem,) = find_reset_problems(node, (layer,))
+    assert problem.startswith("nodoha: ")
+    assert message in problem
 
 
-OUR_APT = (
+DEPLOY_APT_OPTIONS = (
     "-o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install "
     "--no-install-recommends"
 )
-HISTORY = f"""Commandline: apt-get -q -y {OUR_APT} mariadb-server curl
+HISTORY = f"""Commandline: apt-get -q -y {DEPLOY_APT_OPTIONS} mariadb-server curl
 Install: libx:amd64 (1.2-3+b1, automatic), mariadb-server:amd64 (1:11.8), mysql-common:all (5.8, automatic)
 --
-Commandline: apt-get -q -y {OUR_APT.replace("install", "--no-remove install", 1)} php apache2
+Commandline: apt-get -q -y {DEPLOY_APT_OPTIONS.replace("install", "--no-remove install", 1)} php apache2
 Requested-By: debian (1000)
 Install: php:amd64 (2:8.4+96), php8.4:amd64 (8.4, automatic), apache2:amd64 (2.4)
 --
@@ -129,7 +129,7 @@ def test_packages_installed_by_the_deploy_are_identified_from_apts_history():
 
 
 @pytest.mark.parametrize(
-    "since",
+    "later_history",
     [
         "Commandline: apt purge apache2\nPurge: apache2:amd64 (2.4)\n",
         (
@@ -138,8 +138,8 @@ def test_packages_installed_by_the_deploy_are_identified_from_apts_history():
         ),
     ],
 )
-def test_package_later_removed_or_reinstalled_by_an_administrator_is_no_longer_managed(since):
-    assert reset.find_managed_packages(("apache2",), HISTORY + since) == {"mariadb-server", "php"}
+def test_package_later_removed_or_reinstalled_by_an_administrator_is_no_longer_managed(later_history):
+    assert reset.find_managed_packages(("apache2",), HISTORY + later_history) == {"mariadb-server", "php"}
 
 
 def test_apt_history_entry_without_a_command_line_is_not_attributed_to_the_deploy():
@@ -154,28 +154,28 @@ def test_reset_does_not_purge_a_package_that_a_remaining_layer_needs():
     assert reset.find_removable_packages(lists, "galera", reset.LAYERS) == ("mariadb-server", "socat")
 
 
-GONE = replace(BARE, installed=False)
+UNINSTALLED = replace(BARE, installed=False)
 
 
 @pytest.mark.parametrize(
-    ("member", "what"),
+    ("member", "erased"),
     [
-        (GONE, None),
-        (replace(GONE, here=True), None),
-        (replace(GONE, here=True, purged=True), "all"),
+        (UNINSTALLED, None),
+        (replace(UNINSTALLED, here=True), None),
+        (replace(UNINSTALLED, here=True, purged=True), "all"),
         (replace(WAS_MEMBER, installed=False, here=True, databases=("drupal",)), "all"),
         (replace(WAS_MEMBER, here=True, installed=True, databases=("drupal",)), "state"),
         (replace(BARE, here=True, installed=True), None),
         (replace(BARE, here=True, installed=True, purged=True), "note"),
-        (replace(GONE, purged=True), "note"),
+        (replace(UNINSTALLED, purged=True), "note"),
     ],
 )
-def test_reset_erases_only_the_managed_parts_of_mariadbs_data_directory(member, what):
-    done = perform(operations.erase_databases, "drupal", facts={Galera: member})
-    assert done.idle if what is None else done.text.endswith(f"webha {what}")
+def test_reset_erases_only_the_managed_parts_of_mariadbs_data_directory(member, erased):
+    outcome = perform(operations.erase_databases, "drupal", facts={Galera: member})
+    assert outcome.idle if erased is None else outcome.text.endswith(f"webha {erased}")
 
 
 def test_reset_refuses_to_erase_a_data_directory_with_an_unmanaged_database():
-    theirs = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
-    assert "(shop)" in perform(operations.erase_databases, "drupal", facts={Galera: theirs}).refused
+    unmanaged = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
+    assert "(shop)" in perform(operations.erase_databases, "drupal", facts={Galera: unmanaged}).refused
     assert perform(operations.erase_databases, "drupal", facts={Galera: None}).refused

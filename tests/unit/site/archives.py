@@ -20,17 +20,19 @@ def tar(path, files, links=None, same=None, *, form=tarfile.PAX_FORMAT, encoding
     ``links`` and ``same`` (hard links): name to target.
     """
     kind = path.suffix.removeprefix(".")
-    with tarfile.open(path, f"w:{kind}" if kind in ("gz", "bz2", "xz") else "w", format=form, encoding=encoding) as out:
+    with tarfile.open(
+        path, f"w:{kind}" if kind in ("gz", "bz2", "xz") else "w", format=form, encoding=encoding
+    ) as archive:
         for name, text in files.items():
             info = tarfile.TarInfo(name)
             info.mode = 0o755 if text.startswith("#!") else 0o640
             info.size = len(text.encode())
-            out.addfile(info, io.BytesIO(text.encode()))
+            archive.addfile(info, io.BytesIO(text.encode()))
         for type_, targets in ((tarfile.SYMTYPE, links or {}), (tarfile.LNKTYPE, same or {})):
             for name, target in targets.items():
                 info = tarfile.TarInfo(name)
                 info.type, info.linkname = type_, target
-                out.addfile(info)
+                archive.addfile(info)
     return path
 
 
@@ -42,7 +44,9 @@ def unpacked(path: Path) -> dict[str, str]:
     """Unpack an archive with the nodes' own code, and return each file's text by its name."""
     from webha_node.site import release_store  # noqa: PLC0415 (node-side code)
 
-    into = path.with_name(f"{path.name}.unpacked")
-    into.mkdir()
-    release_store.unpack_archive(path, into)
-    return {str(one.relative_to(into)): one.read_text() for one in sorted(into.rglob("*")) if one.is_file()}
+    target_dir = path.with_name(f"{path.name}.unpacked")
+    target_dir.mkdir()
+    release_store.unpack_archive(path, target_dir)
+    return {
+        str(file.relative_to(target_dir)): file.read_text() for file in sorted(target_dir.rglob("*")) if file.is_file()
+    }

@@ -3,14 +3,14 @@
 Written by hand after files of those programs, around the same table: no server made them.
 """
 
-SAVED = """
+SAVE_SESSION = """
 /*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;
 /*!40101 SET NAMES utf8mb4 */;
 /*!40014 SET @OLD_FOREIGN_KEY_CHECKS=@@FOREIGN_KEY_CHECKS, FOREIGN_KEY_CHECKS=0 */;
 /*!40101 SET @OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_AUTO_VALUE_ON_ZERO' */;
 /*!40111 SET @OLD_SQL_NOTES=@@SQL_NOTES, SQL_NOTES=0 */;
 """
-GIVEN_BACK = """
+RESTORE_SESSION = """
 /*!40101 SET SQL_MODE=@OLD_SQL_MODE */;
 /*!40014 SET FOREIGN_KEY_CHECKS=@OLD_FOREIGN_KEY_CHECKS */;
 /*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;
@@ -25,7 +25,7 @@ CREATE TABLE `node` (
 ) ENGINE=InnoDB DEFAULT CHARSET={charset} COLLATE={collation};
 """
 ROWS = "INSERT INTO `node` VALUES (1,'Peña año'),(2,'b; c\\nd');\n"
-LATER = "INSERT INTO `node` (`nid`, `title`) VALUES\n(1, 'Peña año'),\n(2, 'b; c\\nd');\n"
+MULTI_LINE_ROWS = "INSERT INTO `node` (`nid`, `title`) VALUES\n(1, 'Peña año'),\n(2, 'b; c\\nd');\n"
 
 
 def table(charset: str = "utf8mb4", collation: str = "utf8mb4_general_ci") -> str:
@@ -37,12 +37,12 @@ def mysqldump(
 ) -> str:
     """Wrap ``body`` in the header and footer of mysqldump and mariadb-dump."""
     return (
-        f"{first}\n--\n-- Host: localhost    Database: mysite\n{SAVED}{body}{GIVEN_BACK}\n"
+        f"{first}\n--\n-- Host: localhost    Database: mysite\n{SAVE_SESSION}{body}{RESTORE_SESSION}\n"
         "-- Dump completed on 2026-11-01 12:00:00\n"
     )
 
 
-def uncommented(text: str) -> str:
+def strip_comments(text: str) -> str:
     """Remove the comments, as --skip-comments does."""
     return "".join(line for line in text.splitlines(keepends=True) if not line.startswith("--"))
 
@@ -54,7 +54,7 @@ PHPMYADMIN = (
     "/*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;\n/*!40101 SET NAMES utf8mb4 */;\n\n"
     "CREATE TABLE `node` (\n  `nid` int(10) UNSIGNED NOT NULL,\n  `title` varchar(255) COLLATE utf8mb4_unicode_ci NOT "
     "NULL DEFAULT ''\n"
-    f") ENGINE=MyISAM DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_unicode_ci;\n\n{LATER}\n"
+    f") ENGINE=MyISAM DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_unicode_ci;\n\n{MULTI_LINE_ROWS}\n"
     "ALTER TABLE `node`\n  ADD PRIMARY KEY (`nid`);\n\nALTER TABLE `node`\n"
     "  MODIFY `nid` int(10) UNSIGNED NOT NULL AUTO_INCREMENT, AUTO_INCREMENT=3;\n"
     "COMMIT;\n\n/*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;\n"
@@ -62,13 +62,13 @@ PHPMYADMIN = (
 ADMINER = (
     "-- Adminer 4.8.1 MySQL 8.0.36 dump\n\nSET NAMES utf8;\nSET time_zone = '+00:00';\nSET foreign_key_checks = 0;\n"
     "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO';\n\n"
-    f"SET NAMES utf8mb4;\n{table()}\n{LATER}\n-- 2026-11-01 12:00:00\n"
+    f"SET NAMES utf8mb4;\n{table()}\n{MULTI_LINE_ROWS}\n-- 2026-11-01 12:00:00\n"
 )
 HEIDISQL = (
     "-- --------------------------------------------------------\n-- Host:                         127.0.0.1\n"
     "-- HeidiSQL Version:             12.6.0.6765\n"
-    f"{SAVED}\n-- Dumping database structure for mysite\nCREATE DATABASE IF NOT EXISTS `mysite` /*!40100 DEFAULT "
-    f"CHARACTER SET utf8mb4 */ /*!80016 DEFAULT ENCRYPTION='N' */;\nUSE `mysite`;\n{table()}\n"
+    f"{SAVE_SESSION}\n-- Dumping database structure for mysite\nCREATE DATABASE IF NOT EXISTS `mysite` /*!40100 "
+    f"DEFAULT CHARACTER SET utf8mb4 */ /*!80016 DEFAULT ENCRYPTION='N' */;\nUSE `mysite`;\n{table()}\n"
     "INSERT INTO `node` (`nid`, `title`) VALUES\n\t(1, 'Peña año'),\n\t(2, 'b; c\\nd');\n\n"
     "/*!40101 SET SQL_MODE=IFNULL(@OLD_SQL_MODE, '') */;\n/*!40014 SET "
     "FOREIGN_KEY_CHECKS=IFNULL(@OLD_FOREIGN_KEY_CHECKS, 1) */;\n"

@@ -50,15 +50,17 @@ def test_site_fact_detects_the_application_and_installer_lockout_from_the_settin
     script = SiteInstallation().command(str(tmp_path), "drupal", "drupal")
     for closed in (True, False):
         path.write_text(written.render_site_settings(app, str(tmp_path), values, closed=closed).raw.decode())
-        done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=False)
-        said = probe.parse_answers(done.stdout.splitlines())["settings"].lines
-        assert said == ["ours", *(["closed"] if closed and app.tables else []), f"app {app.name}"]
+        result = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=False)
+        lines = probe.parse_answers(result.stdout.splitlines())["settings"].lines
+        assert lines == ["ours", *(["closed"] if closed and app.tables else []), f"app {app.name}"]
 
 
-WISH = ReleaseSettings(None, None, None, False, ("https://example.org/d.tar.gz", "sha256:" + "0" * 64), WORDPRESS)
+RELEASE_SETTINGS = ReleaseSettings(
+    None, None, None, False, ("https://example.org/d.tar.gz", "sha256:" + "0" * 64), WORDPRESS
+)
 
 
-def made(path, *names, top="site"):
+def write_archive(path, *names, top="site"):
     with tarfile.open(path, "w") as archive:
         for name in names:
             archive.addfile(tarfile.TarInfo(f"{top}/{name}"))
@@ -69,45 +71,50 @@ WORDPRESS_FILES = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-inc
 
 
 def test_archive_that_does_not_match_the_app_setting_is_refused_with_the_detected_app(tmp_path):
-    path = made(tmp_path / "w.tar", *WORDPRESS_FILES)
+    path = write_archive(tmp_path / "w.tar", *WORDPRESS_FILES)
     verify_archive(path, None, WORDPRESS)
     with pytest.raises(ReleaseError, match=r"is WordPress in site, but the setting app is 'php'"):
         verify_archive(path, None, PHP)
     with pytest.raises(ReleaseError, match=r"is WordPress in site, but the setting app is 'drupal'"):
         verify_archive(path, None)
-    verify_archive(made(tmp_path / "p.tar", "public/index.php", "src/Kernel.php"), None, PHP)
+    verify_archive(write_archive(tmp_path / "p.tar", "public/index.php", "src/Kernel.php"), None, PHP)
 
 
 def test_wordpress_is_installed_from_debians_package_if_no_archive_is_configured(tmp_path):
-    release = choose_release(WISH, 13, None, False, PackageCandidate("6.8.3+dfsg1-0+deb13u1", fresh=True))
+    release = choose_release(RELEASE_SETTINGS, 13, None, False, PackageCandidate("6.8.3+dfsg1-0+deb13u1", fresh=True))
     assert release.package_version == "6.8.3+dfsg1-0+deb13u1"
     assert resolve_release(release, False).name.startswith("6.8.3+dfsg1-0+deb13u1-")
     assert resolve_release(release, True).name.endswith("-local")
-    assert choose_release(WISH, 13, None, True) is None
-    for unknown, words in (
+    assert choose_release(RELEASE_SETTINGS, 13, None, True) is None
+    for unknown, message in (
         (None, "wordpress: check"),
         (PackageCandidate(None, fresh=False), "could not be updated: check"),
     ):
-        with pytest.raises(ReleaseError, match=f"apt on the first node has no package .*{words}"):
-            choose_release(WISH, 13, None, False, unknown)
-    path = made(tmp_path / "w.tar", *WORDPRESS_FILES)
-    assert choose_release(replace(WISH, archive=str(path)), 13, None, False, None).package_version is None
+        with pytest.raises(ReleaseError, match=f"apt on the first node has no package .*{message}"):
+            choose_release(RELEASE_SETTINGS, 13, None, False, unknown)
+    path = write_archive(tmp_path / "w.tar", *WORDPRESS_FILES)
+    assert choose_release(replace(RELEASE_SETTINGS, archive=str(path)), 13, None, False, None).package_version is None
 
 
 def test_plain_php_site_without_a_source_starts_with_a_placeholder_release(tmp_path, monkeypatch):
     monkeypatch.setattr(download, "CACHE_DIR", tmp_path)
-    release = choose_release(replace(WISH, app=PHP), 13, None, False)
+    release = choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False)
     verify_archive(Path(release.archive), None, PHP)
     first = resolve_release(release, False)
     assert first.name.startswith("site-")
-    assert resolve_release(choose_release(replace(WISH, app=PHP), 13, None, False), False) == first
+    assert resolve_release(choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False), False) == first
     with pytest.raises(ReleaseError, match="your own application has no default release: name yours"):
-        choose_release(replace(WISH, app=PHP), 13, None, None)
+        choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, None)
 
 
 def test_wordpress_folder_is_packed_without_uploads_or_wp_config_and_needs_no_vendor_folder(tmp_path):
-    own = ("wp-config.php", "wp-config.local.php", "wp-content/uploads/2026/a.png", "wp-content/themes/x/style.css")
-    for name in (*WORDPRESS_FILES, *own):
+    owner_files = (
+        "wp-config.php",
+        "wp-config.local.php",
+        "wp-content/uploads/2026/a.png",
+        "wp-content/themes/x/style.css",
+    )
+    for name in (*WORDPRESS_FILES, *owner_files):
         (tmp_path / "project" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "project" / name).write_text("")
     path = pack_project(tmp_path / "project", tmp_path / "cache", WORDPRESS)
@@ -120,53 +127,53 @@ def test_wordpress_folder_is_packed_without_uploads_or_wp_config_and_needs_no_ve
 
 
 def test_deploy_refuses_an_app_setting_that_differs_from_the_installed_application():
-    (said,) = find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
-    assert "the volume has a WordPress site, but the setting app is 'drupal'" in said
+    (problem,) = find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
+    assert "the volume has a WordPress site, but the setting app is 'drupal'" in problem
     assert find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "wordpress") == []
     assert find_data_conflicts({"a": site(tables=12, app="wordpress", mounted=False)}, "/srv/www", None, "drupal") == []
 
 
 @pytest.mark.parametrize("app", ["wordpress", "php"])
 def test_deploy_refuses_manually_unpacked_code_or_replaced_settings_of_a_non_drupal_site(app):
-    (said,) = find_data_conflicts(
+    (problem,) = find_data_conflicts(
         {"a": site(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app
     )
-    assert "has code that pyinfra-webha did not put there: move it away and set site_source to it" in said
-    (said,) = find_data_conflicts({"a": site(tables=0, settings="foreign", app=app)}, "/srv/www", None, app)
-    assert f"/srv/www/{APPS[app].settings} was replaced or has lost its first lines" in said
+    assert "has code that pyinfra-webha did not put there: move it away and set site_source to it" in problem
+    (problem,) = find_data_conflicts({"a": site(tables=0, settings="foreign", app=app)}, "/srv/www", None, app)
+    assert f"/srv/www/{APPS[app].settings} was replaced or has lost its first lines" in problem
     assert find_data_conflicts({"a": site(tables=0, release=None, unmarked=True, app=app)}, "/srv/www", None, app) == []
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_release_marker_without_an_app_name_is_treated_as_drupal(suite):
-    whole = text(suite, "drupal").replace("app drupal\n", "")
-    assert SiteInstallation().process(whole.splitlines()).app == "drupal"
-    named = whole.replace('"checksum"', '"app": "wordpress", "checksum"', 1)
-    assert SiteInstallation().process(named.splitlines()).app == "wordpress"
+    output = text(suite, "drupal").replace("app drupal\n", "")
+    assert SiteInstallation().process(output.splitlines()).app == "drupal"
+    wordpress_output = output.replace('"checksum"', '"app": "wordpress", "checksum"', 1)
+    assert SiteInstallation().process(wordpress_output.splitlines()).app == "wordpress"
 
 
 @pytest.mark.parametrize("app", APPS)
 @pytest.mark.parametrize("proxies", [[], ["10.9.0.0/16"]])
 def test_apache_configuration_is_well_formed_for_every_application(app, proxies):
-    found = {
+    rendered = {
         template: text for _, template, _, text in prepare("tasks/apache.py", app=app, trusted_proxies=proxies).rendered
     }
     for template in ("apache/webha.conf.j2", "apache/webha-protection.conf.j2"):
-        of(template, found[template])
-    sections = found["apache/webha-protection.conf.j2"]
+        of(template, rendered[template])
+    sections = rendered["apache/webha-protection.conf.j2"]
     for kind in ("Directory", "DirectoryMatch", "FilesMatch", "Files"):
         assert len(re.findall(f"<{kind} ", sections)) == sections.count(f"</{kind}>")
-    assert ("HTTPS=on" in found["apache/webha.conf.j2"]) == bool(proxies)
+    assert ("HTTPS=on" in rendered["apache/webha.conf.j2"]) == bool(proxies)
 
 
 def test_plain_php_site_counts_as_installed_without_database_tables():
-    one = site(tables=0, app="php")
-    assert one.is_installed
-    assert not one.has_lost_tables
-    assert find_site_problems(one, "/srv/www") == []
+    state = site(tables=0, app="php")
+    assert state.is_installed
+    assert not state.has_lost_tables
+    assert find_site_problems(state, "/srv/www") == []
     assert find_site_problems(site(tables=0, app="wordpress"), "/srv/www") != []
-    (said,) = find_site_problems(site(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
-    assert "-path /srv/www/.webha-site -prune" in said
+    (problem,) = find_site_problems(site(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
+    assert "-path /srv/www/.webha-site -prune" in problem
 
 
 @pytest.mark.parametrize(
@@ -196,7 +203,7 @@ def test_no_application_is_detected_in_code_without_index_php(tmp_path):
 @given(st.sampled_from(sorted(APPS)), st.text(max_size=40), st.text(max_size=40))
 @settings(max_examples=60)
 def test_any_database_password_is_escaped_in_the_php_settings_file(app, password, salt):
-    known = {
+    values = {
         "database": "d",
         "user": "u",
         "password": password,
@@ -209,6 +216,6 @@ def test_any_database_password_is_escaped_in_the_php_settings_file(app, password
         "certified": False,
         "floating_ip_file": None,
     }
-    text = written.render_site_settings(APPS[app], "/srv/www", known).raw.decode()
+    text = written.render_site_settings(APPS[app], "/srv/www", values).raw.decode()
     escaped = password.replace("\\", "\\\\").replace("'", "\\'")
     assert f"'{escaped}'" in text

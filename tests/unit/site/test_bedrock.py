@@ -24,7 +24,7 @@ from webha_node.site.transfer import exporter
 from ..apache.real_server import needs_apache, run_apache
 from ..prepared import prepare
 from .archives import below, tar
-from .test_apps import WISH
+from .test_apps import RELEASE_SETTINGS
 
 CHECKOUT = ("composer.json", "config/application.php", "web/index.php", "web/wp-config.php", "web/app/mu-plugins/a.php")
 CORE = ("index.php", "wp-settings.php", "wp-admin/index.php", "wp-includes/version.php")
@@ -122,7 +122,7 @@ def test_bedrock_project_deployed_as_plain_php_is_treated_as_plain_php(root, pac
 
 def test_bedrock_deploy_requires_the_site_source_setting():
     with pytest.raises(ReleaseError, match="set site_source"):
-        choose_release(replace(WISH, app=BEDROCK), 13, None, False)
+        choose_release(replace(RELEASE_SETTINGS, app=BEDROCK), 13, None, False)
 
 
 def test_uploads_import_finds_the_uploads_in_an_archive_of_a_full_bedrock_project(tmp_path):

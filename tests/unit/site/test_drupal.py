@@ -39,7 +39,7 @@ def site(**changes):
 
 
 @pytest.mark.parametrize(
-    ("one", "action"),
+    ("state", "action"),
     [
         (None, "refuse"),
         (site(code=None), "refuse"),
@@ -54,8 +54,8 @@ def site(**changes):
         (site(code="none", release=None, primary=False, tables=None), "unpack"),
     ],
 )
-def test_first_release_is_unpacked_only_onto_a_mounted_volume_without_other_code(one, action):
-    assert decide_unpack(one, "sha256:1").action == action
+def test_first_release_is_unpacked_only_onto_a_mounted_volume_without_other_code(state, action):
+    assert decide_unpack(state, "sha256:1").action == action
 
 
 def test_mismatch_of_installed_and_configured_release_is_reported_with_both_checksums():
@@ -65,7 +65,7 @@ def test_mismatch_of_installed_and_configured_release_is_reported_with_both_chec
 
 
 @pytest.mark.parametrize(
-    ("there", "checksum", "version", "action"),
+    ("installed", "checksum", "version", "action"),
     [
         ("11.4.4", None, None, "nothing"),
         ("11.4.4", None, "11.4.4", "nothing"),
@@ -75,15 +75,15 @@ def test_mismatch_of_installed_and_configured_release_is_reported_with_both_chec
     ],
 )
 def test_installed_drupal_that_differs_from_drupal_version_is_detected_if_its_version_is_known(
-    there, checksum, version, action
+    installed, checksum, version, action
 ):
-    verdict = decide_unpack(site(version=there), checksum, version)
+    verdict = decide_unpack(site(version=installed), checksum, version)
     assert verdict.action == action
     assert action == "nothing" or "has Drupal 11.4.4, but drupal_version is 11.4.7" in verdict.reason
 
 
 @pytest.mark.parametrize(
-    ("one", "action"),
+    ("state", "action"),
     [
         (None, "refuse"),
         (site(primary=False), "refuse"),
@@ -101,20 +101,20 @@ def test_installed_drupal_that_differs_from_drupal_version_is_detected_if_its_ve
         (site(tables=70), "nothing"),
     ],
 )
-def test_a_site_is_installed_only_into_a_database_that_is_known_to_be_empty(one, action):
-    assert decide_install(one).action == action
+def test_a_site_is_installed_only_into_a_database_that_is_known_to_be_empty(state, action):
+    assert decide_install(state).action == action
 
 
-LOST = site()  # settings and release on the volume, and no table
+LOST_DATABASE = site()  # settings and release on the volume, and no table
 
 
 def test_site_whose_database_is_empty_is_not_reinstalled_without_confirmation():
-    verdict = decide_install(LOST, "hacloud")
+    verdict = decide_install(LOST_DATABASE, "hacloud")
     assert verdict.action == "refuse"
     assert "import its dump; or, also if it was never installed, repeat with --data confirm=hacloud" in verdict.reason
-    assert find_data_conflicts({"a": None, "b": LOST}, "/r", "hacloud")[-1] == verdict.reason
-    assert decide_install(LOST, None).action == "install"
-    assert find_data_conflicts({"b": LOST}, "/r", None) == []
+    assert find_data_conflicts({"a": None, "b": LOST_DATABASE}, "/r", "hacloud")[-1] == verdict.reason
+    assert decide_install(LOST_DATABASE, None).action == "install"
+    assert find_data_conflicts({"b": LOST_DATABASE}, "/r", None) == []
 
 
 @pytest.mark.parametrize(
@@ -130,9 +130,9 @@ def test_site_whose_database_is_empty_is_not_reinstalled_without_confirmation():
     ],
 )
 def test_interrupted_site_installation_resumes_without_confirmation(changes, action):
-    one = replace(LOST, **changes)
-    assert decide_install(one, "hacloud").action == action
-    assert find_data_conflicts({"a": one}, "/r", "hacloud") == []
+    state = replace(LOST_DATABASE, **changes)
+    assert decide_install(state, "hacloud").action == action
+    assert find_data_conflicts({"a": state}, "/r", "hacloud") == []
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import OperationError
 
-from tests.unit.site.source.test_archive import release as archive
+from tests.unit.site.source.test_archive import write_release
 from webha.galera.facts import Galera
 from webha.machine.facts import Directories, Files, FileState
 from webha.machine.operations import File
@@ -26,17 +26,17 @@ from ..stubs import NAMES, execute, fake_program, perform
 from .test_drupal import site
 
 PASSWORD = "hunter2-very-secret"
-NAMED = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
+SITE_ARGUMENTS = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
 HASH = hash_native_password(PASSWORD)
-DONE = site(password_hash=HASH)
+WITH_ACCOUNT = site(password_hash=HASH)
 
 
-def database(one, **named):
-    return perform(drupal.database, facts={SiteInstallation: one}, password=PASSWORD, **NAMED | named)
+def ensure_database(site_state, **kwargs):
+    return perform(drupal.database, facts={SiteInstallation: site_state}, password=PASSWORD, **SITE_ARGUMENTS | kwargs)
 
 
 def test_existing_site_database_and_account_are_left_unchanged():
-    assert database(DONE).idle
+    assert ensure_database(WITH_ACCOUNT).idle
 
 
 @pytest.mark.parametrize(
@@ -55,33 +55,33 @@ def test_existing_site_database_and_account_are_left_unchanged():
     ],
 )
 def test_database_setup_sends_only_the_missing_statement_and_no_secret_on_the_command_line(changes, statement):
-    done = database(replace(DONE, **changes))
-    assert done.stdin.startswith(statement)
-    assert done.stdin.count(";") == 1
+    outcome = ensure_database(replace(WITH_ACCOUNT, **changes))
+    assert outcome.stdin.startswith(statement)
+    assert outcome.stdin.count(";") == 1
     for secret in (PASSWORD, HASH):
-        assert secret not in done.text
-    assert PASSWORD not in done.stdin
+        assert secret not in outcome.text
+    assert PASSWORD not in outcome.stdin
 
 
-@pytest.mark.parametrize("one", [None, site(primary=False)])
-def test_site_database_is_not_created_without_a_galera_primary_component(one):
-    assert "primary component" in database(one).refused
+@pytest.mark.parametrize("site_state", [None, site(primary=False)])
+def test_site_database_is_not_created_without_a_galera_primary_component(site_state):
+    assert "primary component" in ensure_database(site_state).refused
 
 
 @pytest.mark.parametrize("name", ["", "1a", "a-b", "a;b", "a`b", "a'b", "a" * 33, "a\n"])
-@pytest.mark.parametrize("which", ["database", "user"])
-def test_invalid_database_or_user_name_is_rejected(which, name):
+@pytest.mark.parametrize("argument", ["database", "user"])
+def test_invalid_database_or_user_name_is_rejected(argument, name):
     with pytest.raises(OperationError, match="cannot be the name"):
-        database(DONE, **{which: name})
+        ensure_database(WITH_ACCOUNT, **{argument: name})
 
 
 @pytest.fixture
-def local(tmp_path):
-    return Release(str(archive(tmp_path / "drupal.tar.gz")), None)
+def local_release(tmp_path):
+    return Release(str(write_release(tmp_path / "drupal.tar.gz")), None)
 
 
-def test_release_is_downloaded_once_and_cached_only_if_its_checksum_matches(local, tmp_path, monkeypatch):
-    content = Path(local.archive).read_bytes()
+def test_release_is_downloaded_once_and_cached_only_if_its_checksum_matches(local_release, tmp_path, monkeypatch):
+    content = Path(local_release.archive).read_bytes()
     fetches = []
 
     def urlopen(url, timeout):
@@ -101,7 +101,7 @@ def test_release_is_downloaded_once_and_cached_only_if_its_checksum_matches(loca
 
 
 def test_unreachable_download_server_gives_an_error_that_suggests_a_manual_download(tmp_path, monkeypatch):
-    def urlopen(*_arguments, **_named):
+    def urlopen(*_arguments, **_kwargs):
         raise OSError("Network is unreachable")
 
     monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
@@ -118,7 +118,7 @@ IN_PLACE = FileState("440", "root:www-data", hashlib.sha256(SETTINGS.raw).hexdig
 ABSENT = FileState(None, None, None)
 
 
-def installed(one, file=ABSENT, install=True, confirm=None):
+def install_site(site_state, file=ABSENT, install=True, confirm=None):
     return perform(
         drupal.site,
         settings=SETTINGS,
@@ -128,46 +128,48 @@ def installed(one, file=ABSENT, install=True, confirm=None):
         configuration=json.dumps({"password": PASSWORD}),
         install=install,
         confirm=confirm,
-        facts={SiteInstallation: one, Files: None if file is None else {SETTINGS.path: file, VALUES.path: file}},
-        **NAMED,
+        facts={SiteInstallation: site_state, Files: None if file is None else {SETTINGS.path: file, VALUES.path: file}},
+        **SITE_ARGUMENTS,
     )
 
 
 def test_site_is_installed_with_temporary_settings_and_no_password_on_the_command_line():
-    done = installed(site())
-    assert len(done.texts) == 3
-    assert done.texts[1].endswith("webha drupal /lib/install.php")
-    assert json.loads(done.stdin.split("\n")[1]) == {"password": PASSWORD}
-    assert done.stdin.split("\n")[0] != done.stdin.split("\n")[2]
-    assert PASSWORD not in done.text
+    outcome = install_site(site())
+    assert len(outcome.texts) == 3
+    assert outcome.texts[1].endswith("webha drupal /lib/install.php")
+    assert json.loads(outcome.stdin.split("\n")[1]) == {"password": PASSWORD}
+    assert outcome.stdin.split("\n")[0] != outcome.stdin.split("\n")[2]
+    assert PASSWORD not in outcome.text
 
 
 @pytest.mark.parametrize("install", [True, False])
 def test_installed_site_is_not_reinstalled_but_its_missing_settings_file_is_restored(install):
-    assert installed(site(tables=70), IN_PLACE, install).idle
-    done = installed(site(tables=70), ABSENT, install)
-    assert len(done.commands) == 1
-    assert SETTINGS.path in done.text
-    assert PASSWORD not in done.text
+    assert install_site(site(tables=70), IN_PLACE, install).idle
+    outcome = install_site(site(tables=70), ABSENT, install)
+    assert len(outcome.commands) == 1
+    assert SETTINGS.path in outcome.text
+    assert PASSWORD not in outcome.text
 
 
-def with_looked_for(one, state, file):
+def install_site_with_placeholder(site_state, state, file):
     states = {SETTINGS.path: IN_PLACE, VALUES.path: ABSENT, file.path: state}
     files = {"settings": SETTINGS, "closed_settings": CLOSED, "values": VALUES, "looked_for": (file,)}
     others = {"installer": "/lib/install.php", "configuration": "{}", "install": True}
-    return perform(drupal.site, facts={SiteInstallation: one, Files: states}, **files, **others, **NAMED)
+    return perform(
+        drupal.site, facts={SiteInstallation: site_state, Files: states}, **files, **others, **SITE_ARGUMENTS
+    )
 
 
 def test_placeholder_sites_php_is_created_only_if_missing_and_the_settings_are_managed():
     file = File("/srv/www/sites/sites.php", "<?php")
-    assert [file.path in text for text in with_looked_for(site(tables=70), ABSENT, file).texts] == [True]
-    assert with_looked_for(site(tables=70), FileState("600", "ana:ana", "edited"), file).idle
-    assert file.path not in with_looked_for(site(tables=70, settings="foreign"), ABSENT, file).text
+    assert [file.path in text for text in install_site_with_placeholder(site(tables=70), ABSENT, file).texts] == [True]
+    assert install_site_with_placeholder(site(tables=70), FileState("600", "ana:ana", "edited"), file).idle
+    assert file.path not in install_site_with_placeholder(site(tables=70, settings="foreign"), ABSENT, file).text
 
 
 def test_placeholder_settings_file_does_not_replace_a_dangling_symlink(tmp_path):
     file = File(str(tmp_path / "settings.local.php"), "<?php", owner=f"{os.getuid()}:{os.getgid()}")
-    [command] = with_looked_for(site(tables=70), ABSENT, file).commands
+    [command] = install_site_with_placeholder(site(tables=70), ABSENT, file).commands
     Path(file.path).symlink_to("/etc/on-another-node.php")
     assert execute(command).returncode == 0
     assert Path(file.path).is_symlink()
@@ -177,12 +179,12 @@ def test_placeholder_settings_file_does_not_replace_a_dangling_symlink(tmp_path)
 
 
 def test_only_the_settings_file_is_written_if_automatic_site_installation_is_off():
-    assert len(installed(site(), install=False).commands) == 1
-    assert installed(site(), IN_PLACE, install=False).idle
+    assert len(install_site(site(), install=False).commands) == 1
+    assert install_site(site(), IN_PLACE, install=False).idle
 
 
 @pytest.mark.parametrize(
-    ("one", "file"),
+    ("site_state", "file"),
     [
         (None, ABSENT),
         (site(tables=None), ABSENT),
@@ -191,45 +193,45 @@ def test_only_the_settings_file_is_written_if_automatic_site_installation_is_off
         (site(), None),
     ],
 )
-def test_site_installation_is_refused_if_the_database_code_or_settings_state_is_uncertain(one, file):
-    assert installed(one, file).refused
+def test_site_installation_is_refused_if_the_database_code_or_settings_state_is_uncertain(site_state, file):
+    assert install_site(site_state, file).refused
 
 
 def test_installer_refuses_a_site_that_lost_its_database_until_the_operator_confirms():
-    assert "--data confirm=hacloud" in installed(site(), IN_PLACE, confirm="hacloud").refused
-    assert installed(site(), IN_PLACE, install=False, confirm="hacloud").idle
-    assert len(installed(site(), IN_PLACE).commands) == 3
+    assert "--data confirm=hacloud" in install_site(site(), IN_PLACE, confirm="hacloud").refused
+    assert install_site(site(), IN_PLACE, install=False, confirm="hacloud").idle
+    assert len(install_site(site(), IN_PLACE).commands) == 3
 
 
 def test_site_installer_drops_nothing_if_the_database_has_unmanaged_tables(tmp_path):
     fake_program(
         tmp_path, "mariadb", 'echo "$*" >> "$0.log"; case "$*" in *table_name*) echo 0;; *COUNT*) echo 70;; esac'
     )
-    text = installed(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
-    done = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
-    said = (tmp_path / "mariadb.log").read_text()
-    assert done.returncode == 0
-    assert said.count("COUNT") == 3
-    assert not re.search("DROP|CREATE", said)
+    text = install_site(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
+    result = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    sql_log = (tmp_path / "mariadb.log").read_text()
+    assert result.returncode == 0
+    assert sql_log.count("COUNT") == 3
+    assert not re.search("DROP|CREATE", sql_log)
 
 
 def test_site_installer_fails_and_drops_nothing_during_an_unfinished_import(tmp_path):
     fake_program(tmp_path, "mariadb", 'echo "$*" >> "$0.log"; echo 1')
-    text = installed(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
-    done = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
-    assert (done.returncode, "run tasks/import_site.py again" in done.stderr) == (1, True)
+    text = install_site(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
+    result = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    assert (result.returncode, "run tasks/import_site.py again" in result.stderr) == (1, True)
     assert not re.search("DROP|CREATE", (tmp_path / "mariadb.log").read_text())
 
 
 def test_writable_directories_are_fixed_only_if_missing_or_with_wrong_owner_or_mode():
-    right = "2775 www-data:www-data"
-    done = perform(
+    expected = "2775 www-data:www-data"
+    outcome = perform(
         drupal.writable_directories,
         ["/a", "/b", "/c"],
-        facts={Directories: {"/a": right, "/b": None, "/c": "755 root:root"}},
+        facts={Directories: {"/a": expected, "/b": None, "/c": "755 root:root"}},
     )
-    assert [text.split()[-2] for text in done.texts] == ["/b", "/c"]
-    assert perform(drupal.writable_directories, ["/a"], facts={Directories: {"/a": right}}).idle
+    assert [text.split()[-2] for text in outcome.texts] == ["/b", "/c"]
+    assert perform(drupal.writable_directories, ["/a"], facts={Directories: {"/a": expected}}).idle
     assert perform(drupal.writable_directories, ["/a"], facts={Directories: None}).refused
 
 
@@ -240,32 +242,36 @@ def test_template_cache_directory_is_created_only_if_missing():
 
 
 @pytest.mark.parametrize(
-    ("one", "member", "count"),
+    ("site_state", "member", "count"),
     [
-        (DONE, synced(), 2),
+        (WITH_ACCOUNT, synced(), 2),
         (site(primary=False, database=False, tables=None, password_hash=None), BARE, 1),
         (site(mounted=False), synced(), 1),
         (site(code="none"), synced(), 1),
     ],
 )
-def test_reset_erases_only_the_parts_of_the_site_that_exist(one, member, count):
-    assert len(erased(one, member).commands) == count
+def test_reset_erases_only_the_parts_of_the_site_that_exist(site_state, member, count):
+    assert len(erase_site(site_state, member).commands) == count
 
 
-def erased(one, member, *others):
-    peers = dict(zip(NAMES, (one, *others), strict=False))
-    return perform(reset.erase_site, peers, facts={SiteInstallation: one, Galera: member}, peers=peers, **NAMED)
+def erase_site(site_state, member, *others):
+    peers = dict(zip(NAMES, (site_state, *others), strict=False))
+    return perform(
+        reset.erase_site, peers, facts={SiteInstallation: site_state, Galera: member}, peers=peers, **SITE_ARGUMENTS
+    )
 
 
 def test_reset_erases_the_site_database_if_another_node_confirms_that_it_is_managed():
-    unseen = site(mounted=False, tables=70, made=False, settings="absent", release=None, password_hash=HASH)
-    assert erased(unseen, synced()).refused
-    assert len(erased(unseen, synced(), replace(unseen, settings="ours", release="sha256:1")).commands) == 1
+    unmounted = site(mounted=False, tables=70, made=False, settings="absent", release=None, password_hash=HASH)
+    assert erase_site(unmounted, synced()).refused
+    assert len(erase_site(unmounted, synced(), replace(unmounted, settings="ours", release="sha256:1")).commands) == 1
 
 
 def test_reset_skips_an_absent_site_and_refuses_a_site_in_an_unknown_state():
-    none = site(mounted=False, database=False, password_hash=None)
-    assert erased(none, synced()).idle
-    assert erased(replace(none, password_hash=HASH), synced()).idle, "an account without the database may be unmanaged"
-    for one, member in ((None, synced()), (DONE, None), (DONE, stopped(unit="active"))):
-        assert erased(one, member).refused
+    no_site = site(mounted=False, database=False, password_hash=None)
+    assert erase_site(no_site, synced()).idle
+    assert erase_site(replace(no_site, password_hash=HASH), synced()).idle, (
+        "an account without the database may be unmanaged"
+    )
+    for site_state, member in ((None, synced()), (WITH_ACCOUNT, None), (WITH_ACCOUNT, stopped(unit="active"))):
+        assert erase_site(site_state, member).refused

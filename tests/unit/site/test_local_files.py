@@ -18,13 +18,18 @@ def site(tmp_path):
         folder.mkdir(parents=True)
     (served / "sites").symlink_to(root / "sites")
 
-    def look():
+    def find_local_paths():
         command = local_files.build_local_paths_script(str(root), str(served))
-        done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, timeout=20, check=True)
-        return local_files.parse_local_paths(done.stdout)
+        result = subprocess.run(["sh", "-c", command], capture_output=True, text=True, timeout=20, check=True)
+        return local_files.parse_local_paths(result.stdout)
 
-    look.root, look.served, look.disk, look.default = root, served, disk, root / "sites/default"
-    return look
+    find_local_paths.root, find_local_paths.served, find_local_paths.disk, find_local_paths.default = (
+        root,
+        served,
+        disk,
+        root / "sites/default",
+    )
+    return find_local_paths
 
 
 def test_upload_paths_on_the_shared_volume_are_not_reported_as_node_local(site):
@@ -41,25 +46,25 @@ def test_upload_paths_on_the_shared_volume_are_not_reported_as_node_local(site):
 def test_uploads_symlinked_to_a_local_disk_are_reported_with_a_command_that_moves_them_back(site):
     (site.default / "files").rmdir()
     (site.default / "files").symlink_to(site.disk)
-    (found,) = site()
-    assert (found.kind, found.where, found.leads) == ("link", "sites/default/files", str(site.disk))
+    (local_path,) = site()
+    assert (local_path.kind, local_path.where, local_path.leads) == ("link", "sites/default/files", str(site.disk))
     (site.disk / "a.jpg").write_text("x")
-    (line,) = local_files.describe_local_paths((found,), str(site.root))
+    (line,) = local_files.describe_local_paths((local_path,), str(site.root))
     subprocess.run(["sh", "-euc", line.rpartition(", ")[2]], check=True)
     assert site() == ()
     assert (site.default / "files/a.jpg").read_text() == "x"
 
 
 @pytest.mark.parametrize("quote", ["'", '"'])
-@pytest.mark.parametrize(("path", "leads"), [("{}/private", "disk/private"), ("../private", "private")])
-def test_drupal_private_files_path_outside_the_shared_volume_is_reported(site, tmp_path, path, leads, quote):
-    named = path.format(site.disk)
+@pytest.mark.parametrize(("path", "target"), [("{}/private", "disk/private"), ("../private", "private")])
+def test_drupal_private_files_path_outside_the_shared_volume_is_reported(site, tmp_path, path, target, quote):
+    configured = path.format(site.disk)
     (site.default / "settings.local.php").write_text(
-        f"<?php\n  $settings[{quote}file_private_path{quote}] = {quote}{named}{quote}; // outside\n"
+        f"<?php\n  $settings[{quote}file_private_path{quote}] = {quote}{configured}{quote}; // outside\n"
     )
-    (found,) = site()
-    assert (found.kind, found.leads) == ("file_private_path", str(tmp_path / leads))
-    (line,) = local_files.describe_local_paths((found,), str(site.root))
+    (local_path,) = site()
+    assert (local_path.kind, local_path.leads) == ("file_private_path", str(tmp_path / target))
+    (line,) = local_files.describe_local_paths((local_path,), str(site.root))
     assert "'sites/default/private' in" in line
 
 
@@ -84,7 +89,7 @@ def write_old_file(path, age=86400):
 def test_file_copied_into_a_release_is_detected_despite_its_old_mtime(site, release):
     assert site() == ()
     write_old_file(release / "patch.php")
-    assert [(found.kind, found.leads) for found in site()] == [("code", str(release / "patch.php"))]
+    assert [(local_path.kind, local_path.leads) for local_path in site()] == [("code", str(release / "patch.php"))]
 
 
 def test_release_on_a_cloned_disk_is_not_reported_as_modified_until_it_is_edited(site, release):
@@ -93,4 +98,4 @@ def test_release_on_a_cloned_disk_is_not_reported_as_modified_until_it_is_edited
     write_old_file(release / "index.php")
     assert site() == ()
     (release / "index.php").write_text("edited")
-    assert [found.kind for found in site()] == ["code"]
+    assert [local_path.kind for local_path in site()] == ["code"]

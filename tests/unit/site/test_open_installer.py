@@ -8,7 +8,7 @@ from .test_drupal import site
 
 
 @pytest.mark.parametrize(
-    ("one", "shut", "said"),
+    ("state", "is_blocked", "is_reported"),
     [
         (site(app="drupal", tables=70), False, True),
         (site(app="drupal", tables=70), True, False),
@@ -18,5 +18,5 @@ from .test_drupal import site
         (None, False, False),
     ],
 )
-def test_owner_is_warned_if_drupals_web_installer_is_still_open_after_installation(one, shut, said):
-    assert bool(describe_exposed_installer(one, shut)) == said
+def test_owner_is_warned_if_drupals_web_installer_is_still_open_after_installation(state, is_blocked, is_reported):
+    assert bool(describe_exposed_installer(state, is_blocked)) == is_reported

@@ -13,32 +13,32 @@ from webha_node.site.apps import DRUPAL, WORDPRESS
 
 from ..prepared import prepare
 
-PHP = pytest.mark.skipif(shutil.which("php") is None, reason="needs php-cli")
+needs_php = pytest.mark.skipif(shutil.which("php") is None, reason="needs php-cli")
 URL = "https://www.example.org/"
 
 
-def text(app, name, root="/srv"):
+def render_script(app, name, root="/srv"):
     files = written.render_app_scripts(app, str(root), "10.0.0.250", 15, URL)
-    return next(one.raw.decode() for one in files if one.path.endswith(name))
+    return next(file.raw.decode() for file in files if file.path.endswith(name))
 
 
-def php(folder: Path, code: str) -> subprocess.CompletedProcess[str]:
+def run_php(folder: Path, code: str) -> subprocess.CompletedProcess[str]:
     (folder / "program.php").write_text(code)
     return subprocess.run(["php", "program.php"], cwd=folder, capture_output=True, text=True, check=False, timeout=60)
 
 
-@PHP
+@needs_php
 def test_drupal_update_script_reports_the_error_of_a_failed_database_update(tmp_path):
-    whole = re.search(r"function whole\(.*?\n}\n", text(DRUPAL, "drupal-update.php"), re.DOTALL)
-    assert whole is not None
+    php_function = re.search(r"function whole\(.*?\n}\n", render_script(DRUPAL, "drupal-update.php"), re.DOTALL)
+    assert php_function is not None
     # As update_do_one() leaves it for an exception.
     step = """
     echo whole(function (array &$context) {
         $words = "<em>PDOException</em>: Column &#039;x&#039; not found";
         $context['results'] = ['shop' => [9001 => ['#abort' => ['success' => false, 'query' => $words]]], '#abort' => ['shop_update_9001']];
     });"""  # noqa: E501
-    run = php(tmp_path, f"<?php\n{whole[0]}{step}")
-    assert run.stdout == "shop 9001: PDOException: Column 'x' not found"
+    result = run_php(tmp_path, f"<?php\n{php_function[0]}{step}")
+    assert result.stdout == "shop 9001: PDOException: Column 'x' not found"
 
 
 DRUPAL_CORE = r"""<?php
@@ -54,17 +54,17 @@ namespace { class Drupal {
 """
 
 
-@PHP
+@needs_php
 def test_drupal_cron_uses_the_site_url_skips_if_locked_and_fails_on_an_exception(tmp_path):
     (tmp_path / "index.php").write_text("")
     (tmp_path / "autoload.php").write_text(DRUPAL_CORE)
-    run = php(tmp_path, text(DRUPAL, "drupal-cron.php", tmp_path))
-    assert (run.returncode, run.stdout) == (0, f"asked for {URL}\nran\n")
+    result = run_php(tmp_path, render_script(DRUPAL, "drupal-cron.php", tmp_path))
+    assert (result.returncode, result.stdout) == (0, f"asked for {URL}\nran\n")
     (tmp_path / "locked").touch()
-    run = php(tmp_path, text(DRUPAL, "drupal-cron.php", tmp_path))
-    assert (run.returncode, run.stdout) == (0, f"asked for {URL}\n")
+    result = run_php(tmp_path, render_script(DRUPAL, "drupal-cron.php", tmp_path))
+    assert (result.returncode, result.stdout) == (0, f"asked for {URL}\n")
     (tmp_path / "broken").touch()
-    assert php(tmp_path, text(DRUPAL, "drupal-cron.php", tmp_path)).returncode != 0
+    assert run_php(tmp_path, render_script(DRUPAL, "drupal-cron.php", tmp_path)).returncode != 0
 
 
 WP_CRON = """<?php
@@ -81,14 +81,14 @@ foreach ($GLOBALS['wp_filter']['plugins_loaded'][0] ?? [] as $one) { $one['funct
 """
 
 
-@PHP
+@needs_php
 def test_wordpress_cron_sets_doing_cron_before_plugins_load_and_skips_in_maintenance_mode(tmp_path):
     for name, content in {"index.php": "", "wp-cron.php": WP_CRON, "wp-load.php": WP_LOAD}.items():
         (tmp_path / name).write_text(content)
-    program = text(WORDPRESS, "wordpress-cron.php", tmp_path)
-    assert php(tmp_path, program).stdout == "plugins see cron\nran\n"
+    program = render_script(WORDPRESS, "wordpress-cron.php", tmp_path)
+    assert run_php(tmp_path, program).stdout == "plugins see cron\nran\n"
     (tmp_path / "closed").touch()
-    assert php(tmp_path, program).stdout == "plugins see cron\n"
+    assert run_php(tmp_path, program).stdout == "plugins see cron\n"
 
 
 @pytest.mark.parametrize(("https", "url"), [("files", URL), ("self-signed", URL.replace("https", "http"))])
@@ -97,10 +97,10 @@ def test_site_url_uses_https_with_certificate_files_and_http_if_self_signed(http
 
 
 def test_drush_uri_defaults_to_the_virtual_ip_unless_one_is_given():
-    def uris(*words):
-        line = drush_runner.build_drush_command(Path("/d"), Path("/srv"), "10.0.0.250", words)
-        return [one for one in line if one.startswith("--uri")]
+    def list_uri_options(*arguments):
+        line = drush_runner.build_drush_command(Path("/d"), Path("/srv"), "10.0.0.250", arguments)
+        return [argument for argument in line if argument.startswith("--uri")]
 
-    assert uris("--uri=https://www.example.org/", "user:login") == ["--uri=https://www.example.org/"]
-    assert uris("status") == ["--uri=http://10.0.0.250"]
+    assert list_uri_options("--uri=https://www.example.org/", "user:login") == ["--uri=https://www.example.org/"]
+    assert list_uri_options("status") == ["--uri=http://10.0.0.250"]
     assert "Site: run drush" in prepare("tasks/drush.py", run="status").operations

@@ -23,13 +23,13 @@ SITE = drupal(tables=70, settings="ours", release="sha256:aaaaaaaa", version="11
 FLAT = ReleaseState(
     mounted=True, flat=True, running=None, placed=(), dumped=(), before=None, schema=False, unfinished=False, holds=False, told=None  # noqa: E501
 )  # fmt: skip
-RUNS = replace(FLAT, flat=False, running=NEW, placed=(NEW, OLD), dumped=(OLD,), before=OLD, told=NEW)
-DISK = replace(RUNS, running=f"{NEW}-local", told=f"{NEW}-local", here=(f"{NEW}-local",))
+ACTIVE = replace(FLAT, flat=False, running=NEW, placed=(NEW, OLD), dumped=(OLD,), before=OLD, told=NEW)
+ACTIVE_LOCAL = replace(ACTIVE, running=f"{NEW}-local", told=f"{NEW}-local", here=(f"{NEW}-local",))
 
 
-def of(one: ReleaseState, **first):
+def build_node_states(state: ReleaseState, **first):
     """Return three nodes with the same state; the first has the virtual IP, and the changes in ``first``."""
-    return {"nodoha": replace(one, holds=True, **first), "nodoha2": one, "nodoha3": one}
+    return {"nodoha": replace(state, holds=True, **first), "nodoha2": state, "nodoha3": state}
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,7 @@ def test_release_name_consists_of_version_checksum_prefix_and_optional_local_suf
     [
         (FLAT, drupal(code="none"), "unpack"),
         (FLAT, drupal(code="partial"), "unpack"),
-        (RUNS, SITE, "nothing"),
+        (ACTIVE, SITE, "nothing"),
         (FLAT, drupal(code="foreign"), "refuse"),
         (None, drupal(code="none"), "refuse"),
         (FLAT, None, "refuse"),
@@ -60,8 +60,8 @@ def test_first_release_is_unpacked_only_if_the_volume_has_no_complete_or_unmanag
     ("volume", "site", "action"),
     [
         (FLAT, SITE, "place"),
-        (RUNS, SITE, "nothing"),
-        (replace(RUNS, placed=(OLD,)), SITE, "place"),
+        (ACTIVE, SITE, "nothing"),
+        (replace(ACTIVE, placed=(OLD,)), SITE, "place"),
         (None, SITE, "refuse"),
         (FLAT, None, "refuse"),
         (replace(FLAT, mounted=False), SITE, "refuse"),
@@ -80,20 +80,24 @@ def test_update_is_unpacked_only_for_a_fully_installed_managed_site(volume: Rele
 
 def test_update_to_the_release_already_installed_directly_in_the_docroot_does_nothing():
     assert decide_unpack_update(FLAT, SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
-    assert decide_activation(of(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
+    assert decide_activation(build_node_states(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
 
 
 @pytest.mark.parametrize(
-    ("volumes", "action", "words"),
+    ("volumes", "action", "message"),
     [
-        (of(FLAT), "change", "at the top of the volume runs"),
-        (of(replace(RUNS, running=OLD, told=OLD)), "change", f"{OLD} runs"),
-        (of(RUNS), "nothing", f"{NEW} runs"),
-        (of(RUNS, told=OLD), "follow", "nodoha runs another release"),
-        (of(RUNS, told=None), "follow", "nodoha runs another release"),
-        (of(replace(RUNS, unfinished=True)), "change", "was interrupted"),
-        (of(DISK, here=()), "follow", "nodoha runs another release, or does not have this one on its disk"),
-        (of(FLAT) | {"nodoha2": None}, "refuse", "cannot read the volume on nodoha2"),
+        (build_node_states(FLAT), "change", "at the top of the volume runs"),
+        (build_node_states(replace(ACTIVE, running=OLD, told=OLD)), "change", f"{OLD} runs"),
+        (build_node_states(ACTIVE), "nothing", f"{NEW} runs"),
+        (build_node_states(ACTIVE, told=OLD), "follow", "nodoha runs another release"),
+        (build_node_states(ACTIVE, told=None), "follow", "nodoha runs another release"),
+        (build_node_states(replace(ACTIVE, unfinished=True)), "change", "was interrupted"),
+        (
+            build_node_states(ACTIVE_LOCAL, here=()),
+            "follow",
+            "nodoha runs another release, or does not have this one on its disk",
+        ),
+        (build_node_states(FLAT) | {"nodoha2": None}, "refuse", "cannot read the volume on nodoha2"),
         (dict.fromkeys(("nodoha", "nodoha2"), FLAT), "refuse", "no node has the virtual IP, or several have it"),
         (
             dict.fromkeys(("nodoha", "nodoha2"), replace(FLAT, holds=True)),
@@ -102,68 +106,68 @@ def test_update_to_the_release_already_installed_directly_in_the_docroot_does_no
         ),
     ],
 )
-def test_release_activation_updates_resyncs_or_refuses_depending_on_the_nodes_state(volumes, action, words):
-    local = any(one is not None and one.running == DISK.running for one in volumes.values())
-    verdict = decide_activation(volumes, SITE, DISK.running if local else NEW, "sha256:bbbbbbbb")
+def test_release_activation_updates_resyncs_or_refuses_depending_on_the_nodes_state(volumes, action, message):
+    local = any(state is not None and state.running == ACTIVE_LOCAL.running for state in volumes.values())
+    verdict = decide_activation(volumes, SITE, ACTIVE_LOCAL.running if local else NEW, "sha256:bbbbbbbb")
     assert verdict.action == action
-    assert words in verdict.reason
+    assert message in verdict.reason
 
 
 @pytest.mark.parametrize(
-    ("one", "release", "confirmed", "action", "words"),
+    ("state", "release", "confirmed", "action", "message"),
     [
-        (RUNS, None, False, "change", "was not changed by the update"),
-        (RUNS, OLD, False, "change", "was not changed by the update"),
-        (RUNS, NEW, False, "nothing", f"{NEW} runs"),
-        (RUNS, "1.0.0-cccccccc", True, "refuse", f"no release 1.0.0-cccccccc on the volume: there are {NEW}, {OLD}"),
-        (replace(RUNS, schema=True), None, False, "refuse", "repeat with --data confirm="),
-        (replace(RUNS, schema=True), None, True, "restore", f"goes back with the release {OLD}"),
-        (replace(RUNS, schema=True, dumped=()), None, True, "refuse", "was not saved"),
-        (replace(RUNS, before=None), None, True, "refuse", "no release before this one"),
-        (replace(RUNS, before=None, returned=True), None, False, "nothing", "after going back to it"),
-        (replace(RUNS, before=None), OLD, False, "refuse", "repeat with --data confirm="),
-        (replace(RUNS, unfinished=True), None, False, "change", "was interrupted"),
+        (ACTIVE, None, False, "change", "was not changed by the update"),
+        (ACTIVE, OLD, False, "change", "was not changed by the update"),
+        (ACTIVE, NEW, False, "nothing", f"{NEW} runs"),
+        (ACTIVE, "1.0.0-cccccccc", True, "refuse", f"no release 1.0.0-cccccccc on the volume: there are {NEW}, {OLD}"),
+        (replace(ACTIVE, schema=True), None, False, "refuse", "repeat with --data confirm="),
+        (replace(ACTIVE, schema=True), None, True, "restore", f"goes back with the release {OLD}"),
+        (replace(ACTIVE, schema=True, dumped=()), None, True, "refuse", "was not saved"),
+        (replace(ACTIVE, before=None), None, True, "refuse", "no release before this one"),
+        (replace(ACTIVE, before=None, returned=True), None, False, "nothing", "after going back to it"),
+        (replace(ACTIVE, before=None), OLD, False, "refuse", "repeat with --data confirm="),
+        (replace(ACTIVE, unfinished=True), None, False, "change", "was interrupted"),
         (FLAT, None, True, "refuse", "there is none"),
     ],
 )
 def test_site_rollback_needs_a_previous_release_and_confirmation_to_restore_the_database(
-    one, release, confirmed, action, words
+    state, release, confirmed, action, message
 ):
-    verdict = decide_rollback(of(one), SITE, release, confirmed)
+    verdict = decide_rollback(build_node_states(state), SITE, release, confirmed)
     assert verdict.action == action
-    assert words in verdict.reason
+    assert message in verdict.reason
 
 
 @pytest.mark.parametrize(
-    ("keep", "before", "gone"),
+    ("keep", "before", "pruned"),
     [(2, "d", ("c",)), (1, "d", ("b", "c")), (0, "d", ("a", "b", "c")), (0, None, ("a", "b", "c", "d")), (9, None, ())],
 )
-def test_pruning_keeps_the_newest_releases_and_the_previously_active_one(keep, before, gone):
-    volume = replace(RUNS, placed=(NEW, "a", "b", "c", "d"), before=before)
-    assert select_releases_to_prune(volume, keep) == gone
+def test_pruning_keeps_the_newest_releases_and_the_previously_active_one(keep, before, pruned):
+    volume = replace(ACTIVE, placed=(NEW, "a", "b", "c", "d"), before=before)
+    assert select_releases_to_prune(volume, keep) == pruned
     assert select_releases_to_prune(replace(volume, unfinished=True), keep) == ()
     assert select_releases_to_prune(None, keep) == ()
 
 
 @pytest.mark.parametrize(
-    ("volumes", "words"),
+    ("volumes", "prefixes"),
     [
-        (of(FLAT), []),
-        (of(RUNS), []),
-        (of(DISK), []),
-        (of(DISK, here=()), ["nodoha: the release 11.2.10-bbbbbbbb-local is not on its disk"]),
-        (of(RUNS, told=OLD), [f"nodoha: its Apache serves the release {OLD} instead of {NEW}"]),
-        (of(replace(RUNS, unfinished=True)), ["an update of the site was interrupted"]),
-        (of(replace(DISK, mounted=False, here=())), []),
-        (of(FLAT) | {"nodoha2": None}, ["nodoha2: unknown, which release"]),
+        (build_node_states(FLAT), []),
+        (build_node_states(ACTIVE), []),
+        (build_node_states(ACTIVE_LOCAL), []),
+        (build_node_states(ACTIVE_LOCAL, here=()), ["nodoha: the release 11.2.10-bbbbbbbb-local is not on its disk"]),
+        (build_node_states(ACTIVE, told=OLD), [f"nodoha: its Apache serves the release {OLD} instead of {NEW}"]),
+        (build_node_states(replace(ACTIVE, unfinished=True)), ["an update of the site was interrupted"]),
+        (build_node_states(replace(ACTIVE_LOCAL, mounted=False, here=())), []),
+        (build_node_states(FLAT) | {"nodoha2": None}, ["nodoha2: unknown, which release"]),
     ],
 )
-def test_status_reports_a_missing_or_outdated_release_on_a_node_and_an_interrupted_update(volumes, words):
-    found = find_release_problems(volumes)
-    assert len(found) == len(words)
-    assert all(one.startswith(word) for one, word in zip(found, words, strict=True)), found
+def test_status_reports_a_missing_or_outdated_release_on_a_node_and_an_interrupted_update(volumes, prefixes):
+    problems = find_release_problems(volumes)
+    assert len(problems) == len(prefixes)
+    assert all(problem.startswith(prefix) for problem, prefix in zip(problems, prefixes, strict=True)), problems
 
 
 def test_status_shows_the_name_of_the_active_release():
-    assert format_active_releases(of(RUNS).values()) == NEW
+    assert format_active_releases(build_node_states(ACTIVE).values()) == NEW
     assert format_active_releases([FLAT, None]) == ""

@@ -15,11 +15,11 @@ from webha.site.facts import SiteInstallation
 from .test_drupal import site
 
 ROOT = "/var/www/html/drupal"
-WELL = site(tables=70)
+HEALTHY = site(tables=70)
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "message"),
     [
         ({"settings": "absent"}, "the site's settings.php is gone: run tasks/drupal.py"),
         (
@@ -36,23 +36,23 @@ WELL = site(tables=70)
         ({"code": "partial"}, "the code on the volume is partial: run tasks/drupal.py"),
     ],
 )
-def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_status_message(changes, words):
-    (said,) = find_site_problems(replace(WELL, **changes), ROOT)
-    assert words in said
+def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_status_message(changes, message):
+    (problem,) = find_site_problems(replace(HEALTHY, **changes), ROOT)
+    assert message in problem
 
 
 @pytest.mark.parametrize(
-    "one",
+    "state",
     [
-        WELL,
+        HEALTHY,
         site(tables=70, release=None),
         site(tables=70, release=None, settings="foreign", writable=("core",)),
         site(tables=70, mounted=False, settings="absent"),
     ],
     ids=["healthy", "unmanaged code", "unmanaged site with writable code", "not mounted (reported under gluster)"],
 )
-def test_no_site_problem_is_reported_for_a_healthy_unmanaged_or_unmounted_site(one):
-    assert find_site_problems(one, ROOT) == []
+def test_no_site_problem_is_reported_for_a_healthy_unmanaged_or_unmounted_site(state):
+    assert find_site_problems(state, ROOT) == []
 
 
 def test_status_names_the_node_on_which_settings_php_is_missing():
@@ -61,14 +61,14 @@ def test_status_names_the_node_on_which_settings_php_is_missing():
     }
 
 
-def settings_said(root):
-    done = subprocess.run(
+def probe_settings(root):
+    result = subprocess.run(
         ["sh", "-c", SiteInstallation().command(str(root), "drupal", "drupal")],
         capture_output=True,
         text=True,
         check=False,
     )
-    return probe.parse_answers(done.stdout.splitlines())["settings"].lines
+    return probe.parse_answers(result.stdout.splitlines())["settings"].lines
 
 
 def test_site_fact_reports_a_missing_release_marker_and_world_writable_code(tmp_path):
@@ -78,20 +78,20 @@ def test_site_fact_reports_a_missing_release_marker_and_world_writable_code(tmp_
         (tmp_path / name).write_text("")
         (tmp_path / name).chmod(0o644)
     (tmp_path / "core").chmod(0o755)
-    assert settings_said(tmp_path) == ["foreign", "app drupal"]
+    assert probe_settings(tmp_path) == ["foreign", "app drupal"]
     (tmp_path / "index.php").chmod(0o666)
-    assert settings_said(tmp_path) == ["foreign", "app drupal", "writable index.php"]
+    assert probe_settings(tmp_path) == ["foreign", "app drupal", "writable index.php"]
     (tmp_path / ".webha-release").unlink()
-    assert settings_said(tmp_path) == ["foreign", "app drupal", "unmarked", "writable index.php"]
+    assert probe_settings(tmp_path) == ["foreign", "app drupal", "unmarked", "writable index.php"]
     (tmp_path / ".webha-ready.nodoha").unlink()
     (tmp_path / "index.php").unlink()
-    assert settings_said(tmp_path) == ["foreign", "app drupal"]
+    assert probe_settings(tmp_path) == ["foreign", "app drupal"]
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="gives a folder away")
 def test_site_fact_reports_code_owned_by_www_data_as_writable(tmp_path):
     (tmp_path / "core").mkdir(mode=0o755)
     shutil.chown(tmp_path / "core", "www-data")
-    assert "writable core" in settings_said(tmp_path)
+    assert "writable core" in probe_settings(tmp_path)
     shutil.chown(tmp_path / "core", "root", "www-data")
-    assert "writable core" not in settings_said(tmp_path)
+    assert "writable core" not in probe_settings(tmp_path)

@@ -8,14 +8,14 @@ from ..node.mariadb import PRESENT, server
 
 __all__ = ["server"]
 
-FIT = """
+SUITABLE_TABLES = """
 CREATE TABLE keyed (a INT PRIMARY KEY);
 CREATE TABLE `unique` (a INT NOT NULL, UNIQUE (a));
 CREATE VIEW seen AS SELECT 1 AS a;
 CREATE SEQUENCE counted;
 CREATE TABLE cached_counts (a INT) ENGINE=MEMORY;
 """
-UNFIT = {
+UNSUITABLE_TABLES = {
     "no key": "CREATE TABLE t (a INT, b TEXT); INSERT INTO t VALUES (1, 'x'), (1, 'x')",
     "a key that may be NULL": (
         "CREATE TABLE t (a INT, b TEXT, UNIQUE (a)); INSERT INTO t VALUES (NULL, 'x'), (NULL, 'x')"
@@ -31,26 +31,26 @@ UNFIT = {
 }
 
 
-def found(server):
+def find_table_problems(server):
     return tables.parse_table_problems("drupal", server.run_query(tables.build_table_check_query("drupal")))
 
 
 @PRESENT
 def test_galera_table_check_accepts_keyed_tables_views_sequences_and_memory_tables(server):
-    server.run_query(FIT)
-    assert found(server) == ()
+    server.run_query(SUITABLE_TABLES)
+    assert find_table_problems(server) == ()
 
 
 @PRESENT
-@pytest.mark.parametrize("made", UNFIT.values(), ids=UNFIT)
-def test_suggested_sql_fixes_a_table_unsuitable_for_galera_and_keeps_its_rows(server, made):
-    server.run_query(f"DROP TABLE IF EXISTS t, t_old; {made}")
+@pytest.mark.parametrize("statements", UNSUITABLE_TABLES.values(), ids=UNSUITABLE_TABLES)
+def test_suggested_sql_fixes_a_table_unsuitable_for_galera_and_keeps_its_rows(server, statements):
+    server.run_query(f"DROP TABLE IF EXISTS t, t_old; {statements}")
     before = server.run_query("SELECT * FROM t")
-    seen = found(server)
-    assert {one.name for one in seen} == {"t"}
-    server.run_query(" ".join(one.mend for one in seen))
+    problems = find_table_problems(server)
+    assert {problem.name for problem in problems} == {"t"}
+    server.run_query(" ".join(problem.mend for problem in problems))
     server.run_query("DROP TABLE IF EXISTS t_old")
-    assert found(server) == ()
+    assert find_table_problems(server) == ()
     assert server.run_query("SELECT * FROM t") == before
 
 

@@ -30,9 +30,9 @@ def expecting(**data):
 
 EXPECTED = expecting()
 NOW = datetime.now(UTC)
-AUTHORITY = generate_ca("hacloud", NOW)
-CERTIFICATE = tuple(parse_pem_certificates(issue_certificate(AUTHORITY, ["www.example.org"], NOW)))
-HARDWARE = dict(zip(NAMES, ("02:00:0a:00:00:85", "02:00:0a:00:00:86", "02:00:0a:00:00:87"), strict=True))
+CA = generate_ca("hacloud", NOW)
+CERTIFICATE = tuple(parse_pem_certificates(issue_certificate(CA, ["www.example.org"], NOW)))
+MAC_ADDRESSES = dict(zip(NAMES, ("02:00:0a:00:00:85", "02:00:0a:00:00:86", "02:00:0a:00:00:87"), strict=True))
 BRICKS = {f"{name}:/gluster": True for name in NAMES}
 NOT_REACHED = "unknown, the node was not reached"
 OTHER = "0a0a0a0a-e6ae-11f1-b424-5a194bf1f37b"
@@ -40,32 +40,34 @@ MOUNT = "var-www-html-drupal.mount"
 UNITS = dict.fromkeys(OWN_UNITS, UnitStatus(True, "enabled")) | dict.fromkeys(
     (*BOOT_UNITS, MOUNT), UnitStatus(None, "enabled")
 )
-MACHINE, MEMBER, PEER, STORE, SITE, RELEASES = (
+MACHINE, MEMBER, PEER, GLUSTER, SITE, RELEASES = (
     fact("trixie", name) for name in ("machine", "galera", "cluster", "gluster", "drupal", "releases")
 )
 PARTS = {
-    one.name: part.name for part in fields(NodeStatus) if is_dataclass(part.default) for one in fields(part.default)
+    field.name: part.name for part in fields(NodeStatus) if is_dataclass(part.default) for field in fields(part.default)
 }
-_JUST = NOW.timestamp() - 60
-POINTS = BackupState(
-    LastBackup("0a1b2c3d", B, _JUST, _JUST, "", 9, 5, 3, 7, 1000),
+_A_MINUTE_AGO = NOW.timestamp() - 60
+BACKUPS = BackupState(
+    LastBackup("0a1b2c3d", B, _A_MINUTE_AGO, _A_MINUTE_AGO, "", 9, 5, 3, 7, 1000),
     None,
-    DrillResult(_JUST, C, "", 20),
+    DrillResult(_A_MINUTE_AGO, C, "", 20),
     "repository",
     40,
     writable=True,
     installed=True,
 )
-MEMBER, STORE = (replace(one, certificates=CERTIFICATE) for one in (MEMBER, STORE))  # the captured certificates will expire
+MEMBER, GLUSTER = (
+    replace(state, certificates=CERTIFICATE) for state in (MEMBER, GLUSTER)
+)  # the captured certificates will expire
 
 
-def machine(name, **changes):
-    holder = None if name == A else HARDWARE[A]
-    seen = replace(MACHINE, clock_offset=0.0, hardware=(HARDWARE[name],), vip_holder=holder)
-    return replace(seen, **changes)
+def build_machine(name, **changes):
+    vip_mac = None if name == A else MAC_ADDRESSES[A]
+    state = replace(MACHINE, clock_offset=0.0, hardware=(MAC_ADDRESSES[name],), vip_holder=vip_mac)
+    return replace(state, **changes)
 
 
-def member(**status):
+def build_galera_member(**status):
     return replace(MEMBER, status=MEMBER.status | {f"wsrep_{key}": value for key, value in status.items()})
 
 
@@ -73,40 +75,41 @@ def peer(**status):
     return replace(PEER, status=replace(PEER.status, **status))
 
 
-def resources(**changes):
+def build_peer_with_resource(**changes):
     return peer(
-        resources=tuple(replace(one, **changes) for one in PEER.status.resources[:1]) + PEER.status.resources[1:]
+        resources=tuple(replace(resource, **changes) for resource in PEER.status.resources[:1])
+        + PEER.status.resources[1:]
     )
 
 
-def changed(seen, **changes):
+def replace_fields(status, **changes):
     """Return a node's status with these fields replaced, each in the part that has it."""
     for name, value in changes.items():
         part = PARTS.get(name)
-        seen = replace(seen, **({part: replace(getattr(seen, part), **{name: value})} if part else {name: value}))
-    return seen
+        status = replace(status, **({part: replace(getattr(status, part), **{name: value})} if part else {name: value}))
+    return status
 
 
-def answer_of(seen, name):
+def get_field(status, name):
     """Return a field of a node's status, from the part that has it."""
-    return getattr(getattr(seen, PARTS[name]) if name in PARTS else seen, name)
+    return getattr(getattr(status, PARTS[name]) if name in PARTS else status, name)
 
 
-def whole():
+def build_healthy_nodes():
     return {
-        name: changed(
+        name: replace_fields(
             NodeStatus(),
-            machine=machine(name),
+            machine=build_machine(name),
             firewall=CLOSED,
             galera=MEMBER,
             cluster=PEER,
-            gluster=STORE,
+            gluster=GLUSTER,
             drupal=SITE,
             releases=RELEASES,
             unfit=(),
             table_copies=TableCopies("11.8", "7"),
             astray=(),
-            points=POINTS,
+            points=BACKUPS,
             heal=0,
             bricks=BRICKS,
             health="ready",
@@ -116,8 +119,8 @@ def whole():
             served=CERTIFICATE,
             handed=True,
             held=name == A,
-            claimants=() if name == A else (HARDWARE[A],),
-            neighbour=(HARDWARE[{A: B, B: C, C: A}[name]],),
+            claimants=() if name == A else (MAC_ADDRESSES[A],),
+            neighbour=(MAC_ADDRESSES[{A: B, B: C, C: A}[name]],),
             disks={"/": 41, "/gluster": DISK_FULL_PERCENT - 1},
             read_only=(),
             failed=(),
@@ -131,14 +134,17 @@ def whole():
 
 def with_(*names, **changes):
     """Return a healthy cluster's status data, with ``changes`` on ``names`` (default: on all nodes)."""
-    return {name: changed(seen, **changes) if name in (names or NAMES) else seen for name, seen in whole().items()}
+    return {
+        name: replace_fields(status, **changes) if name in (names or NAMES) else status
+        for name, status in build_healthy_nodes().items()
+    }
 
 
 def found(nodes, expected=EXPECTED):
     """Return the problems by layer, after checking that the ``healthy`` flags agree with them."""
-    judged = build_report(nodes, expected)
-    assert [name for name, layer in judged.layers.items() if not layer.healthy] == [
-        name for name, layer in judged.layers.items() if layer.problems
+    report = build_report(nodes, expected)
+    assert [name for name, layer in report.layers.items() if not layer.healthy] == [
+        name for name, layer in report.layers.items() if layer.problems
     ]
-    assert judged.healthy is not any(layer.problems for layer in judged.layers.values())
-    return {name: list(layer.problems) for name, layer in judged.layers.items() if layer.problems}
+    assert report.healthy is not any(layer.problems for layer in report.layers.values())
+    return {name: list(layer.problems) for name, layer in report.layers.items() if layer.problems}

@@ -9,7 +9,21 @@ from webha.settings.schema import Settings
 from webha.status.decisions import build_report
 from webha.status.state import NodeStatus
 
-from .healthy_stack import BRICKS, EXPECTED, PEER, STORE, A, B, C, changed, expecting, member, peer, whole, with_
+from .healthy_stack import (
+    BRICKS,
+    EXPECTED,
+    GLUSTER,
+    PEER,
+    A,
+    B,
+    C,
+    build_galera_member,
+    build_healthy_nodes,
+    expecting,
+    peer,
+    replace_fields,
+    with_,
+)
 
 SCREEN_LINES = 20
 
@@ -22,13 +36,15 @@ def build_view(*lost: str, quorate: bool = True) -> dict[str, NodeStatus | None]
         quorate=quorate,
     )
     bricks = {brick: True for brick in BRICKS if brick.partition(":")[0] not in lost}
-    nodes = with_(cluster=view, galera=member(cluster_size=str(3 - len(lost))), bricks=bricks, heal=7)
+    nodes = with_(cluster=view, galera=build_galera_member(cluster_size=str(3 - len(lost))), bricks=bricks, heal=7)
     return {name: None if name in lost else status for name, status in nodes.items()}
 
 
 def build_recovered_volume():
     options = {"cluster.quorum-type": "none", "cluster.server-quorum-type": "none"}
-    return replace(STORE, volumes=tuple(replace(volume, options=volume.options | options) for volume in STORE.volumes))
+    return replace(
+        GLUSTER, volumes=tuple(replace(volume, options=volume.options | options) for volume in GLUSTER.volumes)
+    )
 
 
 def format_screen(nodes: dict[str, NodeStatus | None]) -> list[str]:
@@ -56,19 +72,19 @@ def test_status_json_lists_a_lost_node_under_every_layer():
 
 def test_status_still_shows_other_problems_while_a_node_is_off():
     nodes = build_view(C)
-    nodes[B] = changed(nodes[B], failed=("x.service",))
+    nodes[B] = replace_fields(nodes[B], failed=("x.service",))
     assert list_problem_lines(format_screen(nodes)) == [f"- {B}: x.service has failed: journalctl -u x.service"]
 
 
 def test_status_does_not_suggest_replacing_a_running_node_that_ssh_cannot_reach():
-    screen = format_screen(whole() | {C: None})
+    screen = format_screen(build_healthy_nodes() | {C: None})
     assert screen[0] == f"cause this machine cannot log in to {C}, which the other nodes still see"
     assert "replace" not in "".join(screen)
 
 
 def test_status_suggests_galera_new_cluster_if_two_remaining_nodes_are_non_primary():
-    outside = member(cluster_status="non-Primary")
-    nodes = {name: status and changed(status, galera=outside) for name, status in build_view(C).items()}
+    outside = build_galera_member(cluster_status="non-Primary")
+    nodes = {name: status and replace_fields(status, galera=outside) for name, status in build_view(C).items()}
     assert any("galera_new_cluster" in line for line in list_problem_lines(format_screen(nodes)))
 
 
@@ -79,7 +95,7 @@ def test_status_suggests_the_recover_task_if_only_one_node_is_left_without_quoru
 @pytest.mark.parametrize("new_machine", [None, NodeStatus()])
 def test_status_after_recovery_to_a_single_node_only_advises_adding_nodes(new_machine):
     nodes = build_view(B, C) | {B: new_machine}
-    nodes[A] = changed(nodes[A], gluster=build_recovered_volume())
+    nodes[A] = replace_fields(nodes[A], gluster=build_recovered_volume())
     screen = format_screen(nodes)
     assert screen[0] == f"cause {A} runs alone after a recovery, so there is no redundancy"
     assert screen[1].endswith("run tasks/nodes.py")
@@ -95,15 +111,15 @@ def test_status_reports_an_unfinished_rejoin_of_nodes_after_a_recovery():
 @pytest.mark.parametrize(("new", "step"), [((C,), "run tasks/nodes.py"), ((B, C), "run tasks/recover.py")])
 def test_status_suggests_adding_one_blank_node_but_recovery_if_two_are_blank(new, step):
     nodes = build_view(*new, quorate=len(new) == 1)
-    pool = tuple(replace(member, hostnames=(name,)) for member, name in zip(STORE.pool, (B, C), strict=True))
-    nodes[A] = changed(nodes[A], gluster=replace(STORE, pool=pool))
+    pool = tuple(replace(member, hostnames=(name,)) for member, name in zip(GLUSTER.pool, (B, C), strict=True))
+    nodes[A] = replace_fields(nodes[A], gluster=replace(GLUSTER, pool=pool))
     nodes |= dict.fromkeys(new, NodeStatus(gluster=GlusterNodeState(False, "inactive")))
     assert format_screen(nodes)[1].endswith(step)
 
 
 def test_status_does_not_suggest_replacing_the_node_with_the_only_complete_gluster_brick():
     unfilled = replace(build_recovered_volume(), unfilled=True)
-    nodes = {name: status and changed(status, gluster=unfilled) for name, status in build_view(C).items()}
+    nodes = {name: status and replace_fields(status, gluster=unfilled) for name, status in build_view(C).items()}
     assert format_screen(nodes)[1] == "next switch it on; if lost for good, restore a backup (docs/backup.md)"
 
 
@@ -111,7 +127,7 @@ def test_status_advises_on_failed_fencing_before_advising_on_the_lost_node():
     nodes = build_view(C)
     status = nodes[A].cluster.status
     status = replace(status, fencing_state=replace(status.fencing_state, unfenced_nodes=(C,)))
-    nodes[A] = changed(nodes[A], cluster=replace(PEER, status=status))
+    nodes[A] = replace_fields(nodes[A], cluster=replace(PEER, status=status))
     assert format_screen(nodes)[1] == f"next stonith_admin --confirm {C}"
 
 
@@ -121,7 +137,7 @@ def test_status_advises_on_failed_fencing_before_advising_on_the_lost_node():
         ({"failed": ("x.service",)}, f"{B}: x.service has failed", "journalctl -u x.service"),
         ({"handed": False}, f"{B}: apache2.service is not managed by Pacemaker", "run tasks/apache.py"),
         (
-            {"galera": member(local_state_comment="Initialized"), "health": "galera"},
+            {"galera": build_galera_member(local_state_comment="Initialized"), "health": "galera"},
             f"{B}: not Synced",
             "run deploy.py",
         ),
@@ -134,8 +150,8 @@ def test_status_begins_with_the_root_cause_and_the_next_step(changes, cause, ste
 
 
 def test_status_blames_the_unsynced_database_node_and_not_its_peers():
-    nodes = with_(galera=member(cluster_size="2"))
-    nodes[C] = changed(nodes[C], galera=member(local_state_comment="Initialized"))
+    nodes = with_(galera=build_galera_member(cluster_size="2"))
+    nodes[C] = replace_fields(nodes[C], galera=build_galera_member(local_state_comment="Initialized"))
     assert format_screen(nodes)[0].startswith(f"cause {C}: not Synced")
 
 
@@ -152,7 +168,7 @@ def test_status_shows_a_single_cause_if_no_node_answers():
 def test_status_names_a_slow_or_evicted_node_with_its_command_and_does_not_suggest_replacing_it(
     record, cause, task, has_answered
 ):
-    nodes = whole() | ({} if has_answered else {C: None})
+    nodes = build_healthy_nodes() | ({} if has_answered else {C: None})
     nodes[A] = replace(nodes[A], recorded=replace(nodes[A].recorded, **{record: C}))
     screen = format_screen(nodes)
     assert screen[0].startswith(f"cause {C} {cause}")

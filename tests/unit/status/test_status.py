@@ -22,23 +22,23 @@ from .healthy_stack import (
     A,
     B,
     C,
+    build_galera_member,
+    build_healthy_nodes,
+    build_machine,
+    build_peer_with_resource,
     expecting,
     found,
-    machine,
-    member,
     peer,
-    resources,
-    whole,
     with_,
 )
 
 
 def test_status_finds_no_problems_in_a_healthy_cluster():
-    assert found(whole()) == {}
+    assert found(build_healthy_nodes()) == {}
 
 
 def test_status_of_a_healthy_cluster_summarises_each_layer():
-    states = {name: layer.state for name, layer in build_report(whole(), EXPECTED).layers.items()}
+    states = {name: layer.state for name, layer in build_report(build_healthy_nodes(), EXPECTED).layers.items()}
     assert states.pop("backup").startswith("last point 0a1b2c3d, ")
     assert states == {
         "hosts": "3 of 3 nodes answer",
@@ -53,20 +53,20 @@ def test_status_of_a_healthy_cluster_summarises_each_layer():
 
 
 def test_status_shows_backups_as_off_and_healthy_without_a_backup_target():
-    judged = build_report(whole(), expecting(backup_target=None)).layers["backup"]
-    assert (judged.healthy, judged.state) == (True, "off (backup_target = None)")
+    layer = build_report(build_healthy_nodes(), expecting(backup_target=None)).layers["backup"]
+    assert (layer.healthy, layer.state) == (True, "off (backup_target = None)")
 
 
 @pytest.mark.parametrize("size", ["2", "3"])
 def test_status_shows_an_unreachable_node_as_unknown_in_every_layer_and_no_other_problem(size):
-    nodes = with_(galera=member(cluster_size=size)) | {C: None}
+    nodes = with_(galera=build_galera_member(cluster_size=size)) | {C: None}
     problems = found(nodes)
     assert problems["hosts"].pop() == f"if the machine of {C} is dead, replace it: tasks/replace.py --data node={C}"
     assert problems == {name: [f"{C}: {NOT_REACHED}"] for name in LAYERS}
 
 
 def test_status_treats_a_node_missing_from_the_results_as_unreachable():
-    nodes = whole()
+    nodes = build_healthy_nodes()
     del nodes[C]
     assert build_report(nodes, EXPECTED) == build_report(nodes | {C: None}, EXPECTED)
 
@@ -122,19 +122,19 @@ def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part
 
 
 @pytest.mark.parametrize(
-    ("part", "words"),
+    ("part", "message"),
     [
         ("bricks", "unknown, no node reported its bricks in time"),
         ("heal", "unknown, no node reported in time whether files need healing"),
     ],
 )
-def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(part, words):
+def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(part, message):
     assert found(with_(A, B, **{part: None})) == {}
-    assert found(with_(**{part: None})) == {"gluster": [words]}
+    assert found(with_(**{part: None})) == {"gluster": [message]}
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "message"),
     [
         (
             {"disks": {"/": DISK_FULL_PERCENT, "/gluster": 9}},
@@ -144,34 +144,34 @@ def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(p
         ({"failed": ("ssh.service",)}, "ssh.service has failed: journalctl -u ssh.service"),
     ],
 )
-def test_status_names_a_node_with_a_full_disk_read_only_file_system_or_failed_unit(changes, words):
-    assert found(with_(B, **changes)) == {"hosts": [f"{B}: {words}"]}
+def test_status_names_a_node_with_a_full_disk_read_only_file_system_or_failed_unit(changes, message):
+    assert found(with_(B, **changes)) == {"hosts": [f"{B}: {message}"]}
 
 
 def test_status_reports_a_nodes_clock_skew_against_each_other_node():
     ending = "their clocks are 1.5 s apart: check timedatectl on both"
-    assert found(with_(B, machine=machine(B, clock_offset=-1.5))) == {
+    assert found(with_(B, machine=build_machine(B, clock_offset=-1.5))) == {
         "hosts": [f"{A} and {B}: {ending}", f"{B} and {C}: {ending}"]
     }
 
 
 def test_status_accepts_clock_skew_up_to_the_configured_maximum():
-    assert found(with_(B, machine=machine(B, clock_offset=EXPECTED.data.maximum_clock_skew))) == {}
+    assert found(with_(B, machine=build_machine(B, clock_offset=EXPECTED.data.maximum_clock_skew))) == {}
 
 
 @pytest.mark.parametrize(
-    ("seen", "words"),
+    ("state", "message"),
     [
-        (member(local_state_comment="Joined"), f"{B}: not Synced in a primary component (active, Joined)"),
-        (member(cluster_size="1"), f"{B}: sees 1 of 3 nodes"),
+        (build_galera_member(local_state_comment="Joined"), f"{B}: not Synced in a primary component (active, Joined)"),
+        (build_galera_member(cluster_size="1"), f"{B}: sees 1 of 3 nodes"),
         (
             replace(MEMBER, status=MEMBER.status | {"wsrep_on": "OFF"}),
             f"{B}: {find_durability_problems({'': replace(MEMBER, status={'wsrep_on': 'OFF'})})[0].removeprefix(': ')}",
         ),
     ],
 )
-def test_status_names_a_galera_node_that_is_unsynced_isolated_or_not_replicating(seen, words):
-    assert found(with_(B, galera=seen)) == {"galera": [words]}
+def test_status_names_a_galera_node_that_is_unsynced_isolated_or_not_replicating(state, message):
+    assert found(with_(B, galera=state)) == {"galera": [message]}
 
 
 @pytest.mark.parametrize("lost", [(), (C,)])
@@ -181,12 +181,12 @@ def test_status_gives_bootstrap_advice_if_galera_has_no_primary_component(lost, 
     stopped = replace(MEMBER, unit="inactive", status={}, running=None, grastate=grastate)
     nodes = with_(galera=stopped) | dict.fromkeys(lost)
     reason = decide_bootstrap({name: None if name in lost else stopped for name in NAMES}).reason
-    what = (
+    summary = (
         "no node that answered is in a primary component"
         if lost
         else "no primary component, so the database accepts no writes"
     )
-    assert found(nodes)["galera"][-1] == f"{what}: {reason}"
+    assert found(nodes)["galera"][-1] == f"{summary}: {reason}"
     assert build_report(nodes, EXPECTED).layers["galera"].state == "primary component of 0"
 
 
@@ -196,12 +196,12 @@ def test_status_does_not_claim_that_writes_are_blocked_if_galeras_state_is_unkno
 
 
 def test_status_reports_isolated_galera_nodes_even_while_another_node_is_unreachable():
-    nodes = with_(galera=member(cluster_size="1")) | {C: None}
+    nodes = with_(galera=build_galera_member(cluster_size="1")) | {C: None}
     assert [line for line in found(nodes)["galera"] if line.startswith((f"{A}:", f"{B}:"))] != []
 
 
 @pytest.mark.parametrize(
-    ("health", "words"),
+    ("health", "message"),
     [
         (None, "the health page does not answer"),
         ("", "the health page does not answer"),
@@ -212,14 +212,14 @@ def test_status_reports_isolated_galera_nodes_even_while_another_node_is_unreach
         ),
     ],
 )
-def test_status_reports_a_failing_health_page_on_active_and_passive_nodes(health, words):
-    assert found(with_(A, health=health)) == {"apache": [f"{A}: {words}"]}
-    assert found(with_(B, health=health)) == {"apache": [f"{B}: {words}"]}
+def test_status_reports_a_failing_health_page_on_active_and_passive_nodes(health, message):
+    assert found(with_(A, health=health)) == {"apache": [f"{A}: {message}"]}
+    assert found(with_(B, health=health)) == {"apache": [f"{B}: {message}"]}
 
 
 def test_status_names_a_node_whose_corosync_key_differs_from_the_others():
-    (words,) = found(with_(B, cluster=replace(PEER, key="other", running_key="other")))["cluster"]
-    assert words.startswith(f"{B}: its Corosync key differs from the others'")
+    (message,) = found(with_(B, cluster=replace(PEER, key="other", running_key="other")))["cluster"]
+    assert message.startswith(f"{B}: its Corosync key differs from the others'")
 
 
 def test_status_reports_a_stopped_or_missing_webha_service():
@@ -234,12 +234,12 @@ def test_status_reports_a_stopped_or_missing_webha_service():
     }
 
 
-def everyone(words):
-    return [f"{name}{words}" for name in NAMES]
+def prefix_with_each_node(message):
+    return [f"{name}{message}" for name in NAMES]
 
 
 @pytest.mark.parametrize(
-    ("seen", "words"),
+    ("state", "message"),
     [
         (replace(PEER, status=None), "Pacemaker does not answer"),
         (replace(PEER, corosync="inactive", pacemaker="inactive", status=None), "Pacemaker does not answer"),
@@ -251,33 +251,33 @@ def everyone(words):
         (replace(PEER, running_configuration=None), "cannot tell which configuration Corosync was started with"),
     ],
 )
-def test_status_names_a_node_with_pacemaker_down_or_corosync_on_an_outdated_configuration(seen, words):
-    assert found(with_(B, cluster=seen)) == {"cluster": [f"{B}: {words}"]}
+def test_status_names_a_node_with_pacemaker_down_or_corosync_on_an_outdated_configuration(state, message):
+    assert found(with_(B, cluster=state)) == {"cluster": [f"{B}: {message}"]}
 
 
 @pytest.mark.parametrize(
-    ("seen", "words"),
+    ("state", "message"),
     [
         (peer(nodes=(*PEER.status.nodes[:2], CrmNode(C, online=False))), f": {C} is not online"),
         (peer(nodes=(*PEER.status.nodes, CrmNode("old", online=True))), ": old is not in the inventory"),
         (peer(quorate=False), ": no quorum"),
     ],
 )
-def test_status_reports_offline_nodes_unknown_nodes_and_lost_quorum_from_pacemaker(seen, words):
-    assert found(with_(cluster=seen)) == {"cluster": everyone(words)}
+def test_status_reports_offline_nodes_unknown_nodes_and_lost_quorum_from_pacemaker(state, message):
+    assert found(with_(cluster=state)) == {"cluster": prefix_with_each_node(message)}
 
 
-@pytest.mark.parametrize(("changes", "words"), [({"failed": True}, "has failed"), ({"blocked": True}, "is blocked")])
-def test_status_reports_a_failed_or_blocked_pacemaker_resource_and_the_node_it_is_on(changes, words):
-    (place,) = PEER.status.get_active_nodes("HA_VIP")
-    assert found(with_(cluster=resources(**changes))) == {
-        "cluster": everyone(f" says: HA_VIP {words}: crm_mon -1rf, then crm resource cleanup"),
-        "vip": [f"HA_VIP {words} on {place}: crm_mon -1rf"],
+@pytest.mark.parametrize(("changes", "message"), [({"failed": True}, "has failed"), ({"blocked": True}, "is blocked")])
+def test_status_reports_a_failed_or_blocked_pacemaker_resource_and_the_node_it_is_on(changes, message):
+    (active_node,) = PEER.status.get_active_nodes("HA_VIP")
+    assert found(with_(cluster=build_peer_with_resource(**changes))) == {
+        "cluster": prefix_with_each_node(f" says: HA_VIP {message}: crm_mon -1rf, then crm resource cleanup"),
+        "vip": [f"HA_VIP {message} on {active_node}: crm_mon -1rf"],
     }
 
 
 def test_status_reports_nodes_that_disagree_about_the_pacemaker_coordinator():
     other = next(name for name in NAMES if name != PEER.status.dc)
     first, second = sorted((other, PEER.status.dc))
-    words = f"the nodes see different clusters: coordinator {first}, quorum; coordinator {second}, quorum"
-    assert found(with_(B, cluster=peer(dc=other))) == {"cluster": [words]}
+    message = f"the nodes see different clusters: coordinator {first}, quorum; coordinator {second}, quorum"
+    assert found(with_(B, cluster=peer(dc=other))) == {"cluster": [message]}

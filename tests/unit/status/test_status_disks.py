@@ -13,7 +13,7 @@ REFUSED = "mktemp: failed to create file via template '/x/webha.XXXXXX': "
 
 
 @pytest.mark.parametrize(
-    ("mktemp", "found"),
+    ("mktemp", "expected"),
     [
         (None, ""),
         (f'echo "{REFUSED}Read-only file system" >&2; exit 1', "{}"),
@@ -22,7 +22,7 @@ REFUSED = "mktemp: failed to create file via template '/x/webha.XXXXXX': "
     ],
 )
 def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_than_space(
-    tmp_path, monkeypatch, mktemp, found
+    tmp_path, monkeypatch, mktemp, expected
 ):
     scratch = tmp_path / "scratch"
     scratch.mkdir()
@@ -30,8 +30,8 @@ def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_tha
         fake_program(tmp_path / "bin", "mktemp", mktemp)
         monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
     script = facts.READ_ONLY_CHECK_SCRIPT.format(brick=tmp_path, scratch=scratch)
-    done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
-    assert done.stdout.strip() == found.format(scratch)
+    result = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
+    assert result.stdout.strip() == expected.format(scratch)
     assert list(scratch.iterdir()) == []
 
 
@@ -58,14 +58,14 @@ def test_disk_usage_check_covers_only_file_systems_that_hold_the_system_data_or_
     script = (
         facts.DISK_USAGE_SCRIPT.format(brick=brick).replace(str(brick), "/srv/brick").replace("[ ! -d $d ]", "false")
     )
-    done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
-    assert done.stdout.splitlines() == ["/ 7%", "/srv/brick 41%", "/var/log 96%"]
-    asked = {line.split()[-1] for line in (tmp_path / "asked").read_text().splitlines()}
-    assert asked == {*facts.MONITORED_DIRS, "/srv/brick"}
+    result = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
+    assert result.stdout.splitlines() == ["/ 7%", "/srv/brick 41%", "/var/log 96%"]
+    queried = {line.split()[-1] for line in (tmp_path / "asked").read_text().splitlines()}
+    assert queried == {*facts.MONITORED_DIRS, "/srv/brick"}
 
 
 def test_disk_usage_script_reports_the_root_file_system_with_the_real_df(tmp_path):
     script = facts.DISK_USAGE_SCRIPT.format(brick=tmp_path / "absent")
-    done = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
-    found = dict(line.rsplit(" ", 1) for line in done.stdout.splitlines())
-    assert found["/"][:-1].isdigit()
+    result = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
+    usage = dict(line.rsplit(" ", 1) for line in result.stdout.splitlines())
+    assert usage["/"][:-1].isdigit()

@@ -20,14 +20,14 @@ from webha.status.state import NodeStatus
 
 from ..captured_facts import CAPTURED, CONVERGED, FACTS, fact, text
 from ..stubs import fake_program
-from .healthy_stack import UNITS, answer_of, changed
+from .healthy_stack import UNITS, get_field, replace_fields
 
 ARGUMENTS = FACTS["status"][1]
 PROBES = ("firewall", "galera", "cluster", "gluster", "drupal", "releases", "machine")
 NODE = "<node><hostname>{}</hostname><path>{}</path><peerid>8fb6</peerid><status>{}</status><port>57422</port><pid>1</pid></node>"  # noqa: E501
 
 
-def volume_status(*nodes):
+def build_volume_status(*nodes):
     return (
         '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n<cliOutput>\n'
         "<opRet>0</opRet><opErrno>0</opErrno><opErrstr/>"
@@ -36,17 +36,19 @@ def volume_status(*nodes):
     )
 
 
-def heal_count(*bricks):
-    told = "".join(f"Brick nodoha{number or ''}:/gluster\n{lines}\n\n" for number, lines in enumerate(bricks))
-    return f"Gathering count of entries to be healed on volume fs_ha has been successful \n\n{told}"
+def build_heal_output(*bricks):
+    sections = "".join(f"Brick nodoha{number or ''}:/gluster\n{lines}\n\n" for number, lines in enumerate(bricks))
+    return f"Gathering count of entries to be healed on volume fs_ha has been successful \n\n{sections}"
 
 
-AWAY = "Status: Transport endpoint is not connected\nNumber of entries: -"
-SERVES = volume_status(("nodoha", "/gluster", 1), ("nodoha2", "/gluster", 0), ("Self-heal Daemon", "localhost", 0))
+OFFLINE_BRICK = "Status: Transport endpoint is not connected\nNumber of entries: -"
+VOLUME_STATUS = build_volume_status(
+    ("nodoha", "/gluster", 1), ("nodoha2", "/gluster", 0), ("Self-heal Daemon", "localhost", 0)
+)
 PAIR = issue_certificate(generate_ca("hacloud", datetime.now(UTC)), ["www.example.org"], datetime.now(UTC))
-SMALL = {
-    "bricks": SERVES,
-    "heal": heal_count("Number of entries: 0", "Number of entries: 4"),
+SHORT_OUTPUTS = {
+    "bricks": VOLUME_STATUS,
+    "heal": build_heal_output("Number of entries: 0", "Number of entries: 4"),
     "health": "ready\n",
     "page": "200 hacloud",
     "secure": "200 hacloud",
@@ -67,69 +69,73 @@ SMALL = {
 }
 
 
-def answered(suite, **changes):
+def build_status_output(suite, **changes):
     """Return the output of a converged node; each of ``changes`` replaces a check's (text, exit status)."""
-    answers = {name: (text(suite, name), 0) for name in PROBES} | {name: (said, 0) for name, said in SMALL.items()}
+    answers = {name: (text(suite, name), 0) for name in PROBES} | {
+        name: (output, 0) for name, output in SHORT_OUTPUTS.items()
+    }
     lines = []
-    for name, (said, code) in (answers | {"clock": ("0.5", 0)} | changes).items():
-        lines += [f"{probe.BEGIN_MARKER} {name}", *(f"|{line}" for line in said.splitlines())]
+    for name, (output, code) in (answers | {"clock": ("0.5", 0)} | changes).items():
+        lines += [f"{probe.BEGIN_MARKER} {name}", *(f"|{line}" for line in output.splitlines())]
         lines += ["", f"{probe.END_MARKER} {name} {code}"]
     return lines
 
 
-def ask(questions, seconds, tmp_path, path=None):
+def run_checks(checks, seconds, tmp_path, path=None):
     """Run the checks in a real shell; return their answers and the elapsed seconds."""
     start = time.monotonic()
-    done = subprocess.run(
-        ["sh", "-c", probe.build_parallel_script(questions, seconds)],
+    result = subprocess.run(
+        ["sh", "-c", probe.build_parallel_script(checks, seconds)],
         capture_output=True,
         text=True,
         check=True,
         timeout=30,
         env={"TMPDIR": str(tmp_path), "PATH": f"{path}:/usr/bin:/bin" if path else "/usr/bin:/bin"},
     )
-    return probe.split_output(done.stdout.splitlines()), time.monotonic() - start
+    return probe.split_output(result.stdout.splitlines()), time.monotonic() - start
 
 
 def test_status_checks_on_a_node_run_in_parallel(tmp_path):
-    answers, took = ask({name: f"sleep 1; echo {name}" for name in ("a", "b", "c")}, 5, tmp_path)
+    answers, elapsed = run_checks({name: f"sleep 1; echo {name}" for name in ("a", "b", "c")}, 5, tmp_path)
     assert answers == {name: probe.Answer(name, 0) for name in ("a", "b", "c")}
-    assert took < 2.5
+    assert elapsed < 2.5
     assert list(tmp_path.iterdir()) == []
 
 
 def test_hanging_status_check_times_out_with_partial_output_and_does_not_affect_the_others(tmp_path):
-    answers, took = ask({"first": "echo 1", "hangs": "echo so far; sleep 20", "last": "echo 3; exit 3"}, 1, tmp_path)
+    answers, elapsed = run_checks(
+        {"first": "echo 1", "hangs": "echo so far; sleep 20", "last": "echo 3; exit 3"}, 1, tmp_path
+    )
     assert answers == {
         "first": probe.Answer("1", 0),
         "hangs": probe.Answer("so far", 124),
         "last": probe.Answer("3", 3),
     }
-    assert took < 4
+    assert elapsed < 4
     assert list(tmp_path.iterdir()) == []
 
 
 def test_status_check_that_ignores_sigterm_is_killed_in_time(tmp_path):
-    answers, took = ask({"deaf": "trap '' TERM; while :; do sleep 0.2; done", "other": "echo 1"}, 1, tmp_path)
+    answers, elapsed = run_checks({"deaf": "trap '' TERM; while :; do sleep 0.2; done", "other": "echo 1"}, 1, tmp_path)
     assert not answers["deaf"].ok
     assert answers["other"] == probe.Answer("1", 0)
-    assert took < 4
+    assert elapsed < 4
 
 
 def test_unkillable_status_check_is_not_waited_for(tmp_path):
     """A timeout(1) that never kills its command stands in for a process that is blocked on a file system."""
     fake_program(tmp_path / "bin", "timeout", 'shift 3; exec "$@"')
-    answers, took = ask({"stuck": "sleep 7", "other": "echo 1"}, 1, tmp_path, tmp_path / "bin")
+    answers, elapsed = run_checks({"stuck": "sleep 7", "other": "echo 1"}, 1, tmp_path, tmp_path / "bin")
     assert (answers["stuck"].status, answers["other"].text) == (124, "1")
-    assert took < 5
+    assert elapsed < 5
 
 
 def test_status_checks_work_on_a_node_that_cannot_create_temporary_files(tmp_path):
-    assert ask({"one": "echo 1"}, 2, tmp_path / "nonexistent")[0]["one"].text == "1"
+    assert run_checks({"one": "echo 1"}, 2, tmp_path / "nonexistent")[0]["one"].text == "1"
 
 
 @pytest.mark.parametrize(
-    ("command", "said"),
+    ("command", "expected"),
     [
         ("true", ""),
         ("printf ''", ""),
@@ -145,14 +151,14 @@ def test_status_checks_work_on_a_node_that_cannot_create_temporary_files(tmp_pat
         ),
     ],
 )
-def test_output_of_a_status_check_is_returned_verbatim(command, said, tmp_path):
-    answers, _ = ask({"it": command, "after": "echo yes"}, 5, tmp_path)
-    assert answers == {"it": probe.Answer(said, 0), "after": probe.Answer("yes", 0)}
+def test_output_of_a_status_check_is_returned_verbatim(command, expected, tmp_path):
+    answers, _ = run_checks({"it": command, "after": "echo yes"}, 5, tmp_path)
+    assert answers == {"it": probe.Answer(expected, 0), "after": probe.Answer("yes", 0)}
 
 
 def test_output_of_nested_status_checks_is_returned_intact(tmp_path):
-    questions = {"one": 'echo 1; echo; echo "it\'s"', "two words": "exit 7", "none": "true"}
-    answers, _ = ask({"inner": probe.build_script(questions), "one": "echo outer"}, 5, tmp_path)
+    checks = {"one": 'echo 1; echo; echo "it\'s"', "two words": "exit 7", "none": "true"}
+    answers, _ = run_checks({"inner": probe.build_script(checks), "one": "echo outer"}, 5, tmp_path)
     assert probe.parse_answers(answers["inner"].text.splitlines()) == {
         "one": probe.Answer("1\n\nit's", 0),
         "two words": probe.Answer("", 7),
@@ -169,8 +175,8 @@ def test_status_command_is_valid_shell_even_with_quotes_and_spaces_in_paths(chan
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_status_fact_parses_every_section_of_a_real_nodes_captured_output(suite, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
-    seen = Status().process(["Welcome to Debian", *answered(suite)])
-    assert seen == changed(
+    status = Status().process(["Welcome to Debian", *build_status_output(suite)])
+    assert status == replace_fields(
         NodeStatus(),
         **{name: fact(suite, name) for name in PROBES} | {"machine": replace(fact(suite, "machine"), clock_offset=0.5)},
         unfit=tables.parse_table_problems("drupal", "big\tInnoDB\t\t0\n"),
@@ -197,7 +203,7 @@ def test_status_fact_parses_every_section_of_a_real_nodes_captured_output(suite,
 
 def test_captured_node_output_passes_through_the_parallel_status_script_unchanged(tmp_path):
     files = {name: CAPTURED / CONVERGED[0] / f"{name}.txt" for name in PROBES}
-    answers, _ = ask({name: f"cat {quote(str(path))}" for name, path in files.items()}, 5, tmp_path)
+    answers, _ = run_checks({name: f"cat {quote(str(path))}" for name, path in files.items()}, 5, tmp_path)
     for name, path in files.items():
         assert probe.parse_answers(answers[name].text.splitlines()) == probe.parse_answers(
             path.read_text().splitlines()
@@ -207,18 +213,18 @@ def test_captured_node_output_passes_through_the_parallel_status_script_unchange
 FIELDS = {"holds": "held", "read-only": "read_only"}
 
 
-@pytest.mark.parametrize("name", [*PROBES, *SMALL])
-@pytest.mark.parametrize("said", ["", "half"])
-def test_timed_out_status_check_is_unknown_and_does_not_affect_the_others(name, said, monkeypatch):
+@pytest.mark.parametrize("name", [*PROBES, *SHORT_OUTPUTS])
+@pytest.mark.parametrize("kept_part", ["", "half"])
+def test_timed_out_status_check_is_unknown_and_does_not_affect_the_others(name, kept_part, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
     suite = CONVERGED[0]
-    whole = text(suite, name) if name in PROBES else SMALL[name]
-    cut = whole[: len(whole) // 2] if said else ""
-    seen = Status().process(answered(suite, **{name: (cut, 124)}))
-    healthy = Status().process(answered(suite))
+    complete = text(suite, name) if name in PROBES else SHORT_OUTPUTS[name]
+    cut = complete[: len(complete) // 2] if kept_part else ""
+    status = Status().process(build_status_output(suite, **{name: (cut, 124)}))
+    healthy = Status().process(build_status_output(suite))
     field = FIELDS.get(name, name)
-    assert answer_of(healthy, field) is not None
-    assert seen == changed(healthy, **{field: None})
+    assert get_field(healthy, field) is not None
+    assert status == replace_fields(healthy, **{field: None})
 
 
 DAMAGED = {
@@ -237,13 +243,13 @@ DAMAGED = {
 def test_status_check_with_corrupt_output_is_unknown_and_does_not_affect_the_others(suite, name):
     before, after = DAMAGED[name]
     assert before in text(suite, name)
-    seen = Status().process(answered(suite, **{name: (text(suite, name).replace(before, after), 0)}))
-    assert [one for one in PROBES if answer_of(seen, one) is None] == [name]
+    status = Status().process(build_status_output(suite, **{name: (text(suite, name).replace(before, after), 0)}))
+    assert [section for section in PROBES if get_field(status, section) is None] == [name]
 
 
 @pytest.mark.parametrize(
     "output",
-    [[], ["Welcome to Debian"], ["sh: 1: mktemp: not found"], answered(CONVERGED[0])[:-1]],
+    [[], ["Welcome to Debian"], ["sh: 1: mktemp: not found"], build_status_output(CONVERGED[0])[:-1]],
     ids=["empty", "banner", "error", "truncated"],
 )
 def test_empty_or_truncated_status_output_is_an_error_and_not_a_healthy_node(output):
@@ -252,7 +258,7 @@ def test_empty_or_truncated_status_output_is_an_error_and_not_a_healthy_node(out
 
 
 def test_multi_line_health_page_errors_are_joined_into_one_status_line():
-    output = answered(CONVERGED[0], health=("database: gone\ndocroot: gone\n", 0))
+    output = build_status_output(CONVERGED[0], health=("database: gone\ndocroot: gone\n", 0))
     assert Status().process(output).apache.health == "database: gone; docroot: gone"
 
 

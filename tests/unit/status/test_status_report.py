@@ -8,38 +8,40 @@ from webha.status.decisions import LAYERS, build_report
 
 from ..lock.runs import NOW, entry, held, run
 from ..stubs import NAMES
-from .healthy_stack import EXPECTED, NOT_REACHED, A, B, C, changed, whole, with_
+from .healthy_stack import EXPECTED, NOT_REACHED, A, B, C, build_healthy_nodes, replace_fields, with_
 
 
-def in_trouble():
+def build_unhealthy_nodes():
     return with_(B, disks={"/": 99, "/var": 98}, read_only=("/",), galera=None, page=PageResponse(503, "hacloud")) | {
         C: None
     }
 
 
 def test_status_json_has_the_expected_keys_and_lists_the_layers_in_order():
-    judged = build_report(in_trouble(), EXPECTED)
-    read = json.loads(json.dumps(judged.to_json()))
-    assert read == judged.to_json()
-    assert set(read) == {"healthy", "diagnosis", "layers", "lock", "journal"}
-    assert list(read["layers"]) == list(LAYERS)
-    assert read["healthy"] is False
-    assert read["layers"]["galera"] == {
+    report = build_report(build_unhealthy_nodes(), EXPECTED)
+    document = json.loads(json.dumps(report.to_json()))
+    assert document == report.to_json()
+    assert set(document) == {"healthy", "diagnosis", "layers", "lock", "journal"}
+    assert list(document["layers"]) == list(LAYERS)
+    assert document["healthy"] is False
+    assert document["layers"]["galera"] == {
         "healthy": False,
         "problems": [f"{C}: {NOT_REACHED}", f"{B}: state unknown"],
         "notes": [],
         "state": "primary component of 3",
     }
-    assert all(set(layer) == {"healthy", "problems", "notes", "state"} for layer in read["layers"].values())
+    assert all(set(layer) == {"healthy", "problems", "notes", "state"} for layer in document["layers"].values())
 
 
 def test_status_json_of_a_healthy_cluster_marks_every_layer_healthy():
-    read = build_report(whole(), EXPECTED).to_json()
-    assert [read["healthy"], *(layer["healthy"] for layer in read["layers"].values())] == [True] * (1 + len(LAYERS))
+    document = build_report(build_healthy_nodes(), EXPECTED).to_json()
+    assert [document["healthy"], *(layer["healthy"] for layer in document["layers"].values())] == [True] * (
+        1 + len(LAYERS)
+    )
 
 
 def test_status_text_has_one_line_for_each_healthy_layer():
-    lines = build_report(whole(), EXPECTED).format_text(NOW).splitlines()
+    lines = build_report(build_healthy_nodes(), EXPECTED).format_text(NOW).splitlines()
     assert [line.split()[:2] for line in lines] == [[name, "healthy"] for name in LAYERS] + [["lock", "free"]]
     assert lines[2].endswith("primary component of 3")
 
@@ -57,27 +59,27 @@ def test_status_text_merges_a_problem_shared_by_several_nodes_into_one_line():
 
 
 def test_status_shows_who_holds_the_deploy_lock_and_stays_healthy():
-    judged = build_report(with_(runs=held(run())), EXPECTED)
-    assert judged.healthy
-    assert judged.format_text(NOW).splitlines()[len(LAYERS) :] == [
+    report = build_report(with_(runs=held(run())), EXPECTED)
+    assert report.healthy
+    assert report.format_text(NOW).splitlines()[len(LAYERS) :] == [
         "lock     a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0) holds the cluster's lock since "
         f"2025-11-27 12:31:04 (0:03:10 ago), on {', '.join(NAMES)}"
     ]
-    (copies,) = judged.to_json()["lock"]["held"]
+    (copies,) = report.to_json()["lock"]["held"]
     assert (copies["lock"]["run"]["pid"], copies["nodes"]) == (4711, list(NAMES))
 
 
 def test_status_shows_an_unreadable_deploy_lock_as_unknown_and_stays_healthy():
-    judged = build_report(with_(B, runs=None), EXPECTED)
-    assert judged.healthy
-    assert judged.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, no answer"
+    report = build_report(with_(B, runs=None), EXPECTED)
+    assert report.healthy
+    assert report.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, no answer"
 
 
 def test_status_shows_the_last_three_runs_from_all_nodes_journals_without_duplicates():
     entries = [entry(run(number), until=NOW + number, changed={"Galera: packages": (B,)}) for number in range(5)]
     nodes = with_(B, C, runs=NodeLockState(None, tuple(entries[2:])))
-    judged = build_report(nodes | {A: changed(nodes[A], runs=NodeLockState(None, tuple(entries[:3])))}, EXPECTED)
-    shown = [line for line in judged.format_text(NOW).splitlines() if line.startswith("journal")]
+    report = build_report(nodes | {A: replace_fields(nodes[A], runs=NodeLockState(None, tuple(entries[:3])))}, EXPECTED)
+    shown = [line for line in report.format_text(NOW).splitlines() if line.startswith("journal")]
     assert len(shown) == 3
     assert shown[-1].endswith(f"ana@control from /srv/ha: deploy.py, done; changed “Galera: packages” ({B})")
-    assert [one["until"] for one in judged.to_json()["journal"]] == [NOW + number for number in (2, 3, 4)]
+    assert [record["until"] for record in report.to_json()["journal"]] == [NOW + number for number in (2, 3, 4)]

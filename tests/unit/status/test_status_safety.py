@@ -9,59 +9,71 @@ from webha.cluster.state import parse_crm_mon
 from webha.status.decisions import build_report
 
 from ..captured_facts import CONVERGED, fact
-from .healthy_stack import PEER, STORE, B, expecting, peer, with_
+from .healthy_stack import GLUSTER, PEER, B, expecting, peer, with_
 
 PROPERTIES = {"no-quorum-policy": "stop", "cluster-recheck-interval": "60s"}
-WANTED = build_cluster_properties(False, PROPERTIES)
+DESIRED_PROPERTIES = build_cluster_properties(False, PROPERTIES)
 OPTIONS = {"cluster.quorum-type": "auto", "cluster.server-quorum-type": "server", "cluster.heal-timeout": "29"}
 
 
-def found(nodes):
-    judged = build_report(nodes, expecting(cluster_properties=PROPERTIES, gluster_options=OPTIONS))
-    return {name: list(layer.problems) for name, layer in judged.layers.items() if layer.problems}
+def find_problems(nodes):
+    report = build_report(nodes, expecting(cluster_properties=PROPERTIES, gluster_options=OPTIONS))
+    return {name: list(layer.problems) for name, layer in report.layers.items() if layer.problems}
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_status_finds_no_unsafe_pacemaker_properties_on_an_unmodified_cluster(suite):
-    assert find_unsafe_properties(fact(suite, "cluster").status, WANTED) == []
-    assert find_unsafe_properties(None, WANTED) == []
-    assert found(with_()) == {}
+    assert find_unsafe_properties(fact(suite, "cluster").status, DESIRED_PROPERTIES) == []
+    assert find_unsafe_properties(None, DESIRED_PROPERTIES) == []
+    assert find_problems(with_()) == {}
 
 
-def having(**changes):
+def build_peer_with_properties(**changes):
     names = {key.replace("_", "-"): value for key, value in changes.items()}
     return peer(properties={**PEER.status.properties, **names})
 
 
 def test_status_reports_no_quorum_policy_ignore_once_for_the_whole_cluster():
-    (said,) = found(with_(cluster=having(no_quorum_policy="ignore")))["cluster"]
-    assert said.startswith(
+    (problem,) = find_problems(with_(cluster=build_peer_with_properties(no_quorum_policy="ignore")))["cluster"]
+    assert problem.startswith(
         "no-quorum-policy is ignore, but the settings say stop (what a node without the majority does): run"
     )
 
 
 def test_status_accepts_a_no_quorum_policy_that_matches_the_settings():
-    assert find_unsafe_properties(having(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}) == []
-    assert find_unsafe_properties(having(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}) == []
+    assert (
+        find_unsafe_properties(
+            build_peer_with_properties(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}
+        )
+        == []
+    )
+    assert (
+        find_unsafe_properties(
+            build_peer_with_properties(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}
+        )
+        == []
+    )
 
 
 def test_status_reports_stonith_enabled_without_a_fencing_device():
-    fenced = having(stonith_enabled="true")
-    said = found(with_(cluster=fenced))["cluster"]
-    assert said[0].startswith("stonith-enabled is true, but the settings say false")
-    assert said[1].startswith("stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing")
+    fenced = build_peer_with_properties(stonith_enabled="true")
+    problems = find_problems(with_(cluster=fenced))["cluster"]
+    assert problems[0].startswith("stonith-enabled is true, but the settings say false")
+    assert problems[1].startswith(
+        "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing"
+    )
     assert find_unsafe_properties(replace(fenced.status, fencing=True), {"stonith-enabled": "true"}) == []
 
 
 def test_crm_mon_parser_recognises_a_fencing_device_by_its_stonith_agent():
-    one = '<resource id="f" resource_agent="{}" role="Started" active="true" failed="false" blocked="false"/>'
+    resource = '<resource id="f" resource_agent="{}" role="Started" active="true" failed="false" blocked="false"/>'
     text = "<pacemaker-result><summary/><nodes/><resources>{}</resources></pacemaker-result>"
-    assert parse_crm_mon(text.format(one.format("stonith:fence_xvm"))).fencing
-    assert not parse_crm_mon(text.format(one.format("ocf:heartbeat:IPaddr2"))).fencing
+    assert parse_crm_mon(text.format(resource.format("stonith:fence_xvm"))).fencing
+    assert not parse_crm_mon(text.format(resource.format("ocf:heartbeat:IPaddr2"))).fencing
 
 
 @pytest.mark.parametrize(
-    ("options", "words"),
+    ("options", "message"),
     [
         ({"cluster.quorum-type": "none"}, (
 "cluster.quorum-type of fs_ha is none, as after a recovery: run tasks/nodes.py"
@@ -71,9 +83,11 @@ def test_crm_mon_parser_recognises_a_fencing_device_by_its_stonith_agent():
 )),
     ],
 )  # fmt: skip
-def test_status_reports_disabled_gluster_quorum_once_for_the_whole_cluster(options, words):
-    (volume,) = STORE.volumes
-    now = {name: value for name, value in {**volume.options, **options}.items() if value is not None}
-    (said,) = found(with_(gluster=replace(STORE, volumes=(replace(volume, options=now),))))["gluster"]
-    assert said.startswith(words)
-    assert B not in said
+def test_status_reports_disabled_gluster_quorum_once_for_the_whole_cluster(options, message):
+    (volume,) = GLUSTER.volumes
+    current_options = {name: value for name, value in {**volume.options, **options}.items() if value is not None}
+    (problem,) = find_problems(with_(gluster=replace(GLUSTER, volumes=(replace(volume, options=current_options),))))[
+        "gluster"
+    ]
+    assert problem.startswith(message)
+    assert B not in problem

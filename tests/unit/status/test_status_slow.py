@@ -16,73 +16,78 @@ from webha.status.parsers import parse_brick_status
 from ..captured_facts import text
 from ..stubs import echo_marker, fake_program
 from .healthy_stack import EXPECTED, A, B, with_
-from .test_status_fact import ARGUMENTS, answered
+from .test_status_fact import ARGUMENTS, build_status_output
 
 
-def paced(seconds, **changes):
+def build_paced_output(seconds, **changes):
     """Return the status output of a node that took ``seconds`` to run date(1)."""
-    return answered("trixie", **{"pace": (f"100.00 {100 + seconds:.2f}", 0), "bricks": (BRICK.format(1), 0), **changes})
+    return build_status_output(
+        "trixie", **{"pace": (f"100.00 {100 + seconds:.2f}", 0), "bricks": (BRICK.format(1), 0), **changes}
+    )
 
 
 BRICK = "<r><node><hostname>nodoha2</hostname><path>/gluster</path><status>{}</status></node></r>"
-CUT_OFF = {"cluster": ("", 124), "health": ("", 28), "page": ("000 ", 0)}
+TIMED_OUT = {"cluster": ("", 124), "health": ("", 28), "page": ("000 ", 0)}
 FAILED = {"heal": ("Another transaction is in progress", 1)}
 
 
 @pytest.mark.parametrize("pace", [0.1, 2.5])
 def test_status_retries_only_the_checks_that_timed_out(pace):
-    more = Status().plan_retry(paced(pace, **CUT_OFF), {})
-    assert set(more["only"]) == set(CUT_OFF)
-    command = Status().command(**ARGUMENTS, **more)
+    retry = Status().plan_retry(build_paced_output(pace, **TIMED_OUT), {})
+    assert set(retry["only"]) == set(TIMED_OUT)
+    command = Status().command(**ARGUMENTS, **retry)
     assert "crm_mon" in command
     assert "grastate" not in command
-    assert more["seconds"] == FIRST_RETRY_SECONDS
+    assert retry["seconds"] == FIRST_RETRY_SECONDS
 
 
 def test_status_retries_failed_checks_only_on_a_slow_node():
-    assert Status().plan_retry(paced(2.5, **FAILED), {}) == {"only": ("heal",), "seconds": FIRST_RETRY_SECONDS}
-    assert Status().plan_retry(paced(0.1, **FAILED), {}) is None
+    assert Status().plan_retry(build_paced_output(2.5, **FAILED), {}) == {
+        "only": ("heal",),
+        "seconds": FIRST_RETRY_SECONDS,
+    }
+    assert Status().plan_retry(build_paced_output(0.1, **FAILED), {}) is None
 
 
 def test_status_rechecks_a_gluster_brick_that_is_reported_down():
     """glusterd reports a brick as down while it reconnects to it."""
-    assert Status().plan_retry(paced(0.1, bricks=(BRICK.format(0), 0)), {}) == {
+    assert Status().plan_retry(build_paced_output(0.1, bricks=(BRICK.format(0), 0)), {}) == {
         "only": ("bricks",),
         "seconds": FIRST_RETRY_SECONDS,
     }
 
 
 def test_status_does_not_retry_a_slow_node_that_answered_every_check():
-    assert Status().plan_retry(paced(2.5), {}) is None
+    assert Status().plan_retry(build_paced_output(2.5), {}) is None
 
 
 def test_status_retries_a_slow_node_with_doubled_timeouts_while_more_checks_succeed():
-    first = Status().plan_retry(paced(2.5, **CUT_OFF), {})
-    then = Status().plan_retry(paced(2.5, health=("", 28)), first)
-    assert then == {"only": ("health",), "seconds": 2 * FIRST_RETRY_SECONDS}
-    assert Status().plan_retry(paced(2.5, health=("", 28)), then) is None
+    first = Status().plan_retry(build_paced_output(2.5, **TIMED_OUT), {})
+    second = Status().plan_retry(build_paced_output(2.5, health=("", 28)), first)
+    assert second == {"only": ("health",), "seconds": 2 * FIRST_RETRY_SECONDS}
+    assert Status().plan_retry(build_paced_output(2.5, health=("", 28)), second) is None
 
 
 def test_status_retries_a_very_slow_node_up_to_the_longest_timeout_even_without_progress():
-    output, tries = paced(10.8, **CUT_OFF), [{}]
-    while more := Status().plan_retry(output, tries[-1]):
-        tries.append(more)
-    assert [more["seconds"] for more in tries[1:]] == [15, 30, 60]
+    output, tries = build_paced_output(10.8, **TIMED_OUT), [{}]
+    while retry := Status().plan_retry(output, tries[-1]):
+        tries.append(retry)
+    assert [retry["seconds"] for retry in tries[1:]] == [15, 30, 60]
 
 
 def test_status_retries_a_node_of_normal_speed_only_once():
     """The database hangs and the virtual IP has moved: the page now answers, but the other checks never will."""
-    first = Status().plan_retry(paced(0.1, **CUT_OFF), {})
-    assert Status().plan_retry(paced(0.1, health=("", 28)), first) is None
+    first = Status().plan_retry(build_paced_output(0.1, **TIMED_OUT), {})
+    assert Status().plan_retry(build_paced_output(0.1, health=("", 28)), first) is None
 
 
-def time_out_inside(fact, question):
+def time_out_inside(fact, check):
     """Return a fact's output in which the `timeout` around one check has expired."""
-    return text("trixie", fact).replace(f"{probe.END_MARKER} {question} 0", f"{probe.END_MARKER} {question} 124"), 0
+    return text("trixie", fact).replace(f"{probe.END_MARKER} {check} 0", f"{probe.END_MARKER} {check} 124"), 0
 
 
 @pytest.mark.parametrize(
-    ("question", "answer"),
+    ("check", "answer"),
     [
         ("astray", ("", 124)),
         ("drupal", ("", 124)),
@@ -90,20 +95,20 @@ def time_out_inside(fact, question):
         ("releases", time_out_inside("releases", "placed")),
     ],
 )
-def test_status_retries_timed_out_reads_of_the_shared_volume_only_if_another_node_is_slow(question, answer):
-    waiting = paced(0.1, **{question: answer})
-    assert Status().plan_final_retries({A: paced(2.5), B: waiting}) == {
-        B: {"only": (question,), "seconds": LAST_RETRY_SECONDS}
+def test_status_retries_timed_out_reads_of_the_shared_volume_only_if_another_node_is_slow(check, answer):
+    waiting = build_paced_output(0.1, **{check: answer})
+    assert Status().plan_final_retries({A: build_paced_output(2.5), B: waiting}) == {
+        B: {"only": (check,), "seconds": LAST_RETRY_SECONDS}
     }
-    assert Status().plan_final_retries({A: paced(0.1), B: waiting}) == {}
-    assert Status().plan_final_retries({A: paced(2.5), B: paced(0.1)}) == {}
+    assert Status().plan_final_retries({A: build_paced_output(0.1), B: waiting}) == {}
+    assert Status().plan_final_retries({A: build_paced_output(2.5), B: build_paced_output(0.1)}) == {}
 
 
 def test_status_merges_the_results_of_a_retry_with_those_of_the_first_attempt():
-    later = paced(0.1, health=("ready", 0))
-    seen = Status().process(paced(2.5, **CUT_OFF) + later)
-    assert (seen.apache.health, seen.vip.page.status) == ("ready", 200)
-    assert seen.cluster is not None
+    later = build_paced_output(0.1, health=("ready", 0))
+    status = Status().process(build_paced_output(2.5, **TIMED_OUT) + later)
+    assert (status.apache.health, status.vip.page.status) == ("ready", 200)
+    assert status.cluster is not None
 
 
 def test_status_mentions_a_slow_node_but_stays_healthy():
@@ -123,13 +128,13 @@ def test_status_keeps_waiting_for_a_slow_node_while_it_answers_a_trivial_command
     assert survey._run_with_adaptive_timeout(node, survey.StringCommand("all"), 1) == lines
 
 
-@pytest.mark.parametrize("words", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
-def test_brick_status_check_retries_if_glusterd_reports_a_lock_conflict_with_exit_code_0(tmp_path, words):
-    refusal = f"<cliOutput><opRet>-1</opRet><opErrstr>{words}</opErrstr></cliOutput>"
+@pytest.mark.parametrize("message", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
+def test_brick_status_check_retries_if_glusterd_reports_a_lock_conflict_with_exit_code_0(tmp_path, message):
+    refusal = f"<cliOutput><opRet>-1</opRet><opErrstr>{message}</opErrstr></cliOutput>"
     once = f"[ -e {tmp_path}/asked ] || {{ : > {tmp_path}/asked; echo '{refusal}'; exit 0; }}"
     fake_program(tmp_path, "gluster", f"{once}; echo '{BRICK.format(1)}'")
     fake_program(tmp_path, "sleep", ":")
     command = Status().command(**ARGUMENTS, only=("bricks",), seconds=FIRST_RETRY_SECONDS)
     environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
-    said = subprocess.run(["sh", "-c", command], env=environment, capture_output=True, text=True, check=True).stdout
-    assert parse_brick_status(probe.split_output(said.splitlines())["bricks"].text) == {"nodoha2:/gluster": True}
+    output = subprocess.run(["sh", "-c", command], env=environment, capture_output=True, text=True, check=True).stdout
+    assert parse_brick_status(probe.split_output(output.splitlines())["bricks"].text) == {"nodoha2:/gluster": True}

@@ -12,62 +12,62 @@ from ..stubs import NAMES
 from .healthy_stack import (
     BRICKS,
     EXPECTED,
-    HARDWARE,
+    GLUSTER,
+    MAC_ADDRESSES,
     NOT_REACHED,
     PEER,
     SITE,
-    STORE,
     VIP,
     A,
     B,
     C,
-    changed,
+    build_healthy_nodes,
+    build_machine,
+    build_peer_with_resource,
     found,
-    machine,
     peer,
-    resources,
-    whole,
+    replace_fields,
     with_,
 )
 
-STRANGER = "02:ff:ff:ff:ff:ff"
+FOREIGN_MAC = "02:ff:ff:ff:ff:ff"
 
 
-def store(**changes):
-    return replace(STORE, **changes)
+def build_gluster_state(**changes):
+    return replace(GLUSTER, **changes)
 
 
-def pool(**changes):
-    return store(pool=(replace(STORE.pool[0], **changes), *STORE.pool[1:]))
+def build_gluster_with_peer(**changes):
+    return build_gluster_state(pool=(replace(GLUSTER.pool[0], **changes), *GLUSTER.pool[1:]))
 
 
 @pytest.mark.parametrize(
-    ("seen", "words"),
+    ("state", "message"),
     [
-        (store(pool=None), "unknown, glusterd did not answer in time"),
-        (store(volumes=None), "unknown, glusterd did not answer in time"),
-        (pool(connected=False), f"{STORE.pool[0].hostnames[0]} is not connected"),
-        (pool(state="5"), f"{STORE.pool[0].hostnames[0]} is not connected"),
-        (store(volumes=()), "volume fs_ha is not there"),
-        (store(volumes=(replace(STORE.volumes[0], status="Stopped"),)), "volume fs_ha is Stopped"),
-        (store(mounted=None, reachable=True), "the volume is not mounted at the docroot"),
-        (store(reachable=False), "the docroot is mounted and does not answer"),
+        (build_gluster_state(pool=None), "unknown, glusterd did not answer in time"),
+        (build_gluster_state(volumes=None), "unknown, glusterd did not answer in time"),
+        (build_gluster_with_peer(connected=False), f"{GLUSTER.pool[0].hostnames[0]} is not connected"),
+        (build_gluster_with_peer(state="5"), f"{GLUSTER.pool[0].hostnames[0]} is not connected"),
+        (build_gluster_state(volumes=()), "volume fs_ha is not there"),
+        (build_gluster_state(volumes=(replace(GLUSTER.volumes[0], status="Stopped"),)), "volume fs_ha is Stopped"),
+        (build_gluster_state(mounted=None, reachable=True), "the volume is not mounted at the docroot"),
+        (build_gluster_state(reachable=False), "the docroot is mounted and does not answer"),
     ],
 )
-def test_status_reports_each_problem_with_a_nodes_gluster_peers_volume_or_mount(seen, words):
-    assert found(with_(C, gluster=seen)) == {"gluster": [f"{C}: {words}"]}
+def test_status_reports_each_problem_with_a_nodes_gluster_peers_volume_or_mount(state, message):
+    assert found(with_(C, gluster=state)) == {"gluster": [f"{C}: {message}"]}
 
 
 def test_status_does_not_call_a_non_gluster_mount_at_the_docroot_unresponsive():
-    (line,) = found(with_(C, gluster=store(mounted="ext4")))["gluster"]
+    (line,) = found(with_(C, gluster=build_gluster_state(mounted="ext4")))["gluster"]
     assert "does not answer" not in line
 
 
-@pytest.mark.parametrize("who", [(A,), NAMES], ids=["one node reports it", "all nodes report it"])
-def test_status_reports_a_down_gluster_brick_once_with_the_command_to_start_it(who):
-    nodes = with_(*who, bricks=BRICKS | {f"{B}:/gluster": False})
-    words = f"{B}:/gluster: the brick is down: gluster volume start fs_ha force"
-    assert found(nodes) == {"gluster": [words]}
+@pytest.mark.parametrize("reporters", [(A,), NAMES], ids=["one node reports it", "all nodes report it"])
+def test_status_reports_a_down_gluster_brick_once_with_the_command_to_start_it(reporters):
+    nodes = with_(*reporters, bricks=BRICKS | {f"{B}:/gluster": False})
+    message = f"{B}:/gluster: the brick is down: gluster volume start fs_ha force"
+    assert found(nodes) == {"gluster": [message]}
     assert build_report(nodes, EXPECTED).layers["gluster"].state == "2 of 3 bricks serve"
 
 
@@ -77,12 +77,16 @@ def test_status_reports_a_gluster_brick_that_no_node_lists():
 
 
 def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node():
-    nodes = with_(A, heal=3) | {B: changed(whole()[B], heal=12)} | {C: changed(whole()[C], heal=None)}
+    nodes = (
+        with_(A, heal=3)
+        | {B: replace_fields(build_healthy_nodes()[B], heal=12)}
+        | {C: replace_fields(build_healthy_nodes()[C], heal=None)}
+    )
     assert found(nodes) == {"gluster": ["12 files need healing: gluster volume heal fs_ha info"]}
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "message"),
     [
         ({"code": None}, "unknown, the volume or the database did not answer in time"),
         ({"tables": None}, "unknown, the volume or the database did not answer in time"),
@@ -96,8 +100,8 @@ def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node
         ({"installing": True}, "the site is not installed: run tasks/drupal.py"),
     ],
 )
-def test_status_reports_a_site_that_is_incomplete_not_installed_or_unreadable(changes, words):
-    assert found(with_(B, drupal=replace(SITE, **changes))) == {"drupal": [f"{B}: {words}"]}
+def test_status_reports_a_site_that_is_incomplete_not_installed_or_unreadable(changes, message):
+    assert found(with_(B, drupal=replace(SITE, **changes))) == {"drupal": [f"{B}: {message}"]}
 
 
 def test_status_names_both_nodes_if_two_have_the_virtual_ip():
@@ -126,14 +130,17 @@ def test_virtual_ip_location_is_unknown_if_no_node_answered_the_check():
     assert any("unknown" in line for line in lines)
 
 
-@pytest.mark.parametrize("where", [(B,), (B, C)])
-def test_status_reports_a_foreign_machine_that_answers_for_the_virtual_ip_only_once(where):
-    nodes = whole() | {name: replace(whole()[name], machine=machine(name, vip_holder=STRANGER)) for name in where}
-    assert found(nodes) == {"vip": [f"{STRANGER}, not in the inventory, answers for {VIP}"]}
+@pytest.mark.parametrize("reporters", [(B,), (B, C)])
+def test_status_reports_a_foreign_machine_that_answers_for_the_virtual_ip_only_once(reporters):
+    nodes = build_healthy_nodes() | {
+        name: replace(build_healthy_nodes()[name], machine=build_machine(name, vip_holder=FOREIGN_MAC))
+        for name in reporters
+    }
+    assert found(nodes) == {"vip": [f"{FOREIGN_MAC}, not in the inventory, answers for {VIP}"]}
 
 
 def test_status_does_not_report_an_unreachable_nodes_mac_address_as_a_foreign_machine():
-    nodes = with_(B, held=True, machine=machine(B, vip_holder=HARDWARE[A])) | {A: None}
+    nodes = with_(B, held=True, machine=build_machine(B, vip_holder=MAC_ADDRESSES[A])) | {A: None}
     assert found(nodes)["vip"] == [f"{A}: {NOT_REACHED}"]
 
 
@@ -142,7 +149,7 @@ def test_status_reports_no_virtual_ip_conflict_if_the_active_nodes_mac_address_i
 
 
 @pytest.mark.parametrize(
-    ("page", "words"),
+    ("page", "message"),
     [
         (PageResponse(0), f"http://{VIP}/ does not answer"),
         (None, f"unknown, whether http://{VIP}/ answers"),
@@ -160,8 +167,8 @@ def test_status_reports_no_virtual_ip_conflict_if_the_active_nodes_mac_address_i
         ),
     ],
 )
-def test_status_reports_a_failing_front_page_with_the_node_that_requested_it(page, words):
-    assert found(with_(B, page=page)) == {"vip": [f"{B}: {words}"]}
+def test_status_reports_a_failing_front_page_with_the_node_that_requested_it(page, message):
+    assert found(with_(B, page=page)) == {"vip": [f"{B}: {message}"]}
 
 
 @pytest.mark.parametrize("page", [200, 302, 403, 404])
@@ -170,15 +177,17 @@ def test_status_counts_http_200_302_403_and_404_as_a_served_site(page):
 
 
 def test_status_reports_a_stopped_virtual_ip_resource():
-    assert found(with_(cluster=resources(nodes=()))) == {"vip": ["HA_VIP runs nowhere: crm_mon -1rf"]}
+    assert found(with_(cluster=build_peer_with_resource(nodes=()))) == {"vip": ["HA_VIP runs nowhere: crm_mon -1rf"]}
 
 
 def test_status_names_both_nodes_if_pacemaker_runs_the_virtual_ip_twice():
-    assert found(with_(cluster=resources(nodes=(A, B)))) == {"vip": [f"HA_VIP runs on {A} and {B}: crm_mon -1rf"]}
+    assert found(with_(cluster=build_peer_with_resource(nodes=(A, B)))) == {
+        "vip": [f"HA_VIP runs on {A} and {B}: crm_mon -1rf"]
+    }
 
 
 def test_status_reports_a_web_server_stopped_on_one_node_even_if_the_site_is_served():
-    kept = tuple(one for one in PEER.status.resources if one.id != "WebServer" or one.nodes != (C,))
+    kept = tuple(resource for resource in PEER.status.resources if resource.id != "WebServer" or resource.nodes != (C,))
     assert len(kept) == len(PEER.status.resources) - 1
     assert found(with_(cluster=peer(resources=kept))) == {"vip": [f"WebServer does not run on {C}: crm_mon -1rf"]}
 
@@ -186,14 +195,14 @@ def test_status_reports_a_web_server_stopped_on_one_node_even_if_the_site_is_ser
 @pytest.mark.parametrize(
     ("kept", "missing"),
     [
-        ([one for one in PEER.status.resources if one.id == "HA_VIP"], ["WebServer"]),
-        ([one for one in PEER.status.resources if one.id == "WebServer"], ["HA_VIP"]),
+        ([resource for resource in PEER.status.resources if resource.id == "HA_VIP"], ["WebServer"]),
+        ([resource for resource in PEER.status.resources if resource.id == "WebServer"], ["HA_VIP"]),
         ([], ["HA_VIP", "WebServer"]),
     ],
 )
 def test_status_suggests_the_vip_task_if_a_pacemaker_resource_is_not_configured(kept, missing):
     assert found(with_(cluster=peer(resources=tuple(kept)))) == {
-        "vip": [f"{one} is configured nowhere: run tasks/vip.py" for one in missing]
+        "vip": [f"{resource} is configured nowhere: run tasks/vip.py" for resource in missing]
     }
 
 
@@ -203,6 +212,6 @@ def test_status_does_not_report_missing_resources_if_pacemakers_state_is_unknown
 
 
 def test_status_suggests_replacing_a_node_whose_gluster_brick_was_wiped():
-    (words,) = found(with_(B, gluster=replace(STORE, brick="empty")))["gluster"]
-    assert words.startswith(f"{B}: /gluster is not the brick it was")
-    assert f"tasks/replace.py --data node={B}" in words
+    (message,) = found(with_(B, gluster=replace(GLUSTER, brick="empty")))["gluster"]
+    assert message.startswith(f"{B}: /gluster is not the brick it was")
+    assert f"tasks/replace.py --data node={B}" in message

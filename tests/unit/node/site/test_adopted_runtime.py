@@ -2,11 +2,11 @@
 
 from webha_node.site import layout
 
-from .volume import OLD, volume
+from .volume import OLD, create_volume
 
 
 def test_moving_drupal_code_into_a_release_folder_keeps_autoload_runtime_php(tmp_path):
-    root = volume(tmp_path)
+    root = create_volume(tmp_path)
     (root / "autoload_runtime.php").write_text("of 11.4")
     layout.move_flat_code_to_release(
         root, OLD, next_release_names={"index.php", "core"}

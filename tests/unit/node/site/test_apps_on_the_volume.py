@@ -7,7 +7,7 @@ import pytest
 from webha_node.site import apps, first_release, layout, release_store
 from webha_node.site.transfer import exporter, importer
 
-from .volume import archive
+from .volume import write_archive
 
 CODE = (
     "index.php",
@@ -28,22 +28,25 @@ def root(tmp_path, monkeypatch):
     return tmp_path / "www"
 
 
-def begun(root, release, names, more=()):
-    path = archive(root.parent / f"{release}.tar.gz", release, (*names, *more))
+def install_first_release(root, release, names, extra_names=()):
+    path = write_archive(root.parent / f"{release}.tar.gz", release, (*names, *extra_names))
     release_store.add_release(root, path, release, {"checksum": release, "version": release})
     first_release.activate_first_release(root, release)
 
 
 @pytest.mark.parametrize("local", ["", layout.LOCAL_SUFFIX])
 def test_wordpress_settings_and_uploads_are_shared_by_all_releases(root, local):
-    begun(root, OLD + local, CODE, ("wp-config.php", "wp-content/uploads/2026/a.png"))
+    install_first_release(root, OLD + local, CODE, ("wp-config.php", "wp-content/uploads/2026/a.png"))
     shared = root / ".webha-site"
-    assert sorted(one.name for one in shared.iterdir()) == ["uploads"]
+    assert sorted(path.name for path in shared.iterdir()) == ["uploads"]
     assert (root / "wp-content/uploads/2026/a.png").read_text().endswith("a.png")
     (shared / "wp-config.php").write_text("ours")
     assert (root / "wp-config.php").read_text() == "ours"
     release_store.add_release(
-        root, archive(root.parent / "b.tar.gz", NEW, (*CODE, "new.php")), NEW + local, {"checksum": NEW, "version": NEW}
+        root,
+        write_archive(root.parent / "b.tar.gz", NEW, (*CODE, "new.php")),
+        NEW + local,
+        {"checksum": NEW, "version": NEW},
     )
     layout.switch_release(root, NEW + local)
     assert (root / "index.php").read_text() == f"{NEW} index.php"
@@ -53,7 +56,7 @@ def test_wordpress_settings_and_uploads_are_shared_by_all_releases(root, local):
     assert [path.name for path in importer.list_uploads(root)] == ["2026"]
 
 
-MINE = (
+OWNER_FILES = (
     "wp-content/plugins/mine/mine.php",
     "wp-content/plugins/single.php",
     "wp-content/mu-plugins/must.php",
@@ -62,31 +65,31 @@ MINE = (
 
 
 def test_wordpress_core_update_carries_over_the_owners_plugins_and_languages(root):
-    begun(root, OLD, CODE, (*MINE, "wp-content/plugins/akismet/old.php"))
-    what = {"checksum": NEW, "version": NEW, "archive": "debian:6.8.4"}
-    release_store.add_release(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
-    home = layout.get_release_dir(root, NEW)
-    assert all((home / name).read_text().startswith(OLD) for name in MINE)
-    assert (home / "wp-content/themes/a/style.css").read_text().startswith(NEW)
-    assert not (home / "wp-content/plugins/akismet").exists()
+    install_first_release(root, OLD, CODE, (*OWNER_FILES, "wp-content/plugins/akismet/old.php"))
+    metadata = {"checksum": NEW, "version": NEW, "archive": "debian:6.8.4"}
+    release_store.add_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), NEW, metadata)
+    release_dir = layout.get_release_dir(root, NEW)
+    assert all((release_dir / name).read_text().startswith(OLD) for name in OWNER_FILES)
+    assert (release_dir / "wp-content/themes/a/style.css").read_text().startswith(NEW)
+    assert not (release_dir / "wp-content/plugins/akismet").exists()
 
 
 def test_plugins_removed_from_the_owners_wordpress_project_are_not_carried_over(root):
-    begun(root, OLD, CODE, MINE)
-    what = {"checksum": NEW, "version": NEW, "archive": "project-1.tar"}
-    release_store.add_release(root, archive(root.parent / "b.tar.gz", NEW, CODE), NEW, what)
-    assert not any((layout.get_release_dir(root, NEW) / name).exists() for name in MINE)
+    install_first_release(root, OLD, CODE, OWNER_FILES)
+    metadata = {"checksum": NEW, "version": NEW, "archive": "project-1.tar"}
+    release_store.add_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), NEW, metadata)
+    assert not any((layout.get_release_dir(root, NEW) / name).exists() for name in OWNER_FILES)
 
 
 def test_first_release_installs_wp_config_local_php_but_not_the_archives_wp_config_php(root):
-    begun(root, OLD, CODE, ("wp-config.php", "wp-config.local.php"))
+    install_first_release(root, OLD, CODE, ("wp-config.php", "wp-config.local.php"))
     assert (root / ".webha-site/wp-config.local.php").read_text().startswith(OLD)
     assert not (root / ".webha-site/wp-config.php").exists()
     assert (root / ".webha-site/wp-config.local.php").stat().st_mode & 0o777 == 0o640
 
 
 def test_php_sites_own_webha_php_is_not_taken_for_managed_settings_and_is_exported(root):
-    begun(root, OLD, ("index.php", "webha.php", "sites/a.php"))
+    install_first_release(root, OLD, ("index.php", "webha.php", "sites/a.php"))
     assert not (root / ".webha-site/webha.php").exists()
     assert exporter._list_exportable_names(layout.get_release_dir(root, OLD), apps.PHP) == [
         "files",
@@ -97,7 +100,7 @@ def test_php_sites_own_webha_php_is_not_taken_for_managed_settings_and_is_export
 
 
 def test_php_site_with_a_public_folder_serves_only_that_folder(root):
-    begun(root, OLD, ("public/index.php", "src/Kernel.php", "public/files/a.png"))
+    install_first_release(root, OLD, ("public/index.php", "src/Kernel.php", "public/files/a.png"))
     assert (root / "index.php").read_text() == f"{OLD} public/index.php"
     assert not (root / "src").exists()
     assert (root / "files/a.png").resolve() == root / ".webha-site/files/a.png"

@@ -10,8 +10,8 @@ import pytest
 
 from webha_node.site import change, code_repair, layout, local_releases, web_server, webroot
 
-from .test_local_releases import LOCAL, place
-from .volume import OLD, Site, volume
+from .test_local_releases import LOCAL, add_release
+from .volume import OLD, FakeSite, create_volume
 
 
 @pytest.fixture
@@ -19,9 +19,9 @@ def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(code_repair, "SET_ASIDE_DIR", tmp_path / "changed-code")
     monkeypatch.setattr(web_server, "reload_with_current_release", webroot.update_document_root)
     (tmp_path / "www").mkdir()
-    root = volume(tmp_path / "www")
-    place(root)
-    change.change_release(Site(root, updates=0), LOCAL, OLD, lambda _: None)
+    root = create_volume(tmp_path / "www")
+    add_release(root)
+    change.change_release(FakeSite(root, updates=0), LOCAL, OLD, lambda _: None)
     webroot.update_document_root(root)
     time.sleep(0.02)  # file times advance in ticks
     return root

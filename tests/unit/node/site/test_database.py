@@ -9,7 +9,7 @@ from webha_node.sql import database
 
 from ...stubs import fake_program
 
-MUCH = "head -c 300000 /dev/zero"  # more than a pipe holds
+LARGE_OUTPUT_COMMAND = "head -c 300000 /dev/zero"  # more than a pipe holds
 
 
 @pytest.fixture
@@ -21,7 +21,7 @@ def programs(tmp_path, monkeypatch):
 
 
 def test_database_dump_to_a_full_disk_fails_and_leaves_no_partial_file(programs, tmp_path):
-    fake_program(programs, "mariadb-dump", MUCH)
+    fake_program(programs, "mariadb-dump", LARGE_OUTPUT_COMMAND)
     fake_program(programs, "gzip", "echo 'No space left on device' >&2; exit 1")
     with pytest.raises(database.DatabaseError, match="No space left"):
         database.dump_database("drupal", tmp_path / "d.sql.gz")
@@ -30,22 +30,22 @@ def test_database_dump_to_a_full_disk_fails_and_leaves_no_partial_file(programs,
 
 
 def test_database_dump_fails_if_mariadb_dump_exits_with_an_error_after_partial_output(programs, tmp_path):
-    fake_program(programs, "mariadb-dump", f"{MUCH}; echo 'lost connection' >&2; exit 3")
+    fake_program(programs, "mariadb-dump", f"{LARGE_OUTPUT_COMMAND}; echo 'lost connection' >&2; exit 3")
     with pytest.raises(database.DatabaseError, match="lost connection"):
         database.dump_database("drupal", tmp_path / "d.sql.gz")
 
 
 def test_site_database_account_is_unlocked_after_a_failed_restore(monkeypatch, tmp_path):
-    said = []
+    statements = []
     path = tmp_path / "d.sql.gz"
     with gzip.open(path, "wb") as file:
         file.write(b"CREATE TABLE x (a int);")
-    monkeypatch.setattr(database, "run_sql", lambda words: said.append(words) or "")
+    monkeypatch.setattr(database, "run_sql", lambda statement: statements.append(statement) or "")
     monkeypatch.setattr(database, "load_dump", lambda *_: "refused")
     with pytest.raises(database.DatabaseError, match="could not be restored"):
         database.restore_database("drupal", path, "web")
-    assert "ACCOUNT LOCK; KILL HARD USER 'web'@localhost" in said[0]
-    assert said[-1] == "ALTER USER 'web'@localhost ACCOUNT UNLOCK"
+    assert "ACCOUNT LOCK; KILL HARD USER 'web'@localhost" in statements[0]
+    assert statements[-1] == "ALTER USER 'web'@localhost ACCOUNT UNLOCK"
 
 
 def test_database_restore_fails_with_the_error_of_a_rejected_statement(programs, tmp_path):

@@ -10,32 +10,32 @@ from webha_node.sql.collations import make_collation_mapper
 from webha_node.sql.database import DatabaseError
 from webha_node.sql.dump import DumpError, rewrite_dump
 
-BEFORE_10_10 = {
+COLLATIONS_BEFORE_10_10 = {
     "utf8mb4_general_ci",
     "utf8mb4_unicode_520_ci",
     "utf8mb4_bin",
     "utf8mb3_general_ci",
     "latin1_swedish_ci",
 }
-NEWER = BEFORE_10_10 | {
+NEWER_COLLATIONS = COLLATIONS_BEFORE_10_10 | {
     *("utf8mb4_uca1400_nopad_ai_ci", "utf8mb4_uca1400_nopad_as_cs", "utf8mb4_uca1400_ai_ci", "utf8mb4_nopad_bin"),
     "utf8mb4_uca1400_swedish_nopad_ai_ci",
 }
 MYSQL8 = Path(__file__).parents[2] / "site" / "mysql8.sql"
 
 
-def taken(*lines: bytes) -> list[bytes]:
-    return list(rewrite_dump(lines, make_collation_mapper(BEFORE_10_10.__contains__)))
+def rewrite_lines(*lines: bytes) -> list[bytes]:
+    return list(rewrite_dump(lines, make_collation_mapper(COLLATIONS_BEFORE_10_10.__contains__)))
 
 
 def test_mysql_8_dump_is_rewritten_for_mariadb():
-    text = b"".join(rewrite_dump(MYSQL8.open("rb"), make_collation_mapper(BEFORE_10_10.__contains__)))
+    text = b"".join(rewrite_dump(MYSQL8.open("rb"), make_collation_mapper(COLLATIONS_BEFORE_10_10.__contains__)))
     assert b"`name` varchar(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_unicode_520_ci NOT NULL" in text
     assert b"`value` varchar(255) COLLATE utf8mb4_bin" in text
     assert b") ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_unicode_520_ci;" in text
     assert b"'COLLATE utf8mb4_0900_ai_ci ENGINE=MyISAM'" in text
     assert b"DEFINER=" not in text
-    assert [one for one in (b"LOCK TABLES", b"GTID_PURGED", b"SQL_LOG_BIN") if one in text] == []
+    assert [keyword for keyword in (b"LOCK TABLES", b"GTID_PURGED", b"SQL_LOG_BIN") if keyword in text] == []
 
 
 @pytest.mark.parametrize(
@@ -52,25 +52,25 @@ def test_mysql_8_dump_is_rewritten_for_mariadb():
     ],
 )
 def test_unsupported_collation_in_a_dump_is_mapped_to_the_nearest_supported_one_or_refused(name, older, newer):
-    for known, expected in ((BEFORE_10_10, older), (NEWER, newer)):
-        named = make_collation_mapper(known.__contains__)
+    for known, expected in ((COLLATIONS_BEFORE_10_10, older), (NEWER_COLLATIONS, newer)):
+        map_collation = make_collation_mapper(known.__contains__)
         if expected is None:
             with pytest.raises(DumpError, match=f"no collation {name}, and none that sorts like it"):
-                named(name.encode())
+                map_collation(name.encode())
         else:
-            assert named(name.encode()) == expected.encode()
+            assert map_collation(name.encode()) == expected.encode()
 
 
 def test_database_error_during_a_collation_lookup_is_not_treated_as_an_unsupported_collation():
-    def silent(_name: str) -> bool:
+    def fail_lookup(_name: str) -> bool:
         raise DatabaseError("ERROR 2002")
 
     with pytest.raises(DatabaseError):
-        make_collation_mapper(silent)(b"utf8mb4_bin")
+        make_collation_mapper(fail_lookup)(b"utf8mb4_bin")
 
 
 @pytest.mark.parametrize(
-    ("line", "becomes"),
+    ("line", "expected"),
     [
         (b"  `a` text COLLATE utf8mb4_0900_ai_ci,\n", b"  `a` text COLLATE utf8mb4_unicode_520_ci,\n"),
         (b"  `a` text COLLATE 'latin1_swedish_ci',\n", b"  `a` text COLLATE 'latin1_swedish_ci',\n"),
@@ -136,12 +136,12 @@ def test_database_error_during_a_collation_lookup_is_not_treated_as_an_unsupport
         ),
     ],
 )
-def test_dump_import_keeps_rewrites_or_drops_each_kind_of_sql_statement(line, becomes):
-    assert taken(line) == ([] if becomes is None else [becomes])
+def test_dump_import_keeps_rewrites_or_drops_each_kind_of_sql_statement(line, expected):
+    assert rewrite_lines(line) == ([] if expected is None else [expected])
 
 
 @pytest.mark.parametrize(
-    ("lines", "words"),
+    ("lines", "message"),
     [
         ((b"USE `a`;\n", b"USE `b`;\n"), r"it has several databases \(a, b\): dump only the site's \(mysqldump a\)"),
         ((b"CREATE TABLE `a`.`t` (i INT);\n", b"CREATE TABLE b.t (i INT);\n"), "it has several databases"),
@@ -151,21 +151,21 @@ def test_dump_import_keeps_rewrites_or_drops_each_kind_of_sql_statement(line, be
         ((b"source /etc/passwd\n",), "a command of the mariadb client"),
     ],
 )
-def test_dump_with_several_databases_an_unknown_collation_or_client_commands_is_refused(lines, words):
-    with pytest.raises(DumpError, match=words):
-        taken(*lines)
+def test_dump_with_several_databases_an_unknown_collation_or_client_commands_is_refused(lines, message):
+    with pytest.raises(DumpError, match=message):
+        rewrite_lines(*lines)
 
 
 def test_dump_may_name_its_single_database_with_any_quoting_or_letter_case():
     lines = (b"CREATE DATABASE IF NOT EXISTS shop DEFAULT CHARACTER SET = utf8mb4;\n", b"Use Shop;\n", b'USE "shop";\n')
-    assert taken(*lines, b"USE `shop`;\n") == []
+    assert rewrite_lines(*lines, b"USE `shop`;\n") == []
 
 
 def test_dump_import_skips_the_mysql_system_database():
     """mysqldump --all-databases writes the system database next to the site's."""
     site = [b"CREATE TABLE `node` (i INT);\n", b"INSERT INTO `node` VALUES (1);\n"]
     accounts = (b"USE `mysql`;\n", b"CREATE TABLE `db` (\n", b"i INT);\n", b"INSERT INTO `db` VALUES\n", b"(1);\n")
-    assert taken(*accounts, b"USE `shop`;\n", *site, *accounts) == site
+    assert rewrite_lines(*accounts, b"USE `shop`;\n", *site, *accounts) == site
 
 
 @pytest.mark.parametrize(
@@ -183,7 +183,9 @@ def test_dump_import_strips_the_source_database_name_from_qualified_names(names)
         b"END;;\n"
     )
     rows = b"INSERT IGNORE INTO `shop`.`log` VALUES ('shop.log'),\n"
-    assert taken(names, b"DELIMITER ;;\n", trigger, b"DELIMITER ;\n", rows, b"('insert into shop.log');\n")[-4:] == [
+    assert rewrite_lines(names, b"DELIMITER ;;\n", trigger, b"DELIMITER ;\n", rows, b"('insert into shop.log');\n")[
+        -4:
+    ] == [
         b"BEGIN INSERT INTO log VALUES (`f`(log.i), 'shop.log', \"it's shop.log\", workshop.a); END;;\n",
         b"DELIMITER ;\n",
         b"INSERT IGNORE INTO `log` VALUES ('shop.log'),\n",
@@ -201,7 +203,7 @@ def test_dump_import_strips_the_source_database_name_from_qualified_names(names)
     ids=["a table", "an alias", "an alias of another line"],
 )
 def test_dump_import_keeps_a_table_or_alias_prefix_that_equals_the_database_name(lines):
-    assert taken(b"USE `shop`;\n", *lines) == lines
+    assert rewrite_lines(b"USE `shop`;\n", *lines) == lines
 
 
 def test_dump_import_does_not_take_the_database_name_in_a_comment_or_string_for_an_alias():
@@ -211,7 +213,7 @@ def test_dump_import_does_not_take_the_database_name_in_a_comment_or_string_for_
         b"/* shop */ INSERT INTO shop.log VALUES ('the shop'); # shop\n",
         b"END;;\n",
     )
-    assert taken(b"USE `shop`;\n", *body) == [one.replace(b"shop.log", b"log") for one in body]
+    assert rewrite_lines(b"USE `shop`;\n", *body) == [line.replace(b"shop.log", b"log") for line in body]
 
 
 @pytest.mark.parametrize(
@@ -222,23 +224,23 @@ def test_dump_import_does_not_take_the_database_name_in_a_comment_or_string_for_
     ],
 )
 def test_dump_import_does_not_take_a_column_named_like_the_database_for_an_alias(lines):
-    assert taken(b"USE `shop`;\n", *lines) == [one.replace(b"`shop`.", b"") for one in lines]
+    assert rewrite_lines(b"USE `shop`;\n", *lines) == [line.replace(b"`shop`.", b"") for line in lines]
 
 
 @pytest.mark.parametrize("name", [b"new", b"old"])
 def test_dump_import_keeps_new_and_old_in_triggers_if_the_database_has_the_same_name(name):
     trigger = b"CREATE TRIGGER t BEFORE UPDATE ON a FOR EACH ROW SET NEW.i = OLD.i;\n"
-    assert taken(b"-- Host: localhost    Database: " + name + b"\n", trigger)[1:] == [trigger]
+    assert rewrite_lines(b"-- Host: localhost    Database: " + name + b"\n", trigger)[1:] == [trigger]
 
 
 def test_dump_import_does_not_take_a_dot_in_a_quoted_table_name_for_a_database_prefix():
     lines = [b"CREATE TABLE `2024.orders` (i INT);\n", b'CREATE TABLE "2025.orders" (i INT);\n']
-    assert taken(b"USE `shop`;\n", *lines) == lines
+    assert rewrite_lines(b"USE `shop`;\n", *lines) == lines
 
 
 def test_dump_import_does_not_take_a_triggers_type_column_for_a_storage_engine():
     lines = [b"DELIMITER ;;\n", b"CREATE TRIGGER t BEFORE INSERT ON a FOR EACH ROW SET NEW.type = csv;;\n"]
-    assert taken(*lines) == lines
+    assert rewrite_lines(*lines) == lines
 
 
 @pytest.mark.parametrize(
@@ -257,7 +259,7 @@ def test_dump_import_does_not_take_a_triggers_type_column_for_a_storage_engine()
     ids=["columns", "a body", "a comment"],
 )
 def test_dump_import_does_not_take_a_continuation_line_for_a_new_statement(lines):
-    assert taken(*lines) == list(lines)
+    assert rewrite_lines(*lines) == list(lines)
 
 
 VALUES = st.binary(max_size=80).map(
@@ -270,13 +272,18 @@ VALUES = st.binary(max_size=80).map(
     st.lists(VALUES),
     st.booleans(),
 )
-def test_dump_import_never_changes_row_data(begins, rows, escaped):
+def test_dump_import_never_changes_row_data(statement_start, rows, escaped):
     """With escaped or literal line breaks; the statement ends at the first semicolon outside a string."""
     written = [row.replace(b"\n", b"\\n") if escaped else row for row in rows]
-    text = begins + b"\n" + b"".join(b"(" + row + b"),\n" for row in written) + b"('USE `x`;\nLOCK TABLES `b`;\n');\n"
-    lines = [one + b"\n" for one in text.split(b"\n")[:-1]]
-    assert taken(*lines) == lines
-    assert taken(*lines, b"LOCK TABLES `a`;\n") == lines
+    text = (
+        statement_start
+        + b"\n"
+        + b"".join(b"(" + row + b"),\n" for row in written)
+        + b"('USE `x`;\nLOCK TABLES `b`;\n');\n"
+    )
+    lines = [line + b"\n" for line in text.split(b"\n")[:-1]]
+    assert rewrite_lines(*lines) == lines
+    assert rewrite_lines(*lines, b"LOCK TABLES `a`;\n") == lines
 
 
 @pytest.mark.parametrize(
@@ -284,10 +291,10 @@ def test_dump_import_never_changes_row_data(begins, rows, escaped):
 )
 def test_dump_import_keeps_a_data_row_that_looks_like_an_sql_statement(row):
     lines = [b"INSERT INTO `a` VALUES\n", row + b",\n", b"(2);\n"]
-    assert taken(*lines) == lines
+    assert rewrite_lines(*lines) == lines
 
 
 def test_dump_import_drops_all_lines_of_a_skipped_multi_line_statement():
-    assert taken(b"SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\n", b"b:1-7';\n", b"CREATE TABLE x;\n") == [
+    assert rewrite_lines(b"SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\n", b"b:1-7';\n", b"CREATE TABLE x;\n") == [
         b"CREATE TABLE x;\n"
     ]

@@ -13,9 +13,9 @@ from ..mariadb import LARGEST, PRESENT, server
 
 __all__ = ["server"]
 
-ROWS, ROW = 25, 100_000  # together, the rows exceed the write set limit
-BEGUN = b"SET @OLD_AUTOCOMMIT=@@AUTOCOMMIT, @@AUTOCOMMIT=0;\n"
-ENDED = b"COMMIT;\nSET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n"
+ROWS, ROW_BYTES = 25, 100_000  # together, the rows exceed the write set limit
+AUTOCOMMIT_OFF = b"SET @OLD_AUTOCOMMIT=@@AUTOCOMMIT, @@AUTOCOMMIT=0;\n"
+COMMIT_AND_RESET = b"COMMIT;\nSET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n"
 # As mariadb-dump 11.8 writes a table.
 TABLE = b"""
 --
@@ -36,29 +36,33 @@ CREATE TABLE `large` (
 %s
 /*!40103 SET TIME_ZONE=@OLD_TIME_ZONE */;
 """
-INSERTED = b"INSERT INTO `large` VALUES\n('" + b"x" * ROW + b"');\n"
-OF_11 = b"/*!40103 SET @OLD_TIME_ZONE=@@TIME_ZONE */;\n" + TABLE % (BEGUN, INSERTED * ROWS, ENDED)
+INSERT_ROW = b"INSERT INTO `large` VALUES\n('" + b"x" * ROW_BYTES + b"');\n"
+MARIADB_11_DUMP = b"/*!40103 SET @OLD_TIME_ZONE=@@TIME_ZONE */;\n" + TABLE % (
+    AUTOCOMMIT_OFF,
+    INSERT_ROW * ROWS,
+    COMMIT_AND_RESET,
+)
 
 
-def count(server):
+def count_rows(server):
     return int(server.run_query("SELECT COUNT(*) FROM large"))
 
 
 @PRESENT
 def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11_dump(server, tmp_path):
-    assert ROWS * ROW > LARGEST
+    assert ROWS * ROW_BYTES > LARGEST
     path = tmp_path / "d.sql.gz"
-    path.write_bytes(gzip.compress(OF_11, 1))
+    path.write_bytes(gzip.compress(MARIADB_11_DUMP, 1))
     database.restore_database("drupal", path)
-    assert count(server) == ROWS
+    assert count_rows(server) == ROWS
     server.run_query("DELETE FROM large LIMIT 3")
     plain = tmp_path / "d.sql"
-    plain.write_bytes(OF_11)
+    plain.write_bytes(MARIADB_11_DUMP)
     restore._restore_table(plain, "large", "drupal")
-    assert count(server) == ROWS
+    assert count_rows(server) == ROWS
     server.run_query("DROP TABLE large")
     server.load_dump(plain)  # as the restore drill does
-    assert count(server) == ROWS
+    assert count_rows(server) == ROWS
 
 
 @PRESENT
@@ -132,7 +136,7 @@ def test_dump_loading_strips_transaction_starts_except_inside_stored_procedures(
         b"END;;\n",
     ]
     lines = [
-        BEGUN,
+        AUTOCOMMIT_OFF,
         b"INSERT INTO `a` VALUES\n",
         b"(1);\n",
         b"SET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n",
@@ -166,9 +170,9 @@ def test_database_restore_drops_objects_created_after_the_dump(server, tmp_path)
 
 def test_dump_loading_does_not_deadlock_when_the_sql_client_writes_a_lot_to_stderr():
     """With -B the client echoes a failed statement, which can be megabytes, while more input is waiting."""
-    says = (
+    client_script = (
         "head -c 1000000 /dev/zero | tr '\\0' x >&2; cat > /dev/null; "
         "printf -- '--------------\\nERROR 1197 here\\n' >&2; exit 1"
     )
     lines = [b"INSERT INTO t VALUES (1);\n"] * 100_000
-    assert database.pipe_dump_to_client(lines, ("sh", "-c", says)) == "ERROR 1197 here"
+    assert database.pipe_dump_to_client(lines, ("sh", "-c", client_script)) == "ERROR 1197 here"

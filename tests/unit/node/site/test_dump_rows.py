@@ -24,7 +24,7 @@ TEXTS = (
         b"\nsource a\n",
     ),
 )
-BETWEEN = (
+SEPARATORS = (
     *(b"", b"\n", b"\r\n", b" -- it's\n", b"\n# it's\n", b"/*Data for the table `t` */\n", b"/* it's */ ", b"/**/"),
     *(b"\n/*\nINSERT it's;\n*/\n", b"/*!40000 ALTER TABLE `t` DISABLE KEYS */;", b"LOCK TABLES `t` WRITE; "),
     *(b"\nUNLOCK TABLES;", b"\nSTART TRANSACTION;", b"\nSET AUTOCOMMIT=0; ", b"\nCREATE TABLE `it's` (a int);"),
@@ -53,8 +53,8 @@ def test_dump_filters_keep_random_rows_unchanged_and_rewrite_the_schema_after_th
     generator = random.Random(seed)  # noqa: S311
     for _ in range(50):
         inserts = [generate_insert(generator) for _ in range(4)]
-        dump = b"-- Database: shop\n" + b"".join(generator.choice(BETWEEN) + insert for insert in inserts)
-        rest = filter_dump(dump + generator.choice(BETWEEN) + b"\nCREATE TABLE z (a int) ENGINE=MyISAM;\n")
+        dump = b"-- Database: shop\n" + b"".join(generator.choice(SEPARATORS) + insert for insert in inserts)
+        rest = filter_dump(dump + generator.choice(SEPARATORS) + b"\nCREATE TABLE z (a int) ENGINE=MyISAM;\n")
         for insert in inserts:
             before, found, rest = rest.partition(insert)
             assert found, (insert, dump)

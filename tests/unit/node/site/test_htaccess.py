@@ -15,16 +15,16 @@ SCAFFOLD = """# Apache/PHP/Drupal settings:
   RewriteRule "/\\.|^\\.(?!well-known/)" - [F]
 </IfModule>
 """
-CLOSED = (
+PASSWORD_PROTECTED = (
     "AuthType Basic\nAuthName x\nAuthUserFile /etc/x\n<Limit GET>\nRequire valid-user\n</Limit>\nOptions -Indexes\n"
 )
 
 
 @pytest.mark.parametrize(
-    ("app", "files", "found"),
+    ("app", "files", "expected"),
     [
         (DRUPAL, {".htaccess": SCAFFOLD, DRUPAL_TEMPLATE: SCAFFOLD}, []),
-        (DRUPAL, {"staff/.htaccess": CLOSED, "staff/a/.htaccess": "order deny,allow\nDeny from all"}, []),
+        (DRUPAL, {"staff/.htaccess": PASSWORD_PROTECTED, "staff/a/.htaccess": "order deny,allow\nDeny from all"}, []),
         (DRUPAL, {"core/.htaccess": "Redirect /a /b", "modules/x/.htaccess": "Header set A b"}, []),
         (
             DRUPAL,
@@ -32,7 +32,7 @@ CLOSED = (
             [".htaccess (Redirect)"],
         ),
         # The top-level file is not read, so its access rules are reported too.
-        (DRUPAL, {".htaccess": SCAFFOLD + CLOSED, DRUPAL_TEMPLATE: SCAFFOLD}, [(
+        (DRUPAL, {".htaccess": SCAFFOLD + PASSWORD_PROTECTED, DRUPAL_TEMPLATE: SCAFFOLD}, [(
 ".htaccess (AuthType, AuthName, AuthUserFile, Require)"
 )]),
         (
@@ -48,8 +48,8 @@ CLOSED = (
         ),
     ],
 )  # fmt: skip
-def test_htaccess_directives_that_have_no_effect_on_the_cluster_are_listed(app, files, found, tmp_path):
+def test_htaccess_directives_that_have_no_effect_on_the_cluster_are_listed(app, files, expected, tmp_path):
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert find_ignored_directives(tmp_path, app) == found
+    assert find_ignored_directives(tmp_path, app) == expected

@@ -9,7 +9,7 @@ import pytest
 
 from tests.unit.site import sample_dumps
 from tests.unit.site.sample_dumps import mysqldump, table
-from tests.unit.site.transfer.test_dumps import MYSQL8, TAKEN
+from tests.unit.site.transfer.test_dumps import ACCEPTED_DUMPS, MYSQL8
 from webha.site.transfer import dumps
 from webha_node.site.transfer import importer
 from webha_node.sql import import_checks
@@ -17,7 +17,7 @@ from webha_node.system import sql
 from webha_node.system.refusal import ChangeError
 
 from ..mariadb import PRESENT, server
-from .volume import Site, volume
+from .volume import FakeSite, create_volume
 
 __all__ = ["server"]
 
@@ -35,73 +35,82 @@ def root(server, tmp_path):
         "DROP DATABASE drupal; CREATE DATABASE drupal; CREATE OR REPLACE USER web@localhost IDENTIFIED BY "
         f"'{PASSWORD}'; GRANT ALL PRIVILEGES ON drupal.* TO web@localhost; USE drupal"
     )
-    return volume(tmp_path)
+    return create_volume(tmp_path)
 
 
-def take(root: Path, tmp_path: Path, text: str | bytes) -> None:
+def import_dump(root: Path, tmp_path: Path, text: str | bytes) -> None:
     """Prepare a dump as the control machine does, then import it as the node does."""
     dumps.convert_dump.cache_clear()
     (tmp_path / "d.sql").write_bytes(text.encode() if isinstance(text, str) else text)
-    found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
-    importer.import_database(Site(root), "drupal", found.path, found.checksum)
+    prepared = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
+    importer.import_database(FakeSite(root), "drupal", prepared.path, prepared.checksum)
 
 
-def as_the_site(statement: str, password: str = PASSWORD) -> str:
-    way = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--user=web", "--default-character-set=utf8mb4", "-N", "-B")
-    words = ("mariadb", *way, "drupal", "-e", statement)
-    done = subprocess.run(words, capture_output=True, text=True, check=False, env={"MYSQL_PWD": password})
-    return done.stdout.strip() or done.stderr.strip()
+def run_sql_as_site(statement: str, password: str = PASSWORD) -> str:
+    options = (
+        "--no-defaults",
+        f"--socket={sql.SOCKET_PATH}",
+        "--user=web",
+        "--default-character-set=utf8mb4",
+        "-N",
+        "-B",
+    )
+    command = ("mariadb", *options, "drupal", "-e", statement)
+    result = subprocess.run(command, capture_output=True, text=True, check=False, env={"MYSQL_PWD": password})
+    return result.stdout.strip() or result.stderr.strip()
 
 
 @pytest.mark.parametrize(
     "form", ["mariadb-dump 10.11.8", "phpMyAdmin", "Adminer", "HeidiSQL", "Navicat", "line ends of Windows"]
 )
 def test_dumps_from_common_tools_import_with_accents_and_auto_increment_intact(root, tmp_path, form, capsys):
-    take(root, tmp_path, TAKEN[form])
-    assert as_the_site("SELECT title FROM node WHERE nid=1") == "Peña año"
-    assert as_the_site("INSERT INTO node (title) VALUES ('new'); SELECT MAX(nid) FROM node") == "3"
-    assert "ENGINE=InnoDB" in as_the_site("SHOW CREATE TABLE node")
+    import_dump(root, tmp_path, ACCEPTED_DUMPS[form])
+    assert run_sql_as_site("SELECT title FROM node WHERE nid=1") == "Peña año"
+    assert run_sql_as_site("INSERT INTO node (title) VALUES ('new'); SELECT MAX(nid) FROM node") == "3"
+    assert "ENGINE=InnoDB" in run_sql_as_site("SHOW CREATE TABLE node")
     assert capsys.readouterr().out.strip() == "imported: 1 table"
 
 
 @pytest.mark.parametrize("collation", ["utf8_unicode_ci", "utf8_general_ci", "utf8_bin"])
 def test_dump_import_accepts_collations_under_their_old_utf8_names(root, tmp_path, collation):
     """The server lists these collations only as utf8mb3_…."""
-    take(root, tmp_path, mysqldump(table("utf8", collation) + sample_dumps.ROWS))
-    assert as_the_site("SELECT title FROM node WHERE nid=1") == "Peña año"
+    import_dump(root, tmp_path, mysqldump(table("utf8", collation) + sample_dumps.ROWS))
+    assert run_sql_as_site("SELECT title FROM node WHERE nid=1") == "Peña año"
 
 
 def test_imported_views_and_triggers_work_and_are_owned_by_the_sites_database_account(server, root, tmp_path, capsys):
-    take(root, tmp_path, SHOP)
+    import_dump(root, tmp_path, SHOP)
     assert capsys.readouterr().out.strip() == "imported: 1 table, 1 view, 1 trigger"
-    assert as_the_site("INSERT INTO node (title) VALUES ('señal'); SELECT title FROM published WHERE nid=3") == "SEÑAL"
+    assert (
+        run_sql_as_site("INSERT INTO node (title) VALUES ('señal'); SELECT title FROM published WHERE nid=3") == "SEÑAL"
+    )
     assert server.run_query(DEFINERS.format("views", "table")).strip() == "web@localhost"
     assert server.run_query(DEFINERS.format("triggers", "trigger")).strip() == "web@localhost"
 
 
 def test_site_database_account_is_unchanged_after_a_successful_or_failed_import(server, root, tmp_path):
     before = server.run_query("SHOW CREATE USER web@localhost")
-    take(root, tmp_path, SHOP)
+    import_dump(root, tmp_path, SHOP)
     assert server.run_query("SHOW CREATE USER web@localhost") == before
     importer.database.drop_all_objects("drupal")
     with pytest.raises(ChangeError, match="ERROR 1050"):
-        take(root, tmp_path, mysqldump(f"CREATE TABLE a (i INT);\nCREATE TABLE a (i INT);\n{sample_dumps.ROWS}"))
+        import_dump(root, tmp_path, mysqldump(f"CREATE TABLE a (i INT);\nCREATE TABLE a (i INT);\n{sample_dumps.ROWS}"))
     assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 
-def real(server, made: str, *more: str) -> bytes:
+def create_real_dump(server, statements: str, *extra_options: str) -> bytes:
     """Create a database with ``statements``, and return its dump from the real mariadb-dump."""
     server.run_query(
         "CREATE OR REPLACE DATABASE shop; CREATE OR REPLACE USER owner@localhost; "
-        f"GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {made}"
+        f"GRANT ALL ON shop.* TO owner@localhost; USE shop; SET NAMES utf8mb4; {statements}"
     )
-    options = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--routines", "--events", *more)
-    done = subprocess.run(("mariadb-dump", *options, "--databases", "shop"), capture_output=True, check=True)
+    options = ("--no-defaults", f"--socket={sql.SOCKET_PATH}", "--routines", "--events", *extra_options)
+    result = subprocess.run(("mariadb-dump", *options, "--databases", "shop"), capture_output=True, check=True)
     server.run_query("DROP DATABASE shop; DROP USER owner@localhost")
-    return done.stdout
+    return result.stdout
 
 
-MADE = """
+SHOP_SCHEMA = """
 CREATE TABLE `order` (id INT AUTO_INCREMENT PRIMARY KEY, source VARCHAR(20), cents INT, tax INT AS (cents / 5) STORED) COLLATE=utf8mb4_uca1400_ai_ci;
 CREATE TABLE log (id INT AUTO_INCREMENT PRIMARY KEY, what TEXT) ENGINE=MyISAM ROW_FORMAT=FIXED;
 INSERT INTO `order` (source, cents) VALUES ('web', 100), ('Peña; \\n-- \\'x', 200);
@@ -116,45 +125,47 @@ CREATE DEFINER=owner@localhost EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL cle
 
 
 def test_real_mariadb_dump_with_views_triggers_routines_and_events_works_after_import(server, root, tmp_path, capsys):
-    dumped = real(server, MADE)
-    take(root, tmp_path, dumped)
-    said = capsys.readouterr().out.splitlines()
-    assert said[0] == "imported: 2 tables, 1 view, 2 triggers, 1 function, 1 procedure, 1 event"
-    assert said[1:] == [import_checks._SCHEDULER_OFF_MESSAGE]
-    assert as_the_site("INSERT INTO `order` (cents) VALUES (300); SELECT MAX(what) FROM log") == "order 3"
-    assert as_the_site("SELECT sum FROM bill WHERE id=3; CALL clean()").split() == ["3.00", "0"]
-    assert as_the_site("SELECT COUNT(*) FROM `order`") == "3"
+    dumped = create_real_dump(server, SHOP_SCHEMA)
+    import_dump(root, tmp_path, dumped)
+    output = capsys.readouterr().out.splitlines()
+    assert output[0] == "imported: 2 tables, 1 view, 2 triggers, 1 function, 1 procedure, 1 event"
+    assert output[1:] == [import_checks._SCHEDULER_OFF_MESSAGE]
+    assert run_sql_as_site("INSERT INTO `order` (cents) VALUES (300); SELECT MAX(what) FROM log") == "order 3"
+    assert run_sql_as_site("SELECT sum FROM bill WHERE id=3; CALL clean()").split() == ["3.00", "0"]
+    assert run_sql_as_site("SELECT COUNT(*) FROM `order`") == "3"
     for table_, schema in (("routines", "routine"), ("events", "event"), ("triggers", "trigger")):
         assert set(server.run_query(DEFINERS.format(table_, schema)).split()) == {"web@localhost"}
 
 
-@pytest.mark.parametrize("last", ["2038-01-19 03:14:07", "2106-02-07 06:28:15"], ids=["before 11.5", "since 11.5"])
+@pytest.mark.parametrize(
+    "max_timestamp", ["2038-01-19 03:14:07", "2106-02-07 06:28:15"], ids=["before 11.5", "since 11.5"]
+)
 def test_system_versioned_table_imports_with_its_history_from_old_and_new_mariadb_versions(
-    server, root, tmp_path, last
+    server, root, tmp_path, max_timestamp
 ):
-    made = (
+    statements = (
         "CREATE TABLE t (i INT PRIMARY KEY, a TEXT) WITH SYSTEM VERSIONING; INSERT INTO t VALUES (1,'x'),(2,'y'); "
         "UPDATE t SET a='z' WHERE i=1"
     )
-    dumped = real(server, made, "--dump-history")
-    dumped = re.sub(rb"(2038|2106)-[\d: -]+(?=\.999999)", last.encode(), dumped)
-    assert dumped.count(last.encode()) == 2
-    take(root, tmp_path, dumped)
-    assert as_the_site("SELECT GROUP_CONCAT(a ORDER BY i) FROM t") == "z,y"
-    assert as_the_site("SELECT COUNT(*) FROM t FOR SYSTEM_TIME ALL") == "3"
+    dumped = create_real_dump(server, statements, "--dump-history")
+    dumped = re.sub(rb"(2038|2106)-[\d: -]+(?=\.999999)", max_timestamp.encode(), dumped)
+    assert dumped.count(max_timestamp.encode()) == 2
+    import_dump(root, tmp_path, dumped)
+    assert run_sql_as_site("SELECT GROUP_CONCAT(a ORDER BY i) FROM t") == "z,y"
+    assert run_sql_as_site("SELECT COUNT(*) FROM t FOR SYSTEM_TIME ALL") == "3"
 
 
 @pytest.mark.parametrize("end", ["", " SEQUENCE=1"], ids=["phpMyAdmin", "MySQL's mysqldump"])
 def test_sequence_dumped_as_a_table_continues_from_its_last_value_after_import(root, tmp_path, end):
-    take(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + sample_dumps.SEQUENCE.format(end=end)))
-    assert as_the_site("SELECT NEXTVAL(node_seq); SELECT NEXTVAL(node_seq)").split() == ["1100", "1105"]
-    assert "nocache" in as_the_site("SHOW CREATE SEQUENCE node_seq")
+    import_dump(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + sample_dumps.SEQUENCE.format(end=end)))
+    assert run_sql_as_site("SELECT NEXTVAL(node_seq); SELECT NEXTVAL(node_seq)").split() == ["1100", "1105"]
+    assert "nocache" in run_sql_as_site("SHOW CREATE SEQUENCE node_seq")
 
 
 def test_check_after_import_reports_a_broken_trigger_without_changing_data(server, root, tmp_path, capsys):
     """The trigger needs another database of the old server; the view does not."""
     server.run_query("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
-    dumped = real(
+    dumped = create_real_dump(
         server,
         (
             "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT); INSERT INTO t (a) VALUES (1), (2); CREATE "
@@ -163,36 +174,36 @@ def test_check_after_import_reports_a_broken_trigger_without_changing_data(serve
         ),
     )
     server.run_query("DROP DATABASE crm")
-    take(root, tmp_path, dumped)
-    said = capsys.readouterr().out
-    assert "a trigger of the table t fails (UPDATE): ERROR 1142" in said or "ERROR 1146" in said
-    assert "near" not in said
-    assert as_the_site("SELECT GROUP_CONCAT(a) FROM t") == "1,2"
+    import_dump(root, tmp_path, dumped)
+    output = capsys.readouterr().out
+    assert "a trigger of the table t fails (UPDATE): ERROR 1142" in output or "ERROR 1146" in output
+    assert "near" not in output
+    assert run_sql_as_site("SELECT GROUP_CONCAT(a) FROM t") == "1,2"
 
 
 def test_dump_import_reports_values_that_the_database_server_altered(root, tmp_path, capsys):
     """The first dump declares the wrong character set, in a way that only the server can detect."""
-    take(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
+    import_dump(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
     assert "LETTERS WERE LOST: " in capsys.readouterr().out
-    take_again = mysqldump("CREATE TABLE n (i TINYINT PRIMARY KEY);\nINSERT INTO n VALUES (1),(999);\n")
+    out_of_range_dump = mysqldump("CREATE TABLE n (i TINYINT PRIMARY KEY);\nINSERT INTO n VALUES (1),(999);\n")
     importer.database.drop_all_objects("drupal")
-    take(root, tmp_path, take_again)
+    import_dump(root, tmp_path, out_of_range_dump)
     assert "1 values did not fit, and were changed. The first: Out of range" in capsys.readouterr().out
 
 
 def test_dump_without_a_header_is_imported_with_mysqldumps_session_settings(root, tmp_path):
     """0 stays 0 in an AUTO_INCREMENT column, and a table may precede the one that it references."""
     child = "CREATE TABLE a (i INT PRIMARY KEY, n INT UNSIGNED, FOREIGN KEY (n) REFERENCES node (nid));\n"
-    take(
+    import_dump(
         root,
         tmp_path,
         child + sample_dumps.table() + "INSERT INTO node VALUES (0,'anonymous');\nINSERT INTO a VALUES (1,0);\n",
     )
-    assert as_the_site("SELECT nid FROM node") == "0"
+    assert run_sql_as_site("SELECT nid FROM node") == "0"
 
 
 @pytest.mark.parametrize(
-    ("statement", "way"),
+    ("statement", "advice"),
     [
         ("CREATE VIEW v AS SELECT euros(nid) FROM node", "dump again with --routines"),
         ("CREATE VIEW v AS SELECT * FROM orders", "dump all of it"),
@@ -200,9 +211,9 @@ def test_dump_without_a_header_is_imported_with_mysqldumps_session_settings(root
         ("DELETE FROM crm.log", "mysqldump --databases NAME"),
     ],
 )
-def test_dump_import_error_for_a_rejected_statement_includes_advice(root, tmp_path, statement, way):
-    with pytest.raises(ChangeError, match=f"ERROR 1.*{way}"):
-        take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
+def test_dump_import_error_for_a_rejected_statement_includes_advice(root, tmp_path, statement, advice):
+    with pytest.raises(ChangeError, match=f"ERROR 1.*{advice}"):
+        import_dump(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
 
 
 def test_imported_dump_runs_with_only_the_privileges_of_the_sites_database_account(server, root, tmp_path):
@@ -214,7 +225,7 @@ def test_imported_dump_runs_with_only_the_privileges_of_the_sites_database_accou
         "EXECUTE IMMEDIATE 'GRANT ALL ON *.* TO web@localhost'",
     ):
         with pytest.raises(ChangeError, match=r"ERROR 1(044|142|045)"):
-            take(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
+            import_dump(root, tmp_path, mysqldump(f"{table()}{sample_dumps.ROWS}{statement};\n"))
 
 
 def test_import_of_a_damaged_dump_leaves_no_temporary_password_on_the_database_account(server, root, tmp_path):
@@ -222,17 +233,17 @@ def test_import_of_a_damaged_dump_leaves_no_temporary_password_on_the_database_a
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(SHOP.encode())[:-12])
     with pytest.raises(ChangeError, match="it is damaged"):
-        importer.import_database(Site(root), "drupal", path, "sha256:1")
+        importer.import_database(FakeSite(root), "drupal", path, "sha256:1")
     assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 
 def test_labs_sample_mysql_8_dump_imports_with_working_views_and_triggers(root, tmp_path, capsys):
-    take(root, tmp_path, MYSQL8.read_bytes())
+    import_dump(root, tmp_path, MYSQL8.read_bytes())
     assert capsys.readouterr().out.strip() == "imported: 4 tables, 1 view, 2 triggers"
-    assert as_the_site(
+    assert run_sql_as_site(
         "INSERT INTO orders (title) VALUES ('chair'); SELECT * FROM titles; SELECT * FROM noted"
     ).split() == [
         "chair",
         "chair",
     ]
-    assert re.search("COLLATE=utf8mb4_(uca1400_nopad|0900)_ai_ci", as_the_site("SHOW CREATE TABLE users"))
+    assert re.search("COLLATE=utf8mb4_(uca1400_nopad|0900)_ai_ci", run_sql_as_site("SHOW CREATE TABLE users"))

@@ -17,18 +17,18 @@ from webha_node.site.transfer import exporter, importer
 from webha_node.sql import database
 
 from ...stubs import fake_program
-from .volume import OLD, Site, volume
+from .volume import OLD, FakeSite, create_volume
 
-FOREIGN = "<?php\n$databases['default'] = [];\n"
+UNMANAGED_SETTINGS = "<?php\n$databases['default'] = [];\n"
 HASH = "*" + 40 * "A"
-OURS = "<?php\n// Written by pyinfra-webha (tasks/drupal.py).\n"
+MANAGED_SETTINGS = "<?php\n// Written by pyinfra-webha (tasks/drupal.py).\n"
 
 
 @pytest.fixture
 def root(tmp_path, monkeypatch):
     (tmp_path / "www").mkdir()
-    root = volume(tmp_path / "www")
-    (root / DRUPAL.settings).write_text(FOREIGN)
+    root = create_volume(tmp_path / "www")
+    (root / DRUPAL.settings).write_text(UNMANAGED_SETTINGS)
     programs = tmp_path / "bin"
     programs.mkdir()
     fake_program(
@@ -44,21 +44,21 @@ def root(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def asked(monkeypatch):
+def fake_database(monkeypatch):
     """Record root's SQL statements, and answer the counts of all tables and of the import and install markers."""
-    said = {"statements": [], "tables": 0, "ours": 0, "installing": 0}
+    state = {"statements": [], "tables": 0, "ours": 0, "installing": 0}
 
-    def ask(statements):
-        said["statements"].append(statements)
+    def run_sql(statements):
+        state["statements"].append(statements)
         if "global_priv" in statements:
             return json.dumps({"authentication_string": HASH})
         if "AND table_type<>" in statements:
             return "1 0 0 0 0 0 OFF"
-        if any(one in statements for one in ("schema.views", "schema.triggers", "'BASE TABLE'")):
+        if any(fragment in statements for fragment in ("schema.views", "schema.triggers", "'BASE TABLE'")):
             return ""
         if "COUNT" in statements:
             return str(
-                said[
+                state[
                     "ours"
                     if importer.IMPORT_MARKER_TABLE in statements
                     else "installing"
@@ -68,105 +68,107 @@ def asked(monkeypatch):
             )
         return "0\n"
 
-    monkeypatch.setattr(database, "run_sql", ask)
-    monkeypatch.setattr(database, "drop_all_objects", lambda _: said["statements"].append("EMPTY"))
-    return said
+    monkeypatch.setattr(database, "run_sql", run_sql)
+    monkeypatch.setattr(database, "drop_all_objects", lambda _: state["statements"].append("EMPTY"))
+    return state
 
 
-def dump(tmp_path: Path, *lines: bytes) -> Path:
+def write_dump(tmp_path: Path, *lines: bytes) -> Path:
     path = tmp_path / "d.sql.gz"
     with gzip.open(path, "wb") as file:
         file.writelines(lines or (b"CREATE TABLE x (a int);\n", b"INSERT INTO x VALUES (1);\n"))
     return path
 
 
-def take(root: Path, path: Path, updates: int = 0) -> Site:
-    site = Site(root, updates=updates)
+def import_dump(root: Path, path: Path, updates: int = 0) -> FakeSite:
+    site = FakeSite(root, updates=updates)
     site.run_database_updates = lambda release: site.step(f"update {release}")
     importer.import_database(site, "drupal", path, "sha256:1")
     return site
 
 
-def test_database_import_runs_its_steps_in_order_and_records_the_dumps_checksum(root, asked, tmp_path):
-    take(root, dump(tmp_path))
+def test_database_import_runs_its_steps_in_order_and_records_the_dumps_checksum(root, fake_database, tmp_path):
+    import_dump(root, write_dump(tmp_path))
     assert (tmp_path / "sql").read_text().startswith("CREATE TABLE x (a int);\nINSERT INTO x VALUES (1);\n")
-    text = " ".join(asked["statements"])
+    text = " ".join(fake_database["statements"])
     order = (
         "EMPTY",
         "CREATE TABLE `drupal`.`webha_importing`",
         f"IDENTIFIED VIA mysql_native_password USING '{HASH}' OR ",
         "DROP TABLE `drupal`.`webha_importing`",
     )
-    places = [text.index(one) for one in order]
-    assert places == sorted(places)
+    positions = [text.index(statement) for statement in order]
+    assert positions == sorted(positions)
     assert importer.read_import_checksums(root) == {"database": "sha256:1"}
 
 
-def test_database_import_refuses_a_non_empty_database_unless_an_earlier_import_was_interrupted(root, asked, tmp_path):
-    asked["tables"] = 3
+def test_database_import_refuses_a_non_empty_database_unless_an_earlier_import_was_interrupted(
+    root, fake_database, tmp_path
+):
+    fake_database["tables"] = 3
     with pytest.raises(change.ChangeError, match="is not empty any more"):
-        take(root, dump(tmp_path))
-    assert "EMPTY" not in asked["statements"]
-    asked["ours"] = 1
-    take(root, dump(tmp_path))
-    assert "EMPTY" in asked["statements"]
-    asked["installing"] = 1
+        import_dump(root, write_dump(tmp_path))
+    assert "EMPTY" not in fake_database["statements"]
+    fake_database["ours"] = 1
+    import_dump(root, write_dump(tmp_path))
+    assert "EMPTY" in fake_database["statements"]
+    fake_database["installing"] = 1
     with pytest.raises(change.ChangeError, match="run tasks/drupal"):
-        take(root, dump(tmp_path))
+        import_dump(root, write_dump(tmp_path))
 
 
 @pytest.mark.parametrize(
-    ("line", "fails", "words"),
+    ("line", "error", "message"),
     [
         (b"\\! ls\n", "", "a command of the mariadb client"),
         (b"CREATE TABLE x;\n", "ERROR 1064 at line 1: near x", "ERROR 1064 at line 1: near x"),
     ],
 )
 def test_failed_database_import_removes_the_temporary_password_and_is_not_recorded(  # noqa: PLR0917 (fixtures)
-    root, asked, tmp_path, line, fails, words
+    root, fake_database, tmp_path, line, error, message
 ):
-    if fails:
-        (tmp_path / "fails").write_text(fails)
-    with pytest.raises(change.ChangeError, match=words):
-        take(root, dump(tmp_path, line))
-    assert "log_bin_trust_function_creators=0" in asked["statements"][-2]
-    assert asked["statements"][-1].endswith(f"IDENTIFIED VIA mysql_native_password USING '{HASH}'")
+    if error:
+        (tmp_path / "fails").write_text(error)
+    with pytest.raises(change.ChangeError, match=message):
+        import_dump(root, write_dump(tmp_path, line))
+    assert "log_bin_trust_function_creators=0" in fake_database["statements"][-2]
+    assert fake_database["statements"][-1].endswith(f"IDENTIFIED VIA mysql_native_password USING '{HASH}'")
     assert importer.read_import_checksums(root) == {}
 
 
-def test_database_import_reports_a_truncated_dump_as_damaged(root, asked, tmp_path):
-    path = dump(tmp_path)
+def test_database_import_reports_a_truncated_dump_as_damaged(root, fake_database, tmp_path):
+    path = write_dump(tmp_path)
     path.write_bytes(path.read_bytes()[:-12])
     with pytest.raises(change.ChangeError, match="the dump could not be imported: it is damaged"):
-        take(root, path)
-    assert asked
+        import_dump(root, path)
+    assert fake_database
 
 
 @pytest.mark.parametrize(
     ("before", "changes"),
     [
-        (FOREIGN, True),
+        (UNMANAGED_SETTINGS, True),
         ("<?php\n$a = 1;\n?>\n", True),
-        (OURS, False),
-        (FOREIGN + "include 'settings.webha.php';\n", False),
+        (MANAGED_SETTINGS, False),
+        (UNMANAGED_SETTINGS + "include 'settings.webha.php';\n", False),
     ],
 )
 def test_import_adds_the_cluster_settings_include_to_an_unmanaged_settings_php_only_once(
-    root, asked, tmp_path, before, changes
+    root, fake_database, tmp_path, before, changes
 ):
     path = root / DRUPAL.settings
     path.write_text(before)
     for _ in range(2):
-        take(root, dump(tmp_path))
+        import_dump(root, write_dump(tmp_path))
     after = path.read_text()
     assert after.startswith(before.rstrip())
     assert (after != before) is changes
-    assert after.count("settings.webha.php'") == (0 if before == OURS else 1)
+    assert after.count("settings.webha.php'") == (0 if before == MANAGED_SETTINGS else 1)
     assert "?>" not in after or "?>\n<?php" in after
-    assert asked
+    assert fake_database
 
 
-def uploads(tmp_path: Path, **files: str) -> Path:
+def write_uploads_archive(tmp_path: Path, **files: str) -> Path:
     path = tmp_path / "files.tar.gz"
     with tarfile.open(path, "w:gz") as archive:
         for name, content in files.items():
@@ -177,11 +179,15 @@ def uploads(tmp_path: Path, **files: str) -> Path:
 
 
 def test_uploads_import_adds_new_files_without_overwriting_existing_ones(root, tmp_path, capsys):
-    home = root / DRUPAL.uploads
-    (home / "a").mkdir()
-    (home / "a/x").write_text("mine")
-    importer.import_uploads(root, uploads(tmp_path, a__x="theirs", a__y="theirs", b__z="theirs"), "sha256:2")
-    assert {str(one.relative_to(home)): one.read_text() for one in home.rglob("*") if one.is_file()} == {
+    uploads_dir = root / DRUPAL.uploads
+    (uploads_dir / "a").mkdir()
+    (uploads_dir / "a/x").write_text("mine")
+    importer.import_uploads(
+        root, write_uploads_archive(tmp_path, a__x="theirs", a__y="theirs", b__z="theirs"), "sha256:2"
+    )
+    assert {
+        str(path.relative_to(uploads_dir)): path.read_text() for path in uploads_dir.rglob("*") if path.is_file()
+    } == {
         "a/x": "mine",
         "a/y": "theirs",
         "b/z": "theirs",
@@ -193,12 +199,12 @@ def test_uploads_import_adds_new_files_without_overwriting_existing_ones(root, t
 
 def test_uploads_import_adds_nothing_if_files_are_missing_from_the_transfer(root, tmp_path):
     with pytest.raises(change.ChangeError, match="1 of 2 uploads arrived on the volume, so none was imported"):
-        importer.import_uploads(root, uploads(tmp_path, x="1"), "sha256:2", files=2)
+        importer.import_uploads(root, write_uploads_archive(tmp_path, x="1"), "sha256:2", files=2)
     assert importer.read_import_checksums(root) == {}
     assert not (root / DRUPAL.uploads / "x").exists()
 
 
-@pytest.mark.parametrize("settings", [OURS, FOREIGN])
+@pytest.mark.parametrize("settings", [MANAGED_SETTINGS, UNMANAGED_SETTINGS])
 @pytest.mark.parametrize("flat", [True, False])
 def test_site_export_contains_code_uploads_and_database_but_no_managed_settings(
     root, monkeypatch, tmp_path, settings, flat
@@ -214,8 +220,8 @@ def test_site_export_contains_code_uploads_and_database_but_no_managed_settings(
     with tarfile.open(folder / exporter.CODE_ARCHIVE) as archive:
         code = set(archive.getnames())
     assert {"site/index.php", "site/core/lib/Drupal.php", "site/sites/default"} <= code
-    assert ("site/sites/default/settings.php" in code) is (settings == FOREIGN)
-    assert not any("webha" in one or one.endswith("/files") for one in code)
+    assert ("site/sites/default/settings.php" in code) is (settings == UNMANAGED_SETTINGS)
+    assert not any("webha" in name or name.endswith("/files") for name in code)
     with tarfile.open(folder / exporter.UPLOADS_ARCHIVE) as archive:
         assert archive.getnames() == ["files/a.png"]
     assert gzip.decompress((folder / exporter.DATABASE_ARCHIVE).read_bytes()) == b"CREATE TABLE x;\n"
@@ -232,14 +238,14 @@ def test_failed_site_export_leaves_no_temporary_folder(root, monkeypatch, tmp_pa
 def test_drush_runs_from_the_sites_release_as_www_data(root, tmp_path):
     with pytest.raises(change.ChangeError, match="composer require drush/drush"):
         drush_runner.run_drush(root, "10.0.0.250", ["status"])
-    found = root / drush_runner.DRUSH_PATHS[0]
-    found.parent.mkdir(parents=True)
-    found.write_text("<?php")
+    drush = root / drush_runner.DRUSH_PATHS[0]
+    drush.parent.mkdir(parents=True)
+    drush.write_text("<?php")
     fake_program(tmp_path / "bin", "setpriv", f'printf "%s\\n" "$@" > {tmp_path}/words; exit 3')
     assert drush_runner.run_drush(root, "10.0.0.250", ["status", "a b"]) == 3
-    words = (tmp_path / "words").read_text().splitlines()
-    assert words[:2] == ["--reuid=www-data", "--regid=www-data"]
-    assert words[-4:] == [f"--root={root}", "--uri=http://10.0.0.250", "status", "a b"]
+    arguments = (tmp_path / "words").read_text().splitlines()
+    assert arguments[:2] == ["--reuid=www-data", "--regid=www-data"]
+    assert arguments[-4:] == [f"--root={root}", "--uri=http://10.0.0.250", "status", "a b"]
 
 
 @pytest.mark.parametrize(

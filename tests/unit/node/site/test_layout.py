@@ -11,58 +11,60 @@ from hypothesis import strategies as st
 from webha_node.site import layout, release_store
 from webha_node.site.layout import LayoutError
 
-from .volume import CODE, NEW, OLD, Cut, archive, tree, volume
+from .volume import CODE, NEW, OLD, PowerLoss, create_volume, write_archive, write_tree
 
 
 @pytest.fixture
 def root(tmp_path):
     (tmp_path / "www").mkdir()
-    return volume(tmp_path / "www")
+    return create_volume(tmp_path / "www")
 
 
-def place(root, tmp_path, release=NEW, **more):
-    release_store.add_release(root, archive(tmp_path / "a.tar.gz", release, **more), release, {"version": release})
+def add_release(root, tmp_path, release=NEW, **kwargs):
+    release_store.add_release(
+        root, write_archive(tmp_path / "a.tar.gz", release, **kwargs), release, {"version": release}
+    )
     return root / layout.RELEASES_DIR / release
 
 
 def test_unpacking_a_new_release_does_not_change_the_served_site(root, tmp_path):
-    home = place(root, tmp_path)
+    release_dir = add_release(root, tmp_path)
     assert layout.has_flat_layout(root)
     assert (root / "index.php").read_text().startswith(OLD)
-    assert (home / "sites").resolve() == root / "sites"
-    assert [path for path in home.rglob("*") if not path.is_symlink() and path.stat().st_mode & 0o022] == []
+    assert (release_dir / "sites").resolve() == root / "sites"
+    assert [path for path in release_dir.rglob("*") if not path.is_symlink() and path.stat().st_mode & 0o022] == []
 
 
 def test_already_unpacked_release_is_not_unpacked_again(root, tmp_path):
-    home = place(root, tmp_path)
-    (home / "index.php").write_text("as it is")
-    place(root, tmp_path)
-    assert (home / "index.php").read_text() == "as it is"
+    release_dir = add_release(root, tmp_path)
+    (release_dir / "index.php").write_text("as it is")
+    add_release(root, tmp_path)
+    assert (release_dir / "index.php").read_text() == "as it is"
 
 
 def test_partly_unpacked_release_is_unpacked_again(root, tmp_path):
-    home = place(root, tmp_path)
-    (home / "core/lib/Drupal.php").unlink()
+    release_dir = add_release(root, tmp_path)
+    (release_dir / "core/lib/Drupal.php").unlink()
     (root / layout.RELEASES_DIR / f"{NEW}.json").unlink()
-    place(root, tmp_path)
-    assert (home / "core/lib/Drupal.php").exists()
+    add_release(root, tmp_path)
+    assert (release_dir / "core/lib/Drupal.php").exists()
 
 
 def test_release_that_does_not_fit_on_the_volume_leaves_no_files(root, tmp_path, monkeypatch):
-    def full(path, *_):
+    def fail_with_full_disk(path, *_):
         path.touch()
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    monkeypatch.setattr(release_store, "_write_file", full)
+    monkeypatch.setattr(release_store, "_write_file", fail_with_full_disk)
     with pytest.raises(LayoutError, match=r"could not be unpacked in .*: No space left on device"):
-        release_store.add_release(root, archive(tmp_path / "new.tar.gz", NEW), NEW, {})
-    assert not [one for one in (root / layout.RELEASES_DIR).iterdir() if NEW in one.name]
+        release_store.add_release(root, write_archive(tmp_path / "new.tar.gz", NEW), NEW, {})
+    assert not [path for path in (root / layout.RELEASES_DIR).iterdir() if NEW in path.name]
 
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
 def test_composer_project_is_served_from_its_web_or_docroot_folder(root, tmp_path, docroot):
-    archive(tmp_path / "a.tar.gz", NEW, docroot=docroot)
-    place(root, tmp_path, docroot=docroot)
+    write_archive(tmp_path / "a.tar.gz", NEW, docroot=docroot)
+    add_release(root, tmp_path, docroot=docroot)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
     assert (root / "index.php").read_text() == f"{NEW} index.php"
@@ -71,7 +73,7 @@ def test_composer_project_is_served_from_its_web_or_docroot_folder(root, tmp_pat
 
 def test_release_archive_without_index_php_is_refused(root, tmp_path):
     with pytest.raises(layout.LayoutError, match=r"no index\.php, neither"):
-        place(root, tmp_path, names=("readme.txt",))
+        add_release(root, tmp_path, names=("readme.txt",))
     assert layout.has_flat_layout(root)
 
 
@@ -88,17 +90,17 @@ def test_release_archive_without_index_php_is_refused(root, tmp_path):
 )
 def test_release_archive_with_symlinks_that_point_outside_it_is_refused(root, tmp_path, links):
     with pytest.raises(layout.LayoutError, match="leads out of it"):
-        place(root, tmp_path, links=links)
+        add_release(root, tmp_path, links=links)
 
 
 def test_symlinks_within_a_release_archive_are_kept(root, tmp_path):
-    home = place(root, tmp_path, links={"vendor/bin/drush": "../autoload.php"})
-    assert (home / "vendor/bin/drush").read_text() == f"{NEW} vendor/autoload.php"
+    release_dir = add_release(root, tmp_path, links={"vendor/bin/drush": "../autoload.php"})
+    assert (release_dir / "vendor/bin/drush").read_text() == f"{NEW} vendor/autoload.php"
 
 
 def test_owners_own_file_in_the_docroot_survives_a_release_switch(root, tmp_path):
     (root / "google1.html").write_text("proof")
-    place(root, tmp_path)
+    add_release(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
     assert (root / "google1.html").read_text() == "proof"
@@ -106,7 +108,7 @@ def test_owners_own_file_in_the_docroot_survives_a_release_switch(root, tmp_path
 
 
 def test_release_switch_does_not_overwrite_a_robots_txt_that_the_owner_replaced(root, tmp_path):
-    place(root, tmp_path)
+    add_release(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     (root / "robots.txt").unlink()
     (root / "robots.txt").write_text("mine")
@@ -116,36 +118,36 @@ def test_release_switch_does_not_overwrite_a_robots_txt_that_the_owner_replaced(
 
 def test_modules_carried_over_to_a_new_release_lose_world_write_and_setuid_bits(root, tmp_path):
     """Modules are code: only the owner may write them, and none is setuid or setgid."""
-    tree(root, "mine", ("modules/x/x.module", "modules/x/bin/x"))
+    write_tree(root, "mine", ("modules/x/x.module", "modules/x/bin/x"))
     (root / "modules/x").chmod(0o777)
     (root / "modules/x/bin/x").chmod(0o6777)
-    home = place(root, tmp_path)
-    assert (home / "modules/x").stat().st_mode & 0o7777 == 0o755
-    assert (home / "modules/x/bin/x").stat().st_mode & 0o7777 == 0o755
-    assert (home / "modules/x/x.module").stat().st_mode & 0o7777 == 0o644
+    release_dir = add_release(root, tmp_path)
+    assert (release_dir / "modules/x").stat().st_mode & 0o7777 == 0o755
+    assert (release_dir / "modules/x/bin/x").stat().st_mode & 0o7777 == 0o755
+    assert (release_dir / "modules/x/x.module").stat().st_mode & 0o7777 == 0o644
 
 
 def test_release_files_larger_than_the_buffer_limit_are_unpacked_correctly(root, tmp_path, monkeypatch):
     monkeypatch.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 4)
-    home = place(root, tmp_path)
-    assert (home / "core/lib/Drupal.php").read_text() == f"{NEW} core/lib/Drupal.php"
+    release_dir = add_release(root, tmp_path)
+    assert (release_dir / "core/lib/Drupal.php").read_text() == f"{NEW} core/lib/Drupal.php"
 
 
 def test_drupal_core_update_carries_over_the_installed_modules_and_themes(root, tmp_path):
-    tree(root, "mine", ("modules/contrib/x/x.module", "themes/y/y.theme"))
-    home = place(root, tmp_path)
-    assert (home / "modules/contrib/x/x.module").read_text().startswith("mine")
-    assert (home / "themes/y/y.theme").exists()
+    write_tree(root, "mine", ("modules/contrib/x/x.module", "themes/y/y.theme"))
+    release_dir = add_release(root, tmp_path)
+    assert (release_dir / "modules/contrib/x/x.module").read_text().startswith("mine")
+    assert (release_dir / "themes/y/y.theme").exists()
 
 
 def test_release_with_its_own_modules_does_not_inherit_the_previous_releases_modules(root, tmp_path):
-    tree(root, "mine", ("modules/contrib/x/x.module",))
-    home = place(root, tmp_path, names=(*CODE, "modules/contrib/z/z.module"))
-    assert not (home / "modules/contrib/x").exists()
+    write_tree(root, "mine", ("modules/contrib/x/x.module",))
+    release_dir = add_release(root, tmp_path, names=(*CODE, "modules/contrib/z/z.module"))
+    assert not (release_dir / "modules/contrib/x").exists()
 
 
 def test_file_that_only_one_release_has_is_served_only_while_that_release_is_active(root, tmp_path):
-    place(root, tmp_path, names=(*CODE, "new.txt"))
+    add_release(root, tmp_path, names=(*CODE, "new.txt"))
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
     assert (root / "new.txt").read_text() == f"{NEW} new.txt"
@@ -166,21 +168,21 @@ def test_move_of_site_code_into_a_release_folder_resumes_after_an_interruption_a
     """Meanwhile the old release is served, with at most one top-level entry missing."""
     path = tmp_path_factory.mktemp("v")
     (path / "www").mkdir()
-    root = volume(path / "www")
-    place(root, path)
-    left = [moves]
+    root = create_volume(path / "www")
+    add_release(root, path)
+    moves_left = [moves]
 
     def rename(old, new, real=os.rename):
-        if left[0] == 0:
-            raise Cut
-        left[0] -= 1
+        if moves_left[0] == 0:
+            raise PowerLoss
+        moves_left[0] -= 1
         return real(old, new)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(os, "rename", rename)
         try:
             layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
-        except Cut:
+        except PowerLoss:
             assert layout.has_flat_layout(root) or not (root / layout.CURRENT_LINK).exists()
     missing = [name for name in CODE if not (root / name).exists()]
     assert len({name.split("/")[0] for name in missing}) <= 1
@@ -194,12 +196,12 @@ def test_move_of_site_code_into_a_release_folder_resumes_after_an_interruption_a
 
 
 def test_inactive_release_is_removed_with_its_dump_but_the_active_release_cannot_be_removed(root, tmp_path):
-    place(root, tmp_path)
+    add_release(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
     (root / layout.RELEASES_DIR / f"{OLD}.sql.gz").write_text("dump")
     release_store.remove_release(root, OLD)
-    assert [one.name for one in (root / layout.RELEASES_DIR).iterdir() if OLD in one.name] == []
+    assert [path.name for path in (root / layout.RELEASES_DIR).iterdir() if OLD in path.name] == []
     assert (root / "sites/default/settings.php").read_text() == "ours"
     with pytest.raises(layout.LayoutError, match="runs"):
         release_store.remove_release(root, NEW)

@@ -20,7 +20,7 @@ from webha_node.site import (
 )
 from webha_node.web import apache
 
-from .volume import CODE, NEW, OLD, Site, archive, tree, volume
+from .volume import CODE, NEW, OLD, FakeSite, create_volume, write_archive, write_tree
 
 LOCAL = f"{NEW}{layout.LOCAL_SUFFIX}"
 
@@ -29,70 +29,72 @@ LOCAL = f"{NEW}{layout.LOCAL_SUFFIX}"
 def root(tmp_path, monkeypatch):
     monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path / "disk")
     (tmp_path / "www").mkdir()
-    return volume(tmp_path / "www")
+    return create_volume(tmp_path / "www")
 
 
-def place(root, release=LOCAL, **more):
-    path = archive(root.parent / "a.tar.gz", release, **more)
+def add_release(root, release=LOCAL, **kwargs):
+    path = write_archive(root.parent / "a.tar.gz", release, **kwargs)
     release_store.add_release(root, path, release, {"version": release.partition("-")[0]})
     return layout.get_release_dir(root, release)
 
 
-def changed(site, new=LOCAL):
+def update_site(site, new=LOCAL):
     return change.change_release(site, new, OLD, lambda _: None)
 
 
-def another_node():
+def clear_local_disk():
     shutil.rmtree(layout.LOCAL_RELEASES_DIR)
 
 
 def test_local_release_is_served_from_the_nodes_disk_and_archived_on_the_shared_volume(root):
-    home = place(root)
-    assert home.parent == layout.LOCAL_RELEASES_DIR
+    release_dir = add_release(root)
+    assert release_dir.parent == layout.LOCAL_RELEASES_DIR
     assert (root / layout.RELEASES_DIR / f"{LOCAL}.tar.gz").exists()
-    assert changed(Site(root, updates=0)).phase == "done"
+    assert update_site(FakeSite(root, updates=0)).phase == "done"
     assert layout.get_current_release(root) == LOCAL
-    assert (root / "core/lib/Drupal.php").resolve() == home / "core/lib/Drupal.php"
-    assert (home / "sites/default/settings.php").read_text() == "ours"
+    assert (root / "core/lib/Drupal.php").resolve() == release_dir / "core/lib/Drupal.php"
+    assert (release_dir / "sites/default/settings.php").read_text() == "ours"
     assert not layout.has_flat_layout(root)
 
 
 def test_site_can_switch_between_a_release_on_local_disk_and_one_on_the_shared_volume(root):
-    site = Site(root, updates=0)
-    place(root)
-    changed(site)
+    site = FakeSite(root, updates=0)
+    add_release(root)
+    update_site(site)
     assert change.change_release(site, OLD, OLD, lambda _: None).phase == "done"
     assert (root / "index.php").read_text() == f"{OLD} index.php"
-    assert changed(site).phase == "done"
+    assert update_site(site).phase == "done"
     assert layout.get_current_release(root) == LOCAL
 
 
 def test_second_node_unpacks_an_identical_copy_of_a_local_release_only_once(root):
-    tree(root, "mine", ("modules/contrib/x/x.module",))
-    home = place(root)
-    before = {path.relative_to(home): path.read_bytes() for path in home.rglob("*") if path.is_file()}
-    changed(Site(root, updates=0))
-    another_node()
+    write_tree(root, "mine", ("modules/contrib/x/x.module",))
+    release_dir = add_release(root)
+    before = {path.relative_to(release_dir): path.read_bytes() for path in release_dir.rglob("*") if path.is_file()}
+    update_site(FakeSite(root, updates=0))
+    clear_local_disk()
     assert local_releases.needs_local_copy(root, LOCAL)
     local_releases.ensure_local_copy(root, LOCAL)
-    assert {path.relative_to(home): path.read_bytes() for path in home.rglob("*") if path.is_file()} == before
+    assert {
+        path.relative_to(release_dir): path.read_bytes() for path in release_dir.rglob("*") if path.is_file()
+    } == before
     assert not local_releases.needs_local_copy(root, LOCAL)
-    (home / "index.php").write_text("as it is")
+    (release_dir / "index.php").write_text("as it is")
     local_releases.ensure_local_copy(root, LOCAL)
-    assert (home / "index.php").read_text() == "as it is"
+    assert (release_dir / "index.php").read_text() == "as it is"
 
 
 def test_partly_unpacked_release_on_the_local_disk_is_unpacked_again(root):
-    home = place(root)
+    release_dir = add_release(root)
     (layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").unlink()
-    (home / "index.php").unlink()
+    (release_dir / "index.php").unlink()
     local_releases.ensure_local_copy(root, LOCAL)
-    assert (home / "index.php").exists()
+    assert (release_dir / "index.php").exists()
 
 
 def test_local_release_whose_archive_is_missing_from_the_shared_volume_is_an_error(root):
-    place(root)
-    another_node()
+    add_release(root)
+    clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).unlink()
     assert not local_releases.needs_local_copy(root, LOCAL)
     with pytest.raises(layout.LayoutError, match="is not on this node's disk: run tasks/site"):
@@ -100,90 +102,90 @@ def test_local_release_whose_archive_is_missing_from_the_shared_volume_is_an_err
 
 
 def test_corrupt_release_archive_leaves_no_files_on_the_local_disk(root):
-    place(root)
-    another_node()
+    add_release(root)
+    clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).write_text("broken")
     with pytest.raises(layout.LayoutError, match="tar of a release failed"):
         local_releases.ensure_local_copy(root, LOCAL)
-    assert [one.name for one in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
+    assert [path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
 
 
 def test_removing_a_local_release_deletes_it_from_the_disk_and_the_shared_volume(root):
-    place(root)
+    add_release(root)
     release_store.remove_release(root, LOCAL)
     assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
     assert list((root / layout.RELEASES_DIR).iterdir()) == []
 
 
 @pytest.fixture
-def empty(root, monkeypatch):
+def empty_volume(root, monkeypatch):
     monkeypatch.setattr(shutil, "chown", lambda *_, **__: None)
     shutil.rmtree(root)
     (root / layout.RELEASES_DIR).mkdir(parents=True)
     return root
 
 
-SITES = (*CODE, "sites/default/settings.php", "sites/default/files/a.png")
+CODE_WITH_SITES = (*CODE, "sites/default/settings.php", "sites/default/files/a.png")
 
 
 @pytest.mark.parametrize("release", [NEW, LOCAL])
 @pytest.mark.parametrize("docroot", ["", "web"])
-def test_first_release_on_an_empty_volume_is_served_with_shared_settings_and_uploads(empty, release, docroot):
-    place(empty, release, names=SITES, docroot=docroot)
-    first_release.activate_first_release(empty, release)
-    assert (empty / "index.php").read_text() == f"{release} index.php"
-    settings = empty / "sites/default/settings.php"
+def test_first_release_on_an_empty_volume_is_served_with_shared_settings_and_uploads(empty_volume, release, docroot):
+    add_release(empty_volume, release, names=CODE_WITH_SITES, docroot=docroot)
+    first_release.activate_first_release(empty_volume, release)
+    assert (empty_volume / "index.php").read_text() == f"{release} index.php"
+    settings = empty_volume / "sites/default/settings.php"
     assert settings.read_text() == f"{release} sites/default/settings.php"
     assert settings.stat().st_mode & 0o777 == 0o640
-    assert not (empty / "sites").is_symlink()
-    served = layout.get_release_dir(empty, release) / docroot
-    assert (served / "sites/default/files/a.png").resolve() == empty / "sites/default/files/a.png"
-    assert json.loads((empty / layout.RELEASE_MARKER_FILE).read_text())["version"] == "11.2.10"
-    assert not (empty / first_release.STAGING_DIR).exists()
+    assert not (empty_volume / "sites").is_symlink()
+    served = layout.get_release_dir(empty_volume, release) / docroot
+    assert (served / "sites/default/files/a.png").resolve() == empty_volume / "sites/default/files/a.png"
+    assert json.loads((empty_volume / layout.RELEASE_MARKER_FILE).read_text())["version"] == "11.2.10"
+    assert not (empty_volume / first_release.STAGING_DIR).exists()
 
 
-def test_interrupted_activation_of_the_first_release_can_be_resumed(empty, monkeypatch):
-    place(empty, names=SITES)
+def test_interrupted_activation_of_the_first_release_can_be_resumed(empty_volume, monkeypatch):
+    add_release(empty_volume, names=CODE_WITH_SITES)
     with monkeypatch.context() as patch:
         patch.setattr(layout, "switch_release", lambda *_: (_ for _ in ()).throw(OSError("cut")))
         with pytest.raises(OSError, match="cut"):
-            first_release.activate_first_release(empty, LOCAL)
-    assert (empty / first_release.STAGING_DIR).is_dir()
-    assert not (empty / layout.RELEASE_MARKER_FILE).exists()
-    first_release.activate_first_release(empty, LOCAL)
-    assert layout.get_current_release(empty) == LOCAL
+            first_release.activate_first_release(empty_volume, LOCAL)
+    assert (empty_volume / first_release.STAGING_DIR).is_dir()
+    assert not (empty_volume / layout.RELEASE_MARKER_FILE).exists()
+    first_release.activate_first_release(empty_volume, LOCAL)
+    assert layout.get_current_release(empty_volume) == LOCAL
 
 
 @pytest.mark.parametrize(
-    ("begun", "words"),
+    ("is_staged", "message"),
     [(False, "during this run: robots.txt"), (True, "already exists")],
 )
-def test_first_release_is_refused_if_an_unmanaged_file_in_the_docroot_is_in_the_way(empty, begun, words):
-    place(empty)
-    (empty / "robots.txt").write_text("mine")
-    if begun:
-        (empty / first_release.STAGING_DIR).mkdir()
-    with pytest.raises(layout.LayoutError, match=words):
-        first_release.activate_first_release(empty, LOCAL)
-    assert (empty / "robots.txt").read_text() == "mine"
-    assert not os.path.lexists(empty / layout.CURRENT_LINK)
+def test_first_release_is_refused_if_an_unmanaged_file_in_the_docroot_is_in_the_way(empty_volume, is_staged, message):
+    add_release(empty_volume)
+    (empty_volume / "robots.txt").write_text("mine")
+    if is_staged:
+        (empty_volume / first_release.STAGING_DIR).mkdir()
+    with pytest.raises(layout.LayoutError, match=message):
+        first_release.activate_first_release(empty_volume, LOCAL)
+    assert (empty_volume / "robots.txt").read_text() == "mine"
+    assert not os.path.lexists(empty_volume / layout.CURRENT_LINK)
 
 
-def test_first_release_half_installed_by_version_0_3_is_installed_again(empty):
+def test_first_release_half_installed_by_version_0_3_is_installed_again(empty_volume):
     """Version 0.3 unpacked into the staging folder, marked it complete, and moved the entries one by one."""
-    place(empty)
-    staging = empty / first_release.STAGING_DIR
-    tree(staging, "former", ("index.php", "vendor/autoload.php", ".complete"))
-    tree(empty, "former", ("core/lib/Drupal.php", "robots.txt", "autoload.php"))
-    first_release.activate_first_release(empty, LOCAL)
-    assert (empty / "core/lib/Drupal.php").read_text() == f"{LOCAL} core/lib/Drupal.php"
-    assert (empty / "robots.txt").is_symlink()
+    add_release(empty_volume)
+    staging = empty_volume / first_release.STAGING_DIR
+    write_tree(staging, "former", ("index.php", "vendor/autoload.php", ".complete"))
+    write_tree(empty_volume, "former", ("core/lib/Drupal.php", "robots.txt", "autoload.php"))
+    first_release.activate_first_release(empty_volume, LOCAL)
+    assert (empty_volume / "core/lib/Drupal.php").read_text() == f"{LOCAL} core/lib/Drupal.php"
+    assert (empty_volume / "robots.txt").is_symlink()
     assert not staging.exists()
 
 
 def test_local_release_is_world_readable_even_if_unpacked_with_a_strict_umask(root):
-    place(root)
-    another_node()
+    add_release(root)
+    clear_local_disk()
     before = os.umask(0o077)
     try:
         local_releases.ensure_local_copy(root, LOCAL)
@@ -199,7 +201,7 @@ def test_local_release_is_world_readable_even_if_unpacked_with_a_strict_umask(ro
 
 def test_local_copy_of_a_release_with_the_same_name_but_another_checksum_is_outdated(root):
     """The node was offline while the release was removed and added again with other modules."""
-    home = place(root)
+    release_dir = add_release(root)
     before = json.loads((layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").read_text())
     layout.write_release_metadata(
         root, LOCAL, layout.read_release_metadata(root, LOCAL) | {local_releases.CHECKSUM_KEY: "another"}
@@ -208,12 +210,12 @@ def test_local_copy_of_a_release_with_the_same_name_but_another_checksum_is_outd
     assert local_releases.needs_local_copy(root, LOCAL)
     layout.write_release_metadata(root, LOCAL, layout.read_release_metadata(root, LOCAL) | before)
     assert local_releases.is_on_local_disk(root, LOCAL)
-    assert home.exists()
+    assert release_dir.exists()
 
 
 def test_release_archive_and_its_bundled_settings_are_accessible_only_to_root(root):
-    home = place(root, names=(*CODE, "sites/default/settings.php"))
-    assert (home / layout.BUNDLED_SHARED_DIR).stat().st_mode & 0o777 == 0o700
+    release_dir = add_release(root, names=(*CODE, "sites/default/settings.php"))
+    assert (release_dir / layout.BUNDLED_SHARED_DIR).stat().st_mode & 0o777 == 0o700
     assert local_releases.get_archive_path(root, LOCAL).stat().st_mode & 0o777 == 0o600
 
 
@@ -224,22 +226,22 @@ def test_release_name_with_a_slash_or_leading_dot_is_rejected(root, name):
 
 
 def test_sites_folder_bundled_in_a_release_archive_is_not_served(root):
-    place(root, names=(*CODE, "sites/default/default.settings.php"))
-    changed(Site(root, updates=0))
+    add_release(root, names=(*CODE, "sites/default/default.settings.php"))
+    update_site(FakeSite(root, updates=0))
     assert (layout.get_release_dir(root, LOCAL) / layout.BUNDLED_SHARED_DIR).is_dir()
     assert not os.path.lexists(root / layout.BUNDLED_SHARED_DIR)
 
 
 def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archive(root, monkeypatch):
-    place(root)
-    another_node()
+    add_release(root)
+    clear_local_disk()
     written = []
     monkeypatch.setattr(
         local_releases, "PROGRESS_FILE", SimpleNamespace(write_text=written.append, unlink=lambda **_: None)
     )
     local_releases.ensure_local_copy(root, LOCAL)
     assert written == ["100"]
-    another_node()
+    clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).write_bytes(b"no archive" * 500_000)
     with pytest.raises(layout.LayoutError, match="tar of a release failed: gzip"):
         local_releases.ensure_local_copy(root, LOCAL)
@@ -250,14 +252,14 @@ def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archi
 def test_mount_service_starts_a_separate_systemd_unit_to_unpack_a_missing_release(root, monkeypatch, fetching):
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", root.parent / "note")
     monkeypatch.setattr(apache, "APACHE_PID_FILE", root.parent / "no-apache")
-    place(root)
-    changed(Site(root, updates=0))
-    another_node()
+    add_release(root)
+    update_site(FakeSite(root, updates=0))
+    clear_local_disk()
     commands = []
 
-    def run(*words, **_):
-        commands.append(words)
-        return SimpleNamespace(returncode=3 if "is-active" in words and not fetching else 0, stderr="")
+    def run(*command, **_):
+        commands.append(command)
+        return SimpleNamespace(returncode=3 if "is-active" in command and not fetching else 0, stderr="")
 
     keeper = docroot.DocrootKeeper(
         docroot.Values("fs_ha", "/gluster", str(root), "site.mount", "10.0.0.250", {}, "web1")
@@ -265,6 +267,6 @@ def test_mount_service_starts_a_separate_systemd_unit_to_unpack_a_missing_releas
     keeper.run_command, keeper.is_mounted = run, lambda: True
     docroot_service.switch_to_current_release(keeper)
     assert not local_releases.is_on_local_disk(root, LOCAL)
-    assert [words[-1] for words in commands if words[0] == "systemd-run"] == ([] if fetching else ["release"])
+    assert [command[-1] for command in commands if command[0] == "systemd-run"] == ([] if fetching else ["release"])
     fetch.main(fetch.Values(str(root)))
     assert local_releases.is_on_local_disk(root, LOCAL)

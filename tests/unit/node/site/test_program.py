@@ -14,7 +14,7 @@ from webha_node.system.refusal import ChangeError
 from webha_node.web import apache
 
 from ...stubs import fake_program
-from .volume import NEW, OLD, archive, volume
+from .volume import NEW, OLD, create_volume, write_archive
 
 VALUES = {"vip": "10.0.0.250", "database": "drupal", "user": "web", "hosts": "www.example.org"}
 # A stub of the application's PHP script: it logs each request and replies from the files in {notes}.
@@ -31,17 +31,17 @@ MARIADB = """
 said=$(cat); printf '%s\\n' "$said" >> {notes}/sql
 case $said in *CONCAT*) echo 'DROP TABLE IF EXISTS `drupal`.`x`;' ;; esac
 """
-LOOK = '{"updates": ["system_update_1"], "post": [], "wrong": [], "closed": false}'
+CHECK_REPLY = '{"updates": ["system_update_1"], "post": [], "wrong": [], "closed": false}'
 
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
     (tmp_path / "www").mkdir()
-    root = volume(tmp_path / "www")
+    root = create_volume(tmp_path / "www")
     notes, programs = tmp_path / "notes", tmp_path / "bin"
     notes.mkdir()
     programs.mkdir()
-    (notes / "look").write_text(LOOK)
+    (notes / "look").write_text(CHECK_REPLY)
     (notes / "update").write_text('{"wrong": [], "closed": true}')
     fake_program(programs, "setpriv", PHP.format(notes=notes))
     fake_program(programs, "mariadb-dump", "echo 'CREATE TABLE x;'")
@@ -53,29 +53,29 @@ def node(tmp_path, monkeypatch):
     return root
 
 
-def asked(node: Path, capsys, monkeypatch, **what) -> dict:
-    monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(what)))
+def call_program(node: Path, capsys, monkeypatch, **request) -> dict:
+    monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(request)))
     program.main(program.Values(root=str(node), **VALUES))
     lines = capsys.readouterr().out.splitlines()
     return json.loads(lines[-1]) if lines else {}
 
 
 @pytest.fixture
-def ask(node, capsys, monkeypatch):
-    place = archive(node.parent / "a.tar.gz", NEW)
-    asked(node, capsys, monkeypatch, do="place", release=NEW, archive=str(place), what={"version": "11.2.10"})
-    assert not place.exists()
-    return lambda **what: asked(node, capsys, monkeypatch, **what)
+def send_request(node, capsys, monkeypatch):
+    path = write_archive(node.parent / "a.tar.gz", NEW)
+    call_program(node, capsys, monkeypatch, do="place", release=NEW, archive=str(path), what={"version": "11.2.10"})
+    assert not path.exists()
+    return lambda **request: call_program(node, capsys, monkeypatch, **request)
 
 
-def test_node_updates_the_site_and_rolls_it_back_with_its_database(node, ask):
-    assert ask(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
+def test_node_updates_the_site_and_rolls_it_back_with_its_database(node, send_request):
+    assert send_request(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
     assert web_server.SERVED_RELEASE_FILE.read_text() == layout.get_current_release(node) == NEW
-    done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
-    assert done == ["look", "close", "update", "rebuild", "open"]
+    actions = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
+    assert actions == ["look", "close", "update", "rebuild", "open"]
     assert json.loads((node.parent / "notes/php").read_text().splitlines()[0])["root"].endswith(NEW)
-    assert ask(do="update", release=NEW, before=OLD) == {}
-    assert ask(do="rollback", release=OLD, restore=True) == {"running": OLD, "before": NEW, "why": ""}
+    assert send_request(do="update", release=NEW, before=OLD) == {}
+    assert send_request(do="rollback", release=OLD, restore=True) == {"running": OLD, "before": NEW, "why": ""}
     sql = (node.parent / "notes/sql").read_text()
     assert "SET FOREIGN_KEY_CHECKS=0; DROP TABLE IF EXISTS `drupal`.`x`;" in sql
     assert "\nCREATE TABLE x;\n" in sql
@@ -85,9 +85,9 @@ def test_node_updates_the_site_and_rolls_it_back_with_its_database(node, ask):
     )
 
 
-def test_failed_database_update_rolls_back_and_reports_the_applications_error(node, ask):
+def test_failed_database_update_rolls_back_and_reports_the_applications_error(node, send_request):
     (node.parent / "notes/update").write_text('{"wrong": ["system 1: no such table"], "closed": true}')
-    assert ask(do="update", release=NEW, before=OLD) == {
+    assert send_request(do="update", release=NEW, before=OLD) == {
         "running": OLD,
         "before": NEW,
         "why": "system 1: no such table",
@@ -96,7 +96,7 @@ def test_failed_database_update_rolls_back_and_reports_the_applications_error(no
 
 
 @pytest.mark.parametrize(
-    ("does", "why"),
+    ("drush_script", "reason"),
     [
         ("sed -i 's/system_update_1//; s/\\[\"\"\\]/[]/' {notes}/look; exit 0", ""),
         ("exit 0", "drush updatedb left system_update_1"),
@@ -107,59 +107,64 @@ def test_failed_database_update_rolls_back_and_reports_the_applications_error(no
     ],
     ids=["succeeds", "does nothing", "fails"],
 )
-def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails(node, ask, does, why):
+def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails(
+    node, send_request, drush_script, reason
+):
     notes = node.parent / "notes"
-    (notes / "updatedb").write_text(does.format(notes=notes))
-    own = layout.get_release_dir(node, NEW) / "vendor/bin/drush"
-    own.parent.mkdir(parents=True, exist_ok=True)
-    own.write_text("<?php")
-    said = ask(do="update", release=NEW, before=OLD)
-    assert (said["running"], said["why"]) == (OLD if why else NEW, why)
+    (notes / "updatedb").write_text(drush_script.format(notes=notes))
+    drush = layout.get_release_dir(node, NEW) / "vendor/bin/drush"
+    drush.parent.mkdir(parents=True, exist_ok=True)
+    drush.write_text("<?php")
+    reply = send_request(do="update", release=NEW, before=OLD)
+    assert (reply["running"], reply["why"]) == (OLD if reason else NEW, reason)
     assert (
-        f"php -d memory_limit=512M {own} --root={own.parents[2]} --uri=http://10.0.0.250 updatedb --yes"
+        f"php -d memory_limit=512M {drush} --root={drush.parents[2]} --uri=http://10.0.0.250 updatedb --yes"
         in (notes / "drush").read_text()
     )
-    done = [json.loads(line)["action"] for line in (notes / "php").read_text().splitlines()]
-    assert "update" not in done
+    actions = [json.loads(line)["action"] for line in (notes / "php").read_text().splitlines()]
+    assert "update" not in actions
 
 
-def test_php_fatal_error_in_a_new_release_is_reported_and_changes_nothing(node, ask):
+def test_php_fatal_error_in_a_new_release_is_reported_and_changes_nothing(node, send_request):
     (node.parent / "notes/look").write_text("PHP Fatal error: too old in x.php\n#0 main\n")
     with pytest.raises(
         SystemExit, match=r"^the code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
     ):
-        ask(do="update", release=NEW, before=OLD)
+        send_request(do="update", release=NEW, before=OLD)
     assert layout.has_flat_layout(node)
 
 
-def test_failed_database_dump_before_an_update_takes_the_site_out_of_maintenance_mode(node, ask):
+def test_failed_database_dump_before_an_update_takes_the_site_out_of_maintenance_mode(node, send_request):
     fake_program(node.parent / "bin", "mariadb-dump", "echo 'disk full' >&2; exit 2")
-    assert ask(do="update", release=NEW, before=OLD)["why"] == "the database drupal could not be dumped: disk full"
-    done = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
-    assert done == ["look", "close", "open"]
+    assert (
+        send_request(do="update", release=NEW, before=OLD)["why"]
+        == "the database drupal could not be dumped: disk full"
+    )
+    actions = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
+    assert actions == ["look", "close", "open"]
     assert list((node / layout.RELEASES_DIR).glob("*.sql.gz*")) == []
 
 
-def test_node_reverts_an_interrupted_site_update_only_once(node, ask):
-    ask(do="update", release=NEW, before=OLD)
+def test_node_reverts_an_interrupted_site_update_only_once(node, send_request):
+    send_request(do="update", release=NEW, before=OLD)
     journal.write_entry(node, journal.Journal(OLD, NEW, "updating", schema=True, closed=True))
-    assert ask(do="return") == {"running": OLD, "before": NEW, "why": ""}
-    assert ask(do="return") == {}
+    assert send_request(do="return") == {"running": OLD, "before": NEW, "why": ""}
+    assert send_request(do="return") == {}
 
 
-def test_apache_is_reloaded_only_once_per_release_change(ask, monkeypatch):
-    told = []
-    monkeypatch.setattr(os, "kill", lambda pid, number: told.append((pid, number)))
+def test_apache_is_reloaded_only_once_per_release_change(send_request, monkeypatch):
+    signals = []
+    monkeypatch.setattr(os, "kill", lambda pid, number: signals.append((pid, number)))
     apache.APACHE_PID_FILE.write_text("77\n")
-    ask(do="update", release=NEW, before=OLD)
-    assert told == [(77, signal.SIGUSR1)]
+    send_request(do="update", release=NEW, before=OLD)
+    assert signals == [(77, signal.SIGUSR1)]
     web_server.SERVED_RELEASE_FILE.write_text(OLD)
     for _ in range(2):
-        ask(do="follow")
-    assert told == [(77, signal.SIGUSR1)] * 2
+        send_request(do="follow")
+    assert signals == [(77, signal.SIGUSR1)] * 2
 
 
-def test_site_update_is_refused_if_another_run_holds_the_lock_past_the_timeout(ask, monkeypatch, capsys):
+def test_site_update_is_refused_if_another_run_holds_the_lock_past_the_timeout(send_request, monkeypatch, capsys):
     monkeypatch.setattr(program, "LOCK_TIMEOUT_SECONDS", 0)
 
     def busy(*_):
@@ -167,14 +172,14 @@ def test_site_update_is_refused_if_another_run_holds_the_lock_past_the_timeout(a
 
     monkeypatch.setattr(program.fcntl, "lockf", busy)
     with pytest.raises(SystemExit, match=r"^3$"):
-        ask(do="update", release=NEW, before=OLD)
+        send_request(do="update", release=NEW, before=OLD)
     assert capsys.readouterr().err.startswith("refused: another run is still changing the site's release")
 
 
-def test_failed_drush_command_prints_and_returns_its_exit_status(ask, monkeypatch, capsys):
+def test_failed_drush_command_prints_and_returns_its_exit_status(send_request, monkeypatch, capsys):
     monkeypatch.setattr(program.drush_runner, "run_drush", lambda *_: 3)
     with pytest.raises(SystemExit, match=r"^3$"):
-        ask(do="drush", words=["status"])
+        send_request(do="drush", words=["status"])
     assert capsys.readouterr().err == "drush exited with status 3\n"
 
 

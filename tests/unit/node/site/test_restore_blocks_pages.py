@@ -12,11 +12,11 @@ from webha_node.site import application
 def test_marker_file_of_a_running_database_restore_is_world_readable_and_removed_afterwards(
     tmp_path, monkeypatch, mode
 ):
-    note = tmp_path / "site.restoring"
-    monkeypatch.setattr(application, "RESTORE_PID_FILE", note)
+    marker = tmp_path / "site.restoring"
+    monkeypatch.setattr(application, "RESTORE_PID_FILE", marker)
     tmp_path.chmod(mode)
     with application.block_pages_during_restore():
-        assert note.read_text() == str(os.getpid())
+        assert marker.read_text() == str(os.getpid())
         assert tmp_path.stat().st_mode & stat.S_IXOTH
-        assert note.stat().st_mode & stat.S_IROTH
-    assert not note.exists()
+        assert marker.stat().st_mode & stat.S_IROTH
+    assert not marker.exists()

@@ -4,7 +4,7 @@ import pytest
 
 from webha_node.site import first_release, layout, release_store, webroot
 
-from .volume import CODE, NEW, OLD, archive
+from .volume import CODE, NEW, OLD, write_archive
 
 LOCAL, NEXT = f"{OLD}{layout.LOCAL_SUFFIX}", f"{NEW}{layout.LOCAL_SUFFIX}"
 
@@ -14,60 +14,60 @@ def root(tmp_path):
     """A volume with an uploaded file, whose first release is on this node's disk."""
     path = tmp_path / "drupal"
     (path / layout.RELEASES_DIR).mkdir(parents=True)
-    place(path, LOCAL)
+    add_release(path, LOCAL)
     first_release.activate_first_release(path, LOCAL)
     (path / "sites/default/files").mkdir(parents=True)
     (path / "sites/default/files/a.png").write_text("uploaded")
     return path
 
 
-def place(root, release, docroot=""):
-    made = archive(root.parent / f"{release}.tar.gz", release, docroot=docroot)
-    release_store.add_release(root, made, release, {"version": release})
+def add_release(root, release, docroot=""):
+    path = write_archive(root.parent / f"{release}.tar.gz", release, docroot=docroot)
+    release_store.add_release(root, path, release, {"version": release})
 
 
-def served(name):
+def read_served_file(name):
     return (webroot.get_document_root() / name).read_text()
 
 
-def lies(name):
+def resolve_served_path(name):
     return (webroot.get_document_root() / name).resolve()
 
 
 def test_document_root_serves_code_from_the_local_disk_and_uploads_from_the_shared_volume(root):
     webroot.update_document_root(root)
-    assert lies("core/lib/Drupal.php") == layout.LOCAL_RELEASES_DIR / LOCAL / "core/lib/Drupal.php"
-    assert lies("sites/default/files/a.png") == root / "sites/default/files/a.png"
-    assert not [one.name for one in webroot.get_document_root().iterdir() if one.name.startswith(".webha")]
+    assert resolve_served_path("core/lib/Drupal.php") == layout.LOCAL_RELEASES_DIR / LOCAL / "core/lib/Drupal.php"
+    assert resolve_served_path("sites/default/files/a.png") == root / "sites/default/files/a.png"
+    assert not [path.name for path in webroot.get_document_root().iterdir() if path.name.startswith(".webha")]
 
 
 def test_file_that_the_owner_adds_to_the_docroot_is_served_and_overrides_the_release(root):
     webroot.update_document_root(root)
-    assert served("robots.txt") == f"{LOCAL} robots.txt"
+    assert read_served_file("robots.txt") == f"{LOCAL} robots.txt"
     (root / "proof.html").write_text("proof")
     (root / ".well-known").mkdir()
     (root / "robots.txt").unlink()
     (root / "robots.txt").write_text("mine")
     webroot.update_document_root(root)
-    assert (served("proof.html"), served("robots.txt")) == ("proof", "mine")
-    assert lies(".well-known") == root / ".well-known"
+    assert (read_served_file("proof.html"), read_served_file("robots.txt")) == ("proof", "mine")
+    assert resolve_served_path(".well-known") == root / ".well-known"
     (root / "proof.html").unlink()
     webroot.update_document_root(root)
     assert not (webroot.get_document_root() / "proof.html").is_symlink()
 
 
 def test_document_root_follows_each_switch_of_the_active_release(root):
-    place(root, NEXT, docroot="web")
+    add_release(root, NEXT, docroot="web")
     for release in (NEXT, LOCAL, NEXT):
         layout.switch_release(root, release)
         webroot.update_document_root(root)
-        assert served("index.php") == f"{release} index.php"
-        assert [one.name for one in (layout.LOCAL_RELEASES_DIR / webroot.LINK_DIRS_NAME).iterdir()] == [release]
+        assert read_served_file("index.php") == f"{release} index.php"
+        assert [path.name for path in (layout.LOCAL_RELEASES_DIR / webroot.LINK_DIRS_NAME).iterdir()] == [release]
 
 
 def test_document_root_points_to_the_shared_volume_if_the_release_is_stored_there(root):
     webroot.update_document_root(root)
-    place(root, NEW)
+    add_release(root, NEW)
     layout.switch_release(root, NEW)
     webroot.update_document_root(root)
     assert webroot.get_document_root().readlink() == root
@@ -79,4 +79,4 @@ def test_document_root_is_unchanged_if_the_active_release_is_missing_from_the_lo
     layout.replace_symlink(root / layout.CURRENT_LINK, str(layout.LOCAL_RELEASES_DIR / NEXT))
     with pytest.raises(layout.LayoutError):
         webroot.update_document_root(root)
-    assert served("index.php") == f"{LOCAL} index.php"
+    assert read_served_file("index.php") == f"{LOCAL} index.php"

@@ -15,7 +15,7 @@ from webha_node.site.transfer import exporter
 
 from ...apache.test_htaccess_rules import STANDARD_RULES
 from ...stubs import run_probe
-from .volume import archive
+from .volume import write_archive
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to give files to www-data")
 CODE = ("index.php", "wp-includes/version.php", "wp-content/plugins/a/a.php", "wp-content/wflogs/config.php")
@@ -39,7 +39,7 @@ def root(tmp_path, request):
 
 
 def add_release(root, release, names=CODE, docroot=""):
-    release_store.add_release(root, archive(root.parent / "site.tar.gz", release, names, docroot), release, {})
+    release_store.add_release(root, write_archive(root.parent / "site.tar.gz", release, names, docroot), release, {})
 
 
 def activate(root, release=None):

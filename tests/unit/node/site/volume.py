@@ -13,18 +13,18 @@ OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
 CODE = ("index.php", "core/lib/Drupal.php", "modules/README.txt", "vendor/autoload.php", "robots.txt")
 
 
-class Cut(BaseException):
+class PowerLoss(BaseException):
     """A simulated power loss."""
 
 
-def tree(top: Path, version: str, names: tuple[str, ...] = CODE, docroot: str = "") -> None:
+def write_tree(top: Path, version: str, names: tuple[str, ...] = CODE, docroot: str = "") -> None:
     for name in names:
         path = top / docroot / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"{version} {name}")
 
 
-def archive(
+def write_archive(
     path: Path, version: str, names: tuple[str, ...] = CODE, docroot: str = "", links: dict[str, str] | None = None
 ) -> Path:
     with tarfile.open(path, "w:gz") as tar:
@@ -40,9 +40,9 @@ def archive(
     return path
 
 
-def volume(root: Path) -> Path:
+def create_volume(root: Path) -> Path:
     """Create a site as tasks/drupal.py leaves it, with its code at the top of the volume."""
-    tree(root, OLD)
+    write_tree(root, OLD)
     (root / "sites/default/files").mkdir(parents=True)
     (root / "sites/default/settings.php").write_text("ours")
     (root / layout.RELEASE_MARKER_FILE).write_text(json.dumps({"checksum": "sha256:aaaaaaaa", "version": "11.1.9"}))
@@ -50,7 +50,7 @@ def volume(root: Path) -> Path:
     return root
 
 
-class Site:
+class FakeSite:
     """A site with its database. ``cut``: the number of the step that loses power. ``fails``: the step that fails."""
 
     site = model.Site("/srv/site", "10.0.0.250", "drupal", "web")
@@ -60,7 +60,7 @@ class Site:
         self.cut, self.steps = cut, 0
         self.database, self.closed = "old", False
         self.rows = self.acknowledged = 0  # written by visitors outside maintenance mode
-        self.kept: dict[str, int] = {}  # the dump's file name: its row count
+        self.rows_by_dump: dict[str, int] = {}  # the dump's file name: its row count
         self.closed_while_updating = True
 
     def step(self, name: str) -> None:
@@ -69,14 +69,16 @@ class Site:
             self.acknowledged += 1
         self.steps += 1
         if self.steps == self.cut:
-            raise Cut
+            raise PowerLoss
         if name == self.fails:
             raise ChangeError(f"{name} failed")
 
     def check_database(self, release: str) -> DatabaseCheck:
         self.step("look")
         pending = release == NEW and self.database == "old"
-        return DatabaseCheck([f"system_update_{one}" for one in range(self.updates if pending else 0)], [], self.closed)
+        return DatabaseCheck(
+            [f"system_update_{number}" for number in range(self.updates if pending else 0)], [], self.closed
+        )
 
     def run_database_updates(self, release: str) -> None:
         assert release == NEW
@@ -101,12 +103,12 @@ class Site:
     def dump_database(self, path: Path) -> None:
         self.step("dump")
         path.write_text(self.database)
-        self.kept[path.name] = self.rows
+        self.rows_by_dump[path.name] = self.rows
 
     def restore_database(self, path: Path) -> None:
         self.database = "half"
         self.step("restore")
-        self.database, self.rows = path.read_text(), self.kept[path.name]
+        self.database, self.rows = path.read_text(), self.rows_by_dump[path.name]
 
     def reload_web_server(self) -> None:
         self.step("reload")

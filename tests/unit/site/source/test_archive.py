@@ -19,7 +19,7 @@ from webha.site.source.archive import (
     verify_archive,
 )
 
-COMPLETE = ("index.php", "core/", "core/install.php", "core/lib/Drupal.php", "vendor/", "vendor/autoload.php")
+REQUIRED_NAMES = ("index.php", "core/", "core/install.php", "core/lib/Drupal.php", "vendor/", "vendor/autoload.php")
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def test_only_http_and_https_release_archives_count_as_urls(archive, url):
     assert Release(archive, None).is_url is url
 
 
-def archive(path, names, mode="w:gz", links=()):
+def write_archive(path, names, mode="w:gz", links=()):
     with tarfile.open(path, mode) as tar:
         for name in names:
             member = tarfile.TarInfo(name.rstrip("/"))
@@ -57,14 +57,14 @@ def archive(path, names, mode="w:gz", links=()):
     return path
 
 
-def release(path, mode="w:gz"):
-    return archive(path, ["drupal-11/", *(f"drupal-11/{name}" for name in COMPLETE)], mode)
+def write_release(path, mode="w:gz"):
+    return write_archive(path, ["drupal-11/", *(f"drupal-11/{name}" for name in REQUIRED_NAMES)], mode)
 
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
 @pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
 def test_release_archive_with_a_matching_checksum_is_accepted_in_any_compression(tmp_path, mode, algorithm):
-    path = release(tmp_path / "d.tar", mode)
+    path = write_release(tmp_path / "d.tar", mode)
     checksum = f"{algorithm}:{hashlib.new(algorithm, path.read_bytes()).hexdigest()}"
     assert verify_archive(path, checksum) == checksum
     assert verify_archive(path, f"{algorithm}:{checksum.split(':')[1].upper()}") == checksum
@@ -72,20 +72,20 @@ def test_release_archive_with_a_matching_checksum_is_accepted_in_any_compression
 
 
 def test_release_archive_without_a_configured_checksum_is_identified_by_its_sha256(tmp_path):
-    path = release(tmp_path / "d.tar.gz")
+    path = write_release(tmp_path / "d.tar.gz")
     assert verify_archive(path, None) == compute_file_checksum(path, "sha256")
 
 
 @pytest.mark.parametrize("checksum", ["sha256:" + "0" * 64, "sha512:" + "0" * 128, "sha256:", "sha256"])
 def test_release_archive_with_a_wrong_checksum_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="has the checksum sha"):
-        verify_archive(release(tmp_path / "d.tar.gz"), checksum)
+        verify_archive(write_release(tmp_path / "d.tar.gz"), checksum)
 
 
 @pytest.mark.parametrize("checksum", ["md4:00", "00", "", ":00"])
 def test_release_checksum_with_an_unknown_algorithm_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="expected sha256"):
-        verify_archive(release(tmp_path / "d.tar.gz"), checksum or "none")
+        verify_archive(write_release(tmp_path / "d.tar.gz"), checksum or "none")
 
 
 @pytest.mark.parametrize("name", ["missing.tar.gz", "."])
@@ -96,49 +96,49 @@ def test_missing_release_archive_is_refused(tmp_path, name):
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
 def test_truncated_release_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
-    whole = release(tmp_path / "whole", mode).read_bytes()
+    content = write_release(tmp_path / "whole", mode).read_bytes()
     for part in (0.02, 0.3, 0.6):
         path = tmp_path / "cut"
-        path.write_bytes(whole[: int(len(whole) * part)])
+        path.write_bytes(content[: int(len(content) * part)])
         with pytest.raises(ReleaseError):
             verify_archive(path, None)
 
 
-@pytest.mark.parametrize("packed", [gzip.compress, lzma.compress, bz2.compress], ids=["gz", "xz", "bz2"])
-def test_release_archive_corrupted_at_any_offset_is_refused(tmp_path, packed):
+@pytest.mark.parametrize("compress", [gzip.compress, lzma.compress, bz2.compress], ids=["gz", "xz", "bz2"])
+def test_release_archive_corrupted_at_any_offset_is_refused(tmp_path, compress):
     plain = io.BytesIO()
     with tarfile.open(fileobj=plain, mode="w") as tar:
         for number in range(8):
             member = tarfile.TarInfo(f"drupal/{number}")
             member.size = 40000
             tar.addfile(member, io.BytesIO(Random(number).randbytes(20000) + b"abc def " * 2500))  # noqa: S311
-    whole = packed(plain.getvalue())
+    content = compress(plain.getvalue())
     path = tmp_path / "broken"
-    for start in range(100, len(whole) - 600, len(whole) // 60):
-        path.write_bytes(whole[:start] + b"\xff\x00\x13" * 200 + whole[start + 600 :])
+    for start in range(100, len(content) - 600, len(content) // 60):
+        path.write_bytes(content[:start] + b"\xff\x00\x13" * 200 + content[start + 600 :])
         with pytest.raises(ReleaseError):
             verify_archive(path, None)
 
 
 @pytest.mark.parametrize(
-    ("names", "words"),
+    ("names", "message"),
     [
-        ([f"drupal/{name}" for name in COMPLETE if name != "index.php"], r"has no drupal/index\.php: not"),
-        ([f"drupal/{name}" for name in COMPLETE if not name.startswith("core")], "has no drupal/core: not"),
-        ([f"drupal/{name}" for name in COMPLETE if not name.startswith("vendor")], "has no drupal/vendor: not"),
+        ([f"drupal/{name}" for name in REQUIRED_NAMES if name != "index.php"], r"has no drupal/index\.php: not"),
+        ([f"drupal/{name}" for name in REQUIRED_NAMES if not name.startswith("core")], "has no drupal/core: not"),
+        ([f"drupal/{name}" for name in REQUIRED_NAMES if not name.startswith("vendor")], "has no drupal/vendor: not"),
         (["drupal/readme"], r"has no drupal/index\.php, drupal/core, drupal/vendor"),
-        ([*(f"drupal/{name}" for name in COMPLETE), "drupal/../../etc/cron.d/x"], "into one folder"),
+        ([*(f"drupal/{name}" for name in REQUIRED_NAMES), "drupal/../../etc/cron.d/x"], "into one folder"),
         ([], "is empty"),
     ],
 )
-def test_incomplete_drupal_archive_or_one_with_path_traversal_is_refused(tmp_path, names, words):
-    with pytest.raises(ReleaseError, match=words):
-        verify_archive(archive(tmp_path / "d.tar.gz", names), None)
+def test_incomplete_drupal_archive_or_one_with_path_traversal_is_refused(tmp_path, names, message):
+    with pytest.raises(ReleaseError, match=message):
+        verify_archive(write_archive(tmp_path / "d.tar.gz", names), None)
 
 
 def test_release_archive_may_contain_harmless_file_names_with_consecutive_dots(tmp_path):
-    names = ["drupal/", *(f"drupal/{name}" for name in COMPLETE), "drupal/core/a..b", "drupal/core/..."]
-    assert verify_archive(archive(tmp_path / "d.tar.gz", names), None).startswith("sha256:")
+    names = ["drupal/", *(f"drupal/{name}" for name in REQUIRED_NAMES), "drupal/core/a..b", "drupal/core/..."]
+    assert verify_archive(write_archive(tmp_path / "d.tar.gz", names), None).startswith("sha256:")
 
 
 @pytest.mark.parametrize(
@@ -186,6 +186,6 @@ def test_reading_the_version_of_a_corrupt_archive_returns_none_instead_of_failin
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
 def test_composer_built_drupal_project_is_accepted_as_a_release_archive(tmp_path, docroot):
-    names = [f"p/{one}" if one.startswith("vendor") else f"p/{docroot}/{one}" for one in COMPLETE]
-    path = archive(tmp_path / "p.tar.gz", names)
+    names = [f"p/{name}" if name.startswith("vendor") else f"p/{docroot}/{name}" for name in REQUIRED_NAMES]
+    path = write_archive(tmp_path / "p.tar.gz", names)
     assert verify_archive(path, None) == compute_file_checksum(path)

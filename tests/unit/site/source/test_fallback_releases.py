@@ -13,15 +13,15 @@ from tests.unit.stubs import ROOT
 from webha.site.source import feed
 from webha.site.source.archive import Release, ReleaseError
 
-SUM = "sha512:" + "1" * 128
+CHECKSUM = "sha512:" + "1" * 128
 TODAY = date(2026, 12, 18)
-OF_BEFORE = {  # as written by `webha init` of an earlier release
-    "13": ("https://ftp.drupal.org/files/projects/drupal-11.4.4.tar.gz", SUM, "2026-07-15"),
-    "12": ("https://ftp.drupal.org/files/projects/drupal-10.5.4.tar.gz", SUM, "2025-10-09"),
+OLD_DEFAULTS = {  # as written by `webha init` of an earlier release
+    "13": ("https://ftp.drupal.org/files/projects/drupal-11.4.4.tar.gz", CHECKSUM, "2026-07-15"),
+    "12": ("https://ftp.drupal.org/files/projects/drupal-10.5.4.tar.gz", CHECKSUM, "2025-10-09"),
 }
 
 
-def outdated(releases: dict[str, Any] | None, today: date) -> list[str]:
+def find_outdated_defaults(releases: dict[str, Any] | None, today: date) -> list[str]:
     """Return the default releases that are three months old, undated or known to be insecure."""
     return [
         archive
@@ -33,54 +33,60 @@ def outdated(releases: dict[str, Any] | None, today: date) -> list[str]:
 
 
 def test_no_default_drupal_release_is_insecure_or_three_months_older_than_the_last_commit():
-    asked = subprocess.run(["git", "log", "-1", "--format=%cs"], cwd=ROOT, capture_output=True, text=True, check=False)
-    released = date.fromisoformat(asked.stdout.strip()) if asked.returncode == 0 else date.today()  # a copy without git
-    assert outdated(DEFAULTS["drupal_releases"], released) == []
-    assert len(outdated(OF_BEFORE, TODAY)) == 2
+    git_log = subprocess.run(
+        ["git", "log", "-1", "--format=%cs"], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    released = (
+        date.fromisoformat(git_log.stdout.strip()) if git_log.returncode == 0 else date.today()
+    )  # a copy without git
+    assert find_outdated_defaults(DEFAULTS["drupal_releases"], released) == []
+    assert len(find_outdated_defaults(OLD_DEFAULTS, TODAY)) == 2
 
 
 @pytest.mark.parametrize(
-    ("number", "is_holed"),
+    ("number", "is_insecure"),
     [
-        *((one, True) for one in ("11.4.13", "10.6.22", "11.2.9", "10.5.12")),
-        *((one, False) for one in ("11.4.14", "10.6.23", "11.3.23", "11.5.0", "12.0.0", None)),
+        *((version, True) for version in ("11.4.13", "10.6.22", "11.2.9", "10.5.12")),
+        *((version, False) for version in ("11.4.14", "10.6.23", "11.3.23", "11.5.0", "12.0.0", None)),
     ],
 )
-def test_drupal_versions_with_the_november_2026_vulnerability_are_known_offline(number, is_holed):
-    assert feed.is_known_insecure(number) == is_holed
+def test_drupal_versions_with_the_november_2026_vulnerability_are_known_offline(number, is_insecure):
+    assert feed.is_known_insecure(number) == is_insecure
 
 
-def wish(**changes: Any) -> feed.ReleaseSettings:
+def build_settings(**changes: Any) -> feed.ReleaseSettings:
     return feed.ReleaseSettings(**{"archive": None, "checksum": None, "version": None, "insecure": False, "default": None} | changes)  # fmt: skip  # noqa: E501
 
 
 def test_without_a_release_feed_or_default_drupal_the_error_says_to_set_drupal_archive():
     with pytest.raises(ReleaseError, match="fetch a release and set drupal_archive"):
-        feed.choose_fallback_release(wish(), "no", TODAY)
-    named = feed.choose_fallback_release(wish(version="11.4.14", checksum=SUM), "no", TODAY)
-    assert named[0] == Release("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", SUM)
+        feed.choose_fallback_release(build_settings(), "no", TODAY)
+    choice = feed.choose_fallback_release(build_settings(version="11.4.14", checksum=CHECKSUM), "no", TODAY)
+    assert choice[0] == Release("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", CHECKSUM)
 
 
 def test_insecure_default_drupal_kept_in_old_settings_is_used_with_a_warning():
-    release, notes = feed.choose_fallback_release(wish(default=OF_BEFORE["13"]), "no", TODAY)
-    assert release == Release(*OF_BEFORE["13"][:2])
+    release, notes = feed.choose_fallback_release(build_settings(default=OLD_DEFAULTS["13"]), "no", TODAY)
+    assert release == Release(*OLD_DEFAULTS["13"][:2])
     assert "Drupal 11.4.4 is INSECURE" in notes[-1]
 
 
 def test_first_drupal_deploy_is_refused_before_any_change_if_no_release_is_known():
     with pytest.raises(PyinfraError, match="set drupal_archive"):
         prepare("tasks/drupal.py", drupal_releases=None)
-    assert "Drupal: site settings and installation" in prepare("tasks/drupal.py", drupal_releases=OF_BEFORE).operations
+    assert (
+        "Drupal: site settings and installation" in prepare("tasks/drupal.py", drupal_releases=OLD_DEFAULTS).operations
+    )
 
 
 def test_restore_from_backup_needs_no_configured_drupal_release():
-    there = {"drupal_releases": None, "backup_target": "/mnt/points", "confirm": "hacloud"}
-    assert "Drupal: site settings and installation" in prepare("tasks/restore.py", **there).operations
+    settings = {"drupal_releases": None, "backup_target": "/mnt/points", "confirm": "hacloud"}
+    assert "Drupal: site settings and installation" in prepare("tasks/restore.py", **settings).operations
 
 
-@pytest.mark.parametrize("left_out", ["mdhash", "md5"])
-def test_drupal_checksum_is_read_from_either_md5_field_of_the_release_feed(left_out):
+@pytest.mark.parametrize("omitted_field", ["mdhash", "md5"])
+def test_drupal_checksum_is_read_from_either_md5_field_of_the_release_feed(omitted_field):
     text = (ROOT / "tests/unit/site/source/current.xml").read_text()
-    without = text.replace(f"<{left_out}>", "<other>").replace(f"</{left_out}>", "</other>")
-    release, _ = feed.choose_from_feed(feed.parse_feed(without.encode()), wish(), 13)
-    assert release.checksum == feed.choose_from_feed(feed.parse_feed(text.encode()), wish(), 13)[0].checksum
+    without = text.replace(f"<{omitted_field}>", "<other>").replace(f"</{omitted_field}>", "</other>")
+    release, _ = feed.choose_from_feed(feed.parse_feed(without.encode()), build_settings(), 13)
+    assert release.checksum == feed.choose_from_feed(feed.parse_feed(text.encode()), build_settings(), 13)[0].checksum

@@ -9,7 +9,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from tests.unit.node.mariadb import PRESENT, server
-from tests.unit.node.site.test_import import root, take
+from tests.unit.node.site.test_import import import_dump, root
 from tests.unit.prepared import prepare
 from tests.unit.site.sample_dumps import mysqldump
 from webha.site.transfer import dump_tables, dumps
@@ -126,7 +126,7 @@ def test_wordpress_import_configures_the_table_prefix_of_the_dump(root, tmp_path
     path.parent.mkdir()
     if local:
         path.write_text(local)
-    take(root, tmp_path, build_dump(list_tables("wpx7_")))
+    import_dump(root, tmp_path, build_dump(list_tables("wpx7_")))
     assert read_prefix(path) == "wpx7_"
     assert path.read_text().startswith((local or "").rstrip())
     assert "table prefix wpx7_ is now set in" in capsys.readouterr().out

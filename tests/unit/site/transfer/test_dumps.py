@@ -14,26 +14,26 @@ from pathlib import Path
 import pytest
 
 from tests.unit.site import sample_dumps
-from tests.unit.site.sample_dumps import mysqldump, table, uncommented
+from tests.unit.site.sample_dumps import mysqldump, strip_comments, table
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer import dumps
 
 MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
 PLAIN = mysqldump()
-PACKED = {
+COMPRESSORS = {
     "gzip": gzip.compress,
     "bzip2": bz2.compress,
     "xz": lzma.compress,
     "gzip twice, as some browsers save it": lambda raw: gzip.compress(gzip.compress(raw)),
-    "zip": lambda raw: zipped(**{"mysite.sql": raw, "__MACOSX/._mysite.sql": b"x"}),
-    "gzip in zip": lambda raw: zipped(**{"mysite.sql.gz": gzip.compress(raw)}),
+    "zip": lambda raw: build_zip(**{"mysite.sql": raw, "__MACOSX/._mysite.sql": b"x"}),
+    "gzip in zip": lambda raw: build_zip(**{"mysite.sql.gz": gzip.compress(raw)}),
     "zstd": lambda raw: subprocess.run(["zstd", "-qc"], input=raw, capture_output=True, check=True).stdout,
 }
-TAKEN = {
+ACCEPTED_DUMPS = {
     "mysqldump 5.7": PLAIN,
     "mariadb-dump 10.11.8": mysqldump(first=f"/*!999999\\- enable the sandbox mode */ \n{sample_dumps.MARIADB}"),
     "mariadb-dump 11": mysqldump(first=f"/*M!999999\\- enable the sandbox mode */ \n{sample_dumps.MARIADB}"),
-    "--skip-comments": uncommented(PLAIN),
+    "--skip-comments": strip_comments(PLAIN),
     "--compact": table() + sample_dumps.ROWS,
     "phpMyAdmin": sample_dumps.PHPMYADMIN,
     "Adminer": sample_dumps.ADMINER,
@@ -48,68 +48,68 @@ TAKEN = {
 
 
 @pytest.fixture(autouse=True)
-def _another_run():
+def _clear_dump_cache():
     dumps.convert_dump.cache_clear()
 
 
-def zipped(**files: bytes) -> bytes:
-    whole = io.BytesIO()
-    with zipfile.ZipFile(whole, "w", zipfile.ZIP_DEFLATED) as archive:
+def build_zip(**files: bytes) -> bytes:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, content in files.items():
             archive.writestr(name, content)
-    return whole.getvalue()
+    return buffer.getvalue()
 
 
-def sent(tmp_path: Path, content: bytes, name: str = "d.sql") -> str:
+def prepare_and_read_dump(tmp_path: Path, content: bytes, name: str = "d.sql") -> str:
     (tmp_path / name).write_bytes(content)
-    found = dumps.prepare_dump(tmp_path / name, tmp_path / "cache")
-    assert found.checksum == compute_file_checksum(tmp_path / name)
-    assert found.path.stat().st_mode & 0o777 == 0o600
-    assert [one.name for one in (tmp_path / "cache").iterdir()] == [found.path.name]
-    return gzip.decompress(found.path.read_bytes()).decode()
+    prepared = dumps.prepare_dump(tmp_path / name, tmp_path / "cache")
+    assert prepared.checksum == compute_file_checksum(tmp_path / name)
+    assert prepared.path.stat().st_mode & 0o777 == 0o600
+    assert [path.name for path in (tmp_path / "cache").iterdir()] == [prepared.path.name]
+    return gzip.decompress(prepared.path.read_bytes()).decode()
 
 
-def refused(tmp_path: Path, content: bytes | Path) -> str:
+def get_refusal(tmp_path: Path, content: bytes | Path) -> str:
     path = content if isinstance(content, Path) else tmp_path / "d.sql"
     if isinstance(content, bytes):
         path.write_bytes(content)
-    with pytest.raises(ReleaseError) as found:
+    with pytest.raises(ReleaseError) as error:
         dumps.prepare_dump(path, tmp_path / "cache")
     assert not (tmp_path / "cache").exists() or list((tmp_path / "cache").iterdir()) == []
-    assert str(path) in str(found.value)
-    return str(found.value)
+    assert str(path) in str(error.value)
+    return str(error.value)
 
 
-@pytest.mark.parametrize("form", TAKEN)
+@pytest.mark.parametrize("form", ACCEPTED_DUMPS)
 def test_sql_dumps_from_common_tools_are_accepted_with_their_rows(tmp_path, form):
-    text = sent(tmp_path, TAKEN[form].encode()).replace("\r\n", "\n")
+    text = prepare_and_read_dump(tmp_path, ACCEPTED_DUMPS[form].encode()).replace("\r\n", "\n")
     assert "CREATE TABLE `node`" in text
     assert "'Peña año')" in text
     assert "Warning" not in text
     assert "Enter password" not in text
 
 
-@pytest.mark.parametrize("packing", PACKED)
+@pytest.mark.parametrize("packing", COMPRESSORS)
 def test_sql_dump_is_accepted_in_any_supported_compression(tmp_path, packing):
     if packing == "zstd" and shutil.which("zstd") is None:
         pytest.skip("no zstd here")
-    assert "'Peña año')" in sent(tmp_path, PACKED[packing](PLAIN.encode()), "named.otherwise")
+    assert "'Peña año')" in prepare_and_read_dump(tmp_path, COMPRESSORS[packing](PLAIN.encode()), "named.otherwise")
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
 def test_sql_dump_in_utf_16_is_converted_with_its_accents_intact(tmp_path, encoding):
     mark = "" if encoding != "utf-16-be" else "\ufeff"
-    assert "'Peña año')" in sent(tmp_path, (mark + PLAIN).encode(encoding))
+    assert "'Peña año')" in prepare_and_read_dump(tmp_path, (mark + PLAIN).encode(encoding))
 
 
 @pytest.mark.parametrize("page", ["cp850", "cp437"])
 def test_sql_dump_garbled_by_powershell_is_refused_with_a_workaround(tmp_path, page):
-    said = refused(tmp_path, ("\ufeff" + PLAIN.encode().decode(page)).encode("utf-16-le"))
-    assert "where 'ñ' was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql" in said
+    error = get_refusal(tmp_path, ("\ufeff" + PLAIN.encode().decode(page)).encode("utf-16-le"))
+    assert "where 'ñ' was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql" in error
 
 
 def test_sql_dump_resaved_as_windows_1252_is_refused_with_an_iconv_hint(tmp_path):
-    assert "iconv -f windows-1252 -t utf-8" in refused(tmp_path, PLAIN.encode("cp1252"))
+    assert "iconv -f windows-1252 -t utf-8" in get_refusal(tmp_path, PLAIN.encode("cp1252"))
 
 
 def test_sql_dump_declared_as_latin1_or_with_binary_values_is_accepted(tmp_path):
@@ -123,20 +123,20 @@ def test_sql_dump_declared_as_latin1_or_with_binary_values_is_accepted(tmp_path)
     )
 
 
-@pytest.mark.parametrize("form", [one for one in TAKEN if one != "--compact"])
+@pytest.mark.parametrize("form", [form for form in ACCEPTED_DUMPS if form != "--compact"])
 def test_truncated_sql_dump_is_refused_as_incomplete(tmp_path, form):
     """Cut within the rows, and after them, where phpMyAdmin has not yet added the keys."""
-    text = TAKEN[form].encode()
+    text = ACCEPTED_DUMPS[form].encode()
     rows = text.index(b"Pe\xc3")
     for size in (rows, text.index(b";", text.index(b"b; c") + 4) + 2):
-        assert "is incomplete" in refused(tmp_path, text[:size])
+        assert "is incomplete" in get_refusal(tmp_path, text[:size])
 
 
 def test_compact_sql_dump_that_ends_within_a_statement_is_refused(tmp_path):
-    assert "ends within a statement" in refused(tmp_path, TAKEN["--compact"].encode()[:-6])
+    assert "ends within a statement" in get_refusal(tmp_path, ACCEPTED_DUMPS["--compact"].encode()[:-6])
 
 
-OTHERS = {
+REFUSED_FILES = {
     "a dump of PostgreSQL": b"PGDMP\x01\x0e\0",
     "a backup of SQL Server": b"TAPE\0\0\x03\0",
     "a database of Access": b"\0\x01\0\0Standard ACE DB\0",
@@ -170,13 +170,13 @@ OTHERS = {
     "has no tables": mysqldump(sample_dumps.ROWS).encode(),
     "it has several databases (a, b)": mysqldump(f"USE `a`;\n{table()}{sample_dumps.ROWS}USE `b`;\n").encode(),
     "is damaged": gzip.compress(PLAIN.encode())[:-20],
-    "has 2 files": zipped(**{"a.sql": b"x", "b.sql": b"x"}),
+    "has 2 files": build_zip(**{"a.sql": b"x", "b.sql": b"x"}),
 }
 
 
-@pytest.mark.parametrize("what", OTHERS)
-def test_file_that_is_not_a_usable_sql_dump_is_refused_with_its_detected_type_or_defect(tmp_path, what):
-    assert what in refused(tmp_path, OTHERS[what])
+@pytest.mark.parametrize("message", REFUSED_FILES)
+def test_file_that_is_not_a_usable_sql_dump_is_refused_with_its_detected_type_or_defect(tmp_path, message):
+    assert message in get_refusal(tmp_path, REFUSED_FILES[message])
 
 
 # Modelled on the output of each server's own tools, Adminer, DBeaver, Navicat and others.
@@ -215,20 +215,20 @@ SCRIPTS = {
 
 @pytest.mark.parametrize(("server", "text"), [(server, text) for server, texts in SCRIPTS.items() for text in texts])
 def test_sql_script_for_another_database_product_is_refused_with_migration_advice(tmp_path, server, text):
-    said = refused(tmp_path, text.encode())
+    error = get_refusal(tmp_path, text.encode())
     assert (
-        f"is a script for {server}, not for MariaDB or MySQL: copy that database into a MariaDB or MySQL first" in said
+        f"is a script for {server}, not for MariaDB or MySQL: copy that database into a MariaDB or MySQL first" in error
     )
 
 
 @pytest.mark.parametrize("before", [table(), "CREATE TABLE node (nid INT, title TEXT);\n"])
 def test_postgresql_keywords_in_row_data_do_not_get_a_mysql_dump_refused(tmp_path, before):
     rows = "INSERT INTO `node` VALUES (3,'PostgreSQL: CREATE TABLE public.a (b VARCHAR2(9));');\n"
-    assert rows in sent(tmp_path, (before + rows).encode())
+    assert rows in prepare_and_read_dump(tmp_path, (before + rows).encode())
 
 
 @pytest.mark.parametrize(
-    ("names", "what"),
+    ("names", "message"),
     [
         (["metadata", "mysite-schema-create.sql", "mysite.node.sql"], "a dump of mydumper"),
         (["node.sql", "node.txt"], "mysqldump --tab"),
@@ -238,34 +238,34 @@ def test_postgresql_keywords_in_row_data_do_not_get_a_mysql_dump_refused(tmp_pat
         (["mysite.sql"], "is a folder: name the dump in it"),
     ],
 )
-def test_folder_given_as_a_database_dump_is_refused_with_advice_for_its_contents(tmp_path, names, what):
+def test_folder_given_as_a_database_dump_is_refused_with_advice_for_its_contents(tmp_path, names, message):
     folder = tmp_path / "folder"
     folder.mkdir()
     for name in names:
         (folder / name).touch()
-    assert what in refused(tmp_path, folder)
+    assert message in get_refusal(tmp_path, folder)
 
 
 def test_sqlite_database_or_tar_without_an_sql_file_is_refused_as_a_dump(tmp_path):
     with sqlite3.connect(tmp_path / "site.sqlite") as database:
         database.execute("CREATE TABLE node (nid INT)")
-    assert "a database of SQLite" in refused(tmp_path, tmp_path / "site.sqlite")
+    assert "a database of SQLite" in get_refusal(tmp_path, tmp_path / "site.sqlite")
     with tarfile.open(tmp_path / "site.tar.gz", "w:gz") as archive:
         archive.add(MYSQL8, "mysite.txt")
-    assert "an archive without a .sql file" in refused(tmp_path, tmp_path / "site.tar.gz")
+    assert "an archive without a .sql file" in get_refusal(tmp_path, tmp_path / "site.tar.gz")
 
 
 def test_zstd_dump_without_zstd_installed_gives_an_install_hint(tmp_path, monkeypatch):
     monkeypatch.setattr(shutil, "which", lambda _: None)
-    assert "apt-get install zstd" in refused(tmp_path, b"\x28\xb5\x2f\xfdx")
+    assert "apt-get install zstd" in get_refusal(tmp_path, b"\x28\xb5\x2f\xfdx")
 
 
 def test_missing_dump_file_is_reported(tmp_path):
-    assert "no such file" in refused(tmp_path, tmp_path / "none")
+    assert "no such file" in get_refusal(tmp_path, tmp_path / "none")
 
 
 def test_sql_dump_is_read_only_once_for_all_nodes(tmp_path, monkeypatch):
     (tmp_path / "d.sql").write_text(PLAIN)
-    found = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
+    prepared = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
     monkeypatch.setattr(dumps, "open_decompressed", None)
-    assert dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache") is found
+    assert dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache") is prepared

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from tests.unit.site.test_operations import WHERE
-from tests.unit.site.test_release_decisions import FLAT, SITE, of
+from tests.unit.site.test_operations import LOCATION
+from tests.unit.site.test_release_decisions import FLAT, SITE, build_node_states
 from tests.unit.stubs import NAMES, given, perform
 from webha.machine.operations import SCRATCH_DIR
 from webha.run import remote
@@ -32,7 +32,7 @@ def test_site_import_requires_a_database_or_uploads_argument():
 
 
 @pytest.mark.parametrize(
-    ("volume", "found", "what", "action"),
+    ("volume", "site", "kind", "action"),
     [
         (FLAT, EMPTY, "database", "bring"),
         (FLAT, SITE, "files", "bring"),
@@ -52,55 +52,59 @@ def test_site_import_requires_a_database_or_uploads_argument():
         (FLAT, None, "files", "refuse"),
     ],
 )
-def test_site_import_runs_once_and_never_overwrites_an_existing_database(volume, found, what, action):
-    assert decide_import(volume, found, what, "sha256:1").action == action
+def test_site_import_runs_once_and_never_overwrites_an_existing_database(volume, site, kind, action):
+    assert decide_import(volume, site, kind, "sha256:1").action == action
 
 
 def test_database_import_is_allowed_for_a_site_with_unmanaged_settings():
     assert decide_import(FLAT, replace(EMPTY, settings="foreign"), "database", "sha256:1").action == "bring"
 
 
-class Nodes:
+class FakeNodes:
     """Fake nodes that record each request and reply with ``output``."""
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, said: str = "") -> None:
-        self.asked, self.said, self.told, self.pieces, self.sizes = [], said, [], [], []
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, output: str = "") -> None:
+        self.requests, self.output, self.notes, self.chunks, self.sizes = [], output, [], [], []
         monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda name: name))
         monkeypatch.setattr(remote, "get_operation_privileges", dict)
         monkeypatch.setattr(remote, "run_or_raise", self.answer)
-        monkeypatch.setattr(operations, "add_final_note", self.told.append)
-        monkeypatch.setattr(operations, "add_program_output", self.told.append)
+        monkeypatch.setattr(operations, "add_final_note", self.notes.append)
+        monkeypatch.setattr(operations, "add_program_output", self.notes.append)
 
-    def answer(self, name, command, _seconds, _more):
+    def answer(self, name, command, _seconds, _options):
         text = command.get_raw_value()
         if "exec /usr/bin/python3" in text:
-            self.asked.append((name, json.loads(given(command))))
-            return self.said
+            self.requests.append((name, json.loads(given(command))))
+            return self.output
         if "base64 -w" in text:
-            return self.pieces.pop(0) if self.pieces else ""
+            return self.chunks.pop(0) if self.chunks else ""
         if "timeout 60 mariadb" in text:
             return "basket\tInnoDB\t\t0\n"
         if "stat" in text:
             return str(self.sizes.pop(0))
-        self.asked.append((name, "remove" if "rm -rf" in text else "room" if "df -Pk" in text else "send"))
+        self.requests.append((name, "remove" if "rm -rf" in text else "room" if "df -Pk" in text else "send"))
         return ""
 
 
-def run(operation, *arguments, found=SITE, volumes=None, **named):
-    done = perform(
-        operation, *arguments, facts={SiteInstallation: found, SiteReleases: FLAT}, peers=volumes or of(FLAT), **named
+def run_operation(operation, *arguments, site=SITE, volumes=None, **kwargs):
+    outcome = perform(
+        operation,
+        *arguments,
+        facts={SiteInstallation: site, SiteReleases: FLAT},
+        peers=volumes or build_node_states(FLAT),
+        **kwargs,
     )
-    for one in done.commands:
-        if hasattr(one, "function"):
-            one.function()
-    return done
+    for command in outcome.commands:
+        if hasattr(command, "function"):
+            command.function()
+    return outcome
 
 
 def test_database_dump_is_uploaded_to_the_active_node_and_imported_there(monkeypatch, tmp_path):
-    nodes = Nodes(monkeypatch, "2 updates of the database\n")
-    one = inputs.ImportFile(MYSQL8, "sha256:1")
-    run(operations.import_data, "database", one, NAMES, WHERE, found=EMPTY)
-    assert nodes.asked == [
+    nodes = FakeNodes(monkeypatch, "2 updates of the database\n")
+    dump = inputs.ImportFile(MYSQL8, "sha256:1")
+    run_operation(operations.import_data, "database", dump, NAMES, LOCATION, site=EMPTY)
+    assert nodes.requests == [
         ("nodoha", "room"),
         ("nodoha", "send"),
         (
@@ -108,65 +112,65 @@ def test_database_dump_is_uploaded_to_the_active_node_and_imported_there(monkeyp
             {"do": "bring", "what": "database", "path": f"{SCRATCH_DIR}/webha-import-database", "checksum": "sha256:1"},
         ),
     ]
-    assert nodes.told[0] == "2 updates of the database"
-    assert nodes.told[1].startswith("the table basket has no primary key: USE `drupal`; ALTER TABLE `basket` ADD ")
-    assert run(operations.import_data, "database", None, NAMES, WHERE).idle
-    assert run(operations.import_data, "database", one, NAMES, WHERE).refused
-    assert run(
-        operations.import_data, "database", one, NAMES, WHERE, found=EMPTY, volumes=dict.fromkeys(NAMES, FLAT)
+    assert nodes.notes[0] == "2 updates of the database"
+    assert nodes.notes[1].startswith("the table basket has no primary key: USE `drupal`; ALTER TABLE `basket` ADD ")
+    assert run_operation(operations.import_data, "database", None, NAMES, LOCATION).idle
+    assert run_operation(operations.import_data, "database", dump, NAMES, LOCATION).refused
+    assert run_operation(
+        operations.import_data, "database", dump, NAMES, LOCATION, site=EMPTY, volumes=dict.fromkeys(NAMES, FLAT)
     ).refused
     assert tmp_path.is_dir()
 
 
 def test_database_import_checks_free_space_on_every_node(monkeypatch):
-    nodes = Nodes(monkeypatch)
-    run(
+    nodes = FakeNodes(monkeypatch)
+    run_operation(
         operations.import_data,
         "database",
         inputs.ImportFile(MYSQL8, "sha256:1", unpacked=1 << 20),
         NAMES,
-        WHERE,
-        found=EMPTY,
+        LOCATION,
+        site=EMPTY,
     )
-    assert sorted(nodes.asked[:4]) == sorted([("nodoha", "room"), *((name, "room") for name in NAMES)])
+    assert sorted(nodes.requests[:4]) == sorted([("nodoha", "room"), *((name, "room") for name in NAMES)])
 
 
 def test_site_export_is_downloaded_in_chunks_into_a_new_folder(monkeypatch, tmp_path):
-    nodes = Nodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
-    nodes.pieces = [base64.b64encode(one).decode() for one in (b"co", b"de", b"db")]
+    nodes = FakeNodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
+    nodes.chunks = [base64.b64encode(chunk).decode() for chunk in (b"co", b"de", b"db")]
     nodes.sizes = [4, 2, 0]
     out = tmp_path / "out"
-    run(operations.export_site, str(out), "hacloud", NAMES, WHERE)
-    assert {one.name: one.read_bytes() for one in out.iterdir()} == {
+    run_operation(operations.export_site, str(out), "hacloud", NAMES, LOCATION)
+    assert {path.name: path.read_bytes() for path in out.iterdir()} == {
         "code.tar.gz": b"code",
         "database.sql.gz": b"db",
         "files.tar.gz": b"",
     }
-    assert nodes.asked == [("nodoha", {"do": "export"}), ("nodoha", "remove")]
-    assert str(out) in nodes.told[0]
-    assert run(operations.export_site, str(out), "hacloud", NAMES, WHERE).refused
-    assert run(operations.export_site, str(tmp_path / "b"), "hacloud", NAMES, WHERE, found=EMPTY).refused
+    assert nodes.requests == [("nodoha", {"do": "export"}), ("nodoha", "remove")]
+    assert str(out) in nodes.notes[0]
+    assert run_operation(operations.export_site, str(out), "hacloud", NAMES, LOCATION).refused
+    assert run_operation(operations.export_site, str(tmp_path / "b"), "hacloud", NAMES, LOCATION, site=EMPTY).refused
 
 
 def test_incomplete_download_of_an_export_archive_is_an_error(monkeypatch, tmp_path):
-    nodes = Nodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
+    nodes = FakeNodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
     nodes.sizes = [4]
     with pytest.raises(PyinfraError, match=r"nodoha: /x/code\.tar\.gz has 4 bytes, but only 0 arrived"):
         operations._download_file("nodoha", "/x/code.tar.gz", tmp_path / "out", remote.NodeRunner())
 
 
 def test_site_export_does_not_delete_an_unexpected_path_returned_by_the_node(monkeypatch, tmp_path):
-    nodes = Nodes(monkeypatch, "/etc\n")
-    run(operations.export_site, str(tmp_path / "out"), "hacloud", NAMES, WHERE)
-    assert nodes.asked == [("nodoha", {"do": "export"})]
+    nodes = FakeNodes(monkeypatch, "/etc\n")
+    run_operation(operations.export_site, str(tmp_path / "out"), "hacloud", NAMES, LOCATION)
+    assert nodes.requests == [("nodoha", {"do": "export"})]
 
 
 def test_drush_arguments_are_split_like_a_shell_and_sent_to_the_active_node(monkeypatch):
-    nodes = Nodes(monkeypatch, "ok\n")
-    run(operations.drush, "sql:query 'SELECT 1'", NAMES, WHERE)
-    assert nodes.asked == [("nodoha", {"do": "drush", "words": ["sql:query", "SELECT 1"]})]
-    assert nodes.told == ["ok"]
-    assert run(operations.drush, None, NAMES, WHERE).refused
+    nodes = FakeNodes(monkeypatch, "ok\n")
+    run_operation(operations.drush, "sql:query 'SELECT 1'", NAMES, LOCATION)
+    assert nodes.requests == [("nodoha", {"do": "drush", "words": ["sql:query", "SELECT 1"]})]
+    assert nodes.notes == ["ok"]
+    assert run_operation(operations.drush, None, NAMES, LOCATION).refused
 
 
 def test_packing_a_project_folder_is_repeatable_and_omits_git_and_uploads(tmp_path):
@@ -187,7 +191,7 @@ def test_packing_a_project_folder_is_repeatable_and_omits_git_and_uploads(tmp_pa
     with tarfile.open(path) as archive:
         names = set(archive.getnames())
     assert "project/web/sites/default/settings.php" in names
-    assert not any(".git" in one or "a.png" in one for one in names)
+    assert not any(".git" in name or "a.png" in name for name in names)
     assert verify_archive(path, None) == compute_file_checksum(path)
 
 

@@ -15,7 +15,7 @@ from webha_node.site import progress, release_store
 
 
 @pytest.fixture
-def seen(monkeypatch):
+def read_progress(monkeypatch):
     """Return a function that runs the node's progress command locally and returns the displayed text."""
     monkeypatch.setattr(report, "_POLL_INTERVAL_SECONDS", 0.01)
     monkeypatch.setattr(Progress, "detail", "")
@@ -23,44 +23,44 @@ def seen(monkeypatch):
     def run(_name: str, command: object, _seconds: float) -> str:
         return subprocess.run(["sh", "-c", command.get_raw_value()], capture_output=True, text=True, check=True).stdout
 
-    def shown(path: Path, size: int) -> str:
+    def poll(path: Path, size: int) -> str:
         with report.show_import_progress(SimpleNamespace(run=run), "nodoha", str(path), size):
             while not Progress.detail:
                 gevent.sleep(0.01)
         return Progress.detail
 
-    return shown
+    return poll
 
 
-def test_import_progress_shows_the_percentage_sent_from_the_temporary_files_size(seen, tmp_path):
+def test_import_progress_shows_the_percentage_sent_from_the_temporary_files_size(read_progress, tmp_path):
     (tmp_path / "dump.aB3dE6").write_bytes(bytes(30))
-    assert seen(tmp_path / "dump", 120) == "25 % sent"
+    assert read_progress(tmp_path / "dump", 120) == "25 % sent"
 
 
-def test_import_progress_shows_a_percentage_while_the_dump_is_read(seen, tmp_path):
+def test_import_progress_shows_a_percentage_while_the_dump_is_read(read_progress, tmp_path):
     path = tmp_path / "dump"
     path.write_bytes(gzip.compress(b"x\n"))
     with path.open("rb") as packed, gzip.open(packed) as lines:
         read = progress.track_read_progress(lines, packed, path)
         assert next(read) == b"x\n"
-        assert seen(path, 1).endswith(" % imported")
+        assert read_progress(path, 1).endswith(" % imported")
         assert list(read) == []
-    assert [one.name for one in tmp_path.iterdir()] == ["dump"]
+    assert [entry.name for entry in tmp_path.iterdir()] == ["dump"]
 
 
-def test_import_progress_shows_a_percentage_while_uploads_are_unpacked(seen, tmp_path):
+def test_import_progress_shows_a_percentage_while_uploads_are_unpacked(read_progress, tmp_path):
     path = tar(tmp_path / "files.gz", {f"files/{number}": "x" for number in range(3)})
     (tmp_path / "into").mkdir()
-    shown = []
+    progress_texts = []
     write = release_store._write_file
 
-    def watching(*words: object) -> None:
-        shown.append(seen(path, 1))
-        write(*words)
+    def record_progress_and_write(*arguments: object) -> None:
+        progress_texts.append(read_progress(path, 1))
+        write(*arguments)
 
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 0)  # written as it is read
-        patched.setattr(release_store, "_write_file", watching)
+        patched.setattr(release_store, "_write_file", record_progress_and_write)
         release_store.unpack_archive(path, tmp_path / "into")
-    assert [one.endswith(" % imported") for one in shown] == [True] * 3
-    assert sorted(one.name for one in tmp_path.iterdir()) == ["files.gz", "into"]
+    assert [progress_text.endswith(" % imported") for progress_text in progress_texts] == [True] * 3
+    assert sorted(entry.name for entry in tmp_path.iterdir()) == ["files.gz", "into"]

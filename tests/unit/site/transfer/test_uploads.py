@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from tests.unit.site.archives import DRUPAL, below, tar, unpacked
-from tests.unit.site.test_operations import WHERE
+from tests.unit.site.test_operations import LOCATION
 from tests.unit.stubs import NAMES
 from webha.machine.operations import SCRATCH_DIR
 from webha.site.source.archive import ReleaseError, compute_file_checksum
@@ -16,20 +16,20 @@ from webha.site.transfer.uploads import describe_filename_problems, read_uploads
 from webha_node.site import program
 from webha_node.site.transfer import importer
 
-from .test_operations import Nodes, run
+from .test_operations import FakeNodes, run_operation
 
-SEND = operations.build_upload_command
+BUILD_UPLOAD_COMMAND = operations.build_upload_command
 FILES = {"2026-10/bild ä.png": "an image", "b.txt": "text", ".htaccess": "# closed"}
 
 
-def arrived(path):
-    found = read_uploads_archive(path)
-    assert found.checksum == compute_file_checksum(path)
-    with found.prepare_for_transfer(path.parent / "cache") as sent:
-        seen = unpacked(sent)
-    assert len(seen) == found.file_count
+def transfer_and_unpack(path):
+    uploads = read_uploads_archive(path)
+    assert uploads.checksum == compute_file_checksum(path)
+    with uploads.prepare_for_transfer(path.parent / "cache") as sent:
+        files = unpacked(sent)
+    assert len(files) == uploads.file_count
     assert list((path.parent / "cache").glob("*.tar")) == [], "the repacked copy must be deleted"
-    return seen
+    return files
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def arrived(path):
     ],
 )
 def test_uploads_folder_is_found_in_common_archive_layouts(tmp_path, folder):
-    assert arrived(tar(tmp_path / "f.gz", below(folder, FILES))) == FILES
+    assert transfer_and_unpack(tar(tmp_path / "f.gz", below(folder, FILES))) == FILES
 
 
 def test_uploads_archive_in_the_documented_layout_is_sent_without_repacking(tmp_path):
@@ -51,16 +51,18 @@ def test_uploads_archive_in_the_documented_layout_is_sent_without_repacking(tmp_
 
 def test_uploads_import_handles_macos_metadata_files_hard_links_and_zip_archives(tmp_path):
     files = below("files/", FILES)
-    assert arrived(tar(tmp_path / "mac.gz", {"._files": "x", "files/._b.txt": "x"} | files)) == FILES
-    assert arrived(tar(tmp_path / "hard.gz", files, same={"files/c.txt": "files/b.txt"})) == FILES | {"c.txt": "text"}
+    assert transfer_and_unpack(tar(tmp_path / "mac.gz", {"._files": "x", "files/._b.txt": "x"} | files)) == FILES
+    assert transfer_and_unpack(tar(tmp_path / "hard.gz", files, same={"files/c.txt": "files/b.txt"})) == FILES | {
+        "c.txt": "text"
+    }
     with zipfile.ZipFile(tmp_path / "f.zip", "w") as out:
         for name, text in files.items():
             out.writestr(name, text)
-    assert arrived(tmp_path / "f.zip") == FILES
+    assert transfer_and_unpack(tmp_path / "f.zip") == FILES
 
 
 @pytest.mark.parametrize(
-    ("files", "links", "words"),
+    ("files", "links", "message"),
     [
         ({}, {"files": "../../../shared/files"}, "the folder of uploads is a link.*tar -C sites/default -hczf"),
         (below("files/", FILES), {"files/old": "/srv/old"}, "old is a link: pack it with -h"),
@@ -70,8 +72,8 @@ def test_uploads_import_handles_macos_metadata_files_hard_links_and_zip_archives
         ({}, {}, "is empty"),
     ],
 )
-def test_unusable_uploads_archive_is_refused_with_the_reason_or_packing_advice(tmp_path, files, links, words):
-    with pytest.raises(ReleaseError, match=words):
+def test_unusable_uploads_archive_is_refused_with_the_reason_or_packing_advice(tmp_path, files, links, message):
+    with pytest.raises(ReleaseError, match=message):
         read_uploads_archive(tar(tmp_path / "f.gz", files, links))
 
 
@@ -102,14 +104,16 @@ def test_uploads_import_refuses_an_archive_of_a_plain_php_application(tmp_path):
     ids=["plugin files", "a subfolder named files"],
 )
 def test_uploads_that_only_resemble_a_site_are_imported_unchanged(tmp_path, files):
-    assert arrived(tar(tmp_path / "f.gz", below("./", files))) == files
+    assert transfer_and_unpack(tar(tmp_path / "f.gz", below("./", files))) == files
 
 
 def test_upload_names_in_latin1_or_macos_unicode_form_are_kept_with_a_warning(tmp_path):
     latin = tar(tmp_path / "latin.tar", {"files/peña.png": "1"}, form=0, encoding="cp1252")
-    found = read_uploads_archive(latin)
-    assert [name.encode(errors="surrogateescape") for name in found.held.names] == [b"pe\xf1a.png"]
-    assert "1 uploads have names that are not UTF-8 (one is like peña.png)" in describe_filename_problems(found.held)[0]
+    uploads = read_uploads_archive(latin)
+    assert [name.encode(errors="surrogateescape") for name in uploads.held.names] == [b"pe\xf1a.png"]
+    assert (
+        "1 uploads have names that are not UTF-8 (one is like peña.png)" in describe_filename_problems(uploads.held)[0]
+    )
     assert (
         "as a Mac writes them"
         in describe_filename_problems(
@@ -140,21 +144,23 @@ def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_no
     monkeypatch.setattr(operations, "CACHE_DIR", tmp_path / "cache")
     arriving = tmp_path / "arriving.tar"
     monkeypatch.setattr(
-        operations, "build_upload_command", lambda path, remote: shutil.copy(path, arriving) and SEND(path, remote)
+        operations,
+        "build_upload_command",
+        lambda path, remote: shutil.copy(path, arriving) and BUILD_UPLOAD_COMMAND(path, remote),
     )
-    nodes = Nodes(monkeypatch, "4 uploads were imported\n")
+    nodes = FakeNodes(monkeypatch, "4 uploads were imported\n")
     path = tar(tmp_path / "f.gz", {"._files": "x"} | below("files/", FILES), same={"files/c.txt": "files/b.txt"})
 
-    run(operations.import_data, "files", read_uploads_archive(path), NAMES, WHERE)
+    run_operation(operations.import_data, "files", read_uploads_archive(path), NAMES, LOCATION)
 
-    (_, asked) = nodes.asked[-1]
-    assert asked.pop("do") == "bring"
-    assert asked["path"] == f"{SCRATCH_DIR}/webha-import-files"
-    assert nodes.told == ["4 uploads were imported"]
-    program.import_database_or_uploads(SimpleNamespace(root=root), **asked | {"path": str(arriving)})
-    home = root / "sites/default/files"
-    assert {str(one.relative_to(home)): one.read_text() for one in home.rglob("*") if one.is_file()} == FILES | {
-        "c.txt": "text"
-    }
+    (_, request) = nodes.requests[-1]
+    assert request.pop("do") == "bring"
+    assert request["path"] == f"{SCRATCH_DIR}/webha-import-files"
+    assert nodes.notes == ["4 uploads were imported"]
+    program.import_database_or_uploads(SimpleNamespace(root=root), **request | {"path": str(arriving)})
+    uploads_dir = root / "sites/default/files"
+    assert {
+        str(file.relative_to(uploads_dir)): file.read_text() for file in uploads_dir.rglob("*") if file.is_file()
+    } == FILES | {"c.txt": "text"}
     assert capsys.readouterr().out == "4 uploads were imported\n"
     assert list((tmp_path / "cache").iterdir()) == []
