@@ -1,4 +1,4 @@
-"""What an administrator left in Pacemaker is seen and said, with the command that ends it."""
+"""Manual overrides in Pacemaker are reported, each with the command that undoes it."""
 
 from dataclasses import replace
 
@@ -16,19 +16,19 @@ from ..stubs import NAMES, perform
 
 PEER = fact("trixie", "cluster")
 XML = text("trixie", "cluster").partition("@@webha-begin status\n")[2].partition("\n@@webha-end")[0]
-# That cluster's address was stopped and started again by hand once.
+# In the captured cluster, the virtual IP had once been stopped and started by hand.
 XML = "\n".join(line.removeprefix("|") for line in XML.splitlines()).replace(' target_role="Started"', "")
 
 
-def said(*changes, constraints=""):
+def list_overrides(*changes, constraints=""):
     changed = XML
     for old, new in changes:
         assert old in changed, old
         changed = changed.replace(old, new, 1)
-    written = parse_cib_summary(
+    cib_summary = parse_cib_summary(
         f"<cib><configuration><constraints>\n{constraints}\n</constraints></configuration></cib>"
     )
-    preferences, tickets = written.preferences, written.tickets
+    preferences, tickets = cib_summary.preferences, cib_summary.tickets
     status = parse_crm_mon(changed)
     return describe_overrides(replace(PEER, status=status, preferences=preferences, tickets=tickets), CIB_OBJECT_IDS)
 
@@ -81,24 +81,24 @@ CASES = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize(("changes", "sentence"), CASES.values(), ids=CASES)
-def test_each_manual_pacemaker_override_is_reported_once_with_the_command_that_undoes_it(changes, sentence):
-    assert said(*changes) == [sentence]
+@pytest.mark.parametrize(("changes", "message"), CASES.values(), ids=CASES)
+def test_each_manual_pacemaker_override_is_reported_once_with_the_command_that_undoes_it(changes, message):
+    assert list_overrides(*changes) == [message]
 
 
 def test_manual_move_of_the_virtual_ip_is_reported_as_overriding_node_readiness():
     moved = '<rsc_location id="cli-prefer-HA_VIP" rsc="HA_VIP" role="Started" node="nodoha2" score="INFINITY"/>'
-    assert said(constraints=moved) == [
+    assert list_overrides(constraints=moved) == [
         "HA_VIP must run on nodoha2 (cli-prefer-HA_VIP), whether that node is ready or not: crm resource clear HA_VIP"
     ]
 
 
-MORE = "which outweighs whether a node is ready: crm configure delete mine, or a score below 250"
+PREFERENCE_ADVICE = "which outweighs whether a node is ready: crm configure delete mine, or a score below 250"
 UNAME = '<expression id="e" attribute="#uname" operation="eq" value="nodoha2"/>'
 
 
 @pytest.mark.parametrize(
-    ("body", "by"),
+    ("body", "score"),
     [
         ('rsc="HA_VIP" node="nodoha2" score="INFINITY"/>', "INFINITY"),
         ('rsc="HA_VIP" node="nodoha2" score="+inFINITY"/>', "INFINITY"),
@@ -111,9 +111,11 @@ UNAME = '<expression id="e" attribute="#uname" operation="eq" value="nodoha2"/>'
         ),
     ],
 )
-def test_manual_location_preference_that_outweighs_node_readiness_is_reported(body, by):
-    """Pacemaker's scheduler adds the scores: a ready node has 250 more than one that lacks the least."""
-    assert said(constraints=f'<rsc_location id="mine" {body}') == [f"HA_VIP prefers nodoha2 by {by} (mine), {MORE}"]
+def test_manual_location_preference_that_outweighs_node_readiness_is_reported(body, score):
+    """Pacemaker adds up the scores, and a ready node leads any other by at least 250."""
+    assert list_overrides(constraints=f'<rsc_location id="mine" {body}') == [
+        f"HA_VIP prefers nodoha2 by {score} (mine), {PREFERENCE_ADVICE}"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -136,24 +138,24 @@ def test_manual_location_preference_that_outweighs_node_readiness_is_reported(bo
     ],
 )
 def test_weak_or_unrelated_location_constraints_are_not_reported_as_overrides(body):
-    assert said(constraints=f'<rsc_location id="mine" {body}') == []
+    assert list_overrides(constraints=f'<rsc_location id="mine" {body}') == []
 
 
 def test_pacemaker_ticket_that_the_virtual_ip_needs_is_reported_until_it_is_granted():
     ticket = '<rsc_ticket id="mine" rsc="HA_VIP" ticket="site-a" loss-policy="stop"/>'
     granted = ("<resources>", '<tickets><ticket id="site-a" status="{}" standby="false"/></tickets><resources>')
-    sentence = (
+    message = (
         "HA_VIP needs the ticket site-a, which is not granted (mine): "
         "crm_ticket --ticket site-a --grant --force, or crm configure delete mine"
     )
-    assert said(constraints=ticket) == [sentence]
-    assert said((granted[0], granted[1].format("revoked")), constraints=ticket) == [sentence]
-    assert said((granted[0], granted[1].format("granted")), constraints=ticket) == []
-    assert said(constraints=ticket.replace("HA_VIP", "theirs")) == []
+    assert list_overrides(constraints=ticket) == [message]
+    assert list_overrides((granted[0], granted[1].format("revoked")), constraints=ticket) == [message]
+    assert list_overrides((granted[0], granted[1].format("granted")), constraints=ticket) == []
+    assert list_overrides(constraints=ticket.replace("HA_VIP", "theirs")) == []
 
 
 def test_disabled_symmetric_cluster_property_is_reported_with_the_command_to_enable_it():
-    assert said(('symmetric-cluster="true"', 'symmetric-cluster="false"')) == [
+    assert list_overrides(('symmetric-cluster="true"', 'symmetric-cluster="false"')) == [
         (
             "symmetric-cluster is off, so resources run only where a constraint allows it: "
             "crm configure property symmetric-cluster=true"
@@ -165,12 +167,12 @@ BANNED = '<bans><ban id="mine" resource="{}" node="nodoha2" weight="{}" promoted
 
 
 def test_manual_ban_of_the_web_server_from_a_node_is_reported_unless_its_score_is_weak():
-    """It is to run everywhere: a deploy would wait for it."""
+    """The web server must run on every node, so a deploy would wait for it."""
     banned = ("<resources>", BANNED.format("WebServer-clone", -1000000))
-    assert said(banned) == [
+    assert list_overrides(banned) == [
         "WebServer-clone must not run on nodoha2 (mine), whether that node is ready or not: crm configure delete mine"
     ]
-    assert said(("<resources>", BANNED.format("WebServer-clone", -50))) == []
+    assert list_overrides(("<resources>", BANNED.format("WebServer-clone", -50))) == []
 
 
 def test_manual_overrides_on_a_foreign_pacemaker_resource_are_not_reported():
@@ -180,39 +182,44 @@ def test_manual_overrides_on_a_foreign_pacemaker_resource_are_not_reported():
     assert describe_overrides(replace(PEER, status=status), CIB_OBJECT_IDS) == []
 
 
-@pytest.mark.parametrize("places", [("nodoha",), ()])
-def test_deploy_reports_manual_overrides_and_refuses_to_wait_for_a_manually_stopped_resource(monkeypatch, places):
-    told = []
-    monkeypatch.setattr(operations.summary, "add_final_note", told.append)
-    vip = replace(PEER.status.resources[0], id="HA_VIP", nodes=places, stopped=not places)
-    others = tuple(one for one in PEER.status.resources if one.id != "HA_VIP")
-    status = replace(PEER.status, maintenance=bool(places), resources=(vip, *others))
-    done = perform(
+@pytest.mark.parametrize("active_nodes", [("nodoha",), ()])
+def test_deploy_reports_manual_overrides_and_refuses_to_wait_for_a_manually_stopped_resource(monkeypatch, active_nodes):
+    notes = []
+    monkeypatch.setattr(operations.summary, "add_final_note", notes.append)
+    vip = replace(PEER.status.resources[0], id="HA_VIP", nodes=active_nodes, stopped=not active_nodes)
+    others = tuple(resource for resource in PEER.status.resources if resource.id != "HA_VIP")
+    status = replace(PEER.status, maintenance=bool(active_nodes), resources=(vip, *others))
+    result = perform(
         operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: replace(PEER, status=status)}
     )
-    sentence = CASES["maintenance" if places else "stopped"][1]
-    assert told == [sentence]
-    assert done.idle if places else sentence in done.refused
+    message = CASES["maintenance" if active_nodes else "stopped"][1]
+    assert notes == [message]
+    assert result.idle if active_nodes else message in result.refused
 
 
 MOVE = Placement("cli-prefer-HA_VIP", "HA_VIP", "nodoha2", ban=False)
 BAN = Placement("cli-ban-HA_VIP-on-nodoha2", "HA_VIP", "nodoha2", ban=True)
 
 
-def failed(**changes):
-    """A web server that has failed on one node, beside what a person left."""
-    web = [replace(one, failed=True, nodes=()) if one.id == "WebServer" else one for one in PEER.status.resources]
+def build_failed_state(**changes):
+    """Return a node's state with a failed web server and the given manual overrides."""
+    web = [
+        replace(resource, failed=True, nodes=()) if resource.id == "WebServer" else resource
+        for resource in PEER.status.resources
+    ]
     status = replace(PEER.status, resources=tuple(web), **{k: v for k, v in changes.items() if k != "preferences"})
     return replace(PEER, status=status, preferences=changes.get("preferences", ()))
 
 
 @pytest.mark.parametrize("changes", [{"preferences": (MOVE,)}, {"bans": (BAN,)}], ids=["move", "ban of the address"])
 def test_deploy_cleans_up_a_failed_web_server_despite_a_manual_move_or_ban_of_the_virtual_ip(monkeypatch, changes):
-    told = []
-    monkeypatch.setattr(operations.summary, "add_final_note", told.append)
-    done = perform(operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: failed(**changes)})
-    assert done.texts[:2] == [f"crm_resource --cleanup --resource {one}" for one in ("WebServer", "HA_VIP")]
-    assert len(told) == 1
+    notes = []
+    monkeypatch.setattr(operations.summary, "add_final_note", notes.append)
+    result = perform(
+        operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: build_failed_state(**changes)}
+    )
+    assert result.texts[:2] == [f"crm_resource --cleanup --resource {resource}" for resource in ("WebServer", "HA_VIP")]
+    assert len(notes) == 1
 
 
 WEB_BAN = Placement("cli-ban-WebServer-clone-on-nodoha2", "WebServer-clone", "nodoha2", ban=True)
@@ -230,23 +237,21 @@ WEB_BAN = Placement("cli-ban-WebServer-clone-on-nodoha2", "WebServer-clone", "no
     ids=["maintenance", "all stopped", "ban of the web server", "ban by hand", "standby"],
 )
 def test_maintenance_standby_and_bans_are_reported_as_blocking_a_failed_web_server(changes):
-    assert len(describe_blocking_overrides(failed(**changes), "WebServer", "HA_VIP")) == 1
+    assert len(describe_blocking_overrides(build_failed_state(**changes), "WebServer", "HA_VIP")) == 1
 
 
 def test_time_limited_manual_move_of_the_virtual_ip_is_not_reported():
-    """crm resource move X NODE PT1H: the node stands in a rule, which stays in the configuration when the time is
-    over.
-    """
+    """``crm resource move X NODE PT1H`` creates a rule, which stays in the CIB after it has expired."""
     rule = (
         f'<rule id="r" score="INFINITY" boolean-op="and">{UNAME}<date_expression id="d" operation="lt" '
         'end="2026-01-01"/></rule>'
     )
     moved = f'<rsc_location id="cli-prefer-HA_VIP" rsc="HA_VIP" role="Started">{rule}</rsc_location>'
-    assert said(constraints=moved) == []
+    assert list_overrides(constraints=moved) == []
 
 
 def test_handwritten_constraint_that_bans_the_virtual_ip_from_a_node_is_not_reported():
-    assert said(("<resources>", BANNED.format("HA_VIP", -1000000))) == []
+    assert list_overrides(("<resources>", BANNED.format("HA_VIP", -1000000))) == []
 
 
 def test_status_reports_pacemaker_maintenance_mode_once_as_a_cluster_problem():

@@ -24,7 +24,7 @@ VIP = Primitive(
 WEB = Primitive(
     "WebServer", "ocf:heartbeat:apache", {"configfile": "/etc/apache2/apache2.conf"}, (Operation("stop", "90s"),)
 )
-WANTED = DesiredCib(
+DESIRED = DesiredCib(
     properties={"stonith-enabled": "false"},
     resource_defaults={"resource-stickiness": "100"},
     primitives=(VIP, WEB),
@@ -34,25 +34,25 @@ OBJECTS = ["stonith-enabled", "resource-stickiness", "HA_VIP", "WebServer", "web
 EMPTY = Cib("0.1", "<configuration><crm_config/><nodes/><resources/><constraints/></configuration>")
 
 
-def full():
-    return Cib("0.7", merge_desired_objects(EMPTY, WANTED)[0])
+def build_full_cib():
+    return Cib("0.7", merge_desired_objects(EMPTY, DESIRED)[0])
 
 
-def tree(text):
+def canonicalize(text):
     return ET.canonicalize(text, strip_text=True)
 
 
-def edited(old, new):
-    text = full().configuration
+def edit_full_cib(old, new):
+    text = build_full_cib().configuration
     assert old in text
     return Cib("0.8", text.replace(old, new))
 
 
 def element(text):
-    return ET.fromstring(text)  # noqa: S314 (our own)
+    return ET.fromstring(text)  # noqa: S314 (test data)
 
 
-def find(text, path):
+def find_element(text, path):
     return element(text).find(path)
 
 
@@ -61,7 +61,7 @@ def test_cib_parser_returns_the_version_and_the_configuration_section():
         '<cib admin_epoch="2" epoch="7" num_updates="9"><configuration><nodes/></configuration><status/></cib>'
     )
     assert cib.version == "2.7"
-    assert tree(cib.configuration) == "<configuration><nodes></nodes></configuration>"
+    assert canonicalize(cib.configuration) == "<configuration><nodes></nodes></configuration>"
 
 
 @pytest.mark.parametrize(
@@ -74,11 +74,11 @@ def test_cib_parser_rejects_text_that_is_not_a_complete_cib(text):
 
 @pytest.mark.parametrize("configuration", [EMPTY.configuration, "<configuration/>"], ids=["bare", "no sections"])
 def test_cib_merge_adds_all_properties_resources_and_constraints_to_an_empty_cib(configuration):
-    text, changes = merge_desired_objects(Cib("0.1", configuration), WANTED)
+    text, changes = merge_desired_objects(Cib("0.1", configuration), DESIRED)
     assert [next(name for name in OBJECTS if line.startswith(name)) for line in changes] == OBJECTS
-    assert find(text, "crm_config/cluster_property_set/nvpair[@name='stonith-enabled']").get("value") == "false"
-    assert find(text, "rsc_defaults/meta_attributes/nvpair[@name='resource-stickiness']").get("value") == "100"
-    vip = find(text, "resources/primitive[@id='HA_VIP']")
+    assert find_element(text, "crm_config/cluster_property_set/nvpair[@name='stonith-enabled']").get("value") == "false"
+    assert find_element(text, "rsc_defaults/meta_attributes/nvpair[@name='resource-stickiness']").get("value") == "100"
+    vip = find_element(text, "resources/primitive[@id='HA_VIP']")
     assert (vip.get("class"), vip.get("provider"), vip.get("type")) == ("ocf", "heartbeat", "IPaddr2")
     assert vip.find("instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.250"
     assert vip.find("operations/op[@name='monitor']").attrib == {
@@ -87,13 +87,13 @@ def test_cib_merge_adds_all_properties_resources_and_constraints_to_an_empty_cib
         "interval": "20s",
         "timeout": "20s",
     }
-    assert find(text, "constraints/rsc_colocation").attrib == {
+    assert find_element(text, "constraints/rsc_colocation").attrib == {
         "id": "web-with-vip",
         "score": "INFINITY",
         "rsc": "WebServer",
         "with-rsc": "HA_VIP",
     }
-    assert find(text, "constraints/rsc_order").attrib == {
+    assert find_element(text, "constraints/rsc_order").attrib == {
         "id": "vip-before-web",
         "kind": "Mandatory",
         "first": "HA_VIP",
@@ -102,26 +102,26 @@ def test_cib_merge_adds_all_properties_resources_and_constraints_to_an_empty_cib
 
 
 def test_cib_merge_generates_unique_ids():
-    ids = [one.get("id") for one in element(full().configuration).iter() if one.get("id")]
+    ids = [item.get("id") for item in element(build_full_cib().configuration).iter() if item.get("id")]
     assert len(ids) == len(set(ids)) > 10
 
 
 def test_cib_merge_changes_nothing_in_an_up_to_date_cib():
-    text, changes = merge_desired_objects(full(), WANTED)
+    text, changes = merge_desired_objects(build_full_cib(), DESIRED)
     assert changes == []
-    assert tree(text) == tree(full().configuration)
+    assert canonicalize(text) == canonicalize(build_full_cib().configuration)
 
 
-@pytest.mark.parametrize("identity", ["HA_VIP", "WebServer", "web-with-vip", "vip-before-web"])
-def test_cib_merge_restores_a_missing_object_and_reports_only_that_change(identity):
-    root = element(full().configuration)
+@pytest.mark.parametrize("object_id", ["HA_VIP", "WebServer", "web-with-vip", "vip-before-web"])
+def test_cib_merge_restores_a_missing_object_and_reports_only_that_change(object_id):
+    root = element(build_full_cib().configuration)
     for parent in list(root.iter()):
         for child in list(parent):
-            if child.get("id") == identity:
+            if child.get("id") == object_id:
                 parent.remove(child)
-    text, changes = merge_desired_objects(Cib("0.8", ET.tostring(root, encoding="unicode")), WANTED)
-    assert changes == [f"{identity} is not there"]
-    assert merge_desired_objects(Cib("0.9", text), WANTED)[1] == []
+    text, changes = merge_desired_objects(Cib("0.8", ET.tostring(root, encoding="unicode")), DESIRED)
+    assert changes == [f"{object_id} is not there"]
+    assert merge_desired_objects(Cib("0.9", text), DESIRED)[1] == []
 
 
 @pytest.mark.parametrize(
@@ -147,14 +147,14 @@ def test_cib_merge_restores_a_missing_object_and_reports_only_that_change(identi
     ],
 )
 def test_cib_merge_corrects_a_modified_object_and_reports_only_that_change(old, new, change):
-    text, changes = merge_desired_objects(edited(old, new), WANTED)
+    text, changes = merge_desired_objects(edit_full_cib(old, new), DESIRED)
     assert changes == [change]
-    assert merge_desired_objects(Cib("0.9", text), WANTED)[1] == []
+    assert merge_desired_objects(Cib("0.9", text), DESIRED)[1] == []
     assert new not in text
 
 
 @pytest.mark.parametrize(
-    "how",
+    "attributes",
     [
         'enabled="false"/>',
         'enabled="0"/>',
@@ -164,20 +164,21 @@ def test_cib_merge_corrects_a_modified_object_and_reports_only_that_change(old, 
         '><meta_attributes id="m"><nvpair id="m-e" name="enabled" value="no"/></meta_attributes></op>',
     ],
 )
-def test_cib_merge_restores_a_monitor_operation_that_was_disabled_by_hand(how):
-    live = edited('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {how}')
-    text, changes = merge_desired_objects(live, WANTED)
+def test_cib_merge_restores_a_monitor_operation_that_was_disabled_by_hand(attributes):
+    live = edit_full_cib('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {attributes}')
+    text, changes = merge_desired_objects(live, DESIRED)
     assert changes == ["HA_VIP differs"]
-    assert tree(text) == tree(full().configuration)
-    assert merge_desired_objects(edited('interval="20s"', 'interval="0"'), WANTED)[1] == ["HA_VIP differs"]
+    assert canonicalize(text) == canonicalize(build_full_cib().configuration)
+    assert merge_desired_objects(edit_full_cib('interval="20s"', 'interval="0"'), DESIRED)[1] == ["HA_VIP differs"]
 
 
 @pytest.mark.parametrize(
-    "how", ['enabled="true"', 'on-fail="restart"', 'on-fail="standby"', 'role="Started"', 'record-pending="true"']
+    "attributes",
+    ['enabled="true"', 'on-fail="restart"', 'on-fail="standby"', 'role="Started"', 'record-pending="true"'],
 )
-def test_cib_merge_keeps_an_administrators_options_on_an_enabled_monitor_operation(how):
-    live = edited('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {how} />')
-    assert merge_desired_objects(live, WANTED)[1] == []
+def test_cib_merge_keeps_an_administrators_options_on_an_enabled_monitor_operation(attributes):
+    live = edit_full_cib('interval="20s" timeout="20s" />', f'interval="20s" timeout="20s" {attributes} />')
+    assert merge_desired_objects(live, DESIRED)[1] == []
 
 
 def test_cib_merge_adds_the_missing_parameters_to_an_existing_resource():
@@ -190,7 +191,7 @@ def test_cib_merge_adds_the_missing_parameters_to_an_existing_resource():
     )
     text, changes = merge_desired_objects(bare, DesiredCib(primitives=(VIP,)))
     assert changes == ["HA_VIP differs"]
-    assert find(text, "resources/primitive/instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.250"
+    assert find_element(text, "resources/primitive/instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.250"
 
 
 @pytest.mark.parametrize(
@@ -219,43 +220,43 @@ def test_cib_merge_adds_the_missing_parameters_to_an_existing_resource():
     ids=["resource", "target-role", "parameter", "property", "default", "constraint", "standby"],
 )
 def test_cib_merge_keeps_an_administrators_additions_and_reports_no_change(old, new):
-    live = edited(old, new)
-    text, changes = merge_desired_objects(live, WANTED)
+    live = edit_full_cib(old, new)
+    text, changes = merge_desired_objects(live, DESIRED)
     assert changes == []
-    assert tree(text) == tree(live.configuration)
+    assert canonicalize(text) == canonicalize(live.configuration)
 
 
 def test_cib_merge_keeps_an_administrators_parameter_when_the_virtual_ip_changes():
-    live = edited("</instance_attributes>", '<nvpair id="own" name="nic" value="eth1"/></instance_attributes>')
+    live = edit_full_cib("</instance_attributes>", '<nvpair id="own" name="nic" value="eth1"/></instance_attributes>')
     other = Primitive(VIP.id, VIP.agent, VIP.parameters | {"ip": "10.0.0.251"}, VIP.operations)
     text, changes = merge_desired_objects(live, DesiredCib(primitives=(other,)))
     assert changes == ["HA_VIP differs"]
-    assert find(text, "resources/primitive/instance_attributes/nvpair[@name='nic']").get("value") == "eth1"
-    assert find(text, "resources/primitive/instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.251"
+    assert find_element(text, "resources/primitive/instance_attributes/nvpair[@name='nic']").get("value") == "eth1"
+    assert find_element(text, "resources/primitive/instance_attributes/nvpair[@name='ip']").get("value") == "10.0.0.251"
 
 
 @pytest.mark.parametrize("tag", ["clone", "group"])
 def test_cib_merge_finds_a_managed_resource_inside_a_group_or_clone(tag):
-    root = element(full().configuration)
+    root = element(build_full_cib().configuration)
     resources = root.find("resources")
     moved = resources.find("primitive[@id='WebServer']")
     resources.remove(moved)
     ET.SubElement(resources, tag, id="around").append(moved)
     live = Cib("0.8", ET.tostring(root, encoding="unicode"))
-    text, changes = merge_desired_objects(live, WANTED)
+    text, changes = merge_desired_objects(live, DESIRED)
     assert changes == []
-    assert tree(text) == tree(live.configuration)
+    assert canonicalize(text) == canonicalize(live.configuration)
 
 
 def test_removing_a_pacemaker_resource_removes_every_constraint_that_refers_to_it():
-    text, removed = remove_objects(full(), ["HA_VIP"])
+    text, removed = remove_objects(build_full_cib(), ["HA_VIP"])
     assert sorted(removed) == ["primitive HA_VIP", "rsc_colocation web-with-vip", "rsc_order vip-before-web"]
-    assert find(text, "resources/primitive[@id='WebServer']") is not None
-    assert find(text, "constraints/*") is None
+    assert find_element(text, "resources/primitive[@id='WebServer']") is not None
+    assert find_element(text, "constraints/*") is None
 
 
 def test_removing_a_pacemaker_resource_removes_manual_constraints_on_that_resource_only():
-    live = edited(
+    live = edit_full_cib(
         "</constraints>",
         (
             '<rsc_location id="on-vip" rsc="HA_VIP" node="a" score="5"/><rsc_location id="on-web" rsc="WebServer" '
@@ -264,19 +265,21 @@ def test_removing_a_pacemaker_resource_removes_manual_constraints_on_that_resour
     )
     text, removed = remove_objects(live, ["HA_VIP"])
     assert "rsc_location on-vip" in removed
-    assert find(text, "constraints/rsc_location[@id='on-web']") is not None
+    assert find_element(text, "constraints/rsc_location[@id='on-web']") is not None
 
 
 @pytest.mark.parametrize("ids", [(), ("nothing",), ("HA",)])
 def test_removing_unknown_ids_leaves_the_cib_unchanged(ids):
-    text, removed = remove_objects(full(), ids)
+    text, removed = remove_objects(build_full_cib(), ids)
     assert removed == []
-    assert tree(text) == tree(full().configuration)
+    assert canonicalize(text) == canonicalize(build_full_cib().configuration)
 
 
 def test_cib_merge_removes_an_optional_resource_parameter_that_is_no_longer_configured():
-    pinned = replace(WANTED, primitives=(replace(VIP, overrides={"nic": "eth1"}), WEB))
-    configuration, changes = merge_desired_objects(full(), pinned)
+    pinned = replace(DESIRED, primitives=(replace(VIP, overrides={"nic": "eth1"}), WEB))
+    configuration, changes = merge_desired_objects(build_full_cib(), pinned)
     assert (changes, 'value="eth1"' in configuration) == (["HA_VIP differs"], True)
     assert merge_desired_objects(Cib("0.8", configuration), pinned)[1] == []
-    assert tree(merge_desired_objects(Cib("0.8", configuration), WANTED)[0]) == tree(full().configuration)
+    assert canonicalize(merge_desired_objects(Cib("0.8", configuration), DESIRED)[0]) == canonicalize(
+        build_full_cib().configuration
+    )

@@ -1,4 +1,4 @@
-"""A change of the cluster's configuration never takes back somebody's that came a moment before."""
+"""A CIB change never overwrites a change that someone else has just made."""
 
 import os
 
@@ -11,7 +11,7 @@ from webha.cluster.facts import LiveCib
 from ..captured_facts import CONVERGED, text
 from ..stubs import execute, fake_program, perform
 
-# Pacemaker's tools, but that a patch has all of the new text in it. A patch for another version ends with 103.
+# A fake cibadmin, whose patch is the complete new text. A patch for another CIB version exits with 103.
 CIBADMIN = """case "$*" in
   --query) cat {0}/cib;;
   "--replace --scope configuration --xml-file "*) [ -n "$CIB_file" ] || exit 1; cp "$5" "$CIB_file";;
@@ -20,10 +20,10 @@ esac"""
 
 
 @pytest.fixture
-def change(tmp_path):
-    """Change a real cluster's configuration; ``drift``: by how much its epoch is another one when the change comes."""
+def patch_cib(tmp_path):
+    """Return a function that patches a captured CIB, whose epoch has advanced by ``drift`` since it was read."""
 
-    def changed(suite, drift=0, refusals=0, code=103):
+    def run_patch(suite, drift=0, refusals=0, code=103):
         cib = text(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip()
         live = parse_live_cib(cib)
         epoch = int(live.version.split(".")[1])
@@ -31,37 +31,37 @@ def change(tmp_path):
         fake_program(tmp_path, "cibadmin", CIBADMIN.format(tmp_path, refusals, code))
         fake_program(tmp_path, "crm_diff", 'cat "$4"; exit 1')
         fake_program(tmp_path, "sleep", "true")
-        wanted = DesiredCib(constraints=(Colocation("new", "a", "b"),))
-        (command,) = perform(cluster.cib_objects, wanted, facts={LiveCib: live}).commands
+        desired = DesiredCib(constraints=(Colocation("new", "a", "b"),))
+        (command,) = perform(cluster.cib_objects, desired, facts={LiveCib: live}).commands
         return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
-    return changed
+    return run_patch
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_cib_change_is_sent_as_a_patch_if_the_cib_version_is_unchanged(tmp_path, change, suite):
-    assert change(suite).returncode == 0
+def test_cib_change_is_sent_as_a_patch_if_the_cib_version_is_unchanged(tmp_path, patch_cib, suite):
+    assert patch_cib(suite).returncode == 0
     assert 'id="new"' in (tmp_path / "sent").read_text()
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_cib_patch_is_not_sent_if_the_configuration_changed_after_it_was_read(tmp_path, change, suite):
-    done = change(suite, drift=1)
-    assert done.returncode == 1
-    assert "changed while it was read" in done.stderr
+def test_cib_patch_is_not_sent_if_the_configuration_changed_after_it_was_read(tmp_path, patch_cib, suite):
+    result = patch_cib(suite, drift=1)
+    assert result.returncode == 1
+    assert "changed while it was read" in result.stderr
     assert not (tmp_path / "tries").exists()
 
 
-def test_cib_patch_is_retried_if_only_the_cluster_status_changed_in_between(tmp_path, change):
-    assert change("trixie", refusals=3).returncode == 0
+def test_cib_patch_is_retried_if_only_the_cluster_status_changed_in_between(tmp_path, patch_cib):
+    assert patch_cib("trixie", refusals=3).returncode == 0
     assert (tmp_path / "sent").exists()
 
 
 @pytest.mark.parametrize(
     ("code", "tries"), [(103, 10), (78, 1)], ids=["another version each time", "refused for what it is"]
 )
-def test_rejected_cib_patch_is_reported_and_retried_only_for_version_conflicts(tmp_path, change, code, tries):
-    done = change("trixie", refusals=99, code=code)
-    assert done.returncode == 1
-    assert "did not take the configuration" in done.stderr
+def test_rejected_cib_patch_is_reported_and_retried_only_for_version_conflicts(tmp_path, patch_cib, code, tries):
+    result = patch_cib("trixie", refusals=99, code=code)
+    assert result.returncode == 1
+    assert "did not take the configuration" in result.stderr
     assert len((tmp_path / "tries").read_text().splitlines()) == tries

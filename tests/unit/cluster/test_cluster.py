@@ -13,12 +13,12 @@ NAMES = ("a", "b", "c")
 
 
 def configuration(name="hacloud", token=3000, nodes=NAMES):
-    listed = "".join(f"  node {{\n    name: {one}\n    nodeid: {i}\n  }}\n" for i, one in enumerate(nodes, 1))
+    listed = "".join(f"  node {{\n    name: {node}\n    nodeid: {i}\n  }}\n" for i, node in enumerate(nodes, 1))
     header = "# Written by pyinfra-webha (tasks/cluster.py)." if name == "hacloud" else "# theirs"
     return f"{header}\ntotem {{\n  cluster_name: {name}\n  token: {token}\n}}\nnodelist {{\n{listed}}}\n"
 
 
-def peer(**changes):
+def build_peer(**changes):
     values = {
         "installed": True,
         "corosync": "active",
@@ -34,7 +34,7 @@ def peer(**changes):
 STOPPED = {"corosync": "inactive", "pacemaker": "inactive", "running_key": None, "running_configuration": None}
 
 
-def crm_mon(dc='<current_dc present="true" name="b" with_quorum="true"/>', nodes="", resources=""):
+def build_crm_mon_xml(dc='<current_dc present="true" name="b" with_quorum="true"/>', nodes="", resources=""):
     return (
         f"<pacemaker-result><summary>{dc}</summary><nodes>{nodes}</nodes><resources>{resources}</resources>"
         '<node_history><node name="ghost"/></node_history></pacemaker-result>'
@@ -43,7 +43,7 @@ def crm_mon(dc='<current_dc present="true" name="b" with_quorum="true"/>', nodes
 
 def test_crm_mon_parser_reads_the_nodes_and_the_designated_coordinator():
     status = parse_crm_mon(
-        crm_mon(
+        build_crm_mon_xml(
             nodes='<node name="a" online="true" pending="false"/><node name="b" online="true" pending="true"/>'
             '<node name="c" online="false" pending="false"/>'
         )
@@ -61,13 +61,13 @@ def test_crm_mon_parser_reads_the_nodes_and_the_designated_coordinator():
     ],
 )
 def test_crm_mon_parser_detects_a_missing_coordinator_or_lost_quorum(dc, name, quorate):
-    status = parse_crm_mon(crm_mon(dc))
+    status = parse_crm_mon(build_crm_mon_xml(dc))
     assert (status.dc, status.quorate) == (name, quorate)
 
 
 def test_crm_mon_parser_reads_resources_at_the_top_level_and_inside_clones():
     status = parse_crm_mon(
-        crm_mon(
+        build_crm_mon_xml(
             resources=(
                 '<resource id="VIP" role="Started" active="true" failed="false" blocked="false"><node '
                 'name="a"/></resource>'
@@ -123,90 +123,90 @@ def test_cluster_setup_is_refused_if_a_nodes_corosync_state_cannot_be_read(decis
 BARE = ClusterNodeState(True, "inactive", "inactive")
 
 
-def of(*peers):
+def by_node_name(*peers):
     return dict(zip(NAMES, peers, strict=True))
 
 
 def test_corosync_key_is_generated_if_no_node_has_one():
-    assert decide_key_source(of(BARE, BARE, BARE)).action == "make"
+    assert decide_key_source(by_node_name(BARE, BARE, BARE)).action == "make"
 
 
 def test_existing_corosync_key_is_copied_from_the_first_node_that_has_it():
-    verdict = decide_key_source(of(BARE, peer(key="k"), peer(key="k")))
+    verdict = decide_key_source(by_node_name(BARE, build_peer(key="k"), build_peer(key="k")))
     assert (verdict.action, verdict.source) == ("carry", "b")
 
 
-@pytest.mark.parametrize("others", [(BARE, BARE), (peer(), peer()), (peer(), BARE)])
+@pytest.mark.parametrize("others", [(BARE, BARE), (build_peer(), build_peer()), (build_peer(), BARE)])
 def test_corosync_key_is_neither_generated_nor_copied_while_a_nodes_state_is_unknown(others):
-    verdict = decide_key_source(of(others[0], others[1], None))
+    verdict = decide_key_source(by_node_name(others[0], others[1], None))
     assert (verdict.action, verdict.source) == ("refuse", None)
     assert "cannot tell whether c has a Corosync key" in verdict.reason
 
 
 def test_deploy_is_refused_if_two_nodes_have_different_corosync_keys():
-    verdict = decide_key_source(of(peer(key="k"), BARE, peer(key="other")))
+    verdict = decide_key_source(by_node_name(build_peer(key="k"), BARE, build_peer(key="other")))
     assert verdict.action == "refuse"
     assert verdict.reason.startswith("a, c have different Corosync keys")
 
 
 @pytest.mark.parametrize(
-    ("one", "action"),
+    ("state", "action"),
     [
-        (peer(), "nothing"),
-        (peer(configuration="# another comment\n" + configuration()), "nothing"),
+        (build_peer(), "nothing"),
+        (build_peer(configuration="# another comment\n" + configuration()), "nothing"),
         (BARE, "start"),
-        (peer(corosync="failed"), "start"),
-        (peer(running_configuration=None), "restart"),
-        (peer(configuration=configuration(token=5000)), "reload"),
-        (peer(configuration=configuration() + "logging {\n debug: on\n}\n"), "reload"),
-        (peer(configuration=configuration() + "totem {\n interface {\n knet_ping_timeout: 9\n}\n}\n"), "reload"),
-        (peer(configuration=configuration() + "totem {\n interface {\n mcastport: 9\n}\n}\n"), "refuse"),
-        (peer(configuration=configuration() + "quorum {\n expected_votes: 5\n}\n"), "reload"),
-        (peer(configuration=configuration(nodes=("a", "b"))), "reload"),
-        (peer(configuration=configuration(token=5000, name="shop")), "refuse"),
-        (peer(running_key="old"), "restart"),
-        (peer(running_key=None), "restart"),
-        (peer(configuration=None), "refuse"),
+        (build_peer(corosync="failed"), "start"),
+        (build_peer(running_configuration=None), "restart"),
+        (build_peer(configuration=configuration(token=5000)), "reload"),
+        (build_peer(configuration=configuration() + "logging {\n debug: on\n}\n"), "reload"),
+        (build_peer(configuration=configuration() + "totem {\n interface {\n knet_ping_timeout: 9\n}\n}\n"), "reload"),
+        (build_peer(configuration=configuration() + "totem {\n interface {\n mcastport: 9\n}\n}\n"), "refuse"),
+        (build_peer(configuration=configuration() + "quorum {\n expected_votes: 5\n}\n"), "reload"),
+        (build_peer(configuration=configuration(nodes=("a", "b"))), "reload"),
+        (build_peer(configuration=configuration(token=5000, name="shop")), "refuse"),
+        (build_peer(running_key="old"), "restart"),
+        (build_peer(running_key=None), "restart"),
+        (build_peer(configuration=None), "refuse"),
     ],
 )
-def test_kind_of_change_in_corosync_conf_decides_between_reload_restart_and_refusal(one, action):
-    assert decide_config_activation(one).action == action
+def test_kind_of_change_in_corosync_conf_decides_between_reload_restart_and_refusal(state, action):
+    assert decide_config_activation(state).action == action
 
 
 def test_refusal_of_a_corosync_conf_change_names_the_changed_settings():
-    verdict = decide_config_activation(peer(configuration=configuration(token=5000, name="shop")))
+    verdict = decide_config_activation(build_peer(configuration=configuration(token=5000, name="shop")))
     assert verdict.differing == ("totem.cluster_name", "totem.token")
     assert "totem.cluster_name, totem.token changed" in verdict.reason
 
 
 def test_changed_corosync_key_is_reported_instead_of_other_configuration_changes():
-    assert decide_config_activation(peer(running_key="old", configuration=configuration(token=5))).differing == (
+    assert decide_config_activation(build_peer(running_key="old", configuration=configuration(token=5))).differing == (
         "authkey",
     )
 
 
-def status(online=NAMES, known=NAMES, dc="a", quorate=True):
+def build_status(online=NAMES, known=NAMES, dc="a", quorate=True):
     return CrmStatus(dc, quorate, tuple(CrmNode(name, name in online) for name in known))
 
 
 def test_membership_check_passes_when_all_nodes_are_online_with_quorum():
-    assert find_membership_problems(status(), NAMES) == []
+    assert find_membership_problems(build_status(), NAMES) == []
 
 
 @pytest.mark.parametrize(
-    ("seen", "words"),
+    ("crm_status", "problems"),
     [
         (None, ["Pacemaker does not answer"]),
-        (status(online=("a", "b")), ["c is not online"]),
-        (status(known=("a", "c")), ["b is not online"]),
-        (status(known=(*NAMES, "debian")), ["debian is not in the inventory"]),
-        (status(quorate=False), ["no quorum"]),
-        (status(dc=None), ["no coordinator (DC) yet"]),
+        (build_status(online=("a", "b")), ["c is not online"]),
+        (build_status(known=("a", "c")), ["b is not online"]),
+        (build_status(known=(*NAMES, "debian")), ["debian is not in the inventory"]),
+        (build_status(quorate=False), ["no quorum"]),
+        (build_status(dc=None), ["no coordinator (DC) yet"]),
         (
-            status(online=(), quorate=False, dc=None),
+            build_status(online=(), quorate=False, dc=None),
             ["a is not online", "b is not online", "c is not online", "no quorum", "no coordinator (DC) yet"],
         ),
     ],
 )
-def test_membership_check_reports_offline_or_unknown_nodes_lost_quorum_and_no_coordinator(seen, words):
-    assert find_membership_problems(seen, NAMES) == words
+def test_membership_check_reports_offline_or_unknown_nodes_lost_quorum_and_no_coordinator(crm_status, problems):
+    assert find_membership_problems(crm_status, NAMES) == problems

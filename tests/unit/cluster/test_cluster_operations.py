@@ -12,66 +12,72 @@ from webha.reset import operations as reset
 
 from ..captured_facts import CONVERGED, fact, text
 from ..stubs import NAMES, execute, fake_program, perform
-from .test_cluster import BARE, configuration, peer
+from .test_cluster import BARE, build_peer, configuration
 
 KEY = b64encode(b"the ring's key").decode()
 
 
-def of(*peers):
+def by_node_name(*peers):
     return dict(zip(NAMES, peers, strict=True))
 
 
-def crm(*resources, online=NAMES):
+def build_status(*resources, online=NAMES):
     return CrmStatus("nodoha", True, tuple(CrmNode(name, name in online) for name in NAMES), resources)
 
 
-def resource(name, *nodes, failed=False, blocked=False):
+def build_resource(name, *nodes, failed=False, blocked=False):
     return CrmResource(name, nodes, failed, blocked)
 
 
 def test_corosync_keygen_runs_only_if_no_node_has_a_key():
-    assert "corosync-keygen" in perform(cluster.generate_authkey, NAMES, peers=of(BARE, BARE, BARE)).text
-    assert perform(cluster.generate_authkey, NAMES, peers=of(BARE, peer(), BARE)).idle
-    assert perform(cluster.generate_authkey, NAMES, peers=of(BARE, None, BARE)).refused
+    assert "corosync-keygen" in perform(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, BARE, BARE)).text
+    assert perform(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, build_peer(), BARE)).idle
+    assert perform(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, None, BARE)).refused
 
 
-def carried(peers, on="nodoha3"):
+def copy_key(peers, on="nodoha3"):
     with patch.object(cluster, "read_secret_file", side_effect=lambda _name, _path: KEY) as read:
         return perform(cluster.copy_authkey, NAMES, on=on, peers=peers), read
 
 
 def test_corosync_key_is_copied_on_standard_input_and_never_on_the_command_line():
-    done, read = carried(of(BARE, peer(), BARE))
+    result, read = copy_key(by_node_name(BARE, build_peer(), BARE))
     assert read.call_args.args == ("nodoha2", "/etc/corosync/authkey")
-    assert done.stdin == KEY
-    assert KEY not in done.text
-    assert "the ring" not in done.text
-    assert "chmod 400" in done.text
+    assert result.stdin == KEY
+    assert KEY not in result.text
+    assert "the ring" not in result.text
+    assert "chmod 400" in result.text
 
 
 def test_corosync_key_is_not_fetched_for_a_node_that_already_has_it():
-    done, read = carried(of(peer(), peer(), peer()))
-    assert done.idle
+    result, read = copy_key(by_node_name(build_peer(), build_peer(), build_peer()))
+    assert result.idle
     assert not read.called
 
 
 @pytest.mark.parametrize(
-    "peers", [of(peer(), None, BARE), of(peer(), peer(), None), of(BARE, BARE, BARE), of(peer(), peer(key="x"), BARE)]
+    "peers",
+    [
+        by_node_name(build_peer(), None, BARE),
+        by_node_name(build_peer(), build_peer(), None),
+        by_node_name(BARE, BARE, BARE),
+        by_node_name(build_peer(), build_peer(key="x"), BARE),
+    ],
 )
 def test_copying_the_corosync_key_is_refused_if_the_source_is_unknown_or_ambiguous(peers):
-    done, read = carried(peers)
-    assert done.refused
+    result, read = copy_key(peers)
+    assert result.refused
     assert not read.called
 
 
-@pytest.mark.parametrize("one", [peer(), BARE, peer(corosync="failed")])
-def test_corosync_is_not_reloaded_if_it_is_stopped_or_its_configuration_is_current(one):
-    assert perform(cluster.activate_configuration, facts={Cluster: one}).idle
+@pytest.mark.parametrize("state", [build_peer(), BARE, build_peer(corosync="failed")])
+def test_corosync_is_not_reloaded_if_it_is_stopped_or_its_configuration_is_current(state):
+    assert perform(cluster.activate_configuration, facts={Cluster: state}).idle
 
 
 def test_changed_token_timeout_reloads_corosync_and_records_the_running_configuration():
     (command,) = perform(
-        cluster.activate_configuration, facts={Cluster: peer(configuration=configuration(token=5000))}
+        cluster.activate_configuration, facts={Cluster: build_peer(configuration=configuration(token=5000))}
     ).texts
     assert (
         command.index("corosync -t") < command.index("corosync-cfgtool -R") < command.index("/run/webha/corosync.conf")
@@ -80,27 +86,29 @@ def test_changed_token_timeout_reloads_corosync_and_records_the_running_configur
 
 
 def test_unknown_running_configuration_restarts_corosync_and_waits_for_the_node():
-    begin, wait = perform(
-        cluster.activate_configuration, on="nodoha2", facts={Cluster: peer(running_configuration=None)}
+    restart, wait = perform(
+        cluster.activate_configuration, on="nodoha2", facts={Cluster: build_peer(running_configuration=None)}
     ).texts
-    assert begin.index("corosync -t") < begin.index("systemctl stop pacemaker corosync")
+    assert restart.index("corosync -t") < restart.index("systemctl stop pacemaker corosync")
     assert "nodoha2 to be online with quorum" in wait
 
 
-@pytest.mark.parametrize("one", [None, peer(running_key="old")])
-def test_corosync_restart_is_refused_if_the_nodes_state_is_unknown_or_the_key_changed(one):
-    assert perform(cluster.activate_configuration, facts={Cluster: one}).refused
+@pytest.mark.parametrize("state", [None, build_peer(running_key="old")])
+def test_corosync_restart_is_refused_if_the_nodes_state_is_unknown_or_the_key_changed(state):
+    assert perform(cluster.activate_configuration, facts={Cluster: state}).refused
 
 
 def test_deploy_waits_for_pacemaker_nodes_only_if_they_are_not_all_online():
-    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: peer(status=crm())}).idle
-    for one in (None, peer(), peer(status=crm(online=("nodoha",)))):
-        (wait,) = perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: one}).texts
+    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: build_peer(status=build_status())}).idle
+    for state in (None, build_peer(), build_peer(status=build_status(online=("nodoha",)))):
+        (wait,) = perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: state}).texts
         assert "nodoha, nodoha2, nodoha3 to be online with quorum" in wait
 
 
 def test_waiting_for_nodes_is_refused_if_pacemaker_has_a_node_that_is_not_in_the_inventory():
-    refused = perform(cluster.wait_for_nodes_online, NAMES[:2], facts={Cluster: peer(status=crm())}).refused
+    refused = perform(
+        cluster.wait_for_nodes_online, NAMES[:2], facts={Cluster: build_peer(status=build_status())}
+    ).refused
     assert "nodoha3 is not in the inventory" in refused
     assert "crm_node -R" in refused
 
@@ -109,10 +117,10 @@ LIVE = parse_live_cib('<cib admin_epoch="0" epoch="7"><configuration><crm_config
 
 
 def test_cib_is_updated_in_one_command_and_only_if_it_differs():
-    done = perform(cluster.cib_objects, DesiredCib(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE})
-    assert len(done.commands) == 1
-    assert done.text.endswith("webha 0.7")
-    assert 'name="stonith-enabled" value="false"' in done.stdin
+    result = perform(cluster.cib_objects, DesiredCib(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE})
+    assert len(result.commands) == 1
+    assert result.text.endswith("webha 0.7")
+    assert 'name="stonith-enabled" value="false"' in result.stdin
     assert perform(cluster.cib_objects, DesiredCib(), facts={LiveCib: LIVE}).idle
     assert "cannot be read" in perform(cluster.cib_objects, DesiredCib(), facts={LiveCib: None}).refused
 
@@ -128,40 +136,40 @@ def test_cib_is_updated_in_one_command_and_only_if_it_differs():
     ],
 )
 def test_wait_for_nodes_succeeds_only_if_crm_mon_shows_all_nodes_online_with_quorum(tmp_path, suite, old, new, code):
-    shown = text(suite, "cluster").split("@@webha-begin status\n")[1].rsplit("@@webha-end", 1)[0]
-    assert old in shown
-    (tmp_path / "shown").write_text(shown.replace(old, new) if old else shown)
+    output = text(suite, "cluster").split("@@webha-begin status\n")[1].rsplit("@@webha-end", 1)[0]
+    assert old in output
+    (tmp_path / "shown").write_text(output.replace(old, new) if old else output)
     fake_program(tmp_path, "crm_mon", f"cat {tmp_path}/shown")
     fake_program(tmp_path, "journalctl", ":")
-    done = execute(cluster.build_online_wait_command(NAMES, 0), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
-    assert done.returncode == code
+    result = execute(cluster.build_online_wait_command(NAMES, 0), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    assert result.returncode == code
 
 
 RESOURCES = ("WebServer", "HA_VIP")
-EVERYWHERE = tuple(resource("WebServer", name) for name in NAMES)
-ON_ONE = resource("HA_VIP", "nodoha")
+EVERYWHERE = tuple(build_resource("WebServer", name) for name in NAMES)
+ON_ONE = build_resource("HA_VIP", "nodoha")
 
 
-def running(*resources, **named):
-    facts = {Cluster: peer(status=crm(*resources))}
-    return perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **named)
+def wait_for_resources(*resources, **options):
+    facts = {Cluster: build_peer(status=build_status(*resources))}
+    return perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **options)
 
 
 def test_resources_are_left_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip_on_one():
-    done = running(*EVERYWHERE, ON_ONE)
-    assert done.idle
-    assert done.noops == ["WebServer runs on all nodes, HA_VIP on nodoha"]
+    result = wait_for_resources(*EVERYWHERE, ON_ONE)
+    assert result.idle
+    assert result.noops == ["WebServer runs on all nodes, HA_VIP on nodoha"]
 
 
 @pytest.mark.parametrize(
     "resources",
     [
         (*EVERYWHERE[:2], ON_ONE),
-        (*EVERYWHERE[:2], resource("WebServer"), ON_ONE),
-        (*EVERYWHERE, resource("HA_VIP")),
-        (*EVERYWHERE, resource("HA_VIP", "nodoha", "nodoha2")),
-        (*EVERYWHERE[:2], resource("WebServer", "nodoha3", failed=True), ON_ONE),
-        (*EVERYWHERE, resource("HA_VIP", "nodoha", blocked=True)),
+        (*EVERYWHERE[:2], build_resource("WebServer"), ON_ONE),
+        (*EVERYWHERE, build_resource("HA_VIP")),
+        (*EVERYWHERE, build_resource("HA_VIP", "nodoha", "nodoha2")),
+        (*EVERYWHERE[:2], build_resource("WebServer", "nodoha3", failed=True), ON_ONE),
+        (*EVERYWHERE, build_resource("HA_VIP", "nodoha", blocked=True)),
         EVERYWHERE,
         (ON_ONE,),
         (),
@@ -169,32 +177,32 @@ def test_resources_are_left_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip
     ids=["one missing", "one stopped", "nowhere", "on two", "failed", "blocked", "no address", "no server", "nothing"],
 )
 def test_failed_or_misplaced_pacemaker_resources_are_cleaned_up_and_waited_for(resources):
-    first, second, wait = running(*resources).texts
+    first, second, wait = wait_for_resources(*resources).texts
     assert [first, second] == [f"crm_resource --cleanup --resource {name}" for name in RESOURCES]
     assert "WebServer to run on all nodes and HA_VIP on one" in wait
 
 
-@pytest.mark.parametrize(("shown", "code"), [("Starting nodoha", 1), ("Started nodoha (Monitoring)", 0)])
-def test_wait_for_resources_does_not_succeed_while_the_virtual_ip_is_still_starting(tmp_path, shown, code):
+@pytest.mark.parametrize(("output", "code"), [("Starting nodoha", 1), ("Started nodoha (Monitoring)", 0)])
+def test_wait_for_resources_does_not_succeed_while_the_virtual_ip_is_still_starting(tmp_path, output, code):
     places = f"case $2 in WebServer) set {' '.join(NAMES)};; *) set nodoha;; esac"
     fake_program(tmp_path, "crm_resource", f'{places}; printf "resource is running on: %s\\n" "$@"')
-    fake_program(tmp_path, "crm_mon", f"echo '  * HA_VIP\t(ocf:heartbeat:IPaddr2):\t {shown}'")
+    fake_program(tmp_path, "crm_mon", f"echo '  * HA_VIP\t(ocf:heartbeat:IPaddr2):\t {output}'")
     fake_program(tmp_path, "journalctl", ":")
-    *_, wait = running(seconds=0).commands
+    *_, wait = wait_for_resources(seconds=0).commands
     assert execute(wait, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}).returncode == code
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_cluster_operations_change_nothing_on_a_fully_deployed_cluster(suite):
-    one = fact(suite, "cluster")
-    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: one}).idle
-    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: one}).idle
-    assert perform(cluster.activate_configuration, facts={Cluster: one}).idle
+    state = fact(suite, "cluster")
+    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: state}).idle
+    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: state}).idle
+    assert perform(cluster.activate_configuration, facts={Cluster: state}).idle
 
 
-@pytest.mark.parametrize("one", [None, peer()])
-def test_waiting_for_resources_is_refused_if_pacemaker_does_not_answer(one):
-    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: one}).refused
+@pytest.mark.parametrize("state", [None, build_peer()])
+def test_waiting_for_resources_is_refused_if_pacemaker_does_not_answer(state):
+    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: state}).refused
 
 
 @pytest.mark.parametrize(
@@ -211,22 +219,24 @@ def test_waiting_for_resources_is_refused_if_pacemaker_does_not_answer(one):
 def test_wait_for_resources_succeeds_only_with_apache_on_all_nodes_and_the_virtual_ip_on_one(
     tmp_path, web, address, code
 ):
-    said = {"WebServer": web, "HA_VIP": address}
+    locations = {"WebServer": web, "HA_VIP": address}
     lines = "; ".join(
         f'[ "$2" != {name} ] || echo "resource {name} is running on: {place} "'
-        for name, places in said.items()
+        for name, places in locations.items()
         for place in places
     )
-    silent = "; ".join(
-        f'[ "$2" != {name} ] || echo "resource {name} is NOT running"' for name, places in said.items() if not places
+    not_running = "; ".join(
+        f'[ "$2" != {name} ] || echo "resource {name} is NOT running"'
+        for name, places in locations.items()
+        if not places
     )
-    fake_program(tmp_path, "crm_resource", f'[ "$1 $3" = "--resource --locate" ] || exit 64\n{lines}\n{silent}')
+    fake_program(tmp_path, "crm_resource", f'[ "$1 $3" = "--resource --locate" ] || exit 64\n{lines}\n{not_running}')
     fake_program(tmp_path, "journalctl", ":")
     fake_program(tmp_path, "crm_mon", "echo what crm_mon shows >&2")
-    *_, wait = running(seconds=0).commands
-    done = execute(wait, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
-    assert done.returncode == code
-    assert ("what crm_mon shows" in done.stderr) is (code == 1)
+    *_, wait = wait_for_resources(seconds=0).commands
+    result = execute(wait, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    assert result.returncode == code
+    assert ("what crm_mon shows" in result.stderr) is (code == 1)
 
 
 @pytest.mark.parametrize(
@@ -237,19 +247,19 @@ def test_wait_for_resources_succeeds_only_with_apache_on_all_nodes_and_the_virtu
     ],
 )
 def test_site_check_waits_unless_the_expected_site_already_answers_without_a_server_error(page, idle):
-    told = []
-    with patch.object(cluster.summary, "report_page_served", side_effect=lambda *words: told.append(words)):
-        done = perform(
+    reports = []
+    with patch.object(cluster.summary, "report_page_served", side_effect=lambda *arguments: reports.append(arguments)):
+        result = perform(
             cluster.site_reachable,
             "10.0.0.250",
             "HA_VIP",
             "hacloud",
             facts={SitePage: page, Cluster: fact("trixie", "cluster")},
         )
-    assert told == [("10.0.0.250", "nodoha")]
-    assert done.idle is idle
-    assert idle or "a page of this site at http://10.0.0.250/" in done.text
-    waits = perform(
+    assert reports == [("10.0.0.250", "nodoha")]
+    assert result.idle is idle
+    assert idle or "a page of this site at http://10.0.0.250/" in result.text
+    empty_site_result = perform(
         cluster.site_reachable,
         "10.0.0.250",
         "HA_VIP",
@@ -257,11 +267,11 @@ def test_site_check_waits_unless_the_expected_site_already_answers_without_a_ser
         empty=True,
         facts={SitePage: page, Cluster: fact("trixie", "cluster")},
     )
-    assert waits.idle is (page is not None and page.status > 0 and page.site == "hacloud")
+    assert empty_site_result.idle is (page is not None and page.status > 0 and page.site == "hacloud")
     both = ("10.0.0.250", "HA_VIP", "hacloud", ("http", "https"))
     with patch.object(cluster.summary, "report_page_served"):
-        done = perform(cluster.site_reachable, *both, facts={SitePage: page, Cluster: fact("trixie", "cluster")})
-    assert idle or "a page of this site at https://10.0.0.250/" in done.text
+        result = perform(cluster.site_reachable, *both, facts={SitePage: page, Cluster: fact("trixie", "cluster")})
+    assert idle or "a page of this site at https://10.0.0.250/" in result.text
 
 
 def test_reset_removes_objects_from_the_cib_and_is_refused_if_the_cib_cannot_be_read():
@@ -269,14 +279,14 @@ def test_reset_removes_objects_from_the_cib_and_is_refused_if_the_cib_cannot_be_
         '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive '
         'id="HA_VIP"/></resources></configuration></cib>'
     )
-    done = perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: peer(), LiveCib: live})
-    assert "HA_VIP" not in done.stdin
-    assert done.texts[1] == "crm_resource --wait --timeout 120s"
-    assert perform(reset.remove_pacemaker_objects, ["other"], facts={Cluster: peer(), LiveCib: live}).idle
+    result = perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: build_peer(), LiveCib: live})
+    assert "HA_VIP" not in result.stdin
+    assert result.texts[1] == "crm_resource --wait --timeout 120s"
+    assert perform(reset.remove_pacemaker_objects, ["other"], facts={Cluster: build_peer(), LiveCib: live}).idle
     assert perform(
         reset.remove_pacemaker_objects,
         ["HA_VIP"],
         facts={Cluster: ClusterNodeState(False, "inactive", "inactive"), LiveCib: None},
     ).idle
-    assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: peer(), LiveCib: None}).refused
+    assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: build_peer(), LiveCib: None}).refused
     assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: None, LiveCib: live}).refused

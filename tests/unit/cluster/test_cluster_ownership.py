@@ -1,6 +1,4 @@
-"""Whose the cluster on a node is, before a deploy: ours also where its corosync.conf was lost, Debian's own, or
-somebody's.
-"""
+"""Telling a managed cluster, even one without its corosync.conf, from Debian's default cluster and a foreign one."""
 
 from dataclasses import replace
 
@@ -11,16 +9,16 @@ from webha.cluster.decisions import classify_existing_cluster
 from webha.cluster.state import ClusterNodeState
 
 from ..stubs import NAMES, perform
-from .test_cluster import BARE, configuration, peer
-from .test_cluster_operations import of
+from .test_cluster import BARE, build_peer, configuration
+from .test_cluster_operations import by_node_name
 
-DEBIANS = {"configuration": configuration("debian"), "shipped": True}
+DEBIAN_DEFAULT = {"configuration": configuration("debian"), "shipped": True}
 
 
 @pytest.mark.parametrize(
-    "one",
+    "state",
     [
-        peer(),
+        build_peer(),
         ClusterNodeState(False, "inactive", "inactive"),
         ClusterNodeState(True, "inactive", "inactive", configuration=configuration("debian"), shipped=True),
         ClusterNodeState(
@@ -30,105 +28,112 @@ DEBIANS = {"configuration": configuration("debian"), "shipped": True}
     ],
     ids=["ours", "bare", "shipped, never started", "our file of another name, never started", "no name"],
 )
-def test_node_with_a_managed_cluster_or_no_cluster_needs_no_cleanup_before_a_deploy(one):
-    assert classify_existing_cluster(one, "hacloud").action == "nothing"
+def test_node_with_a_managed_cluster_or_no_cluster_needs_no_cleanup_before_a_deploy(state):
+    assert classify_existing_cluster(state, "hacloud").action == "nothing"
 
 
 @pytest.mark.parametrize(
-    "one",
+    "state",
     [
-        peer(**DEBIANS, running_configuration=configuration("debian")),
-        peer(running_configuration=configuration("debian")),
-        ClusterNodeState(True, "failed", "inactive", **DEBIANS, has_cib=True),
+        build_peer(**DEBIAN_DEFAULT, running_configuration=configuration("debian")),
+        build_peer(running_configuration=configuration("debian")),
+        ClusterNodeState(True, "failed", "inactive", **DEBIAN_DEFAULT, has_cib=True),
     ],
     ids=["runs", "runs under our file", "left a CIB"],
 )
-def test_debians_default_one_node_cluster_is_marked_for_removal(one):
-    assert classify_existing_cluster(one, "hacloud").action == "remove"
+def test_debians_default_one_node_cluster_is_marked_for_removal(state):
+    assert classify_existing_cluster(state, "hacloud").action == "remove"
 
 
 def test_managed_cluster_named_debian_is_not_mistaken_for_debians_default_cluster():
     debian = f"# Written by pyinfra-webha.\n{configuration('debian')}"
     assert (
-        classify_existing_cluster(peer(configuration=debian, running_configuration=None), "debian").action == "nothing"
+        classify_existing_cluster(build_peer(configuration=debian, running_configuration=None), "debian").action
+        == "nothing"
     )
 
 
 @pytest.mark.parametrize(
-    "one",
+    "state",
     [
-        peer(configuration=configuration("shop")),
-        peer(running_configuration=configuration("shop")),
+        build_peer(configuration=configuration("shop")),
+        build_peer(running_configuration=configuration("shop")),
         ClusterNodeState(True, "inactive", "inactive", configuration=configuration("shop"), has_cib=True),
         ClusterNodeState(True, "inactive", "inactive", configuration=configuration("shop")),
-        peer(configuration=configuration("debian"), running_configuration=configuration("shop")),
+        build_peer(configuration=configuration("debian"), running_configuration=configuration("shop")),
     ],
 )
-def test_node_in_a_foreign_cluster_is_refused_with_that_clusters_name(one):
-    verdict = classify_existing_cluster(one, "hacloud")
+def test_node_in_a_foreign_cluster_is_refused_with_that_clusters_name(state):
+    verdict = classify_existing_cluster(state, "hacloud")
     assert verdict.action == "refuse"
     assert "'shop', not to 'hacloud'" in verdict.reason
 
 
 def test_debians_default_cluster_with_foreign_resources_is_refused_and_they_are_listed():
-    used = peer(**DEBIANS, running_configuration=None, has_cib=True, resources=("shop_ip",))
+    used = build_peer(**DEBIAN_DEFAULT, running_configuration=None, has_cib=True, resources=("shop_ip",))
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
     assert "(shop_ip)" in classify_existing_cluster(used, "hacloud").reason
 
 
 @pytest.mark.parametrize(
-    "one",
+    "state",
     [
-        peer(configuration=configuration("debian"), running_configuration=configuration("debian")),
-        peer(configuration="totem {\n}\n", running_configuration=None),
-        peer(configuration="# by hand\n" + configuration(), running_configuration="# by hand\n" + configuration()),
+        build_peer(configuration=configuration("debian"), running_configuration=configuration("debian")),
+        build_peer(configuration="totem {\n}\n", running_configuration=None),
+        build_peer(
+            configuration="# by hand\n" + configuration(), running_configuration="# by hand\n" + configuration()
+        ),
         ClusterNodeState(True, "active", "active", has_cib=True, resources=("shop_ip",)),
         ClusterNodeState(True, "inactive", "inactive", has_cib=True, resources=("shop_ip",)),
     ],
     ids=["a debian of their own", "without a name", "our name by hand", "no file", "a configuration left"],
 )
-def test_node_with_a_hand_made_corosync_cluster_is_refused(one):
-    assert classify_existing_cluster(one, "hacloud").action == "refuse"
-    assert classify_existing_cluster(one, "hacloud", {"a": one, "b": peer(key="ours")}).action == "refuse"
+def test_node_with_a_hand_made_corosync_cluster_is_refused(state):
+    assert classify_existing_cluster(state, "hacloud").action == "refuse"
+    assert classify_existing_cluster(state, "hacloud", {"a": state, "b": build_peer(key="ours")}).action == "refuse"
 
 
-OURS = {"has_cib": True, "resources": ("HA_VIP", "WebServer", "shop_ip"), "agent": True}
+MANAGED_CIB = {"has_cib": True, "resources": ("HA_VIP", "WebServer", "shop_ip"), "agent": True}
 
 
 @pytest.mark.parametrize(
-    "one",
+    "state",
     [
-        peer(configuration="# by hand\n" + configuration(), has_cib=True, resources=OURS["resources"]),
-        peer(**DEBIANS, **OURS),
-        peer(configuration=None, **OURS),
-        ClusterNodeState(True, "inactive", "inactive", **DEBIANS, **OURS),
-        ClusterNodeState(True, "inactive", "inactive", configuration="# by hand\n" + configuration(), **OURS),
+        build_peer(configuration="# by hand\n" + configuration(), has_cib=True, resources=MANAGED_CIB["resources"]),
+        build_peer(**DEBIAN_DEFAULT, **MANAGED_CIB),
+        build_peer(configuration=None, **MANAGED_CIB),
+        ClusterNodeState(True, "inactive", "inactive", **DEBIAN_DEFAULT, **MANAGED_CIB),
+        ClusterNodeState(True, "inactive", "inactive", configuration="# by hand\n" + configuration(), **MANAGED_CIB),
     ],
     ids=["line 1 edited", "Debian's on disk", "no file", "Debian's, stopped", "line 1 edited, stopped"],
 )
-def test_managed_cluster_with_a_lost_or_edited_corosync_conf_gets_the_file_restored(one):
-    verdict = classify_existing_cluster(one, "hacloud")
+def test_managed_cluster_with_a_lost_or_edited_corosync_conf_gets_the_file_restored(state):
+    verdict = classify_existing_cluster(state, "hacloud")
     assert verdict.action == "nothing"
     assert "is restored" in verdict.reason
 
 
 def test_edited_corosync_conf_is_accepted_if_a_managed_node_has_the_same_corosync_key():
-    edited = peer(configuration="# by hand\n" + configuration(), running_configuration=None, resources=("shop_ip",))
-    assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": peer()}).action == "nothing"
-    assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": peer(key="another")}).action == "refuse"
+    edited = build_peer(
+        configuration="# by hand\n" + configuration(), running_configuration=None, resources=("shop_ip",)
+    )
+    assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": build_peer()}).action == "nothing"
+    assert (
+        classify_existing_cluster(edited, "hacloud", {"a": edited, "b": build_peer(key="another")}).action == "refuse"
+    )
     assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": edited}).action == "refuse"
 
 
 def test_node_that_fell_back_to_debians_corosync_conf_keeps_its_cib_unless_a_peer_runs_the_cluster():
-    """dpkg's question was answered with the package's file, and Corosync started with it."""
-    lost = peer(**DEBIANS, **OURS, running_configuration=configuration("debian"))
-    assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": peer()}).action == "remove"
+    """Someone accepted the package's corosync.conf at dpkg's prompt, and Corosync started with it."""
+    lost = build_peer(**DEBIAN_DEFAULT, **MANAGED_CIB, running_configuration=configuration("debian"))
+    assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": build_peer()}).action == "remove"
     assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": lost, "c": None}).action == "stop"
 
 
 def test_refusal_of_a_hand_made_cluster_does_not_advise_deleting_resources_with_managed_names():
-    """The document's own names, in a cluster made by hand."""
-    by_hand = peer(**DEBIANS, running_configuration=None, has_cib=True, resources=("HA_VIP", "WebServer"))
+    """A cluster that was built by hand from the how-to has the same resource names."""
+    by_hand = build_peer(**DEBIAN_DEFAULT, running_configuration=None, has_cib=True, resources=("HA_VIP", "WebServer"))
     assert "remove that cluster first" in classify_existing_cluster(by_hand, "hacloud").reason
     assert "delete" not in classify_existing_cluster(by_hand, "hacloud").reason
     more = replace(by_hand, resources=("HA_VIP", "shop_ip"))
@@ -136,28 +141,34 @@ def test_refusal_of_a_hand_made_cluster_does_not_advise_deleting_resources_with_
 
 
 @pytest.mark.parametrize(
-    ("one", "words"),
+    ("state", "expected_text"),
     [
         (
-            peer(**DEBIANS, running_configuration=configuration("debian")),
+            build_peer(**DEBIAN_DEFAULT, running_configuration=configuration("debian")),
             "systemctl stop pacemaker.service corosync.service",
         ),
         (None, "cannot read"),
-        (peer(configuration=configuration("shop")), "'shop'"),
+        (build_peer(configuration=configuration("shop")), "'shop'"),
     ],
 )
-def test_default_cluster_removal_stops_debians_cluster_and_refuses_a_foreign_or_unknown_one(one, words):
-    assert words in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(one, BARE, BARE)).text
+def test_default_cluster_removal_stops_debians_cluster_and_refuses_a_foreign_or_unknown_one(state, expected_text):
+    assert (
+        expected_text
+        in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)).text
+    )
 
 
 def test_default_cluster_removal_deletes_a_managed_cib_only_if_a_peer_runs_the_real_cluster():
-    lost = peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
-    (text,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(lost, lost, lost)).texts
+    lost = build_peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
+    (text,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, lost, lost)).texts
     assert "systemctl stop pacemaker.service corosync.service" in text
     assert "rm " not in text
-    assert "rm -rf" in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(lost, peer(), lost)).text
+    assert (
+        "rm -rf"
+        in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, build_peer(), lost)).text
+    )
 
 
-@pytest.mark.parametrize("one", [peer(), BARE])
-def test_default_cluster_removal_does_nothing_on_a_managed_or_bare_node(one):
-    assert perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(one, BARE, BARE)).idle
+@pytest.mark.parametrize("state", [build_peer(), BARE])
+def test_default_cluster_removal_does_nothing_on_a_managed_or_bare_node(state):
+    assert perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)).idle

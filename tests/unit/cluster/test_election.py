@@ -1,4 +1,4 @@
-"""A first deploy goes on while Pacemaker elects its coordinator; every other run waits in the cluster's own step."""
+"""A first deploy continues while Pacemaker elects its coordinator; other runs wait in the cluster step."""
 
 from dataclasses import replace
 from unittest.mock import patch
@@ -15,10 +15,10 @@ from ..prepared import prepare
 from .test_cib import EMPTY, VIP
 
 BARE = ClusterNodeState(installed=False, corosync="inactive", pacemaker="inactive")
-DEBIANS = ClusterNodeState(
+DEBIAN_DEFAULT = ClusterNodeState(
     installed=True, corosync="active", pacemaker="active", configuration="totem {}", has_cib=True
 )
-FIRST = DesiredCib(first_properties={"stonith-enabled": "false", "no-quorum-policy": "stop"})
+INITIAL_PROPERTIES = DesiredCib(first_properties={"stonith-enabled": "false", "no-quorum-policy": "stop"})
 
 
 @pytest.mark.parametrize(
@@ -45,11 +45,11 @@ def test_first_deploy_waits_for_pacemakers_election_in_the_vip_step_and_other_ru
     ("third", "postponed"),
     [
         (BARE, True),
-        (DEBIANS, True),
+        (DEBIAN_DEFAULT, True),
         (None, False),
         (replace(BARE, configuration=f"# {MANAGED_HEADER}"), False),
-        (replace(DEBIANS, running_configuration=f"# {MANAGED_HEADER}"), False),
-        (replace(DEBIANS, agent=True), False),
+        (replace(DEBIAN_DEFAULT, running_configuration=f"# {MANAGED_HEADER}"), False),
+        (replace(DEBIAN_DEFAULT, agent=True), False),
     ],
 )
 def test_wait_for_pacemakers_election_is_postponed_only_if_no_node_can_be_serving_the_site(third, postponed):
@@ -66,4 +66,4 @@ def test_wait_for_pacemakers_election_is_postponed_only_if_no_node_can_be_servin
     ],
 )
 def test_initial_pacemaker_properties_are_added_only_to_a_new_cluster_and_never_overwritten(before, changes):
-    assert merge_desired_objects(Cib("0.2", merge_desired_objects(EMPTY, before)[0]), FIRST)[1] == changes
+    assert merge_desired_objects(Cib("0.2", merge_desired_objects(EMPTY, before)[0]), INITIAL_PROPERTIES)[1] == changes

@@ -1,4 +1,4 @@
-"""A cluster of somebody's is known by whatever its configuration has, and is not erased without a copy."""
+"""Foreign resources in a CIB are detected, and such a CIB is never deleted without a backup."""
 
 import os
 import subprocess
@@ -14,26 +14,26 @@ from webha.ground import probe
 
 from ..captured_facts import text
 from ..stubs import NAMES, fake_program, perform
-from .test_cluster import BARE, configuration, peer
-from .test_cluster_operations import of
+from .test_cluster import BARE, build_peer, configuration
+from .test_cluster_operations import by_node_name
 
 CIB = '<cib epoch="7"><configuration><resources>{}</resources><constraints/></configuration></cib>'
 SHIPPED = {"configuration": configuration("debian"), "running_configuration": configuration("debian"), "shipped": True}
-OURS = '<primitive id="HA_VIP" class="ocf" provider="heartbeat" type="IPaddr2"/>'
+MANAGED_VIP = '<primitive id="HA_VIP" class="ocf" provider="heartbeat" type="IPaddr2"/>'
 
 
-def seen(folder, cib):
-    """What the fact makes of a node's configuration: its own question about it, and a real node's other answers."""
+def read_cluster_fact(folder, cib):
+    """Return the Cluster fact for ``cib``: its CIB query really runs, and the other answers are captured ones."""
     (folder / "cib.xml").write_text(cib)
-    question = probe.find_command(Cluster().command(), "cib")
-    question = question.replace("/var/lib/pacemaker/cib", str(folder))
-    told = subprocess.run(["sh", "-c", question], capture_output=True, text=True, check=False).stdout
+    query = probe.find_command(Cluster().command(), "cib")
+    query = query.replace("/var/lib/pacemaker/cib", str(folder))
+    output = subprocess.run(["sh", "-c", query], capture_output=True, text=True, check=False).stdout
     before, rest = text("trixie", "cluster").split("@@webha-begin cib\n")
     return Cluster().process(
         [
             *before.splitlines(),
             "@@webha-begin cib",
-            *told.splitlines(),
+            *output.splitlines(),
             *rest[rest.index("@@webha-end cib") :].splitlines(),
         ]
     )
@@ -46,33 +46,35 @@ def seen(folder, cib):
         ("<primitive\n  type='IPaddr2'\n  id='ClusterIP'/>", ("ClusterIP",)),
         ('<bundle id="web"><podman image="httpd"/></bundle>', ("web",)),
         ('<template id="shop" class="ocf" type="x"/>', ("shop",)),
-        (f'<group id="all">{OURS}<primitive id="shop"/></group>', ("all", "HA_VIP", "shop")),
+        (f'<group id="all">{MANAGED_VIP}<primitive id="shop"/></group>', ("all", "HA_VIP", "shop")),
         ("", ()),
     ],
 )
 def test_cluster_fact_finds_every_cib_resource_regardless_of_its_kind_or_xml_layout(tmp_path, resources, names):
-    assert seen(tmp_path, CIB.format(resources)).resources == names
+    assert read_cluster_fact(tmp_path, CIB.format(resources)).resources == names
 
 
 def test_cluster_fact_detects_a_resource_that_uses_the_webha_resource_agent(tmp_path):
-    assert not seen(tmp_path, CIB.format(OURS)).agent
-    ours = '<clone id="WebServer-clone"><primitive type="apache" provider="webha" class="ocf" id="WebServer"/></clone>'
-    assert seen(tmp_path, CIB.format(ours)).agent
+    assert not read_cluster_fact(tmp_path, CIB.format(MANAGED_VIP)).agent
+    managed_clone = (
+        '<clone id="WebServer-clone"><primitive type="apache" provider="webha" class="ocf" id="WebServer"/></clone>'
+    )
+    assert read_cluster_fact(tmp_path, CIB.format(managed_clone)).agent
 
 
 def test_cluster_fact_fails_on_a_truncated_cib_file(tmp_path):
     with pytest.raises(FactProcessError):
-        seen(tmp_path, CIB[:30])
+        read_cluster_fact(tmp_path, CIB[:30])
 
 
 def test_debians_default_cluster_is_refused_if_its_cib_file_has_a_foreign_resource(tmp_path):
-    one = seen(tmp_path, CIB.format('<primitive class="ocf" id="ClusterIP"/>'))
-    used = peer(**SHIPPED, has_cib=True, resources=one.resources)
+    state = read_cluster_fact(tmp_path, CIB.format('<primitive class="ocf" id="ClusterIP"/>'))
+    used = build_peer(**SHIPPED, has_cib=True, resources=state.resources)
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
 
 
-def node(folder, command):
-    """Run ``command`` where a node's folders are below ``folder``; return the copies of its configuration."""
+def run_on_fake_node(folder, command):
+    """Run ``command`` with a node's directories below ``folder``; return the CIB backups by file name."""
     fake_program(folder / "bin", "systemctl", "true")
     for name in (
         "/var/lib/pacemaker",
@@ -85,25 +87,27 @@ def node(folder, command):
         (folder / name[1:]).mkdir(parents=True, exist_ok=True)
         command = command.replace(name, f"{folder}{name}")
     env = {"PATH": f"{folder / 'bin'}:{os.environ['PATH']}"}
-    done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=False, env=env)
-    assert done.returncode == 0, done.stderr
-    return {one.name: one.read_text() for one in (folder / "var/backups").rglob("*") if one.is_file()}
+    result = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=False, env=env)
+    assert result.returncode == 0, result.stderr
+    return {path.name: path.read_text() for path in (folder / "var/backups").rglob("*") if path.is_file()}
 
 
 def test_cib_of_debians_default_cluster_is_backed_up_before_it_is_deleted(tmp_path):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text("theirs")
-    (command,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=of(peer(**SHIPPED), BARE, BARE)).texts
-    assert list(node(tmp_path, command).values()) == ["theirs"]
+    (command,) = perform(
+        cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(build_peer(**SHIPPED), BARE, BARE)
+    ).texts
+    assert list(run_on_fake_node(tmp_path, command).values()) == ["theirs"]
     assert list((tmp_path / "var/lib/pacemaker/cib").iterdir()) == []
 
 
 @pytest.mark.parametrize(
     ("cib", "kept"),
     [
-        (CIB.format(OURS), False),
-        (CIB.format(f'{OURS}<primitive class="ocf" id="ClusterIP"/>'), True),
-        (CIB.format(f'<bundle id="web"/>{OURS}'), True),
+        (CIB.format(MANAGED_VIP), False),
+        (CIB.format(f'{MANAGED_VIP}<primitive class="ocf" id="ClusterIP"/>'), True),
+        (CIB.format(f'<bundle id="web"/>{MANAGED_VIP}'), True),
         (CIB[:30], True),
         (None, False),
     ],
@@ -113,4 +117,4 @@ def test_reset_backs_up_a_cib_that_is_damaged_or_has_foreign_resources(tmp_path,
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     if cib is not None:
         (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text(cib)
-    assert bool(node(tmp_path, DAEMONS.stop)) is kept
+    assert bool(run_on_fake_node(tmp_path, DAEMONS.stop)) is kept

@@ -1,6 +1,4 @@
-"""A cluster that runs keeps its nodes and what all of them must have alike: refused at the start of a run, not at
-its middle.
-"""
+"""Changes to a running cluster's nodes or cluster-wide settings are refused before the run changes anything."""
 
 from dataclasses import replace
 
@@ -36,16 +34,16 @@ def configuration(nodes=NODES, **changes):
     return render("cluster/corosync.conf.j2", nodes=numbered, **values | changes)
 
 
-def running(**changes):
+def build_running_state(**changes):
     text = configuration()
     return ClusterNodeState(**{"installed": True, "corosync": "active", "pacemaker": "active", "configuration": text, "running_configuration": text} | changes)  # fmt: skip  # noqa: E501
 
 
-def of(*peers):
+def by_node_name(*peers):
     return dict(zip(NAMES, peers, strict=True))
 
 
-ALIVE = of(running(), running(), running())
+ALL_RUNNING = by_node_name(build_running_state(), build_running_state(), build_running_state())
 BARE = ClusterNodeState(False, "inactive", "inactive")
 
 
@@ -59,10 +57,15 @@ def test_corosync_nodelist_is_parsed_in_the_order_of_node_ids():
 
 
 def test_inventory_check_accepts_a_matching_cluster_bare_machines_and_stopped_nodes():
-    stopped = running(corosync="inactive", running_configuration=None)
-    for peers in (ALIVE, of(BARE, BARE, BARE), of(running(), BARE, running()), of(stopped, stopped, stopped)):
+    stopped = build_running_state(corosync="inactive", running_configuration=None)
+    for peers in (
+        ALL_RUNNING,
+        by_node_name(BARE, BARE, BARE),
+        by_node_name(build_running_state(), BARE, build_running_state()),
+        by_node_name(stopped, stopped, stopped),
+    ):
         assert find_inventory_mismatches(peers, NODES) == []
-    assert find_inventory_mismatches(of(stopped, stopped, stopped), NODES[::-1]) == []
+    assert find_inventory_mismatches(by_node_name(stopped, stopped, stopped), NODES[::-1]) == []
 
 
 @pytest.mark.parametrize(
@@ -75,25 +78,25 @@ def test_inventory_check_accepts_a_matching_cluster_bare_machines_and_stopped_no
     ],
 )
 def test_deploy_refuses_added_removed_readdressed_or_renamed_nodes_and_points_to_the_nodes_task(nodes):
-    (said,) = find_inventory_mismatches(ALIVE, nodes)
+    (message,) = find_inventory_mismatches(ALL_RUNNING, nodes)
     assert (
         "on nodoha, nodoha2, nodoha3 consists of nodoha (10.0.0.133), nodoha2 (10.0.0.134), nodoha3 (10.0.0.135)"
-        in said
+        in message
     )
-    assert f"the inventory has {', '.join(f'{one.name} ({one.address})' for one in nodes)}: correct" in said
-    assert "'pyinfra inventory.py tasks/nodes.py'" in said
+    assert f"the inventory has {', '.join(f'{node.name} ({node.address})' for node in nodes)}: correct" in message
+    assert "'pyinfra inventory.py tasks/nodes.py'" in message
 
 
 def test_reordering_the_inventory_is_accepted_and_keeps_the_corosync_node_ids():
-    assert find_inventory_mismatches(ALIVE, NODES[::-1]) == []
-    assert assign_node_ids(ALIVE, NODES[::-1]) == dict(enumerate(NODES, 1))
+    assert find_inventory_mismatches(ALL_RUNNING, NODES[::-1]) == []
+    assert assign_node_ids(ALL_RUNNING, NODES[::-1]) == dict(enumerate(NODES, 1))
 
 
 NEW = Node("nodoha4", "10.0.0.136", "x")
 
 
 @pytest.mark.parametrize(
-    ("nodes", "wanted"),
+    ("nodes", "expected_ids"),
     [
         ((*NODES, NEW), [1, 2, 3, 4]),
         ((NEW, NODES[1], NODES[2]), [2, 3, 4]),
@@ -101,24 +104,26 @@ NEW = Node("nodoha4", "10.0.0.136", "x")
         ((NODES[0], Node("nodoha9", "10.0.0.134", "x"), NODES[2]), [1, 3, 4]),
     ],
 )
-def test_nodes_keep_their_corosync_ids_and_no_id_is_reused_for_another_machine(nodes, wanted):
-    found = assign_node_ids(of(running(), BARE, running()), nodes)
-    assert list(found) == wanted
+def test_nodes_keep_their_corosync_ids_and_no_id_is_reused_for_another_machine(nodes, expected_ids):
+    found = assign_node_ids(by_node_name(build_running_state(), BARE, build_running_state()), nodes)
+    assert list(found) == expected_ids
     assert set(found.values()) == set(nodes)
-    again = configuration(found)
-    taken = running(running_configuration=again, configuration=again)
-    assert assign_node_ids(of(taken, BARE, taken), nodes) == found, "the next run"
+    new_configuration = configuration(found)
+    reloaded = build_running_state(running_configuration=new_configuration, configuration=new_configuration)
+    assert assign_node_ids(by_node_name(reloaded, BARE, reloaded), nodes) == found, "the next run"
 
 
 def test_run_interrupted_before_the_corosync_reload_assigns_the_same_node_ids_next_time():
     nodes = (NODES[0], NEW, NODES[2])
-    text = configuration(assign_node_ids(ALIVE, nodes))
+    text = configuration(assign_node_ids(ALL_RUNNING, nodes))
     new = ClusterNodeState(True, "inactive", "inactive", configuration=text)
-    assert assign_node_ids(of(running(configuration=text), new, running()), nodes) == assign_node_ids(ALIVE, nodes)
+    assert assign_node_ids(
+        by_node_name(build_running_state(configuration=text), new, build_running_state()), nodes
+    ) == assign_node_ids(ALL_RUNNING, nodes)
 
 
 def test_adding_a_node_to_the_nodelist_only_reloads_corosync():
-    peer = running(configuration=configuration((*NODES, NEW)), running_key=None)
+    peer = build_running_state(configuration=configuration((*NODES, NEW)), running_key=None)
     assert decide_config_activation(peer).action == "reload"
 
 
@@ -127,7 +132,7 @@ def status(*nodes):
 
 
 def test_only_offline_nodes_that_left_the_corosync_nodelist_are_removed_from_pacemaker():
-    left = running(
+    left = build_running_state(
         running_configuration=configuration({1: NODES[0], 3: NODES[2], 4: NEW}),
         status=status(("nodoha", True, "1"), ("nodoha2", False, "2"), ("nodoha3", False, "3")),
     )
@@ -143,31 +148,31 @@ def test_only_offline_nodes_that_left_the_corosync_nodelist_are_removed_from_pac
 
 
 def test_inventory_check_reports_a_mismatch_on_a_single_node_and_a_node_that_cannot_be_read():
-    assert len(find_inventory_mismatches(of(BARE, running(), BARE), NODES[:2])) == 1
-    assert find_inventory_mismatches(of(running(), None, running()), NODES) == [
+    assert len(find_inventory_mismatches(by_node_name(BARE, build_running_state(), BARE), NODES[:2])) == 1
+    assert find_inventory_mismatches(by_node_name(build_running_state(), None, build_running_state()), NODES) == [
         "nodoha2: cannot tell whether a cluster runs there, and of which nodes: systemctl status corosync"
     ]
 
 
 def test_changing_the_corosync_port_on_a_running_cluster_is_refused_but_timeouts_may_change():
-    assert find_changes_needing_full_stop(ALIVE, configuration()) == []
-    assert find_changes_needing_full_stop(ALIVE, configuration(token=1000, knet_ping_timeout=5000)) == [], (
+    assert find_changes_needing_full_stop(ALL_RUNNING, configuration()) == []
+    assert find_changes_needing_full_stop(ALL_RUNNING, configuration(token=1000, knet_ping_timeout=5000)) == [], (
         "what corosync reloads"
     )
-    found = find_changes_needing_full_stop(ALIVE, configuration(port=5407))
-    assert [one.partition(":")[0] for one in found] == list(NAMES)
+    found = find_changes_needing_full_stop(ALL_RUNNING, configuration(port=5407))
+    assert [problem.partition(":")[0] for problem in found] == list(NAMES)
     assert "totem.interface.mcastport changed" in found[0]
-    assert find_changes_needing_full_stop(of(BARE, BARE, BARE), configuration(port=5407)) == []
+    assert find_changes_needing_full_stop(by_node_name(BARE, BARE, BARE), configuration(port=5407)) == []
 
 
 def test_running_cluster_checks_cover_a_managed_cluster_with_an_edited_conf_but_not_debians_default():
-    lost = running(configuration="# edited\ntotem {\n}\n")
-    assert len(find_inventory_mismatches(of(lost, lost, lost), NODES[:2])) == 1
-    assert len(find_changes_needing_full_stop(of(lost, lost, lost), configuration(port=5407))) == 3
-    debians = running(
+    lost = build_running_state(configuration="# edited\ntotem {\n}\n")
+    assert len(find_inventory_mismatches(by_node_name(lost, lost, lost), NODES[:2])) == 1
+    assert len(find_changes_needing_full_stop(by_node_name(lost, lost, lost), configuration(port=5407))) == 3
+    debian_default = build_running_state(
         running_configuration=(
             "totem {\n cluster_name: debian\n}\nnodelist {\n node {\n name: node1\n nodeid: 1\n }\n}\n"
         )
     )
-    assert find_inventory_mismatches(of(debians, BARE, BARE), NODES) == []
-    assert find_changes_needing_full_stop(of(debians, BARE, BARE), configuration()) == []
+    assert find_inventory_mismatches(by_node_name(debian_default, BARE, BARE), NODES) == []
+    assert find_changes_needing_full_stop(by_node_name(debian_default, BARE, BARE), configuration()) == []

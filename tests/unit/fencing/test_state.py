@@ -1,4 +1,4 @@
-"""What the status and the alerts make of Pacemaker's fencing state."""
+"""The problems that the status and the alerts derive from Pacemaker's fencing state."""
 
 import pytest
 
@@ -21,19 +21,19 @@ CRM_MON = """<pacemaker-result>
 </pacemaker-result>"""
 
 
-def parse(text):
+def parse_fencing_state(text):
     return parse_crm_mon(text).fencing_state
 
 
 def test_failed_fencing_attempt_is_reported_only_while_its_target_node_is_unclean():
-    faults = [(fault.code, fault.about) for fault in find_fencing_faults(parse(CRM_MON))]
+    faults = [(fault.code, fault.about) for fault in find_fencing_faults(parse_fencing_state(CRM_MON))]
     assert faults == [("fence-failed", "a"), ("fence-device", "fence-a")]
-    assert not list(find_fencing_faults(parse(CRM_MON.replace('enabled="true"', 'enabled="false"'))))
+    assert not list(find_fencing_faults(parse_fencing_state(CRM_MON.replace('enabled="true"', 'enabled="false"'))))
 
 
 @pytest.mark.parametrize(("now", "expected"), [(1199, ["b was fenced"]), (1201, [])])
 def test_fenced_node_is_reported_for_ten_minutes(now, expected):
-    assert [problem.text for problem in find_recent_fencing(parse(CRM_MON), now)] == expected
+    assert [problem.text for problem in find_recent_fencing(parse_fencing_state(CRM_MON), now)] == expected
 
 
 @pytest.mark.parametrize(("timeout", "problem_count"), [("10s", 0), ("-1", 0), ("0", 1)])

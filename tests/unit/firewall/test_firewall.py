@@ -1,4 +1,4 @@
-"""Who is let in, and what is said of a node that others reach."""
+"""The firewall's allow rules, and the problems that the status reports about them."""
 
 from dataclasses import replace
 from ipaddress import ip_address
@@ -18,35 +18,35 @@ NODES = [Node(f"nodoha{i}", f"10.0.0.13{i}", f"nodoha{i}.example.org") for i in 
 CLOSED = Firewall("rules", loaded=True, in_force=True, unit="enabled", ssh=(22,), others=(), listeners=())
 
 
-def opened(**wishes):
-    return firewall.build_allow_rules(list_stack_ports(), NODES, VIP, **wishes)
+def build_rules(**options):
+    return firewall.build_allow_rules(list_stack_ports(), NODES, VIP, **options)
 
 
-def enters(openings, source, protocol, port, at="10.0.0.133"):
+def is_allowed(rules, source, protocol, port, at="10.0.0.133"):
     return any(
-        (one.protocol, one.at or at) == (protocol, at)
-        and one.first <= port <= one.last
-        and (one.sources is None or any(ip_address(source) in network for network in one.sources))
-        for one in openings
+        (rule.protocol, rule.at or at) == (protocol, at)
+        and rule.first <= port <= rule.last
+        and (rule.sources is None or any(ip_address(source) in network for network in rule.sources))
+        for rule in rules
     )
 
 
-STRANGER, MEMBER = "10.0.0.66", "10.0.0.134"
-BETWEEN = [("tcp", one) for one in (4444, 4567, 4568, 24007, 49152, 60999)] + [("udp", 5405), ("udp", 4567)]
+OUTSIDER, MEMBER = "10.0.0.66", "10.0.0.134"
+CLUSTER_PORTS = [("tcp", port) for port in (4444, 4567, 4568, 24007, 49152, 60999)] + [("udp", 5405), ("udp", 4567)]
 
 
-@pytest.mark.parametrize(("protocol", "port"), BETWEEN)
+@pytest.mark.parametrize(("protocol", "port"), CLUSTER_PORTS)
 def test_firewall_opens_galera_gluster_and_corosync_ports_only_to_cluster_nodes(protocol, port):
-    assert enters(opened(), MEMBER, protocol, port)
-    assert not enters(opened(), STRANGER, protocol, port)
-    assert not enters(opened(), STRANGER, protocol, port, at=VIP)
+    assert is_allowed(build_rules(), MEMBER, protocol, port)
+    assert not is_allowed(build_rules(), OUTSIDER, protocol, port)
+    assert not is_allowed(build_rules(), OUTSIDER, protocol, port, at=VIP)
 
 
 def test_firewall_opens_http_to_all_on_the_virtual_ip_but_only_to_nodes_and_web_sources_on_node_ips():
-    assert enters(opened(), STRANGER, "tcp", 80, at=VIP)
-    assert not enters(opened(), STRANGER, "tcp", 80)
-    assert enters(opened(), MEMBER, "tcp", 80)
-    assert enters(opened(web_sources=["10.0.0.64/30"]), STRANGER, "tcp", 80)
+    assert is_allowed(build_rules(), OUTSIDER, "tcp", 80, at=VIP)
+    assert not is_allowed(build_rules(), OUTSIDER, "tcp", 80)
+    assert is_allowed(build_rules(), MEMBER, "tcp", 80)
+    assert is_allowed(build_rules(web_sources=["10.0.0.64/30"]), OUTSIDER, "tcp", 80)
 
 
 def test_firewall_behind_a_load_balancer_can_admit_visitors_to_the_site_but_not_the_health_port():
@@ -54,35 +54,35 @@ def test_firewall_behind_a_load_balancer_can_admit_visitors_to_the_site_but_not_
     rules = firewall.build_allow_rules(
         stack, NODES, "127.0.0.250", web_sources=["10.0.0.0/24"], extra_rules=["tcp 80", "tcp 443"]
     )
-    assert [port for port in (80, 443, 8082) if enters(rules, "203.0.113.7", "tcp", port)] == [80, 443]
+    assert [port for port in (80, 443, 8082) if is_allowed(rules, "203.0.113.7", "tcp", port)] == [80, 443]
 
 
 def test_firewall_opens_the_mariadb_port_only_to_database_sources_and_not_to_other_nodes():
-    assert not enters(opened(), MEMBER, "tcp", 3306)
-    assert enters(opened(database_sources=[STRANGER]), STRANGER, "tcp", 3306)
-    assert not enters(opened(database_sources=[STRANGER]), MEMBER, "tcp", 3306)
+    assert not is_allowed(build_rules(), MEMBER, "tcp", 3306)
+    assert is_allowed(build_rules(database_sources=[OUTSIDER]), OUTSIDER, "tcp", 3306)
+    assert not is_allowed(build_rules(database_sources=[OUTSIDER]), MEMBER, "tcp", 3306)
 
 
 def test_extra_firewall_rules_open_only_the_given_protocol_ports_and_sources():
-    wishes = opened(extra_rules=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
-    assert enters(wishes, STRANGER, "tcp", 9100)
-    assert not enters(wishes, "10.0.1.1", "tcp", 9100)
-    assert enters(wishes, "8.8.8.8", "udp", 60500)
-    assert not enters(wishes, "8.8.8.8", "tcp", 60500)
+    rules = build_rules(extra_rules=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
+    assert is_allowed(rules, OUTSIDER, "tcp", 9100)
+    assert not is_allowed(rules, "10.0.1.1", "tcp", 9100)
+    assert is_allowed(rules, "8.8.8.8", "udp", 60500)
+    assert not is_allowed(rules, "8.8.8.8", "tcp", 60500)
 
 
 def test_firewall_opens_portless_protocols_by_number_and_allows_igmp_along_with_vrrp():
-    (vrrp, groups) = opened(extra_rules=["vrrp from 10.0.0.0/24"])[-2:]
+    (vrrp, groups) = build_rules(extra_rules=["vrrp from 10.0.0.0/24"])[-2:]
     assert vrrp.rules == ["ip saddr { 10.0.0.0/24 } meta l4proto 112 accept"]
     assert groups.rules == ["meta l4proto 2 accept"]
-    (esp,) = opened(extra_rules=["esp"])[-1:]
+    (esp,) = build_rules(extra_rules=["esp"])[-1:]
     assert (esp.rules, esp.ports) == (["meta l4proto 50 accept"], "")
 
 
 def test_firewall_opens_every_ssh_port_to_everyone_or_only_to_the_configured_sources():
     everybody = ["0.0.0.0/0", "::/0"]
     assert firewall.build_ssh_rules([2222, 22], everybody)[0].rules == ["tcp dport 22 accept"]
-    assert [one.first for one in firewall.build_ssh_rules([2222, 22], everybody)] == [22, 2222]
+    assert [rule.first for rule in firewall.build_ssh_rules([2222, 22], everybody)] == [22, 2222]
     assert firewall.build_ssh_rules([], ["10.0.0.1", "fe80::/10"])[0].rules == [
         "ip saddr { 10.0.0.1/32 } tcp dport 22 accept",
         "ip6 saddr { fe80::/10 } tcp dport 22 accept",
@@ -93,10 +93,14 @@ def test_firewall_opens_every_ssh_port_to_everyone_or_only_to_the_configured_sou
 @given(
     st.lists(st.ip_addresses(v=4).map(str) | st.sampled_from(["10.0.0.0/8", "10.1.0.0/16", "0.0.0.0/0"]), min_size=1)
 )
-def test_parsed_source_networks_do_not_overlap_and_cover_every_given_address(words):
-    found = parse_networks(words)
-    assert not [(one, other) for one in found for other in found if one != other and one.overlaps(other)]
-    assert all(any(one.overlaps(given) for one in found) for word in words for given in parse_networks([word]))
+def test_parsed_source_networks_do_not_overlap_and_cover_every_given_address(sources):
+    networks = parse_networks(sources)
+    assert not [
+        (network, other) for network in networks for other in networks if network != other and network.overlaps(other)
+    ]
+    assert all(
+        any(network.overlaps(given) for network in networks) for source in sources for given in parse_networks([source])
+    )
 
 
 @pytest.mark.parametrize(
@@ -116,12 +120,12 @@ def test_listening_service_that_the_firewall_blocks_is_reported():
     listeners = (Listener("tcp", 22, "sshd"), Listener("tcp", 9100, "node_exporter"), Listener("udp", 68, "dhclient"))
     state = replace(CLOSED, listeners=listeners)
     ssh = firewall.build_ssh_rules([22], ["10.0.0.1"])
-    assert firewall.describe_blocked_listeners(state, (*opened(), *ssh)) == ["node_exporter (tcp 9100)"]
-    assert firewall.describe_blocked_listeners(state, (*opened(extra_rules=["tcp 9100"]), *ssh)) == []
+    assert firewall.describe_blocked_listeners(state, (*build_rules(), *ssh)) == ["node_exporter (tcp 9100)"]
+    assert firewall.describe_blocked_listeners(state, (*build_rules(extra_rules=["tcp 9100"]), *ssh)) == []
 
 
 @pytest.mark.parametrize(
-    ("state", "words"),
+    ("state", "expected_text"),
     [
         (None, "unknown"),
         (replace(CLOSED, rules=None, loaded=False, in_force=None), "open to the whole network"),
@@ -132,25 +136,25 @@ def test_listening_service_that_the_firewall_blocks_is_reported():
         (replace(CLOSED, unit="disabled"), "at the next boot"),
     ],
 )
-def test_firewall_status_reports_rules_that_are_unknown_missing_modified_or_not_enabled_at_boot(state, words):
+def test_firewall_status_reports_rules_that_are_unknown_missing_modified_or_not_enabled_at_boot(state, expected_text):
     (line,) = firewall.find_firewall_problems(state, enabled=True)
-    assert words in line
+    assert expected_text in line
 
 
 @pytest.mark.parametrize(
-    ("listener", "words"),
+    ("listener", "expected_text"),
     [
         (Listener("tcp", 2222, "sshd"), "blocks sshd at port 2222: systemctl restart webha-ssh.service"),
         (Listener("vrrp", 0, "keepalived"), 'put "vrrp from ADDRESS" into firewall_open'),
         (Listener("tcp", 22, "sshd"), None),
         (Listener("ospf", 0, "bird"), None),
-        (Listener("tcp", 9100, "node_exporter"), None),  # closed by default, as is said when the rules come
+        (Listener("tcp", 9100, "node_exporter"), None),  # blocked by default, which the deploy's summary reports
     ],
 )
-def test_firewall_status_reports_a_blocked_sshd_or_vrrp_daemon_but_no_other_blocked_service(listener, words):
+def test_firewall_status_reports_a_blocked_sshd_or_vrrp_daemon_but_no_other_blocked_service(listener, expected_text):
     state = replace(CLOSED, rules="tcp dport 22 accept\nmeta l4proto 89 accept", listeners=(listener,))
     lines = firewall.find_firewall_problems(state, enabled=True)
-    assert [words in line for line in lines] == ([True] if words else [])
+    assert [expected_text in line for line in lines] == ([True] if expected_text else [])
 
 
 def test_firewall_status_is_healthy_only_if_the_loaded_rules_match_the_firewall_setting():
@@ -160,31 +164,31 @@ def test_firewall_status_is_healthy_only_if_the_loaded_rules_match_the_firewall_
 
 
 @pytest.mark.parametrize(
-    ("connection", "goes"),
+    ("connection", "is_closed"),
     [
-        (Connection(24007, STRANGER, 1000), True),
-        (Connection(3306, STRANGER, 40000), True),
+        (Connection(24007, OUTSIDER, 1000), True),
+        (Connection(3306, OUTSIDER, 40000), True),
         (Connection(24007, MEMBER, 1000), False),
-        (Connection(24007, VIP, 1000), False),  # a node that speaks with it
-        (Connection(22, STRANGER, 40000), False),
-        (Connection(41000, STRANGER, 443), False),  # one that the node itself made
-        (Connection(50123, STRANGER, 443), False),  # the same, from within the bricks' range
+        (Connection(24007, VIP, 1000), False),  # a node that uses the virtual IP as its source address
+        (Connection(22, OUTSIDER, 40000), False),
+        (Connection(41000, OUTSIDER, 443), False),  # an outgoing connection
+        (Connection(50123, OUTSIDER, 443), False),  # the same, from within the bricks' range
         (
-            Connection(9100, STRANGER, 40000),
+            Connection(9100, OUTSIDER, 40000),
             False,
-        ),  # of a service that is not the stack's: it is named, and not cut off
+        ),  # a foreign service is reported, but its connections stay open
     ],
 )
-def test_only_inbound_connections_to_cluster_ports_that_new_firewall_rules_forbid_are_closed(connection, goes):
+def test_only_inbound_connections_to_cluster_ports_that_new_firewall_rules_forbid_are_closed(connection, is_closed):
     listeners = tuple(Listener("tcp", port, "x") for port in (22, 3306, 9100, 24007, 51234))
     state = replace(CLOSED, listeners=listeners)
-    known = (*opened(), *firewall.build_ssh_rules([22], ["10.0.0.1"]))
-    assert firewall.find_forbidden_connections([connection], state, known) == ([connection] if goes else [])
+    rules = (*build_rules(), *firewall.build_ssh_rules([22], ["10.0.0.1"]))
+    assert firewall.find_forbidden_connections([connection], state, rules) == ([connection] if is_closed else [])
 
 
 def test_port_published_by_docker_is_not_reported_as_blocked_by_the_firewall():
     state = replace(CLOSED, listeners=(Listener("tcp", 8080, "docker-proxy"),))
-    assert firewall.describe_blocked_listeners(state, opened()) == []
+    assert firewall.describe_blocked_listeners(state, build_rules()) == []
 
 
 def test_firewall_source_that_is_a_host_address_with_a_network_prefix_gets_a_warning():

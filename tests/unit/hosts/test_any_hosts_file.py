@@ -1,4 +1,4 @@
-"""Any hosts file: the lines of others stay as they are, ours are there once."""
+"""Property tests for /etc/hosts: foreign lines are preserved, and the managed block appears once."""
 
 import pytest
 from hypothesis import example, given, settings
@@ -20,7 +20,7 @@ from webha.hosts.facts import HostsFiles
 from ..stubs import execute, perform
 from .test_hosts import BLOCK, NODES
 
-modest = settings(max_examples=150, deadline=None)
+limit_examples = settings(max_examples=150, deadline=None)
 LINES = st.sampled_from(
     [
         *(
@@ -52,12 +52,12 @@ LINES = st.sampled_from(
     ]
 )
 TEXTS = st.lists(LINES | st.text(max_size=6).filter(lambda text: "\n" not in text)).map(
-    lambda lines: "".join(f"{one}\n" for one in lines)
+    lambda lines: "".join(f"{line}\n" for line in lines)
 )
 
 
-def others(text):
-    """The lines that are nobody's but the administrator's: outside of a whole block of ours, and not hidden by us."""
+def list_foreign_lines(text):
+    """Return the lines outside complete managed blocks, with commented-out loopback lines restored."""
     kept, block = [], None
     for line in text.split("\n"):
         if line == BEGIN_MARKER:
@@ -72,43 +72,43 @@ def others(text):
     return [line.removeprefix(DISABLED_LINE_PREFIX) for line in kept + (block or [])]
 
 
-@modest
+@limit_examples
 @given(TEXTS)
 @example("127.0.1.1 nodoha\x85\n")
 @example(f"{BEGIN_MARKER}\n10.9.9.9 printer\n")
 def test_editing_any_hosts_file_keeps_foreign_lines_and_adds_the_managed_block_once(text):
-    for own in ((), CLOUD_INIT_PLACEHOLDERS):
-        done = add_node_entries(text, NODES, own)
-        assert others(done) == others(text)
-        lines = done.split("\n")
+    for placeholders in ((), CLOUD_INIT_PLACEHOLDERS):
+        edited = add_node_entries(text, NODES, placeholders)
+        assert list_foreign_lines(edited) == list_foreign_lines(text)
+        lines = edited.split("\n")
         assert lines[-len(BLOCK) - 1 :] == [*BLOCK, ""]
         assert (lines.count(BEGIN_MARKER), lines.count(END_MARKER)) == (
             1,
-            1 + sum(one == END_MARKER for one in others(text)),
+            1 + sum(line == END_MARKER for line in list_foreign_lines(text)),
         )
-        assert add_node_entries(done, NODES, own) == done
-        assert others(remove_node_entries(done)) == others(text)
-        assert BEGIN_MARKER not in remove_node_entries(done).split("\n")
+        assert add_node_entries(edited, NODES, placeholders) == edited
+        assert list_foreign_lines(remove_node_entries(edited)) == list_foreign_lines(text)
+        assert BEGIN_MARKER not in remove_node_entries(edited).split("\n")
 
 
-@modest
+@limit_examples
 @given(TEXTS)
 def test_only_loopback_lines_with_a_node_name_are_commented_out_in_any_hosts_file(text):
     plain = remove_node_entries(text)
-    taken = {word for line in BLOCK[1:-1] for word in line.split()[1:]}
+    node_names = {word for line in BLOCK[1:-1] for word in line.split()[1:]}
     for before, after in zip(plain.split("\n"), add_node_entries(text, NODES).split("\n"), strict=False):
         if after != before and after not in BLOCK:
             assert after == DISABLED_LINE_PREFIX + before
             assert before.split()[0].startswith("127.")
-            assert taken & set(before.split("#")[0].split()[1:])
+            assert node_names & set(before.split("#")[0].split()[1:])
 
 
 def test_hosts_file_that_is_not_utf8_is_refused_instead_of_rewritten(tmp_path):
     (tmp_path / "hosts").write_bytes(b"127.0.0.1 localhost\n# Jos\xe9\n")
     command = HostsFiles().command().replace("/etc/hosts", str(tmp_path / "hosts"))
-    done = execute(StringCommand(command))
+    result = execute(StringCommand(command))
     with pytest.raises(FactProcessError, match="iconv"):
-        HostsFiles().process(done.stdout.splitlines())
+        HostsFiles().process(result.stdout.splitlines())
     refused = perform(operations.node_entries, NODES, facts={HostsFiles: None}).refused
     assert "iconv -f latin1 -t utf-8 /etc/hosts" in refused
 
@@ -117,5 +117,5 @@ def test_hosts_file_with_non_ascii_characters_is_read_unchanged(tmp_path):
     text = "127.0.0.1 localhost\n# José\u2028\x85 impresora\n"
     (tmp_path / "hosts").write_text(text)
     command = HostsFiles().command().replace("/etc/hosts", str(tmp_path / "hosts"))
-    done = execute(StringCommand(command))
-    assert HostsFiles().process(done.stdout.split("\n")).hosts == text
+    result = execute(StringCommand(command))
+    assert HostsFiles().process(result.stdout.split("\n")).hosts == text

@@ -47,7 +47,7 @@ TEXTS = {
     "with the administrator's lines": "127.0.0.1 localhost\n10.9.9.9 printer # nodoha is not here\n\n\n# end\n",
     "with an indented loopback line": " 127.0.1.1   nodoha2 # mine\n\t\n",
 }
-every_text = pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS.keys())
+for_every_hosts_file = pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS.keys())
 
 
 def test_node_entries_are_added_as_one_block_at_the_end_of_the_hosts_file():
@@ -61,18 +61,18 @@ def test_loopback_line_with_the_nodes_own_name_is_commented_out_in_the_hosts_fil
     )
 
 
-@every_text
+@for_every_hosts_file
 def test_removing_the_node_entries_restores_the_original_hosts_file(text):
     assert remove_node_entries(add_node_entries(text, NODES, CLOUD_INIT_PLACEHOLDERS)) == text
 
 
-@every_text
+@for_every_hosts_file
 def test_adding_node_entries_to_the_hosts_file_is_idempotent(text):
     once = add_node_entries(text, NODES, CLOUD_INIT_PLACEHOLDERS)
     assert add_node_entries(once, NODES, CLOUD_INIT_PLACEHOLDERS) == once
 
 
-@every_text
+@for_every_hosts_file
 def test_removing_node_entries_leaves_a_hosts_file_without_them_unchanged(text):
     assert remove_node_entries(text) == text
 
@@ -121,9 +121,9 @@ def test_hosts_line_that_maps_any_node_to_a_loopback_alias_is_commented_out(name
 @pytest.mark.parametrize("after", [False, True])
 def test_hosts_line_that_maps_a_node_to_a_wrong_address_is_reported_as_a_conflict(line, node, after):
     text = add_node_entries(DEBIAN, NODES) + f"{line}\n" if after else add_node_entries(f"{line}\n{DEBIAN}", NODES)
-    (said,) = find_conflicting_entries(text, NODES, "nodoha")
-    assert node in said
-    assert said.endswith("remove that line")
+    (conflict,) = find_conflicting_entries(text, NODES, "nodoha")
+    assert node in conflict
+    assert conflict.endswith("remove that line")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""systemd-networkd and the virtual IP, an address that it did not put on its link."""
+"""systemd-networkd must keep the virtual IP, although it did not configure that address."""
 
 import os
 import subprocess
@@ -22,113 +22,113 @@ from ..captured_facts import text
 from ..stubs import fake_program, given, perform
 
 VIP = "10.0.0.250"
-NETPLANS = "/run/systemd/network/10-netplan-eth0.network"
+NETPLAN_FILE = "/run/systemd/network/10-netplan-eth0.network"
 DROP_IN = "/etc/systemd/network/10-netplan-eth0.network.d/webha.conf"
 ABSENT = FileState(None, None, None)
 
 
-def placed(link):
+def install_support_files(link):
     return perform(
         support_files, VIP, [], render("vip/networkd.conf.j2"), facts={VipLink: link, Files: {DROP_IN: ABSENT}}
     )
 
 
-def below(folder, command, stdin=""):
-    """Run what is meant for a node's /etc/systemd/network in ``folder``."""
+def run_in_folder(folder, command, stdin=""):
+    """Run ``command`` with ``folder`` in place of /etc/systemd/network."""
     command = command.replace("/etc/systemd/network", str(folder))
     return subprocess.run(["sh", "-c", command], input=stdin, capture_output=True, text=True, check=False)
 
 
 def test_networkd_drop_in_for_the_virtual_ip_is_installed_if_networkd_manages_the_link():
-    assert placed(Link("eth0", NETPLANS)).text.endswith(f" {DROP_IN} 644 root:root")
+    assert install_support_files(Link("eth0", NETPLAN_FILE)).text.endswith(f" {DROP_IN} 644 root:root")
 
 
 def test_networkd_drop_in_is_skipped_for_an_unmanaged_link_and_an_unknown_link_is_refused():
-    assert placed(Link("eth0")).idle
-    assert "cannot tell" in placed(None).refused
+    assert install_support_files(Link("eth0")).idle
+    assert "cannot tell" in install_support_files(None).refused
 
 
-in_name_spaces = pytest.mark.skipif(
+needs_namespaces = pytest.mark.skipif(
     subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True, check=False).returncode != 0,
     reason="needs root, and not that of an ordinary container: it makes name spaces",
 )
 
 
-@in_name_spaces
+@needs_namespaces
 @pytest.mark.skipif(not Path("/lib/systemd/systemd-networkd").exists(), reason="needs this machine's systemd-networkd")
 @pytest.mark.parametrize(
-    ("link", "after"), [(Link("eth0"), "10.0.0.133/24"), (Link("eth0", NETPLANS), "10.0.0.133/24 10.0.0.250/32")]
+    ("link", "after"), [(Link("eth0"), "10.0.0.133/24"), (Link("eth0", NETPLAN_FILE), "10.0.0.133/24 10.0.0.250/32")]
 )
 def test_virtual_ip_survives_a_networkd_restart_only_with_the_deployed_drop_in(tmp_path, link, after):
-    for command in placed(link).commands:
-        assert below(tmp_path, command.get_raw_value(), given(command)).returncode == 0
+    for command in install_support_files(link).commands:
+        assert run_in_folder(tmp_path, command.get_raw_value(), given(command)).returncode == 0
     tmp_path.chmod(0o755)  # networkd is no longer root when it reads
     script = Path(__file__).with_name("networkd_restarted.sh")
-    done = subprocess.run(["sh", script, tmp_path], capture_output=True, text=True, check=False, timeout=60)
-    assert done.stdout.splitlines() == ["10.0.0.133/24 10.0.0.250/32", after], done.stderr
+    result = subprocess.run(["sh", script, tmp_path], capture_output=True, text=True, check=False, timeout=60)
+    assert result.stdout.splitlines() == ["10.0.0.133/24 10.0.0.250/32", after], result.stderr
 
 
-@in_name_spaces
-@pytest.mark.parametrize(("prefix", "speaks_as"), [("24", VIP), (PREFIX_LENGTH, "10.0.0.133")])
-def test_32_bit_prefix_keeps_the_virtual_ip_from_becoming_the_source_address_after_a_link_flap(prefix, speaks_as):
+@needs_namespaces
+@pytest.mark.parametrize(("prefix", "source_address"), [("24", VIP), (PREFIX_LENGTH, "10.0.0.133")])
+def test_32_bit_prefix_keeps_the_virtual_ip_from_becoming_the_source_address_after_a_link_flap(prefix, source_address):
     link = f"""
         ip link add eth0 type veth peer name eth1; ip link set eth0 up; ip link set eth1 up
         sysctl -qw net.ipv4.conf.eth0.promote_secondaries=1 # as networkd does on each of its links
         ip address add 10.0.0.133/24 dev eth0; ip address add {VIP}/{prefix} dev eth0
         ip address del 10.0.0.133/24 dev eth0; ip address add 10.0.0.133/24 dev eth0
         ip -4 route get 10.0.0.134"""
-    done = subprocess.run(["unshare", "--net", "sh", "-ec", link], capture_output=True, text=True, check=False)
-    assert f" src {speaks_as} " in done.stdout, done.stderr
+    result = subprocess.run(["unshare", "--net", "sh", "-ec", link], capture_output=True, text=True, check=False)
+    assert f" src {source_address} " in result.stdout, result.stderr
 
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    """A node's programs: eth0 leads to the address, which is elsewhere; networkd runs."""
+    """Fake a node that runs networkd, does not have the virtual IP, and routes to it through eth0."""
     fake_program(tmp_path / "bin", "ip", 'case "$*" in *route*) echo "10.0.0.250 dev eth0 src 10.0.0.133 uid 0";; esac')
     fake_program(tmp_path / "bin", "systemctl", "true")
-    told = f'{{"Index":2,"Name":"eth0","AdministrativeState":"configured","NetworkFile":"{NETPLANS}"}}'
-    fake_program(tmp_path / "bin", "networkctl", f"echo '{told}'")
+    link_json = f'{{"Index":2,"Name":"eth0","AdministrativeState":"configured","NetworkFile":"{NETPLAN_FILE}"}}'
+    fake_program(tmp_path / "bin", "networkctl", f"echo '{link_json}'")
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
     return tmp_path
 
 
-def seen(folder):
-    answers = probe.parse_answers(below(folder, VipLink().command(VIP)).stdout.splitlines())
+def read_link(folder):
+    answers = probe.parse_answers(run_in_folder(folder, VipLink().command(VIP)).stdout.splitlines())
     return networkd.parse_link(
         {
-            name: probe.Answer(one.text.replace(str(folder), "/etc/systemd/network"), one.status)
-            for name, one in answers.items()
+            name: probe.Answer(answer.text.replace(str(folder), "/etc/systemd/network"), answer.status)
+            for name, answer in answers.items()
         }
     )
 
 
 def test_vip_link_fact_reports_the_networkd_file_and_whether_the_managed_drop_in_exists(node):
-    assert seen(node) == Link("eth0", NETPLANS, kept=False)
-    assert seen(node).can_drop_address
+    assert read_link(node) == Link("eth0", NETPLAN_FILE, kept=False)
+    assert read_link(node).can_drop_address
     (node / "10-netplan-eth0.network.d").mkdir()
     (node / "10-netplan-eth0.network.d/webha.conf").touch()
-    assert seen(node) == Link("eth0", NETPLANS, kept=True)
-    assert not seen(node).can_drop_address
+    assert read_link(node) == Link("eth0", NETPLAN_FILE, kept=True)
+    assert not read_link(node).can_drop_address
 
 
 def test_vip_link_fact_prefers_the_interface_that_has_the_virtual_ip_to_the_one_that_routes_to_it(node):
     fake_program(
         node / "bin", "ip", 'case "$*" in *address*) echo "4: br0    inet 10.0.0.250/32 scope global br0";; esac'
     )
-    assert seen(node).device == "br0"
+    assert read_link(node).device == "br0"
 
 
 def test_vip_link_fact_reports_no_network_file_if_networkd_does_not_manage_the_link(node):
     fake_program(node / "bin", "networkctl", 'echo \'{"Name":"eth0","AdministrativeState":"unmanaged"}\'')
-    assert seen(node) == Link("eth0")
+    assert read_link(node) == Link("eth0")
     fake_program(node / "bin", "systemctl", "exit 3")
     fake_program(node / "bin", "networkctl", "exit 1")
-    assert seen(node) == Link("eth0")
+    assert read_link(node) == Link("eth0")
 
 
 def test_failed_link_query_makes_the_vip_link_unknown_without_failing_the_machine_fact(node):
     fake_program(node / "bin", "networkctl", "exit 1")
-    assert seen(node) is None
+    assert read_link(node) is None
     machine = Machine().process(
         text("trixie", "machine").replace("@@webha-end device 0", "@@webha-end device 1").splitlines()
     )
@@ -137,20 +137,20 @@ def test_failed_link_query_makes_the_vip_link_unknown_without_failing_the_machin
 
 
 def test_node_whose_networkd_link_lacks_the_virtual_ip_drop_in_is_reported():
-    """After netplan gave its file another name, say."""
+    """This happens, for example, when netplan renames its file."""
     machine = Machine().process(text("trixie", "machine").splitlines())
-    links = {"a": None, "b": Link("eth0"), "c": Link("eth0", NETPLANS), "d": Link("eth0", NETPLANS, kept=True)}
+    links = {"a": None, "b": Link("eth0"), "c": Link("eth0", NETPLAN_FILE), "d": Link("eth0", NETPLAN_FILE, kept=True)}
     machines = {name: replace(machine, vip_link=link) for name, link in links.items()}
-    (said,) = find_networkd_vip_problems({**machines, "e": None}, VIP)
-    assert said.startswith("c: systemd-networkd takes 10.0.0.250 off eth0 whenever it is restarted")
+    (problem,) = find_networkd_vip_problems({**machines, "e": None}, VIP)
+    assert problem.startswith("c: systemd-networkd takes 10.0.0.250 off eth0 whenever it is restarted")
 
 
 def test_reset_removes_the_managed_networkd_drop_in_and_keeps_a_foreign_one(node):
-    ours, theirs = node / "10-netplan-eth0.network.d", node / "20-lan.network.d"
-    for folder, words in ((ours, "# Written by pyinfra-webha.\n"), (theirs, "# Mine\n")):
+    managed, foreign = node / "10-netplan-eth0.network.d", node / "20-lan.network.d"
+    for folder, content in ((managed, "# Written by pyinfra-webha.\n"), (foreign, "# Mine\n")):
         folder.mkdir()
-        (folder / "webha.conf").write_text(words)
+        (folder / "webha.conf").write_text(content)
     fake_program(node / "bin", "attrd_updater", "true")
-    assert below(node, FAILOVER_SERVICES.stop).returncode == 0
-    assert not ours.exists()
-    assert (theirs / "webha.conf").exists()
+    assert run_in_folder(node, FAILOVER_SERVICES.stop).returncode == 0
+    assert not managed.exists()
+    assert (foreign / "webha.conf").exists()

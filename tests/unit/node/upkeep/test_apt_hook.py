@@ -1,6 +1,4 @@
-"""What apt runs before dpkg, as its own shell does: it stops an unattended-upgrade without its turn, and nobody
-else.
-"""
+"""apt's hook before dpkg blocks an unattended-upgrade outside the node's turn, and nothing else."""
 
 import os
 import re
@@ -15,8 +13,8 @@ from ...stubs import fake_program
 
 
 @pytest.fixture
-def hook(tmp_path, monkeypatch):
-    """Run it where our program ends with a status, and an unattended-upgrade runs or not."""
+def run_hook(tmp_path, monkeypatch):
+    """Return a function that runs the hook, given its program's exit status and whether unattended-upgrade runs."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
 
     def run(status, *, upgrade=True, archive="/bin/sh"):
@@ -29,19 +27,19 @@ def hook(tmp_path, monkeypatch):
     return run
 
 
-def test_apt_hook_blocks_an_unattended_upgrade_only_if_it_is_not_this_nodes_turn(hook):
-    assert hook(apt_hook.NO_TURN_EXIT_STATUS) != 0
-    assert hook(0) == 0
+def test_apt_hook_blocks_an_unattended_upgrade_only_if_it_is_not_this_nodes_turn(run_hook):
+    assert run_hook(apt_hook.NO_TURN_EXIT_STATUS) != 0
+    assert run_hook(0) == 0
 
 
 @pytest.mark.parametrize("status", [1, 2, 64, 78])
-def test_apt_hook_does_not_block_installs_if_its_program_is_broken_or_outdated(hook, status):
-    assert hook(status) == 0
+def test_apt_hook_does_not_block_installs_if_its_program_is_broken_or_outdated(run_hook, status):
+    assert run_hook(status) == 0
 
 
-def test_apt_hook_does_not_block_if_no_unattended_upgrade_runs_or_its_program_is_missing(hook):
-    assert hook(apt_hook.NO_TURN_EXIT_STATUS, upgrade=False) == 0
-    assert hook(apt_hook.NO_TURN_EXIT_STATUS, archive="/nonexistent") == 0
+def test_apt_hook_does_not_block_if_no_unattended_upgrade_runs_or_its_program_is_missing(run_hook):
+    assert run_hook(apt_hook.NO_TURN_EXIT_STATUS, upgrade=False) == 0
+    assert run_hook(apt_hook.NO_TURN_EXIT_STATUS, archive="/nonexistent") == 0
 
 
 def test_apt_hook_finds_no_unattended_upgrade_among_the_ancestors_of_an_ordinary_process():

@@ -1,4 +1,4 @@
-"""What runs replaced code is found by its processes; a newer kernel by its file."""
+"""Detecting processes that run replaced code, and a newer installed kernel."""
 
 import shutil
 import subprocess
@@ -10,7 +10,7 @@ from webha_node.upkeep import outdated
 
 
 @pytest.mark.parametrize(
-    ("running", "there", "newest"),
+    ("running", "installed", "newest"),
     [
         ("6.12.43+deb13-amd64", ["6.12.43+deb13-amd64", "6.12.48+deb13-amd64"], "6.12.48+deb13-amd64"),
         ("6.1.0-9-amd64", ["6.1.0-10-amd64", "6.1.0-9-amd64"], "6.1.0-10-amd64"),
@@ -19,8 +19,8 @@ from webha_node.upkeep import outdated
         ("6.12.48+deb13-amd64", [], "6.12.48+deb13-amd64"),
     ],
 )
-def test_newest_installed_kernel_is_chosen_from_the_running_kernels_flavour(running, there, newest):
-    assert outdated.find_newest_kernel(running, [f"vmlinuz-{one}" for one in there]) == newest
+def test_newest_installed_kernel_is_chosen_from_the_running_kernels_flavour(running, installed, newest):
+    assert outdated.find_newest_kernel(running, [f"vmlinuz-{version}" for version in installed]) == newest
 
 
 def test_running_process_whose_executable_was_replaced_is_detected_as_outdated(tmp_path, monkeypatch):
@@ -28,10 +28,10 @@ def test_running_process_whose_executable_was_replaced_is_detected_as_outdated(t
     program = tmp_path / "cat"
     shutil.copy(shutil.which("cat"), program)
     monkeypatch.setattr(outdated, "_REPLACED_CODE_PATTERN", outdated.compile_replaced_code_pattern(str(tmp_path)))
-    with subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as one:
-        one.stdin.write(b"runs\n")  # Popen returns before the kernel has mapped the program
-        assert one.stdout.readline() == b"runs\n"
-        maps = Path(f"/proc/{one.pid}/maps")
+    with subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+        process.stdin.write(b"runs\n")  # Popen returns before the kernel has mapped the program
+        assert process.stdout.readline() == b"runs\n"
+        maps = Path(f"/proc/{process.pid}/maps")
         assert str(program) in maps.read_text()
         assert not outdated.has_replaced_code(maps.read_text())
         shutil.copy(program, tmp_path / "new")

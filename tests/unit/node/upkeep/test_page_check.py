@@ -9,7 +9,7 @@ from .test_debian import VALUES
 
 
 @pytest.mark.parametrize(
-    ("here", "there", "held", "stays"),
+    ("local_status", "active_status", "is_active", "stays_out"),
     [
         (500, 200, False, True),
         (0, 302, False, True),
@@ -21,11 +21,17 @@ from .test_debian import VALUES
     ],
 )
 def test_node_stays_out_of_service_only_if_the_front_page_fails_there_but_works_elsewhere(
-    monkeypatch, here, there, held, stays
+    monkeypatch, local_status, active_status, is_active, stays_out
 ):
     monkeypatch.setattr(page_check, "PAGE_TIMEOUT_SECONDS", 0)
-    monkeypatch.setattr(page_check, "fetch_front_page", lambda _, address=None: Page(there if address else here))
-    monkeypatch.setattr(page_check.vip, "is_vip_local", lambda _: held)
-    said = page_check.describe_local_page_failure(VALUES)
-    assert bool(said) is stays
-    assert not stays or f"answers {here or 'nothing'} on a, and {there} elsewhere, so a stays out of service" in said
+    monkeypatch.setattr(
+        page_check, "fetch_front_page", lambda _, address=None: Page(active_status if address else local_status)
+    )
+    monkeypatch.setattr(page_check.vip, "is_vip_local", lambda _: is_active)
+    problem = page_check.describe_local_page_failure(VALUES)
+    assert bool(problem) is stays_out
+    assert (
+        not stays_out
+        or f"answers {local_status or 'nothing'} on a, and {active_status} elsewhere, so a stays out of service"
+        in problem
+    )

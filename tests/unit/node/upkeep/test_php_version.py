@@ -7,13 +7,13 @@ from webha_node.upkeep import php
 
 @pytest.fixture
 def commands(tmp_path, monkeypatch):
-    ran = []
+    calls = []
     monkeypatch.setattr(php, "ETC", tmp_path)
-    monkeypatch.setattr(php, "run", lambda *words, **_: ran.append(" ".join(words)))
-    return ran
+    monkeypatch.setattr(php, "run", lambda *argv, **_: calls.append(" ".join(argv)))
+    return calls
 
 
-def write(root, *paths):
+def create_php_files(root, *paths):
     for version in ("8.2", "8.4"):
         for path in paths:
             (root / "php" / version / path).parent.mkdir(parents=True, exist_ok=True)
@@ -21,14 +21,14 @@ def write(root, *paths):
 
 
 def test_release_upgrade_switches_mod_php_to_the_newest_php_version(tmp_path, commands):
-    write(tmp_path, "apache2/conf.d/90-webha.ini")
+    create_php_files(tmp_path, "apache2/conf.d/90-webha.ini")
     php.enable_newest_php()
     assert commands == ["a2dismod -q -f php8.2", "a2enmod -q php8.4"]
     assert [path.parts[-4] for path in tmp_path.rglob("*.ini")] == ["8.4"]
 
 
 def test_release_upgrade_switches_php_fpm_to_the_newest_php_version(tmp_path, commands):
-    write(tmp_path, "fpm/conf.d/90-webha.ini", "fpm/pool.d/webha.conf")
+    create_php_files(tmp_path, "fpm/conf.d/90-webha.ini", "fpm/pool.d/webha.conf")
     php.enable_newest_php()
     assert commands[1] == "systemctl -q disable --now php8.2-fpm.service"
     assert commands[-2:] == ["a2enmod -q mpm_event", "systemctl -q enable php8.4-fpm.service"]

@@ -79,7 +79,7 @@ def test_apt_list_refresh_finds_a_package_published_just_after_the_previous_refr
 
 def test_apt_list_refresh_fails_if_a_mirror_is_unreachable(root):
     with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))  # ours, and not listening
+        closed.bind(("127.0.0.1", 0))  # bound by this test, and not listening
         (root / "etc/apt/sources.list").write_text(
             f"deb http://127.0.0.1:{closed.getsockname()[1]}/debian stable main\n"
         )

@@ -1,4 +1,4 @@
-"""What a node's turn restarts and refuses on a real machine. systemctl and debconf-show are shell scripts here."""
+"""What a rolling update restarts and refuses on a node. systemctl and debconf-show are shell scripts here."""
 
 import json
 import os
@@ -15,10 +15,7 @@ from .test_debian import VALUES
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    """A node on which ``stale`` units run replaced code and ``pending`` packages wait.
-
-    ``steps``: what was done to it.
-    """
+    """Fake a node with ``stale`` units and ``pending`` packages; ``steps()`` returns what was done to it."""
     log = tmp_path / "log"
     log.touch()
     state = SimpleNamespace(stale=set(), pending=[], steps=lambda: log.read_text().splitlines())

@@ -1,14 +1,14 @@
-"""apt's sources name the next release; what is not Debian's is switched off, and said."""
+"""apt's sources are rewritten for the next release; third-party sources are disabled and reported."""
 
 import pytest
 
 from webha_node.upkeep import sources
 
-DEBIANS = ("http://mirror.example/debian", "mirror+file:/etc/apt/mirrors/debian.list")
+DEBIAN_URIS = ("http://mirror.example/debian", "mirror+file:/etc/apt/mirrors/debian.list")
 
 
-def moved(text, *, deb822=False):
-    return sources.rewrite_sources_text(text, "bookworm", "trixie", DEBIANS, deb822=deb822)
+def rewrite_sources(text, *, deb822=False):
+    return sources.rewrite_sources_text(text, "bookworm", "trixie", DEBIAN_URIS, deb822=deb822)
 
 
 @pytest.mark.parametrize(
@@ -33,16 +33,16 @@ def moved(text, *, deb822=False):
     ],
 )
 def test_debian_apt_source_lines_are_rewritten_to_the_next_release(before, after):
-    assert moved(before) == (after, [])
-    assert moved(after) == (after, [])
+    assert rewrite_sources(before) == (after, [])
+    assert rewrite_sources(after) == (after, [])
 
 
 def test_release_upgrade_disables_a_third_party_apt_source_only_once():
     line = "deb https://packages.example/apt bookworm main\n"
-    changed, off = moved(f"deb http://deb.debian.org/debian bookworm main\n{line}")
+    changed, disabled_uris = rewrite_sources(f"deb http://deb.debian.org/debian bookworm main\n{line}")
     assert changed == f"deb http://deb.debian.org/debian trixie main\n{sources.DISABLED_PREFIX}{line}"
-    assert off == ["https://packages.example/apt"]
-    assert moved(changed) == (changed, [])
+    assert disabled_uris == ["https://packages.example/apt"]
+    assert rewrite_sources(changed) == (changed, [])
 
 
 STANZAS = """\
@@ -61,29 +61,29 @@ Components: main
 
 
 def test_release_upgrade_rewrites_debian_deb822_sources_and_disables_third_party_ones():
-    changed, off = moved(STANZAS, deb822=True)
+    changed, disabled_uris = rewrite_sources(STANZAS, deb822=True)
     assert "Suites: trixie trixie-updates\nComponents: main\n\nEnabled: no\nTypes: deb\n" in changed
     assert changed.startswith("# Debian\nTypes: deb\nURIs: http://mirror.example/debian/\n")
-    assert off == ["https://packages.example/apt"]
-    assert moved(changed, deb822=True) == (changed, [])
+    assert disabled_uris == ["https://packages.example/apt"]
+    assert rewrite_sources(changed, deb822=True) == (changed, [])
 
 
 def test_managed_mariadb_apt_source_is_rewritten_to_the_next_release():
-    ours = (
+    managed_source = (
         f"# {sources.MANAGED_MARKER}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\n"
         "Components: main\n"
     )
-    assert moved(ours, deb822=True) == (ours.replace("bookworm", "trixie"), [])
+    assert rewrite_sources(managed_source, deb822=True) == (managed_source.replace("bookworm", "trixie"), [])
 
 
 def test_rewritten_apt_source_files_can_be_restored_exactly(tmp_path, monkeypatch):
     monkeypatch.setattr(sources, "APT_DIR", tmp_path)
-    monkeypatch.setattr(sources, "list_debian_archive_uris", lambda: set(DEBIANS))
+    monkeypatch.setattr(sources, "list_debian_archive_uris", lambda: set(DEBIAN_URIS))
     (tmp_path / "sources.list.d").mkdir()
     file = tmp_path / "sources.list.d/debian.sources"
     file.write_text(STANZAS)
-    before, off = sources.switch_sources("bookworm", "trixie")
+    before, disabled_uris = sources.switch_sources("bookworm", "trixie")
     assert "trixie-updates" in file.read_text()
-    assert off == ["https://packages.example/apt"]
+    assert disabled_uris == ["https://packages.example/apt"]
     sources.restore_sources(before)
     assert file.read_text() == STANZAS

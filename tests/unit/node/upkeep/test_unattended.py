@@ -1,4 +1,4 @@
-"""Debian's own upgrades that never get their turn: a person hears of it."""
+"""Unattended upgrades that keep being postponed are reported."""
 
 import os
 
@@ -11,7 +11,7 @@ from webha_node.upkeep import postponed_upgrades, unattended
 
 
 @pytest.fixture(autouse=True)
-def note(tmp_path, monkeypatch):
+def record_file(tmp_path, monkeypatch):
     monkeypatch.setattr(postponed_upgrades, "RECORD_FILE", tmp_path / "webha/upgrades-wait")
     monkeypatch.setattr(unattended, "RETRY_INTERVAL_SECONDS", 0)
 
@@ -23,9 +23,9 @@ def test_unattended_upgrades_that_are_postponed_for_days_are_reported_as_a_probl
     assert postponed_upgrades.read_postponement() is None
     assert unattended.run_in_turn(None, None, 0, lambda: False) == "nodoha2 is away"
     assert unattended.run_in_turn(None, None, 0, lambda: False) == "a run holds the lock"
-    waits = postponed_upgrades.read_postponement()
-    assert waits == (1000.0, "a run holds the lock")  # since the first day
-    facts = MonitorSnapshot(Measurements(), findings=ReadinessReport(1000, {}, {}), upgrades=waits)
+    postponement = postponed_upgrades.read_postponement()
+    assert postponement == (1000.0, "a run holds the lock")  # since the first day
+    facts = MonitorSnapshot(Measurements(), findings=ReadinessReport(1000, {}, {}), upgrades=postponement)
     assert list(find_problems(facts, 1000.0 + 2 * DAY_SECONDS)) == []
     (problem,) = find_problems(facts, 1000.0 + 4 * DAY_SECONDS)
     assert problem.text == "Debian's own upgrades have waited for 4 days: a run holds the lock"
