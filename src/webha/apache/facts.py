@@ -15,6 +15,7 @@ RELOAD_MARKER = "/run/webha/apache.reloaded"  # contains the server's PID; its m
 
 SERVER_CONF = "webha-server"
 SWITCH_MARKER = "/var/lib/webha/php-switch"
+UNREADABLE_CONFIGURATION = "cannot read Apache's configuration: check 'ls -lR /etc/apache2' on this node"
 # PHP-FPM rewrites its PID file on each reload.
 _STALE_FPM_SCRIPT = """for pid in /run/php/php*-fpm.pid; do
   v=${pid#/run/php/php}; v=${v%-fpm.pid}

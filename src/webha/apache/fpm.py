@@ -2,7 +2,7 @@
 
 from pyinfra.context import host
 
-from webha.apache.facts import SWITCH_MARKER, WebConfiguration
+from webha.apache.facts import SWITCH_MARKER, UNREADABLE_CONFIGURATION, WebConfiguration
 from webha.apache.manifest import get_fpm_pools_path, get_fpm_unit
 from webha.apache.state import PHP_VERSIONS
 from webha.ground import shell
@@ -31,11 +31,16 @@ def reload_fpm(debian: int) -> Commands:
 
         reload_fpm(debian=13)
     """
-    version = PHP_VERSIONS[debian]
-    if version not in read_or_refuse(WebConfiguration, "cannot read the state of PHP-FPM").stale_fpm:
+    version, unit = PHP_VERSIONS[debian], get_fpm_unit(debian)
+    if (
+        version
+        not in read_or_refuse(
+            WebConfiguration, f"cannot read the state of PHP-FPM: check 'systemctl status {unit}' on this node"
+        ).stale_fpm
+    ):
         host.noop("PHP-FPM runs the configuration on disk")
         return
-    unit, pid_file = get_fpm_unit(debian), f"/run/php/php{version}-fpm.pid"
+    pid_file = f"/run/php/php{version}-fpm.pid"
     yield shell.build_script(_RELOAD_SCRIPT, version, unit, SOCKET)
     yield shell.build_wait_command(
         (
@@ -59,7 +64,9 @@ def stop_fpm(debian: int) -> Commands:
         stop_fpm(debian=13)
     """
     path = get_fpm_pools_path(debian)
-    if read_or_refuse(Files, f"cannot read the state of {path}", paths=(path,))[path].exists:
+    if read_or_refuse(Files, f"cannot read the state of {path}: check 'ls -l {path}' on this node", paths=(path,))[
+        path
+    ].exists:
         yield shell.build_command("systemctl", "-q", "disable", "--now", get_fpm_unit(debian))
     else:
         host.noop("PHP-FPM is not in use")
@@ -77,7 +84,7 @@ def handler_switch_marker(*, present: bool) -> Commands:
 
         handler_switch_marker(present=True)
     """
-    if read_or_refuse(WebConfiguration, "cannot read Apache's configuration").is_switching == present:
+    if read_or_refuse(WebConfiguration, UNREADABLE_CONFIGURATION).is_switching == present:
         host.noop("the switch is recorded" if present else "no switch is recorded")
     elif present:
         yield shell.build_script('mkdir -p "${1%/*}"; touch "$1"; sync "$1"', SWITCH_MARKER)
@@ -99,7 +106,9 @@ def create_state_folders(root: str) -> Commands:
     """
     site_paths = f"{root}/{RELEASES_DIR}", f"{root}/sites"
     folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS_DIR, state_folders.TEMPORARY_DIR))
-    states = read_or_refuse(Directories, f"cannot read {root}", paths=(*folders, *site_paths))
+    states = read_or_refuse(
+        Directories, f"cannot read {root}: check the volume's mount with tasks/status.py", paths=(*folders, *site_paths)
+    )
     if not any(states[path] for path in site_paths):
         host.noop("the volume holds no site yet")
     elif missing := [path for path in folders if states[path] is None]:

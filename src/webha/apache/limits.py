@@ -22,8 +22,7 @@ def upload_limit_warning(settings: Mapping[str, str | float | None]) -> str:
         return ""
     return (
         f"php_settings: upload_max_filesize is {upload}, but post_max_size is {post}, "
-        "so no upload larger than that gets in: set post_max_size "
-        f'to "{upload}", too'
+        f'so PHP rejects larger uploads: set post_max_size to "{upload}", too'
     )
 
 

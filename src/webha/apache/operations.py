@@ -6,7 +6,14 @@ from collections.abc import Iterable, Mapping
 from pyinfra.context import host
 
 from webha.apache import state
-from webha.apache.facts import APACHE_PID_FILE, APACHE_RUNNING_CONDITION, RELOAD_MARKER, Apache, Webroot
+from webha.apache.facts import (
+    APACHE_PID_FILE,
+    APACHE_RUNNING_CONDITION,
+    RELOAD_MARKER,
+    UNREADABLE_CONFIGURATION,
+    Apache,
+    Webroot,
+)
 from webha.apache.validation import APPLY_SHELL_FUNCTION, build_sites_validator
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
@@ -29,7 +36,7 @@ def webroot(docroot: str) -> Commands:
 
         webroot(docroot="/var/www/html/drupal")
     """
-    target = read_or_refuse(Webroot, f"cannot read {get_document_root()}")
+    target = read_or_refuse(Webroot, f"cannot read {get_document_root()}: check it with 'ls -ld' on this node")
     if target:
         host.noop(f"it leads to {target}")
     else:
@@ -74,9 +81,9 @@ def sites(
     desired = set(to_tuple(modules))
     conflicting = state.find_conflicting_modules(desired)
     if server is None or states is None:
-        yield shell.build_refusal("cannot read Apache's configuration")
+        yield shell.build_refusal(UNREADABLE_CONFIGURATION)
     elif not server.installed:
-        yield shell.build_refusal("Apache is not installed")
+        yield shell.build_refusal("Apache is not installed: run tasks/apache.py")
     elif foreign := [path for path, file_state in states.items() if file_state.exists and not file_state.ours]:
         yield shell.build_refusal(
             f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
@@ -126,7 +133,11 @@ def reload_apache(health_port: int) -> Commands:
 
         reload_apache(health_port=8081)
     """
-    server = read_or_refuse(Apache, "cannot read the state of Apache", health_port=health_port)
+    server = read_or_refuse(
+        Apache,
+        "cannot read the state of Apache: check 'apache2ctl -t' on this node, and run tasks/status.py",
+        health_port=health_port,
+    )
     if not server.running:
         host.noop("Apache is not running; it reads its configuration when Pacemaker starts it")
     elif server.has_mpm_mismatch:
@@ -173,7 +184,9 @@ def hand_over_to_pacemaker(health_port: int) -> Commands:
     """
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or server.handed is None:
-        yield shell.build_refusal(f"cannot read the state of {state.APACHE_UNIT} from systemd")
+        yield shell.build_refusal(
+            f"cannot read the state of {state.APACHE_UNIT} from systemd: check 'systemctl status apache2' on this node"
+        )
     elif server.handed:
         host.noop(f"{state.APACHE_UNIT} is managed by Pacemaker")
     else:

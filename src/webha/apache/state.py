@@ -119,4 +119,7 @@ def read_owner_rules(path: str | None) -> str:
     try:
         return Path(path).expanduser().read_text(encoding="utf-8").rstrip()
     except (OSError, UnicodeDecodeError) as error:
-        raise ValueError(f"{path} (apache_rules): cannot be read on this machine ({error})") from error
+        raise ValueError(
+            f"{path} (apache_rules): cannot be read on this machine ({error}): "
+            "correct the path, and save the file as UTF-8"
+        ) from error

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
-from webha.gluster.state import GlusterNodeState, PoolMember, Volume
+from webha.gluster.state import CHECK_GLUSTERD_HINT, GlusterNodeState, PoolMember, Volume
 from webha.ground.inventory import CHANGE_NODES_COMMAND, MIN_CLUSTER_NODES
 from webha.ground.verdict import Action, Verdict, refuse
 
@@ -24,14 +24,17 @@ def decide_peer_probes(
     again by name, as the how-to does from a second node, so that bricks and peers use the same names.
     """
     if pool is None:
-        return PoolVerdict(Action.REFUSE, "glusterd does not answer, so its pool cannot be read")
+        return PoolVerdict(
+            Action.REFUSE,
+            f"glusterd does not answer on {local_name}, so its pool cannot be read: {CHECK_GLUSTERD_HINT}",
+        )
     if foreign_peers := find_foreign_peers(names, aliases, pool):
         return PoolVerdict(
             Action.REFUSE,
             (
                 f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: 'gluster "
                 "peer detach' it, or remove this node from its old pool first; "
-                f"'{CHANGE_NODES_COMMAND}' lets nodes leave that are off"
+                f"'{CHANGE_NODES_COMMAND}' removes nodes that are powered off"
             ),
         )
     known_hostnames = {alias for peer in pool for alias in peer.hostnames}
@@ -58,7 +61,10 @@ def decide_volume_creation(  # noqa: PLR0911  # one return per case
     """
     for node, state in sorted(states.items()):
         if state is None or state.volumes is None:
-            return refuse(f"glusterd on {node} does not answer, so cannot tell whether the volume {name} exists")
+            return refuse(
+                f"glusterd on {node} does not answer, so cannot tell whether the volume {name} exists: "
+                f"{CHECK_GLUSTERD_HINT}"
+            )
     known_states = {node: state for node, state in states.items() if state is not None}
     volume = next((candidate for state in known_states.values() if (candidate := state.get_volume(name))), None)
     if volume is not None:
@@ -92,7 +98,7 @@ def _has_expected_bricks(volume: Volume, desired_bricks: Collection[str]) -> boo
 def _describe_brick_mismatch(volume: Volume, desired_bricks: Collection[str]) -> str:
     return (
         f"volume {volume.name} exists with other bricks ({', '.join(volume.bricks)}, replica {volume.replica}), "
-        f"wanted: {', '.join(sorted(desired_bricks))}"
+        f"but the inventory and gluster_brick give {', '.join(sorted(desired_bricks))}: change them back"
     )
 
 
@@ -130,7 +136,7 @@ def describe_foreign_data(
     managed_ids = {state.known[volume] for state in states.values() if state is not None and volume in state.known}
     for name, state in states.items():
         if state is None:
-            problems.append(f"{name}: cannot read {brick} and {root}")
+            problems.append(f"{name}: cannot read {brick} and {root}: check them with 'ls -la' on that node")
             continue
         if state.brick == "foreign":
             detail = (
@@ -172,7 +178,7 @@ def describe_unmanaged_storage(
     project is on the volume.
     """
     if state is None:
-        return [f"{name}: cannot read {brick}"]
+        return [f"{name}: cannot read {brick}: check it with 'ls -la' on that node"]
     problems = []
     other_volumes = sorted(set(state.known) - {volume})
     if other_volumes:

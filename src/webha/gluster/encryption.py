@@ -24,7 +24,8 @@ def reject_tls_options(configured: Mapping[str, str]) -> Mapping[str, str]:
     """Return the options unchanged, or raise ValueError if they set one that ``gluster_tls`` controls."""
     if conflicting := sorted(configured.keys() & {*_DATA_TLS_OPTIONS, "auth.ssl-allow"}):
         raise ValueError(
-            f"gluster_options sets {', '.join(conflicting)}: only gluster_tls turns TLS on or off, remove it there"
+            f"gluster_options sets {', '.join(conflicting)}: remove that from gluster_options, "
+            "and use gluster_tls to turn TLS on or off"
         )
     return configured
 

@@ -7,7 +7,7 @@ glusterd identifies peers by UUID, not by name. A new machine gets a new UUID, s
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from webha.gluster.state import GlusterNodeState, Volume
+from webha.gluster.state import CHECK_GLUSTERD_HINT, GlusterNodeState, Volume
 from webha.ground.verdict import Action, Verdict, refuse
 
 GlusterNodeStates = Mapping[str, GlusterNodeState | None]
@@ -106,7 +106,7 @@ def describe_replacement_machines(states: GlusterNodeStates) -> list[str]:
     """Describe each new machine that uses a pool member's name, with the command that adds it."""
     return [
         f"{name} is a new machine in the place of a member of the cluster: "
-        f"'pyinfra inventory.py tasks/replace.py --data node={name}' takes it in"
+        f"'pyinfra inventory.py tasks/replace.py --data node={name}' adds it to the cluster"
         for name in states
         if is_replacement_machine(name, states)
     ]
@@ -119,7 +119,7 @@ def decide_uuid_adoption(name: str, states: GlusterNodeStates) -> IdentityVerdic
     """
     local_state = states[name]
     if local_state is None:
-        return IdentityVerdict(Action.REFUSE, f"cannot read the state of glusterd on {name}")
+        return IdentityVerdict(Action.REFUSE, f"cannot read the state of glusterd on {name}: {CHECK_GLUSTERD_HINT}")
     # Ignore other new machines, which have neither a volume nor a pool.
     others = {other: state for other, state in states.items() if other != name and (state is None or state.known)}
     if unresponsive := [
@@ -127,18 +127,22 @@ def decide_uuid_adoption(name: str, states: GlusterNodeStates) -> IdentityVerdic
     ]:
         return IdentityVerdict(
             Action.REFUSE,
-            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell which UUID the pool has for {name}",
+            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell which UUID the pool has for "
+            f"{name}: {CHECK_GLUSTERD_HINT}",
         )
     known_uuids = find_peer_uuids(name, states)
     if not known_uuids or local_state.uuid in known_uuids:
         return IdentityVerdict(Action.NOTHING, f"the pool knows {name} as it is")
     if len(known_uuids) > 1:
         return IdentityVerdict(
-            Action.REFUSE, f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))})"
+            Action.REFUSE,
+            f"the other nodes know {name} by different UUIDs ({', '.join(sorted(known_uuids))}): "
+            "compare 'gluster pool list' on them",
         )
     if local_state.known or local_state.pool:
         return IdentityVerdict(
-            Action.REFUSE, f"{name} belongs to another Gluster pool: take it out of that first (gluster peer detach)"
+            Action.REFUSE,
+            f"{name} belongs to another Gluster pool: remove it from that pool first (gluster peer detach)",
         )
     known_states = {other: state for other, state in others.items() if state is not None}
     uuid_by_peer = {other: str(state.uuid) for other, state in known_states.items()} | {
@@ -164,7 +168,7 @@ def decide_brick_reset(name: str, volume: str, brick: str, states: GlusterNodeSt
     """
     local_state = states[name]
     if local_state is None:
-        return refuse(f"cannot read the state of {brick} on {name}")
+        return refuse(f"cannot read the state of {brick} on {name}: check it with 'ls -la' on that node")
     existing_volume = find_volume(volume, states)
     if existing_volume is None:
         return refuse(f"there is no volume {volume}: run tasks/gluster.py")
@@ -188,7 +192,7 @@ def describe_pending_heals(
     excluded_nodes = set(excluded)
     included = {name: counts for name, counts in heals_by_source.items() if name not in excluded_nodes}
     problems = [
-        f"{name}: cannot tell whether its brick has files that others lack"
+        f"{name}: cannot tell whether its brick has files that others lack: check 'gluster volume heal VOLUME info'"
         for name, counts in included.items()
         if counts is None
     ]

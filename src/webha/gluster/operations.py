@@ -15,6 +15,7 @@ from webha.gluster.facts import (
     build_peers_connected_condition,
 )
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION, RollingRestart
+from webha.gluster.state import CHECK_GLUSTERD_HINT
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER
@@ -83,7 +84,7 @@ def management_tls(nodes: Iterable[str], brick: str, root: str, *, tls: bool) ->
     states = get_fact_from_hosts(Gluster, nodes, brick=brick, root=root)
     state = states[host.name]
     if state is None:
-        raise shell.RefusedError("cannot read the state of glusterd")
+        raise shell.RefusedError(f"cannot read the state of glusterd on {host.name}: {CHECK_GLUSTERD_HINT}")
     use_tls = encryption.needs_management_tls(states, tls=tls)
     if state.known or (state.secure == use_tls and (state.glusterd != "active" or state.management == use_tls)):
         host.noop("TLS between the daemons is as set" if not state.known else "it has a volume")
@@ -150,7 +151,8 @@ def volume_tls(
         host.noop("no change was interrupted")
     elif unresponsive:
         yield shell.build_refusal(
-            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell whether it uses TLS"
+            f"glusterd on {', '.join(unresponsive)} does not answer, so cannot tell whether it uses TLS: "
+            f"{CHECK_GLUSTERD_HINT}"
         )
     elif not mismatches:
         host.noop("TLS of daemons, bricks and clients is as set")
@@ -199,7 +201,9 @@ def activate_tls_keys(
         name: state.stale for name, state in states.items() if state is not None and state.stale and state.management
     }
     if None in states.values():
-        yield shell.build_refusal("cannot tell on every node which TLS keys Gluster runs with")
+        yield shell.build_refusal(
+            "cannot tell which TLS keys Gluster uses, because a node does not answer: run tasks/status.py"
+        )
     elif not stale:
         host.noop("Gluster runs with the keys on disk")
     else:
@@ -288,7 +292,9 @@ def brick_directory(brick: str, root: str) -> Commands:
 
         brick_directory(brick="/gluster", root="/var/www/html/drupal")
     """
-    state = read_or_refuse(Gluster, f"cannot read the state of {brick}", brick=brick, root=root)
+    state = read_or_refuse(
+        Gluster, f"cannot read the state of {brick}: check it with 'ls -la' on this node", brick=brick, root=root
+    )
     if state.brick == "absent":
         yield shell.build_script('mkdir -p -m 755 "$1"', brick)
     else:
@@ -309,7 +315,9 @@ def immutable_mountpoint(brick: str, root: str) -> Commands:
 
         immutable_mountpoint(brick="/gluster", root="/var/www/html/drupal")
     """
-    state = read_or_refuse(Gluster, f"cannot read the state of {root}", brick=brick, root=root)
+    state = read_or_refuse(
+        Gluster, f"cannot read the state of {root}: check 'findmnt {root}' on this node", brick=brick, root=root
+    )
     if state.sealed:
         host.noop(f"the directory under {root} is immutable")
     elif state.mounted:
@@ -344,7 +352,9 @@ def mount_volume(unit: str, brick: str, root: str, seconds: int = 60) -> Command
             unit="var-www-html-drupal.mount", brick="/gluster", root="/var/www/html/drupal"
         )
     """
-    state = read_or_refuse(Gluster, f"cannot tell what is mounted at {root}", brick=brick, root=root)
+    state = read_or_refuse(
+        Gluster, f"cannot tell what is mounted at {root}: check 'findmnt {root}' on this node", brick=brick, root=root
+    )
     if state.mounted not in (None, "fuse.glusterfs"):
         yield shell.build_refusal(f"{root} is a mount of type {state.mounted}: unmount it first")
     elif state.mounted and state.reachable:

@@ -21,6 +21,7 @@ from webha.gluster.facts import (
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.gluster.pending_heals import PendingHeals
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
+from webha.gluster.state import CHECK_GLUSTERD_HINT
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER
@@ -173,7 +174,9 @@ def remove_departed_peers(
     states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
     local_state, existing_volume = states[local_name], identity.find_volume(volume, states)
     if local_state is None or local_state.pool is None:
-        raise shell.RefusedError(f"glusterd on {local_name} does not answer, so its pool cannot be read")
+        raise shell.RefusedError(
+            f"glusterd on {local_name} does not answer, so its pool cannot be read: {CHECK_GLUSTERD_HINT}"
+        )
     pools = {name: state.pool for name, state in states.items() if state is not None and state.pool is not None}
     # Consider only the pools of nodes that have the volume. A new machine may have a pool of its own, which a later
     # step rejects.

@@ -105,19 +105,19 @@ class RollingRestart:
     root: str
     unit: str  # name of the docroot's mount unit
     vip: str
-    nodes: remote.NodeRunner
-    holders: Sequence[str] = ()  # the nodes that have a brick; empty means all nodes
+    runner: remote.NodeRunner
+    nodes_with_brick: Sequence[str] = ()  # empty means all nodes
 
     @property
     def brick_nodes(self) -> Sequence[str]:
         """The names of the nodes that have a brick."""
-        return self.holders or self.names
+        return self.nodes_with_brick or self.names
 
     def run_on_node(
         self, name: str, script: str, *arguments: str, stdin: str | None = None, seconds: float = CHANGE_TIMEOUT_SECONDS
     ) -> str:
         """Run a shell script on one node and return its output."""
-        return self.nodes.run(name, shell.build_script(script, *arguments, stdin=stdin), seconds)
+        return self.runner.run(name, shell.build_script(script, *arguments, stdin=stdin), seconds)
 
     def run_on_nodes(
         self, script: str, *arguments: str, stdin: str | None = None, names: Iterable[str] | None = None
@@ -289,7 +289,7 @@ class RollingRestart:
         if undetermined := [name for name, tls_mode in tls_modes.items() if tls_mode not in ("on", "off")]:
             raise PyinfraError(
                 f"the brick on {', '.join(undetermined)} is not running, or cannot tell whether it uses TLS: "
-                f"gluster volume start {self.volume} force"
+                f"start it with 'gluster volume start {self.volume} force'"
             )
         return [name for name, tls_mode in tls_modes.items() if tls_mode == "off"]
 

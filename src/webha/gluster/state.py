@@ -9,6 +9,7 @@ from webha.ground.probe import ProbeError
 from webha.secrets.certificates import Certificate
 
 PEER_IN_CLUSTER_STATE = "3"  # glusterd's peer state "Peer in Cluster"
+CHECK_GLUSTERD_HINT = "check 'systemctl status glusterd' and 'gluster pool list' there"  # for messages about a node
 
 
 @dataclass(frozen=True)

@@ -73,11 +73,12 @@ def read_or_create_secret_file(name: str, generate: Callable[[], str], directory
         text = path.read_text().strip()
     except UnicodeDecodeError as error:
         raise ValueError(
-            f"{path} is not written in UTF-8, but as PowerShell or an old editor does it: save it as UTF-8"
+            f"{path} is not written in UTF-8, but as PowerShell or an old editor saves text (such as UTF-16): "
+            "save it as UTF-8"
         ) from error
     if not text:
         raise ValueError(
-            f"{path} is empty: remove it to have a new secret made, or write the one that is in use into it"
+            f"{path} is empty: write the secret that is in use into it, or delete it to generate a new one"
         )
     return text
 

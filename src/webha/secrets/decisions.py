@@ -53,8 +53,8 @@ def _find_key_problems(key: str, chain: Sequence[Certificate]) -> list[str]:
     except TypeError:
         return [
             (
-                "the key has a password, which nobody can type when Apache starts: "
-                "openssl pkey -in KEY -out privkey.pem makes one without"
+                "the key has a password, but Apache starts unattended: "
+                "remove the password with openssl pkey -in KEY -out privkey.pem"
             )
         ]
     except (ValueError, UnsupportedAlgorithm) as error:
@@ -152,7 +152,9 @@ def find_site_certificate_problems(chains_by_node: Mapping[str, Sequence[Certifi
     most_common = max(chains, key=chains.count, default=None)
     for name, chain in chains_by_node.items():
         if chain is None:
-            problems.append(f"{name}: unknown, cannot read the site's certificate")
+            problems.append(
+                f"{name}: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node"
+            )
         elif not chain:
             problems.append(f"{name}: the site's key and certificate are not there: run tasks/apache.py")
         elif chain != most_common:
@@ -182,7 +184,9 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
         name for name, chain in chains_by_node.items() if chain and not local_keys & {ca.key for ca in chain}
     ]
     problems = [
-        f"{name}: cannot read which authorities it trusts" for name, chain in chains_by_node.items() if chain is None
+        f"{name}: cannot read which CAs it trusts: run tasks/status.py"
+        for name, chain in chains_by_node.items()
+        if chain is None
     ]
     if foreign_nodes:
         problems.append(
@@ -203,11 +207,11 @@ def find_node_certificate_problems(
     problems = []
     for name, chain in chains_by_node.items():
         if chain is None:
-            problems.append(f"{name}: cannot read its node certificate")
+            problems.append(f"{name}: cannot read its node certificate: check that the node answers, then run {task}")
         elif not chain:
             problems.append(f"{name}: its node certificate is missing: run {task}")
         elif warning := describe_expiry(chain, now):
-            problems.append(f"{name}: {warning}: run {task}; that of the authority: tasks/rotate.py --data part=ca")
+            problems.append(f"{name}: {warning}: run {task}, or tasks/rotate.py --data part=ca if it is the CA's")
     return problems
 
 

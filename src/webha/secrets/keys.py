@@ -123,8 +123,8 @@ def _get_or_issue_certificate(
         if str(directory / file) in str(error):
             raise
         raise ValueError(
-            f"{directory / CA_FILE} cannot sign ({error}): it is the cluster's authority, a key of an elliptic curve "
-            "and its certificate in PEM. Bring back the one that was there, or remove it to have a new one made"
+            f"{directory / CA_FILE} cannot sign ({error}): it must hold the cluster's CA, an elliptic curve key "
+            "and its certificate as PEM. Restore the original file, or delete it to generate a new CA"
         ) from error
     if (
         not (directory / CA_CERTIFICATE_FILE).exists()
@@ -145,16 +145,17 @@ def _reject_foreign_certificate(path: Path, pair: str, ca_certificate: str) -> N
         return  # the file holds no certificate, so there is nothing to protect
     if issuer != certificates.parse_pem_certificates(ca_certificate)[0].subject:
         raise ValueError(
-            f"{path} is signed by {issuer!r} and not by the cluster's authority: "
-            "one of your own goes with https = 'files', at another place; remove this one to have it made"
+            f"{path} is signed by {issuer!r} and not by the cluster's CA: "
+            "to use your own certificate, move it elsewhere and set https = 'files'; "
+            "otherwise delete it to get a new one"
         )
 
 
 def _load_user_certificate(chain_path: str | None, key_path: str | None, name: str, aliases: Sequence[str]) -> str:
     if not chain_path or not key_path:
         raise ValueError(
-            "https is 'files': https_certificate and https_key name the files of the site's certificate, "
-            "with those that sign it, and of its key, on this machine"
+            "https is 'files', but a path is missing: https_certificate and https_key name the files on this machine "
+            "with the site's certificate chain and its private key. Set both"
         )
     key_pem = pem.read_key_file(key_path)
     chain_pem = pem.sort_certificate_chain(pem.read_certificate_file(chain_path), key_pem)

@@ -42,11 +42,11 @@ def read_certificate_file(path: str) -> str:
         )
     if any(label.endswith("CERTIFICATE REQUEST") for label in labels) or _parse_or_none(x509.load_der_x509_csr, raw):
         raise ValueError(
-            f"{path} is a certificate request, not a certificate: name the file that the authority sent back for it"
+            f"{path} is a certificate request, not a certificate: set https_certificate to the file that the CA issued"
         )
     if any(label.endswith("PRIVATE KEY") for label in labels):
         raise ValueError(
-            f"{path} is a private key, not a certificate: https_certificate and https_key may be exchanged"
+            f"{path} is a private key, not a certificate: check whether https_certificate and https_key are swapped"
         )
     for load in (lambda data: [x509.load_der_x509_certificate(data)], pkcs7.load_der_pkcs7_certificates):
         if not blocks and (loaded := _parse_or_none(load, raw)):
@@ -67,12 +67,14 @@ def read_key_file(path: str) -> str:
         encrypted = next((text for text in key_blocks if "ENCRYPTED" in text), None)
         if encrypted is not None:
             raise ValueError(
-                f"{path} has a password, which nobody can type when Apache starts: "
-                f"openssl pkey -in {path} -out privkey.pem makes one without"
+                f"{path} has a password, but Apache starts unattended: "
+                f"remove the password with openssl pkey -in {path} -out privkey.pem"
             )
         return "".join(key_blocks)
     if blocks:
-        raise ValueError(f"{path} has no private key, but a {blocks[0][0].lower()}: name the key's own file")
+        raise ValueError(
+            f"{path} has no private key, but a {blocks[0][0].lower()}: set https_key to the private key's file"
+        )
     if private_key := _parse_or_none(lambda data: load_der_private_key(data, None), raw):
         return encode_private_key(private_key)
     _reject_pkcs12_file(path, raw)
@@ -115,7 +117,9 @@ def _read_file_bytes(path: str) -> bytes:
     try:
         raw = Path(path).expanduser().read_bytes()
     except OSError as error:
-        raise ValueError(f"{path}: cannot be read on this machine ({error})") from error
+        raise ValueError(
+            f"{path}: cannot be read on this machine ({error}): correct https_certificate or https_key"
+        ) from error
     if raw.startswith((b"PK\x03\x04", b"\x1f\x8b")):
         raise ValueError(
             f"{path} is an archive: unpack it, and name the file in it (cat cert.pem chain.pem > fullchain.pem)"

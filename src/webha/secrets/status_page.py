@@ -19,12 +19,16 @@ def build_htpasswd(https: str) -> str:
     expose the password, or if the password is too long.
     """
     if https == "off":
-        raise ValueError("status_page is True, but https is 'off': its password would travel in clear. Set https, too")
+        raise ValueError(
+            "status_page is True, but https is 'off': its password would be sent unencrypted. Turn on https, too"
+        )
     password = credentials.get_or_create_secret(
         PASSWORD_NAME, folder := credentials.STAGE_DIR.get() or keys.SECRETS_DIR
     ).encode()
     if len(password) > _MAX_PASSWORD_BYTES:
-        raise ValueError(f"{PASSWORD_NAME} has {len(password)} bytes: {_MAX_PASSWORD_BYTES} at most")
+        raise ValueError(
+            f"{PASSWORD_NAME} has {len(password)} bytes: {_MAX_PASSWORD_BYTES} at most are allowed, so shorten it"
+        )
     password_hash = credentials.read_or_create_secret_file(_HASH_FILE, lambda: _hash_password(password), folder)
     if not _is_matching_password(password, password_hash):
         password_hash = _hash_password(password)

@@ -139,7 +139,7 @@ class TestOnTheNodes:
         assert find_site_certificate_problems(
             {"one": None, "two": (), "three": self.MINE, "four": self.MINE, "five": self.OTHER}, AT
         ) == [
-            "one: unknown, cannot read the site's certificate",
+            "one: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node",
             "two: the site's key and certificate are not there: run tasks/apache.py",
             "five: the site's certificates are not the other nodes': run tasks/apache.py",
         ]

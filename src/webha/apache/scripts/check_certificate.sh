@@ -3,7 +3,7 @@
 # A graceful reload terminates Apache if OpenSSL rejects them. The test server has loaded both once its socket exists.
 
 command -v openssl >/dev/null || {
-  echo "openssl is not installed: it belongs to apache_packages"
+  echo "openssl is not installed: add it to the setting apache_packages"
   exit 1
 }
 folder=$(mktemp -d)
