@@ -39,7 +39,9 @@ def here(tmp_path):
 
 
 @pytest.mark.parametrize(("code", "passed"), [(6, 1), (0, 0), (1, 1), (2, 2), (5, 5), (7, 7), (8, 8)])
-def test_a_configuration_that_apache_refuses_is_this_nodes_failure_and_other_answers_pass(here, code, passed):
+def test_apache_resource_agent_reports_a_configuration_error_as_local_and_passes_other_exit_codes_on(
+    here, code, passed
+):
     here.program("apache-agent", f'echo "$OCF_RESKEY_configfile"; exit {code}')
     text = render("apache/agent.sh.j2")
     assert text.count(STANDARD_AGENT) == 1
@@ -54,7 +56,7 @@ def test_a_configuration_that_apache_refuses_is_this_nodes_failure_and_other_ans
     ("action", "parent", "ended"),
     [("start", "gone", True), ("start", "alive", False), ("start", None, True), ("stop", "gone", False)],
 )
-def test_children_of_an_apache_that_was_killed_alone_are_ended_before_a_start(here, action, parent, ended):
+def test_apache_resource_agent_kills_orphaned_workers_only_before_a_start(here, action, parent, ended):
     here.program("apache-agent", "exit 0")
     here.program("pkill", "exit 1")
     pid = here.folder / "apache2.pid"
@@ -67,7 +69,7 @@ def test_children_of_an_apache_that_was_killed_alone_are_ended_before_a_start(he
     assert here.done() == [*killing, f"apache-agent {action}"]
 
 
-def test_the_agent_is_where_pacemaker_looks_for_ocf_webha_apache():
+def test_apache_resource_agent_is_installed_where_pacemaker_looks_for_ocf_webha_apache():
     assert RESOURCE_AGENT_PATH == "/usr/lib/ocf/resource.d/webha/apache"
     assert STANDARD_AGENT != RESOURCE_AGENT_PATH
 
@@ -78,7 +80,7 @@ def test_the_agent_is_where_pacemaker_looks_for_ocf_webha_apache():
         ("apache/agent.sh.j2", {}),
     ],
 )
-def test_a_script_names_its_shell_first_and_is_read_whole_by_it(template, values):
+def test_apache_resource_agent_has_a_shebang_and_valid_shell_syntax(template, values):
     text = render(template, **values)
     assert text.startswith("#!/bin/sh\n")
     subprocess.run(["sh", "-n"], input=text, text=True, check=True)
@@ -87,7 +89,7 @@ def test_a_script_names_its_shell_first_and_is_read_whole_by_it(template, values
 @pytest.mark.parametrize(
     ("running", "page", "stock_agent_runs"), [(True, 0, False), (True, 22, True), (False, 0, True)]
 )
-def test_only_a_healthy_server_is_monitored_without_the_stock_agent(here, running, page, stock_agent_runs):
+def test_apache_monitor_skips_the_stock_resource_agent_only_if_apache_is_healthy(here, running, page, stock_agent_runs):
     here.program("apache-agent", "exit 7")
     here.program("curl", f"exit {page}")
     (here.folder / "apache2.pid").write_text("42\n")

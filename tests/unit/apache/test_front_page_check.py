@@ -31,7 +31,7 @@ def server(running_server, monkeypatch):
     return running_server
 
 
-def test_a_broken_release_is_noticed_behind_the_redirect_to_https(server):
+def test_front_page_check_detects_a_broken_release_behind_the_redirect_to_https(server):
     site = application.Application(application.Site("/srv/site", NAME, "drupal", ""))
     server.publish("code.txt", "the site")
     assert server.ask("/", "http", Host=NAME)[0] == 301
@@ -46,19 +46,19 @@ def test_a_broken_release_is_noticed_behind_the_redirect_to_https(server):
     [("/broken.php", 500), (f"https://{NAME}/broken.php", 500), ("/", 302), (f"https://{NAME}.test/broken.php", 302)],
     ids=["other-page", "other-name-of-the-site", "circle", "other-site"],
 )
-def test_the_applications_redirects_are_followed_within_the_site(server, location, status):
+def test_front_page_check_follows_redirects_only_within_the_site(server, location, status):
     server.publish("code.txt", f"<?php header('Location: {location}');")
     assert front_page.fetch_front_page(["192.0.2.250", NAME]).status == status
 
 
-def test_a_redirect_to_https_counts_as_served_if_only_a_proxy_offers_https(server):
+def test_front_page_check_returns_the_redirect_if_https_is_closed_and_fails_if_http_is_closed_too(server):
     front_page.PORTS["https"] = server.ports["unused"]
     assert front_page.fetch_front_page([NAME]).status == 301
     front_page.PORTS["http"] = server.ports["unused"]
     assert not front_page.fetch_front_page([NAME]).is_served
 
 
-def test_a_broken_page_is_noticed_behind_a_redirect_that_expects_a_proxy(monkeypatch):
+def test_front_page_check_detects_an_error_behind_a_redirect_that_expects_x_forwarded_proto(monkeypatch):
     redirect = f"if (empty($_SERVER['HTTP_X_FORWARDED_PROTO'])) {{ header('Location: https://{NAME}/'); exit; }}"
     with run_apache(app="php", https="off", status_page=False, server_name=NAME) as server:
         server.publish("index.php", f"<?php {redirect} http_response_code(500);")

@@ -27,27 +27,27 @@ def server(tmp_path_factory):
 
 
 @pytest.mark.parametrize("scheme", ["http", "https"])
-def test_an_alias_is_redirected_with_its_escapes(server, scheme):
+def test_server_alias_redirects_to_server_name_and_keeps_url_escapes(server, scheme):
     status, _, headers = server.ask("/a%20b%3f?c=%26", scheme, Host="Example.org")
     assert (status, headers["Location"]) == (301, f"{scheme}://www.example.org/a%20b%3f?c=%26")
 
 
-def test_a_name_that_only_resembles_an_alias_is_not_redirected(server):
+def test_host_name_that_only_resembles_a_server_alias_is_not_redirected(server):
     assert server.ask("/", "http", Host="exampleXorg")[0] == 200
 
 
-def test_https_is_not_enforced_before_the_first_certificate(server):
+def test_https_is_not_enforced_before_the_first_acme_certificate_is_issued(server):
     assert server.ask("/", "http", Host="www.example.org")[:2] == (200, "the site")
     assert "Strict-Transport-Security" not in server.ask("/", Host="www.example.org")[2]
 
 
 @pytest.mark.parametrize("host", ["www.example.org", "example.org"])
-def test_the_ca_gets_its_challenge_despite_the_owners_access_rules(server, host):
+def test_acme_challenge_is_served_despite_custom_access_rules(server, host):
     assert server.ask("/", "http", source="127.0.0.9", Host="www.example.org")[0] == 403
     assert server.ask(CHALLENGE, "http", source="127.0.0.9", Host=host)[:2] == (200, "proof")
 
 
-def test_the_health_url_answers_200_only_if_the_node_has_the_marker_address(server):
+def test_load_balancer_health_url_answers_200_only_on_the_active_node(server):
     assert server.ask("/any/path", "active")[:2] == (503, "passive\n")
     page = Path(f"{server.folder}{HEALTH_DIR}/active.php")
     page.write_text(page.read_text().replace(MARKER_ADDRESS, "127.0.0.1"))

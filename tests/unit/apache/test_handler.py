@@ -34,7 +34,7 @@ def choose(*nodes, rules="", **settings):
         ((FPM, WebNode("fpm", 9, is_switching=True, htaccess="all"), FPM), {}, WebTier("fpm", 9, ("b",))),
     ],
 )
-def test_unset_means_what_the_cluster_runs(nodes, settings, tier):
+def test_php_handler_and_cache_lifetime_follow_the_settings_or_else_what_the_cluster_runs(nodes, settings, tier):
     assert choose(*nodes, **settings) == tier
 
 
@@ -42,7 +42,9 @@ def test_unset_means_what_the_cluster_runs(nodes, settings, tier):
     ("configured", "settings", "htaccess", "is_upgrade"),
     [(None, {}, "access", True), (None, {"htaccess": "all"}, "all", True), ("access", {}, "access", False)],
 )
-def test_an_existing_cluster_applies_all_htaccess_rules_only_on_request(configured, settings, htaccess, is_upgrade):
+def test_existing_cluster_applies_all_htaccess_rules_only_if_htaccess_is_set_to_all(
+    configured, settings, htaccess, is_upgrade
+):
     node = WebNode("fpm", 5, htaccess=configured)
     tier = choose(node, NEW, node, **settings)
     assert (tier.htaccess, tier.is_upgrade) == (htaccess, is_upgrade)
@@ -58,18 +60,18 @@ def test_an_existing_cluster_applies_all_htaccess_rules_only_on_request(configur
         ((OLD, OLD, OLD), {"page_cache_seconds": 5}, "needs PHP-FPM"),
     ],
 )
-def test_a_conflict_is_refused(nodes, settings, message):
+def test_php_handler_choice_is_refused_for_conflicting_settings_or_inconsistent_nodes(nodes, settings, message):
     with pytest.raises(ValueError, match=message):
         choose(*nodes, **settings)
 
 
-def test_apaches_limits_follow_phps():
+def test_apache_body_limit_and_request_timeout_follow_the_php_settings():
     limits = [choose_body_limit({"post_max_size": size}) for size in ("32M", "4G", "0")]
     assert limits == [1 << 30, 4 << 30, 0]
     assert [choose_request_timeout({"max_execution_time": seconds}) for seconds in (30, 600)] == [300, 660]
 
 
-def test_the_fact_reads_what_the_deploy_wrote(tmp_path):
+def test_web_configuration_fact_reads_the_deployed_php_handler_and_cache_lifetime(tmp_path):
     def read():
         command = re.sub(r"/(etc|run|var)/", rf"{tmp_path}\g<0>", WebConfiguration().command())
         return WebConfiguration().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())

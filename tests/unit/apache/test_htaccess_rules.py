@@ -89,7 +89,7 @@ def site(server, request):
     (server.root / ".htaccess").unlink()
 
 
-def test_redirects_headers_and_rewrite_rules_at_the_top_apply(site):
+def test_top_level_htaccess_redirects_headers_and_rewrite_rules_apply(site):
     site.publish(f"{UPLOADS}/members/a.pdf", "secret")
     status, _, headers = site.ask("/old")
     assert (status, headers["Location"].endswith("/new")) == (301, True)
@@ -99,7 +99,7 @@ def test_redirects_headers_and_rewrite_rules_at_the_top_apply(site):
 
 
 @pytest.mark.parametrize("path", ["/", "/a/page", "/shop/8"])
-def test_pages_are_cached_behind_the_owners_rules(site, path):
+def test_page_cache_works_with_a_custom_htaccess_and_obeys_its_rules(site, path):
     first, second = site.ask(path), site.ask(path)
     assert (first[0], first[1].split()[0], second[2]["X-Team"]) == (200, path, "web")
     assert (first[1] == second[1]) == site.is_fpm
@@ -109,20 +109,20 @@ def test_pages_are_cached_behind_the_owners_rules(site, path):
 @pytest.mark.parametrize(
     "path", [".git/config", "dump.sql", "wp-config.php", "wp-content/plugins/a/a.php", f"{UPLOADS}/a.php"]
 )
-def test_the_owners_rules_displace_no_protection(site, path):
+def test_custom_htaccess_rules_cannot_open_protected_files(site, path):
     site.publish("wp-content/plugins/a/.htaccess", "RewriteEngine Off\n<Files *>\nRequire all granted\n</Files>\n")
     site.publish(path, "content")
     assert site.ask(f"/{path}")[0] == 403
 
 
-def test_rules_in_a_plugins_folder_apply(server):
+def test_htaccess_rules_in_a_plugin_folder_apply(server):
     server.publish("wp-content/plugins/b/.htaccess", "RewriteEngine On\nRewriteRule \\.log$ - [F]\n")
     for name in ("a.log", "a.css"):
         server.publish(f"wp-content/plugins/b/{name}", "content")
     assert [server.ask(f"/wp-content/plugins/b/{name}")[0] for name in ("a.log", "a.css")] == [403, 200]
 
 
-def test_an_existing_cluster_applies_only_access_rules():
+def test_htaccess_mode_access_applies_access_rules_but_no_redirects():
     with run_apache(app="wordpress", htaccess="access") as server:
         server.publish(".htaccess", "Redirect 301 /old /new\n")
         server.publish("wp-content/plugins/a/.htaccess", "deny from all\n")
@@ -131,7 +131,7 @@ def test_an_existing_cluster_applies_only_access_rules():
 
 
 @pytest.mark.parametrize("name", [*GUARDS, *HARMLESS])
-def test_only_a_guard_closes_a_writable_folder(server, name):
+def test_upload_folder_is_denied_only_if_its_htaccess_has_a_blocking_rule_that_apache_ignores(server, name):
     text, folder = (GUARDS | HARMLESS)[name], f"{UPLOADS}/guarded"
     server.publish(f"{folder}/.htaccess", text)
     for path in (f"{folder}/a.pdf", f"{folder}/deep/er/a b.pdf", f"{UPLOADS}/beside.pdf"):
@@ -145,13 +145,13 @@ def test_only_a_guard_closes_a_writable_folder(server, name):
     assert closes_folder(text.encode()) == (name in GUARDS), "the status agrees with Apache"
 
 
-def test_a_guard_also_covers_the_folders_index(server):
+def test_upload_folder_blocked_by_htaccess_does_not_serve_its_index_page(server):
     server.publish(f"{UPLOADS}/listing/.htaccess", GUARDS["forbidden"])
     server.publish(f"{UPLOADS}/listing/index.html", "secret")
     assert "secret" not in server.ask(f"/{UPLOADS}/listing/")[1]
 
 
-def test_the_owner_can_keep_a_guarded_folder_open(server):
+def test_webha_keep_open_variable_serves_an_upload_folder_despite_its_blocking_htaccess(server):
     server.publish(f"{UPLOADS}/exempt/.htaccess", GUARDS["forbidden"])
     server.publish(f"{UPLOADS}/exempt/a.pdf", "content")
     assert server.ask(f"/{UPLOADS}/exempt/a.pdf")[0] == 200
@@ -160,7 +160,7 @@ def test_the_owner_can_keep_a_guarded_folder_open(server):
 @pytest.mark.parametrize(
     "folder", [UPLOADS, "wp-content/cache", "exports", ".webha-site/uploads", ".webha-state/temporary"]
 )
-def test_nothing_in_a_writable_folder_is_executed(server, folder):
+def test_php_is_never_executed_in_a_writable_folder(server, folder):
     rules = (
         "RewriteEngine On\nRewriteCond %{HTTP_ACCEPT} webp\nRewriteRule a.jpg - [H=application/x-httpd-php]\n"
         "AddType application/x-httpd-php .jpg\n"
@@ -176,18 +176,18 @@ def test_nothing_in_a_writable_folder_is_executed(server, folder):
 
 
 @pytest.mark.parametrize("path", ["wp-content/updraft/backup-db.gz", "wp-content/wflogs/geoip.mmdb"])
-def test_backups_and_private_folders_are_never_served(server, path):
+def test_wordpress_backup_and_private_plugin_folders_are_never_served(server, path):
     server.publish(path, "content")
     assert server.ask(f"/{path}")[0] == 403
 
 
-def test_wordpress_own_scripts_in_subfolders_run(server):
+def test_wordpress_core_scripts_in_subfolders_are_executed(server):
     server.publish("wp-includes/js/tinymce/wp-tinymce.php", "<?php echo 6 * 7;")
     assert server.ask("/wp-includes/js/tinymce/wp-tinymce.php")[:2] == (200, "42")
 
 
 @pytest.mark.parametrize("rules", ["", OWN_RULES + STANDARD_RULES], ids=["standard rules", "own rules"])
-def test_converted_images_are_served_unless_the_original_is_denied(server, rules):
+def test_webp_version_of_an_image_is_served_unless_the_original_is_denied(server, rules):
     server.publish("wp-content/plugins/webp-converter-for-media/readme.txt", "")
     server.publish(f"{UPLOADS}/denied/.htaccess", "deny from all")
     server.publish(f"{UPLOADS}/.htaccess", f"RewriteOptions Inherit\n{HARMLESS['WebP']}")
@@ -203,7 +203,7 @@ def test_converted_images_are_served_unless_the_original_is_denied(server, rules
     (server.root / ".htaccess").unlink()
 
 
-def test_a_guard_at_the_top_holds_in_a_folder_that_inherits_it(server):
+def test_top_level_htaccess_denial_applies_in_an_upload_folder_that_inherits_it(server):
     server.publish(".htaccess", "RewriteEngine On\nRewriteCond %{REQUEST_URI} /inheriting/\nRewriteRule ^ - [F]\n")
     server.publish(f"{UPLOADS}/inheriting/.htaccess", f"RewriteOptions Inherit\n{HARMLESS['WebP']}")
     server.publish(f"{UPLOADS}/inheriting/a.pdf", "secret")
@@ -212,7 +212,7 @@ def test_a_guard_at_the_top_holds_in_a_folder_that_inherits_it(server):
     assert status == 403
 
 
-def test_path_info_does_not_get_past_a_guard(server):
+def test_path_info_does_not_bypass_an_upload_folders_blocking_htaccess(server):
     server.publish(".htaccess", "AcceptPathInfo On")
     server.publish(f"{UPLOADS}/path/.htaccess", GUARDS["forbidden"])
     server.publish(f"{UPLOADS}/path/a.pdf", "secret")

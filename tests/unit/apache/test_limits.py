@@ -20,7 +20,7 @@ from webha.settings.schema import Settings
         ({"upload_max_filesize": "much"}, False),  # PHP itself refuses that
     ],
 )
-def test_uploads_that_no_request_can_hold_are_said(own, said):
+def test_warning_is_shown_if_upload_max_filesize_exceeds_post_max_size(own, said):
     words = upload_limit_warning(Settings({"php_settings": own}).php_settings)
     assert bool(words) is said
     assert not said or "set post_max_size to" in words

@@ -69,7 +69,7 @@ def send_with_proxy_header(server, port, source, path="/echo.php"):
 
 
 @pytest.mark.parametrize("protocol", ["--http1.1", "--http2"])
-def test_php_and_the_log_get_the_visitors_address(server, protocol):
+def test_php_and_the_access_log_get_the_visitors_address_through_the_proxy_protocol(server, protocol):
     set_active(server, is_active=True)
     with run_haproxy(server, "https") as curl:
         answer = fetch(curl, protocol, "-H", "X-Forwarded-For: 203.0.113.7", f"https://{NAME}/echo.php")
@@ -77,7 +77,7 @@ def test_php_and_the_log_get_the_visitors_address(server, protocol):
     assert wait_until(lambda: f"{VISITOR} GET /echo.php" in (server.folder / "access.log").read_text(), 10, 0.1)
 
 
-def test_port_80_redirects_serves_challenges_and_ignores_a_forged_scheme(server):
+def test_port_80_behind_haproxy_redirects_serves_acme_challenges_and_ignores_x_forwarded_proto(server):
     set_active(server, is_active=True)
     with run_haproxy(server, "http") as curl:
         assert fetch(curl, "-o", "/dev/null", "-w", "%{redirect_url}", f"http://{NAME}/a") == f"https://{NAME}/a"
@@ -92,14 +92,14 @@ def test_the_proxy_protocol_is_accepted_only_from_trusted_proxies(server):
         assert server.ask("/echo.php", source=source)[1] == f"{source} on"
 
 
-def test_the_nodes_own_checks_need_no_proxy_protocol(server, monkeypatch):
+def test_local_health_and_front_page_checks_work_without_the_proxy_protocol(server, monkeypatch):
     monkeypatch.setattr(front_page, "PORTS", server.ports)
     assert front_page.fetch_front_page([NAME]) == front_page.Page(200, "the site")
     assert server.ask("/?alive", "health")[1] == "alive"
 
 
 @pytest.mark.parametrize("is_planned", [True, False], ids=["planned", "unplanned"])
-def test_an_open_request_outlasts_only_a_planned_switchover(server, monkeypatch, is_planned):
+def test_open_request_through_haproxy_survives_only_a_planned_switchover(server, monkeypatch, is_planned):
     marker = server.write(str(vip.HANDOVER_MARKER_PATH), "")
     monkeypatch.setattr(vip, "HANDOVER_MARKER_PATH", marker)
     release = server.root / "release"
@@ -120,7 +120,7 @@ def test_an_open_request_outlasts_only_a_planned_switchover(server, monkeypatch,
         assert request.stdout.read().endswith("finished") == is_planned
 
 
-def test_health_checks_may_use_the_proxy_protocol():
+def test_load_balancer_health_checks_can_use_the_proxy_protocol():
     with run_apache(app="php", proxy_protocol_checks=True, **BALANCED) as server:
         set_active(server, is_active=True)
         assert send_with_proxy_header(server, "active", BALANCER, "/").endswith("active\n")
@@ -129,7 +129,7 @@ def test_health_checks_may_use_the_proxy_protocol():
             assert fetch(curl, f"http://{NAME}/") == "the site"
 
 
-def test_apache_starts_if_everyone_is_a_web_source():
+def test_apache_starts_if_web_sources_allows_all_addresses():
     with run_apache(app="php", vip=None, web_sources=["0.0.0.0/0", "::/0"]) as server:
         assert server.ask("/", "active")[0] == 503
 
@@ -142,6 +142,6 @@ def test_drupal_trusts_no_forwarded_headers_with_the_proxy_protocol():
     ("address", "is_direct"),
     [("10.0.0.2", False), ("10.0.0.11", True), ("10.0.1.0", True), ("2001:db8::2", False), ("2001:db8::3", True)],
 )
-def test_a_node_inside_the_proxies_network_connects_directly(address, is_direct):
+def test_proxy_protocol_is_expected_only_from_proxy_addresses_that_are_not_cluster_nodes(address, is_direct):
     networks = list_direct_networks(["10.0.0.0/24", "10.0.0.2", "192.0.2.1", "2001:db8::2"], ["10.0.0.11"])
     assert any(ip_address(address) in ip_network(network) for network in networks) == is_direct

@@ -69,36 +69,36 @@ def send(request, server, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("port", [25, 465, 587])
-def test_the_right_password_delivers_over_tls(server, send, port):
+def test_mail_is_delivered_over_tls_with_the_correct_smtp_password(server, send, port):
     assert send(port, USER, PASSWORD) == ""
     (mail,) = server.take_mails()
     assert all(text in mail for text in ("esmtpsa", f"<{SENDER}>", "A body."))
 
 
 @pytest.mark.parametrize("port", [25, 465, 587])
-def test_a_wrong_password_is_reported_without_being_shown(server, send, port):
+def test_wrong_smtp_password_is_reported_without_showing_the_password(server, send, port):
     error = send(port, USER, "wrong-secret")
     assert ("535" in error, "wrong-secret" in error, server.take_mails()) == (True, False, [])
 
 
 @pytest.mark.parametrize(("port", "account"), [(25, (USER, PASSWORD)), (465, ()), (587, ())])
-def test_an_unknown_certificate_is_refused_where_tls_is_required(server, send, port, account):
+def test_untrusted_mail_server_certificate_is_rejected_where_tls_is_required(server, send, port, account):
     assert "certificate" in send(port, *account, is_trusted=False)
     assert server.take_mails() == []
 
 
-def test_a_password_is_never_sent_without_tls(send):
+def test_smtp_password_is_never_sent_without_tls(send):
     assert "STARTTLS" in send(2525, USER, PASSWORD)
 
 
 @pytest.mark.parametrize(("port", "is_encrypted"), [(25, True), (2525, False)])
-def test_an_open_relay_works_with_or_without_tls(server, send, port, is_encrypted):
+def test_mail_relay_without_login_works_with_or_without_tls(server, send, port, is_encrypted):
     assert send(port, is_trusted=False) == ""
     (mail,) = server.take_mails()
     assert ("esmtps" in mail) == is_encrypted
 
 
-def test_the_account_needs_a_relay_and_a_password(tmp_path, monkeypatch):
+def test_site_mail_user_requires_a_relay_and_a_password(tmp_path, monkeypatch):
     monkeypatch.setattr(credentials, "SECRETS_DIR", tmp_path)
     with pytest.raises(ValueError, match="set site_mail_relay"):
         read_mail_settings(Settings({"site_mail_user": USER}))
@@ -109,13 +109,13 @@ def test_the_account_needs_a_relay_and_a_password(tmp_path, monkeypatch):
     assert read_mail_settings(settings) == MailSettings(Relay("mail.test:465", USER, PASSWORD), USER)
 
 
-def test_the_default_sender_gets_a_warning():
+def test_default_mail_sender_address_causes_a_warning():
     relay = {"site_mail_relay": "mail.test"}
     assert "set site_mail_from" in describe_sender_problem(read_mail_settings(Settings(relay)))
     assert describe_sender_problem(read_mail_settings(Settings(relay | {"site_mail_from": SENDER}))) == ""
 
 
 @pytest.mark.parametrize("relay", [None, "mail.test"])
-def test_php_gets_a_mail_command_only_with_a_relay(relay):
+def test_php_sendmail_path_is_set_only_if_a_mail_relay_is_configured(relay):
     rendered = prepare("tasks/apache.py", site_mail_relay=relay).rendered
     assert {"sendmail_path" in text for _, name, _, text in rendered if name.endswith(".ini.j2")} == {bool(relay)}

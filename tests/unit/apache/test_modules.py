@@ -26,7 +26,7 @@ def sites(*enabled):
 
 
 @pytest.mark.parametrize(("debian", "php"), [(12, "php8.2"), (13, "php8.4")])
-def test_what_makes_the_pages_is_enabled_whatever_is_asked_for(debian, php):
+def test_required_apache_modules_always_include_php_and_the_prefork_mpm(debian, php):
     assert list_required_modules(["rewrite", "status"], debian) == (
         "rewrite",
         "status",
@@ -51,11 +51,11 @@ def test_what_makes_the_pages_is_enabled_whatever_is_asked_for(debian, php):
         ((*WANTED, "mpm_worker"), False),
     ],
 )
-def test_a_module_that_somebody_switched_off_or_instead_is_put_right(enabled, idle):
+def test_apache_modules_are_corrected_if_one_is_disabled_or_another_mpm_is_enabled(enabled, idle):
     assert sites(*enabled).idle is idle
 
 
-def test_threads_go_before_processes_come(tmp_path):
+def test_mpm_event_is_disabled_before_mpm_prefork_is_enabled(tmp_path):
     """Run on a folder in the place of /etc/apache2: a2enmod refuses one MPM beside another."""
     configuration, tools, log = tmp_path / "apache2", tmp_path / "bin", tmp_path / "log"
     for folder in ("mods-enabled", "sites-available", "sites-enabled"):
@@ -84,11 +84,11 @@ STATUS = "Total Accesses: 7\nServerMPM: {}\nParentServerConfigGeneration: 1\n"
 @pytest.mark.parametrize(
     ("status", "mpm"), [(STATUS.format("event"), "mpm_event"), (STATUS.format("prefork"), "mpm_prefork"), ("", None)]
 )
-def test_the_running_server_says_what_it_is_made_of(status, mpm):
+def test_running_mpm_is_parsed_from_apache_server_status(status, mpm):
     assert parse_running_mpm(status) == mpm
 
 
-def test_converged_servers_run_processes():
+def test_captured_apache_of_a_deployed_node_runs_the_configured_prefork_mpm():
     for suite in CONVERGED:
         one = fact(suite, "apache")
         assert one.mpm == "mpm_prefork" in one.modules
@@ -100,7 +100,7 @@ def in_force(mpm, changed_at=900.0):
     return perform(operations.reload_apache, 8081, facts={Apache: server})
 
 
-def test_a_server_of_threads_is_ended_and_not_reloaded_which_would_kill_it():
+def test_apache_with_the_wrong_mpm_is_restarted_instead_of_reloaded():
     """Seen on 2.4: AH00534, "The MPM cannot be changed during restart"; nothing runs then, and nobody said so."""
     for changed_at in (900.0, 2000.0):
         end, back = in_force("mpm_event", changed_at).texts

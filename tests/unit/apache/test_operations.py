@@ -38,7 +38,7 @@ def sites(server, files=RIGHT):
     )
 
 
-def test_sites_in_place_are_left_alone_and_any_difference_is_tried_first():
+def test_apache_sites_change_only_if_they_differ_and_are_validated_before_they_are_applied():
     assert sites(SERVER).idle
     for server, files in (
         (SERVER, RIGHT | {VHOST.path: ABSENT}),
@@ -56,7 +56,7 @@ def test_sites_in_place_are_left_alone_and_any_difference_is_tried_first():
     )
 
 
-def test_systemds_unit_is_handed_over_once_and_what_cannot_be_asked_is_refused():
+def test_apache_unit_is_handed_to_pacemaker_once_and_an_unknown_state_is_refused():
     def handed_over(server):
         return perform(apache.hand_over_to_pacemaker, 8081, facts={Apache: server})
 
@@ -66,7 +66,7 @@ def test_systemds_unit_is_handed_over_once_and_what_cannot_be_asked_is_refused()
     assert handed_over(None).refused
 
 
-def test_only_a_running_apache_on_an_old_configuration_is_reloaded():
+def test_apache_is_reloaded_only_if_it_runs_with_an_outdated_configuration():
     def reloaded(server):
         return perform(apache.reload_apache, 8081, facts={Apache: server})
 

@@ -56,7 +56,7 @@ def serve_site(tmp_path, rules, app="drupal"):
 
 @needs_apache
 @pytest.mark.parametrize("rules", GENERAL_RULES.values(), ids=GENERAL_RULES)
-def test_a_general_rule_lifts_no_denial(tmp_path, rules):
+def test_site_wide_custom_access_rule_does_not_open_protected_files(tmp_path, rules):
     denied = (*ALWAYS_DENIED["drupal"], "sites/default/files/closed/a.txt", "modules/own/a.php", "tools/a.php")
     with serve_site(tmp_path, rules) as get_status:
         assert {path: get_status(path) for path in denied} == dict.fromkeys(denied, 403)
@@ -65,14 +65,14 @@ def test_a_general_rule_lifts_no_denial(tmp_path, rules):
 
 @needs_apache
 @pytest.mark.parametrize("app", APPS)
-def test_private_files_stay_denied_even_when_the_owner_replaces_all_rules(tmp_path, app):
+def test_private_files_stay_denied_even_if_apache_rules_turn_auth_merging_off(tmp_path, app):
     with serve_site(tmp_path, '<Location "/">\nAuthMerging Off\nRequire all granted\n</Location>\n', app) as get_status:
         assert {path: get_status(path) for path in ALWAYS_DENIED[app]} == dict.fromkeys(ALWAYS_DENIED[app], 403)
         assert get_status(f"{APPS[app].uploads_url}/a.jpg") == 200
 
 
 @needs_apache
-def test_the_manuals_example_and_an_exemption_still_work(tmp_path):
+def test_apache_rules_can_combine_a_site_password_an_allowed_php_folder_and_a_public_path(tmp_path):
     rules = f'{TOOLS}<Location "/">\n{LOGIN}</Location>\n<Location "/public">\nRequire all granted\n</Location>\n'
     with serve_site(tmp_path, rules) as get_status:
         for path in ("tools/a.php", "robots.txt"):
@@ -93,7 +93,7 @@ def test_the_manuals_example_and_an_exemption_still_work(tmp_path):
     ],
 )
 @pytest.mark.parametrize("password", ["", f'<Location "/">\n{LOGIN}</Location>\n'], ids=["alone", "with a password"])
-def test_an_owners_denial_opens_no_php_file(tmp_path, section, password):
+def test_php_file_denied_by_apache_rules_stays_denied_with_or_without_a_site_password(tmp_path, section, password):
     with serve_site(tmp_path, f"<{section}>\nRequire all denied\n</{section.split()[0]}>\n{password}") as get_status:
         assert get_status("modules/own/tool.php") == 403
 
@@ -105,5 +105,5 @@ def test_an_owners_denial_opens_no_php_file(tmp_path, section, password):
         "</Location>\n<Location\nRequire local",
     ],
 )
-def test_other_rules_are_not_changed(rules):
+def test_apache_rules_without_a_complete_require_section_get_no_auth_merging(rules):
     assert add_auth_merging(rules, "/www", "files") == rules

@@ -85,20 +85,20 @@ def fetch(server, path, **arguments):
 
 @pytest.mark.parametrize("path", ["/", "/a/page", "/a/page?x=1", "/other.php?x=1", "/index.php"])
 @pytest.mark.parametrize("encoding", ["identity", "gzip"])
-def test_a_page_is_rendered_once(server, path, encoding):
+def test_cached_page_is_rendered_once_despite_browser_reloads_and_analytics_cookies(server, path, encoding):
     first = fetch(server, path, Accept_Encoding=encoding)
     reload = {"Cache_Control": "no-cache", "Pragma": "no-cache", "Cookie": "_ga=GA1.2; _gid=3"}
     assert fetch(server, path, Accept_Encoding=encoding, **reload) == first
 
 
-def test_scheme_host_path_and_query_are_the_key(server):
+def test_page_cache_key_consists_of_scheme_host_path_and_query(server):
     requests = [{"path": path} for path in ("/key", "//key", "/%6bey", "/key?a", "/key?b", "/key/", "/", "/index.php")]
     requests += [{"path": "/key", **more} for more in ({"scheme": "http"}, {"Host": "b"}, {"X_Forwarded_Host": "b"})]
     assert len({fetch(server, **request) for request in requests}) == len(requests)
 
 
 @pytest.mark.parametrize(("path", "script"), [("/seen?a=b%20c", "/index.php"), ("/other.php?a=b%20c", "/other.php")])
-def test_php_sees_the_visitors_request(server, path, script):
+def test_php_sees_the_original_url_and_no_cookies_behind_the_page_cache(server, path, script):
     seen = json.loads(fetch(server, path, Cookie="_ga=1"))
     assert (seen["REQUEST_URI"], seen["QUERY_STRING"]) == (path, "a=b%20c")
     assert (seen["SCRIPT_NAME"], seen["PHP_SELF"], seen["SCRIPT_FILENAME"]) == (
@@ -113,7 +113,7 @@ def test_php_sees_the_visitors_request(server, path, script):
 @pytest.mark.parametrize(
     "credentials", [{"Cookie": "SESS1=a"}, {"Cookie": "_ga=1; SESS1=a"}, {"Authorization": "Bearer a"}], ids=str
 )
-def test_credentials_neither_read_nor_fill_the_cache(server, credentials):
+def test_requests_with_a_session_or_authorization_bypass_the_page_cache(server, credentials):
     personal = fetch(server, "/account", **credentials)
     public = fetch(server, "/account")
     assert len({personal, public, fetch(server, "/account", **credentials)}) == 3
@@ -124,23 +124,23 @@ def test_credentials_neither_read_nor_fill_the_cache(server, credentials):
 @pytest.mark.parametrize(
     "query", ["cookie", "control=private,max-age=9", "control=no-store", "control=no-cache,max-age=9", "control="]
 )
-def test_a_private_response_is_not_stored(server, query):
+def test_private_response_is_not_stored_in_the_page_cache(server, query):
     assert fetch(server, f"/private?{query}") != fetch(server, f"/private?{query}")
 
 
 @pytest.mark.parametrize("path", ["/staff/plan", "/closed.php"])
-def test_access_rules_run_before_the_cache(server, path):
+def test_apache_access_rules_also_apply_to_cached_pages(server, path):
     assert fetch(server, path, source="127.0.0.2") == fetch(server, path, source="127.0.0.2")
     assert server.ask(path)[0] == 403
 
 
-def test_a_key_cannot_be_requested_directly(server):
+def test_cached_page_cannot_be_fetched_through_its_internal_cache_url(server):
     page = fetch(server, "/staff/plan", source="127.0.0.2")
     status, body, _ = server.ask(f"/webha-cache/{json.loads(page)['REDIRECT_WEBHA_CACHE_KEY']}")
     assert (status, body == page) == (404, False)
 
 
-def test_one_request_refreshes_an_expired_page(short_lived):
+def test_only_one_of_many_concurrent_requests_refreshes_an_expired_cached_page(short_lived):
     old = fetch(short_lived, "/crowd?sleep=1500000")
     time.sleep(3)
     with ThreadPoolExecutor(12) as pool:
@@ -149,20 +149,20 @@ def test_one_request_refreshes_an_expired_page(short_lived):
 
 
 @pytest.mark.parametrize("query", ["", "finish", "vary=Cookie"])
-def test_concurrent_misses_cause_one_render(server, query):
+def test_concurrent_page_cache_misses_render_the_page_once(server, query):
     with ThreadPoolExecutor(20) as pool:
         (page,) = set(pool.map(lambda _: fetch(server, f"/cold?sleep=1000000&{query}"), range(20)))
     assert json.loads(page)["REQUEST_URI"].startswith("/cold")
 
 
 @pytest.mark.parametrize("query", ["cookie", "control=private,max-age=9", "control="])
-def test_concurrent_requests_for_a_private_page_get_their_own(server, query):
+def test_concurrent_requests_for_a_private_page_are_rendered_separately(server, query):
     with ThreadPoolExecutor(4) as pool:
         assert len(set(pool.map(lambda _: fetch(server, f"/crowd?sleep=300000&{query}"), range(8)))) == 8
 
 
 @pytest.mark.parametrize("query", ["vary=Accept-Language", "unbuffered"])
-def test_a_response_that_may_differ_or_be_incomplete_is_not_shared(server, query):
+def test_varying_or_unbuffered_response_is_not_shared_between_concurrent_visitors(server, query):
     def fetch_language(language):
         page = fetch(server, f"/languages?sleep=1500000&{query}", Accept_Language=language)
         return json.loads(page)["HTTP_ACCEPT_LANGUAGE"]
@@ -171,13 +171,13 @@ def test_a_response_that_may_differ_or_be_incomplete_is_not_shared(server, query
         assert list(pool.map(fetch_language, ("de", "en", "es"))) == ["de", "en", "es"]
 
 
-def test_the_lifetime_caps_the_applications(short_lived):
+def test_page_cache_seconds_caps_the_applications_max_age(short_lived):
     first = fetch(short_lived, "/")
     time.sleep(3)
     assert fetch(short_lived, "/") != first
 
 
-def test_an_old_copy_replaces_only_a_failure(short_lived):
+def test_expired_cached_page_is_served_only_after_a_500_or_while_php_is_down(short_lived):
     pages = {status: fetch(short_lived, f"/{status}") for status in (500, 403, 404, 503, "down")}
     time.sleep(3)
     short_lived.publish("status", "500")
@@ -205,14 +205,14 @@ def test_an_old_copy_replaces_only_a_failure(short_lived):
     ],
     ids=str,
 )
-def test_a_conditional_request_does_not_change_the_next_visitors_page(server, condition):
+def test_conditional_request_does_not_change_the_cached_page_for_the_next_visitor(server, condition):
     server.publish("validated.php", VALIDATED_PAGE)
     path = f"/validated.php?type=text/html&early&{next(iter(condition))}"
     server.ask(path, **condition)
     assert fetch(server, path) == "the page"
 
 
-def test_a_refreshed_page_keeps_its_body_and_status(short_lived):
+def test_cached_page_keeps_its_body_and_status_after_a_refresh(short_lived):
     short_lived.publish("index.php", VALIDATED_PAGE)
     paths = ["/jsonapi?type=application/vnd.api%2Bjson", "/feed/?type=text/xml&early"]
     for pause in (0, 0, 3, 0, 3, 0):
@@ -238,13 +238,13 @@ PUBLIC = "<?php header('Cache-Control: public, max-age=60'); echo uniqid('', tru
 
 
 @pytest.mark.parametrize("change", LATE_CHANGES)
-def test_a_page_that_is_ruled_out_after_its_first_output_is_not_stored(server, change):
+def test_page_that_becomes_private_or_crashes_after_its_first_output_is_not_cached(server, change):
     name = f"late{list(LATE_CHANGES).index(change)}.php"
     server.publish(name, PUBLIC + LATE_CHANGES[change])
     assert "HIT" not in "".join(server.ask(f"/{name}")[2].get("X-Cache", "") for _ in range(2))
 
 
-def test_half_a_page_does_not_replace_the_good_copy(short_lived):
+def test_page_truncated_by_a_php_error_does_not_replace_the_cached_copy(short_lived):
     short_lived.publish("index.php", PUBLIC + "is_file(__DIR__ . '/broken') && missing_function(); echo 'end';")
     good = fetch(short_lived, "/")
     short_lived.publish("broken", "")
@@ -253,25 +253,25 @@ def test_half_a_page_does_not_replace_the_good_copy(short_lived):
 
 
 @pytest.mark.parametrize("ending", ["echo 'a'; echo ob_get_clean(), 'b';", "echo 'x'; ob_clean(); echo 'ab';"])
-def test_a_script_that_handles_the_output_buffer_itself_loses_no_output(server, ending):
+def test_page_cache_loses_no_output_of_a_php_script_that_uses_output_buffering(server, ending):
     name = f"buffer{len(ending)}.php"
     server.publish(name, PUBLIC + ending)
     assert fetch(server, f"/{name}").endswith("." * 9000 + "ab")
 
 
 @pytest.mark.parametrize("path", ["/disabled/a", "/excluded/a", "/section/a", "/variable/a", "/any?vary=*"])
-def test_an_excluded_page_is_not_stored(server, path):
+def test_page_excluded_by_apache_rules_or_vary_is_not_cached(server, path):
     assert fetch(server, path) != fetch(server, path)
 
 
 @pytest.mark.parametrize("headers", [{"X_HTTP_Method_Override": "DELETE"}, {"X_Original_URL": "/b"}, {"content": b"a"}])
-def test_a_request_that_applications_answer_differently_does_not_fill_the_cache(server, headers):
+def test_request_with_override_headers_or_a_body_does_not_fill_the_page_cache(server, headers):
     path = f"/override?{next(iter(headers))}"
     assert fetch(server, path, **headers) != fetch(server, path)
 
 
 @pytest.mark.parametrize("kind", ["text/event-stream", "text/html"])
-def test_flushed_output_arrives_while_the_script_still_runs(server, kind):
+def test_flushed_php_output_reaches_the_visitor_while_the_script_still_runs(server, kind):
     name = f"stream{len(kind)}.php"
     wait = f"for ($i = 0; $i < 100 && !is_file(__DIR__ . '/{name}.go'); $i++) {{ usleep(100000); clearstatcache(); }}"
     headers = f"header('Content-Type: {kind}'); header('Cache-Control: max-age=60');"
@@ -287,7 +287,7 @@ def test_flushed_output_arrives_while_the_script_still_runs(server, kind):
 
 
 @pytest.mark.parametrize(("setting", "lifetime"), [(None, None), (False, None), (True, "30")])
-def test_applications_are_told_to_declare_pages_public_only_if_the_owner_asks(setting, lifetime):
+def test_php_gets_the_cache_lifetime_variable_only_if_page_cache_public_is_set(setting, lifetime):
     with run_apache(
         app="php", page_cache_seconds=30, **({} if setting is None else {"page_cache_public": setting})
     ) as server:
@@ -298,7 +298,7 @@ def test_applications_are_told_to_declare_pages_public_only_if_the_owner_asks(se
 @pytest.mark.parametrize(
     "rule", ["set Cache-Control no-store", "always set Cache-Control private", "add Set-Cookie a=1", "set Vary *"]
 )
-def test_a_page_that_an_apache_rule_makes_personal_is_neither_stored_nor_shared(server, rule):
+def test_page_made_private_by_an_htaccess_header_rule_is_neither_cached_nor_shared(server, rule):
     folder = f"rule{len(rule)}"
     server.publish(f"{folder}/.htaccess", f"Header {rule}\n")
     server.publish(f"{folder}/a.php", PAGE)
@@ -306,7 +306,7 @@ def test_a_page_that_an_apache_rule_makes_personal_is_neither_stored_nor_shared(
         assert len(set(pool.map(lambda _: fetch(server, f"/{folder}/a.php?sleep=200000"), range(6)))) == 6
 
 
-def test_a_script_that_collects_all_output_buffers_is_repeated_and_loses_nothing(server):
+def test_php_script_that_drains_all_output_buffers_is_redirected_and_then_served_in_full(server):
     server.publish("collect.php", PUBLIC + "for ($all = ''; ob_get_level(); $all .= ob_get_clean()); echo $all, 'end';")
     status, _, headers = server.ask("/collect.php")
     assert (status, headers["Location"]) == (307, "/collect.php")
@@ -321,7 +321,7 @@ def test_a_script_that_collects_all_output_buffers_is_repeated_and_loses_nothing
     ],
     ids=["Require", "Allow"],
 )
-def test_access_rules_judge_the_visitors_url_and_not_the_caches(server, rules):
+def test_htaccess_access_rules_match_the_visitors_url_and_not_the_internal_cache_url(server, rules):
     folder = f"url{len(rules)}"
     server.publish(f"{folder}/.htaccess", rules)
     for name in ("open.php", "other.php"):

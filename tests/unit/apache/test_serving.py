@@ -38,7 +38,7 @@ def server(request, tmp_path_factory):
         yield server
 
 
-def test_idle_connections_do_not_lock_visitors_out(server):
+def test_idle_http_connections_do_not_lock_visitors_out(server):
     with ExitStack() as stack:
         for _ in range(400):
             connection = http.client.HTTPConnection("127.0.0.1", server.ports["http"], timeout=30)
@@ -47,7 +47,7 @@ def test_idle_connections_do_not_lock_visitors_out(server):
         assert server.ask("/")[:2] == (200, "the site")
 
 
-def test_overload_gets_503_while_files_and_health_checks_are_served(server):
+def test_php_overload_answers_503_while_static_files_and_health_checks_are_served(server):
     server.publish("index.php", "<?php if ($_SERVER['REQUEST_URI'] !== '/') { require 'slow.php'; exit; } ?>the site")
     time.sleep(3)  # opcache.revalidate_freq
     with ThreadPoolExecutor(260) as pool:
@@ -67,7 +67,7 @@ def test_overload_gets_503_while_files_and_health_checks_are_served(server):
     assert Path(f"{server.folder}{OVERLOAD_MARKER}").exists()
 
 
-def test_the_visitors_address_comes_from_a_trusted_proxy_only(server):
+def test_x_forwarded_for_is_accepted_only_from_a_trusted_proxy(server):
     forwarded = {"scheme": "http", "X_Forwarded_For": "127.0.0.9, 203.0.113.7", "X_Forwarded_Proto": "https"}
     assert server.ask("/visitor.php", source="127.0.0.2", **forwarded)[1] == "203.0.113.7 on"
     assert server.ask("/visitor.php", **forwarded)[1] == "127.0.0.1 off"
@@ -76,20 +76,20 @@ def test_the_visitors_address_comes_from_a_trusted_proxy_only(server):
     assert wait_until(lambda: "203.0.113.7 GET /visitor.php" in log.read_text(), 10, 0.1)
 
 
-def test_a_challenge_on_the_volume_is_served_at_once(server):
+def test_acme_challenge_on_the_shared_volume_is_served_at_once(server):
     server.write(f"{VOLUME}/.well-known/acme-challenge/to-ken_1", "proof")
     assert server.ask("/.well-known/acme-challenge/to-ken_1", "http")[:2] == (200, "proof")
 
 
 @pytest.mark.parametrize(("closed", "state"), [("true", "maintenance"), ("false", "closed")])
-def test_the_applications_503_is_labelled(server, closed, state):
+def test_503_from_the_application_gets_a_header_that_says_maintenance_or_closed(server, closed, state):
     script = f"<?php $wpdb = 1; function webha_closed() {{ return {closed}; }} http_response_code(503); echo 'later';"
     server.publish(f"{state}.php", script)
     status, body, headers = server.ask(f"/{state}.php", Cookie=CACHE_BYPASS_COOKIE)
     assert (status, body, headers.get_all("X-Webha-State")) == (503, "later", [state])
 
 
-def test_an_uploaded_script_does_not_run(server):
+def test_uploaded_php_script_is_not_executed(server):
     server.publish("files/a.php", "<?php echo 6 * 7;")
     server.publish("files/a.jpg", "<?php echo 6 * 7;")
     for path in ("/files/a.php", "/files/a.php/b", "/files/a.jpg/b.php", "/files/a.jpg/b.php/webha-cache/1"):
@@ -97,13 +97,13 @@ def test_an_uploaded_script_does_not_run(server):
 
 
 @pytest.mark.skipif(shutil.which("curl") is None, reason="needs curl")
-def test_http2_comes_with_fpm(server):
+def test_http2_is_offered_only_with_php_fpm(server):
     url = f"https://127.0.0.1:{server.ports['https']}/"
     command = ["curl", "-sk", "--noproxy", "*", "-w", " %{http_version}", url]
     assert subprocess.check_output(command, text=True) == f"the site {2 if server.is_fpm else 1.1}"
 
 
-def test_a_release_switch_reaches_fpm_and_lets_requests_finish():
+def test_php_fpm_serves_the_new_release_after_a_switch_and_finishes_running_requests():
     with run_apache(app="php", page_cache_seconds=0) as server, ThreadPoolExecutor(1) as pool:
         for release in ("old", "new"):
             script = server.write(f"/releases/{release}.php", f"<?php echo '{release}';")
@@ -124,12 +124,12 @@ def test_a_release_switch_reaches_fpm_and_lets_requests_finish():
 
 
 @pytest.mark.parametrize("name", ["db.sql", "db.sql.gz", "db.sql.zip"])
-def test_a_dump_in_the_docroot_is_denied(server, name):
+def test_sql_dump_in_the_docroot_is_denied(server, name):
     server.publish(name, "rows")
     assert server.ask(f"/{name}")[0] == 403
 
 
-def test_php_gets_the_whole_of_a_chunked_body(server):
+def test_php_receives_a_chunked_request_body_in_full(server):
     server.publish("length.php", "<?php echo strlen(file_get_contents('php://input'));")
     assert server.ask("/length.php", method="POST", content=iter([b"x" * 1000] * 300))[:2] == (200, "300000")
 
@@ -146,7 +146,7 @@ def test_a_response_header_of_20_kb_arrives_unchanged(server, name, separator, c
         assert (status, body, headers.get_all(name)) == (200, "page", [value])
 
 
-def test_the_applications_own_referrer_policy_is_the_only_one(server):
+def test_applications_referrer_policy_header_replaces_apaches_default(server):
     server.publish("policy.php", "<?php header('Referrer-Policy: no-referrer'); header('X-Generator: Drupal 11');")
     headers = server.ask("/policy.php")[2]
     assert (headers.get_all("Referrer-Policy"), headers["X-Generator"]) == (["no-referrer"], None)

@@ -77,7 +77,7 @@ def storage(monkeypatch: pytest.MonkeyPatch) -> Iterator[Storage]:
 
 
 @pytest.mark.parametrize("path", ["/page", "/page?more=,s-maxage=1"])
-def test_the_request_that_would_refresh_a_page_gets_the_expired_copy(storage: Storage, path: str) -> None:
+def test_expired_cached_page_is_served_while_the_storage_stalls(storage: Storage, path: str) -> None:
     page = storage.server.ask(path)[:2]
     time.sleep(EXPIRY_SECONDS)
     with storage.stall():
@@ -96,7 +96,7 @@ def test_the_request_that_would_refresh_a_page_gets_the_expired_copy(storage: St
         ("/page", "/page", "Header always append Cache-Control must-revalidate"),
     ],
 )
-def test_a_page_without_a_usable_copy_waits_and_does_not_fail(
+def test_request_without_a_usable_cached_page_waits_for_stalled_storage_and_then_succeeds(
     storage: Storage, stored: str, path: str, rules: str
 ) -> None:
     storage.server.publish(".htaccess", rules)
@@ -111,7 +111,7 @@ def test_a_page_without_a_usable_copy_waits_and_does_not_fail(
     assert (status, body == old_body) == (200, False)
 
 
-def test_an_expired_copy_is_served_while_all_php_processes_are_stuck(storage: Storage) -> None:
+def test_expired_cached_page_is_served_while_all_php_workers_are_stuck(storage: Storage) -> None:
     page = storage.server.ask("/page")[:2]
     time.sleep(EXPIRY_SECONDS)
     with ThreadPoolExecutor(6) as pool, storage.stall():
@@ -131,7 +131,7 @@ def serve_aggregate(**settings: object) -> Iterator[Server]:
         yield server
 
 
-def test_an_aggregate_comes_from_the_brick_only_while_that_is_complete() -> None:
+def test_drupal_css_aggregate_is_served_from_the_local_brick_only_while_the_brick_is_complete() -> None:
     with serve_aggregate() as server:
         status, body, headers = server.ask(f"/{STYLE}?delta=0")
         assert (status, body, headers["Cache-Control"]) == (200, "brick", "max-age=1209600")
@@ -142,7 +142,7 @@ def test_an_aggregate_comes_from_the_brick_only_while_that_is_complete() -> None
         assert server.ask(f"/{STYLE}")[1] == "volume"
 
 
-def test_no_other_file_is_served_from_the_brick() -> None:
+def test_only_drupal_css_and_js_aggregates_are_served_directly_from_the_brick() -> None:
     with serve_aggregate() as server:
         for name in ("css/theme.css", "css/css_a.js", "css/css_a.css.php", "css/a/css_a.css", "private/css/css_a.css"):
             server.write(f"{BRICK}/sites/default/files/{name}", "brick")
@@ -160,7 +160,7 @@ def test_no_other_file_is_served_from_the_brick() -> None:
         ("RedirectMatch 403 \\.css$", 403, ""),
     ],
 )
-def test_the_owners_htaccess_keeps_its_effect_on_aggregates(added: str, status: int, body: str) -> None:
+def test_top_level_htaccess_still_applies_to_drupal_css_aggregates(added: str, status: int, body: str) -> None:
     with serve_aggregate() as server:
         server.publish(".htaccess", htaccess.adapt_top_level_file(f"{TEMPLATE}{added}\n", TEMPLATE, APPS["drupal"]))
         answer = server.ask(f"/{STYLE}")
@@ -168,7 +168,7 @@ def test_the_owners_htaccess_keeps_its_effect_on_aggregates(added: str, status: 
 
 
 @pytest.mark.parametrize("rules", ["Require ip 192.0.2.1", "RewriteEngine On\nRewriteRule ^ - [F]"])
-def test_a_htaccess_among_the_uploads_keeps_its_effect_on_aggregates(rules: str) -> None:
+def test_htaccess_in_the_uploads_still_applies_to_drupal_css_aggregates(rules: str) -> None:
     with serve_aggregate() as server:
         server.write(f"{BRICK}/sites/default/files/css/.htaccess", rules)
         assert server.ask(f"/{STYLE}")[0] == 403
@@ -182,7 +182,7 @@ def test_a_htaccess_among_the_uploads_keeps_its_effect_on_aggregates(rules: str)
         "RewriteRule ^/sites/ - [F]",
     ],
 )
-def test_apache_rules_keep_their_effect_on_aggregates(tmp_path: Path, rules: str) -> None:
+def test_apache_rules_still_apply_to_drupal_css_aggregates(tmp_path: Path, rules: str) -> None:
     (tmp_path / "rules.conf").write_text(rules)
     with serve_aggregate(apache_rules=str(tmp_path / "rules.conf")) as server:
         assert server.ask(f"/{STYLE}")[0] == 403

@@ -26,7 +26,7 @@ def server() -> Iterator[Server]:
 PASSWORD = SECRETS["WEBHA_STATUS_PAGE_PASSWORD"]
 
 
-def test_who_answers_is_no_root_and_reads_the_password_all_the_same(server: Server) -> None:
+def test_apache_workers_run_as_www_data_and_the_status_password_file_has_mode_640(server: Server) -> None:
     server.ask("/")
     (parent,) = (server.folder / "pid").read_text().split()
     children = Path(f"/proc/{parent}/task/{parent}/children").read_text().split()
@@ -35,7 +35,7 @@ def test_who_answers_is_no_root_and_reads_the_password_all_the_same(server: Serv
     assert Path(f"{server.folder}{STATUS_HTPASSWD_PATH}").stat().st_mode & 0o777 == 0o640
 
 
-def test_the_page_is_for_who_has_the_password(server: Server) -> None:
+def test_status_page_requires_the_correct_password(server: Server) -> None:
     assert server.ask("/webha-status/", password=PASSWORD)[:2] == (200, "the state")
     for wrong in ("", "x"):
         status, body, headers = server.ask("/webha-status/", password=wrong)
@@ -44,7 +44,7 @@ def test_the_page_is_for_who_has_the_password(server: Server) -> None:
         assert "the state" not in body
 
 
-def test_it_reloads_by_itself_only_where_that_is_asked_for_and_is_kept_nowhere(server: Server) -> None:
+def test_status_page_is_never_cached_and_auto_refreshes_only_with_a_language_in_the_query(server: Server) -> None:
     for query in ("", "?"):
         headers = server.ask(f"/webha-status/{query}", password=PASSWORD)[2]
         assert (headers["Refresh"], headers["Cache-Control"]) == (None, "no-store")
@@ -53,14 +53,14 @@ def test_it_reloads_by_itself_only_where_that_is_asked_for_and_is_kept_nowhere(s
         assert re.fullmatch(rf"30; url=\?{language}=\d{{14}}#{language}", refresh)
 
 
-def test_without_the_slash_no_password_is_asked_for_that_browsers_would_give_to_the_site(server: Server) -> None:
+def test_status_page_url_without_a_trailing_slash_redirects_without_a_password_prompt(server: Server) -> None:
     status, _, headers = server.ask("/webha-status")
     assert (status, headers["WWW-Authenticate"]) == (302, None)
     assert headers["Location"].endswith("/webha-status/")
 
 
 @pytest.mark.parametrize("path", ["/webha-status", "/webha-status/", "/webha-status/?en", "/webha-status/x"])
-def test_over_plain_http_nobody_gets_it_or_is_asked_for_the_password(server: Server, path: str) -> None:
+def test_status_page_over_plain_http_is_not_served_and_prompts_for_no_password(server: Server, path: str) -> None:
     status, body, headers = server.ask(path, "http", PASSWORD)
     assert (status, headers["WWW-Authenticate"]) == (302, None)
     assert headers["Location"].startswith("https://127.0.0.1/webha-status/")
@@ -68,12 +68,12 @@ def test_over_plain_http_nobody_gets_it_or_is_asked_for_the_password(server: Ser
     assert server.ask(path, "http", PASSWORD, X_Forwarded_Proto="https")[0] == 403
 
 
-def test_the_site_has_the_rest(server: Server) -> None:
+def test_urls_other_than_the_status_page_are_served_by_the_site(server: Server) -> None:
     assert server.ask("/")[:2] == (200, "the site")
     assert server.ask("/webha-statusx")[:2] == (200, "the site")
 
 
-def test_it_answers_while_the_volume_is_away_and_says_so_where_nobody_wrote_it(server: Server) -> None:
+def test_status_page_works_without_the_volume_and_answers_404_if_it_was_never_generated(server: Server) -> None:
     index, page = (
         Path(f"{server.folder}{path}") for path in (f"{get_document_root()}/index.php", live.STATUS_PAGE_PATH)
     )

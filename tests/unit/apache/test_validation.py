@@ -24,12 +24,12 @@ def check_site_after_boot(folder, content):
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
-def test_a_valid_site_is_accepted_before_apache_has_ever_run(tmp_path):
+def test_valid_virtual_host_passes_validation_before_apache_has_ever_run(tmp_path):
     result = check_site_after_boot(tmp_path, "RewriteEngine On\n")
     assert result.returncode == 0, result.stderr
 
 
-def test_an_invalid_site_is_refused_with_apaches_message(tmp_path):
+def test_invalid_virtual_host_is_refused_with_apaches_error_message(tmp_path):
     result = check_site_after_boot(tmp_path, "NoSuchDirective On\n")
     assert result.returncode == 1
     assert "Invalid command 'NoSuchDirective'" in result.stderr

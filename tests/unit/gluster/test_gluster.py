@@ -43,28 +43,28 @@ def volume(status="Started", bricks=BRICKS, replica=3, **options):
         (answer("")[:-5], "cliOutput"),
     ],
 )
-def test_an_error_is_no_empty_answer(parse, text, words):
+def test_gluster_xml_parsers_raise_on_errors_instead_of_returning_an_empty_result(parse, text, words):
     with pytest.raises(ProbeError, match=words):
         parse(text)
 
 
-def test_an_empty_pool_is_empty():
+def test_gluster_peer_status_without_peers_parses_as_an_empty_pool():
     assert parse_pool(answer("<peerStatus/>")) == ()
 
 
 @pytest.mark.parametrize(("connected", "state", "settled"), [(1, 3, True), (0, 3, False), (1, 4, False)])
-def test_a_peer_is_settled_when_it_is_connected_and_a_full_member(connected, state, settled):
+def test_gluster_peer_counts_as_a_member_only_if_connected_and_in_state_peer_in_cluster(connected, state, settled):
     (found,) = parse_pool(answer(f"<peerStatus>{peer('b', '10.0.0.2', connected=connected, state=state)}</peerStatus>"))
     assert found.hostnames == ("b", "10.0.0.2")
     assert found.is_connected_member is settled
 
 
-def test_a_peer_of_an_old_gluster_has_one_name():
+def test_gluster_peer_status_without_a_hostnames_list_uses_the_single_hostname():
     (found,) = parse_pool(answer("<peerStatus><peer><hostname>b</hostname></peer></peerStatus>"))
     assert found == PoolMember(("b",), False, "")
 
 
-def test_volumes_are_read_with_bricks_and_options():
+def test_gluster_volume_info_is_parsed_with_bricks_and_options():
     brick = "<brick uuid='u'>a:/gluster<name>a:/gluster</name></brick>"
     body = (
         "<volInfo><volumes><volume><name>fs_ha</name><statusStr>Created</statusStr><replicaCount>3</replicaCount>"
@@ -75,7 +75,7 @@ def test_volumes_are_read_with_bricks_and_options():
     assert parse_volumes(answer("<volInfo><volumes><count>0</count></volumes></volInfo>")) == ()
 
 
-def test_an_unknown_pool_is_not_probed_into():
+def test_gluster_peer_probe_is_refused_if_the_pool_cannot_be_read():
     verdict = decide_peer_probes("a", NAMES, ALIASES, None)
     assert (verdict.action, verdict.names) == ("refuse", ())
     assert "cannot be read" in verdict.reason
@@ -90,18 +90,18 @@ def test_an_unknown_pool_is_not_probed_into():
         (pool("b.example.org", "10.0.0.3"), ("b", "c")),
     ],
 )
-def test_nodes_that_the_pool_does_not_know_by_name_are_probed(members, names):
+def test_nodes_that_the_gluster_pool_does_not_know_by_name_are_probed(members, names):
     verdict = decide_peer_probes("a", NAMES, ALIASES, members)
     assert (verdict.action, verdict.names) == ("probe", names)
 
 
 @pytest.mark.parametrize("members", [pool("b", "c"), pool(("10.0.0.2", "b"), "c")])
-def test_a_pool_of_all_nodes_by_name_is_left_alone(members):
+def test_no_gluster_peer_is_probed_if_the_pool_knows_all_nodes_by_name(members):
     assert decide_peer_probes("a", NAMES, ALIASES, members).action == "nothing"
 
 
 @pytest.mark.parametrize("members", [pool("b", "stranger"), pool("b", "c", ("stranger", "10.9.9.9"))])
-def test_a_pool_with_a_stranger_is_refused(members):
+def test_gluster_pool_with_a_peer_outside_the_inventory_is_refused(members):
     verdict = decide_peer_probes("a", NAMES, ALIASES, members)
     assert verdict.action == "refuse"
     assert "the pool of a has stranger" in verdict.reason
@@ -112,36 +112,36 @@ def of(*stores):
     return dict(zip(NAMES, stores, strict=True))
 
 
-def test_a_volume_is_created_over_empty_or_missing_bricks():
+def test_gluster_volume_is_created_if_the_brick_directories_are_empty_or_missing():
     stores = of(store(brick="absent"), store(brick="empty"), store(brick="empty"))
     assert decide_volume_creation("fs_ha", BRICKS, stores).action == "create"
 
 
-def test_another_volume_is_none_of_ours():
+def test_gluster_volume_is_created_even_if_a_volume_with_another_name_exists():
     other = Volume("other", "Started", 1, ("a:/x",))
     assert decide_volume_creation("fs_ha", BRICKS, of(store(volumes=(other,)), store(), store())).action == "create"
 
 
 @pytest.mark.parametrize("unknown", [None, store(volumes=None)])
 @pytest.mark.parametrize("known", [store(), store(volumes=(volume(),), brick="used")])
-def test_with_a_node_that_does_not_answer_no_volume_is_created_or_started(unknown, known):
+def test_gluster_volume_is_neither_created_nor_started_while_a_node_does_not_answer(unknown, known):
     verdict = decide_volume_creation("fs_ha", BRICKS, of(known, unknown, known))
     assert verdict.action == "refuse"
     assert "glusterd on b does not answer" in verdict.reason
 
 
 @pytest.mark.parametrize(("status", "action"), [("Started", "nothing"), ("Stopped", "start"), ("Created", "start")])
-def test_our_volume_is_started_once(status, action):
+def test_existing_gluster_volume_is_started_only_if_it_is_not_running(status, action):
     one = store(volumes=(volume(status, tuple(reversed(BRICKS))),), brick="used")
     assert decide_volume_creation("fs_ha", BRICKS, of(one, one, one)).action == action
 
 
-def test_a_volume_that_only_another_node_knows_is_not_created_again():
+def test_gluster_volume_known_to_only_one_node_is_not_created_again():
     assert decide_volume_creation("fs_ha", BRICKS, of(store(), store(), store(volumes=(volume(),)))).action == "nothing"
 
 
 @pytest.mark.parametrize("other", [volume(bricks=BRICKS[:2]), volume(bricks=("x:/b", *BRICKS[1:])), volume(replica=1)])
-def test_a_volume_of_other_bricks_is_refused(other):
+def test_existing_gluster_volume_with_different_bricks_is_refused(other):
     verdict = decide_volume_creation("fs_ha", BRICKS, of(store(volumes=(other,)), store(), store()))
     assert verdict.action == "refuse"
     assert "exists with other bricks" in verdict.reason
@@ -150,7 +150,7 @@ def test_a_volume_of_other_bricks_is_refused(other):
 @pytest.mark.parametrize(
     ("brick", "words"), [("foreign", "has files that belong to no volume"), ("used", "may have the last copy")]
 )
-def test_files_in_a_brick_directory_are_not_built_over(brick, words):
+def test_gluster_volume_creation_is_refused_if_a_brick_directory_has_files(brick, words):
     verdict = decide_volume_creation(
         "fs_ha", BRICKS, of(store(brick="empty"), store(brick="empty"), store(brick=brick))
     )
@@ -159,7 +159,7 @@ def test_files_in_a_brick_directory_are_not_built_over(brick, words):
     assert words in verdict.reason
 
 
-def test_options_that_differ_or_were_never_set_are_set():
+def test_gluster_options_count_as_different_if_they_are_unset_or_have_another_value():
     wanted = {"same": "on", "other": "on", "never": "1"}
     assert find_differing_options(volume(same="on", other="off", own="x"), wanted) == {"other": "on", "never": "1"}
 
@@ -179,5 +179,5 @@ def test_options_that_differ_or_were_never_set_are_set():
         ("/", "-.mount"),
     ],
 )
-def test_a_mount_unit_has_the_name_that_systemd_escape_gives(path, unit):
+def test_mount_unit_name_matches_systemd_escape(path, unit):
     assert get_mount_unit_name(path) == unit

@@ -29,7 +29,7 @@ def of(*stores):
     return dict(zip(NAMES, stores, strict=True))
 
 
-def test_the_volume_is_for_the_nodes_alone():
+def test_gluster_tls_options_encrypt_both_sides_and_allow_only_the_cluster_nodes():
     assert TLS == {"client.ssl": "on", "server.ssl": "on", "auth.ssl-allow": "nodoha,nodoha2,nodoha3"}
     assert build_tls_options(NAMES, tls=False) == {}
     assert is_tls_enabled(volume(**TLS))
@@ -37,14 +37,14 @@ def test_the_volume_is_for_the_nodes_alone():
 
 
 @pytest.mark.parametrize("tls", [True, False])
-def test_a_node_without_a_volume_speaks_as_those_that_have_one(tls):
+def test_new_nodes_glusterd_uses_the_same_tls_mode_as_the_nodes_that_have_the_volume(tls):
     bare = store(brick="absent")
     assert needs_management_tls(of(bare, bare, bare), tls=tls) == tls
     assert needs_management_tls(of(None, bare, bare), tls=tls) == tls
     assert needs_management_tls(of(bare, node(tls=not tls), node(tls=not tls)), tls=tls) != tls
 
 
-def test_what_is_not_as_wished_is_named_and_what_is_not_said_is_not_judged():
+def test_gluster_tls_mismatches_are_reported_and_unreachable_nodes_are_skipped():
     assert describe_tls_mismatches(of(*[node(tls=True)] * 3), "fs_ha", tls=True) == []
     assert describe_tls_mismatches(of(None, node(tls=True), node(tls=True)), "fs_ha", tls=True) == []
     found = describe_tls_mismatches(of(*[node(tls=False)] * 3), "fs_ha", tls=True)
@@ -63,12 +63,12 @@ def encrypted(*stores, tls=True):
     )  # fmt: skip
 
 
-def test_a_volume_that_speaks_as_wished_is_left_alone_and_an_unknown_node_stops_it():
+def test_gluster_tls_switch_does_nothing_if_already_set_and_refuses_if_a_node_does_not_answer():
     assert encrypted(*[node(tls=True)] * 3).idle
     assert "nodoha2 does not answer" in encrypted(node(tls=False), None, node(tls=False)).refused
 
 
-def test_keys_are_taken_where_something_runs_with_older_ones():
+def test_gluster_key_activation_does_nothing_without_stale_tls_processes_and_refuses_unknown_nodes():
     def asked(*stores):
         return perform(
             gluster.activate_tls_keys,
@@ -89,7 +89,7 @@ def managed(mine, *others, tls=True):
     return perform(gluster.management_tls, NAMES, tls=tls, peers=of(mine, *others), **WHERE)
 
 
-def test_glusterd_is_told_before_it_has_a_volume_and_not_after():
+def test_glusterd_tls_is_configured_per_node_only_before_the_node_has_a_volume():
     bare = store(brick="absent", glusterd="inactive")
     assert "secure-access" in managed(bare, bare, bare).text
     assert "restart" not in managed(bare, bare, bare).text
@@ -121,7 +121,7 @@ end-volume
 """
 
 
-def test_the_filter_says_of_each_brick_how_it_speaks_and_leaves_all_else(tmp_path: Path):
+def test_gluster_volfile_filter_sets_tls_per_brick_and_changes_nothing_else(tmp_path: Path):
     clear, script, file = tmp_path / "clear", tmp_path / "filter", tmp_path / "vols" / "fs_ha" / "volfile"
     file.parent.mkdir(parents=True)
     script.write_text(_VOLFILE_FILTER_SCRIPT.replace(PLAINTEXT_BRICKS_PATH, str(clear)).replace("@VOLUME@", "fs_ha"))

@@ -13,7 +13,7 @@ TEMPLATE_CALL = "-c /var/lib/glusterd/geo-replication/gsyncd_template.conf --con
     ("arguments", "output"),
     [(TEMPLATE_CALL, ""), (TEMPLATE_CALL.replace("_template", ""), "ran\n"), ("--version", "ran\n")],
 )
-def test_python_starts_for_everything_but_the_calls_that_do_nothing(tmp_path, arguments, output):
+def test_gsyncd_wrapper_skips_python_only_for_geo_replication_template_calls(tmp_path, arguments, output):
     (tmp_path / "gsyncd.py").write_text("print('ran')")
     command = ["sh", "-c", render("gluster/gsyncd-python.sh.j2"), "python", tmp_path / "gsyncd.py", *arguments.split()]
     assert subprocess.run(command, capture_output=True, text=True, check=True).stdout == output

@@ -42,35 +42,35 @@ def stores(**changes):
     return {name: member(name) for name in NAMES} | changes
 
 
-def test_a_whole_pool_has_no_new_machine():
+def test_healthy_gluster_pool_reports_no_replacement_machine():
     assert identity.describe_replacement_machines(stores()) == []
 
 
 @pytest.mark.parametrize("new", [NEW, store(uuid="dddd"), member(B, replacing=True)])
-def test_a_bare_machine_under_the_name_of_a_member_is_told_with_its_command(new):
+def test_new_machine_with_a_gluster_peers_name_is_reported_with_the_replace_command(new):
     (said,) = identity.describe_replacement_machines(stores(nodoha2=new))
     assert said.startswith("nodoha2 is a new machine")
     assert "tasks/replace.py --data node=nodoha2" in said
 
 
-def test_the_nodes_of_a_first_run_that_was_cut_off_are_not_new():
+def test_nodes_of_an_interrupted_first_deploy_are_not_reported_as_replacement_machines():
     """Whoever was probed has the identity that the pool knows; whoever was not is not known."""
     first = store(uuid="aaaa", pool=(PoolMember((B,), True, "3", "bbbb"),))
     assert identity.describe_replacement_machines({A: first, B: store(uuid="bbbb"), C: store(brick="absent")}) == []
 
 
 @pytest.mark.parametrize("silent", [None, store(pool=None, volumes=None)])
-def test_an_unknown_node_is_not_taken_for_a_new_one(silent):
+def test_unreachable_node_is_not_reported_as_a_replacement_machine(silent):
     assert identity.describe_replacement_machines({A: silent, B: silent, C: silent}) == []
 
 
-def test_the_new_machine_takes_the_identity_that_the_others_know():
+def test_replacement_machine_adopts_the_gluster_uuid_that_its_peers_know():
     verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW))
     assert (verdict.action, verdict.uuid, verdict.operating) == ("adopt", "bbbb", "110000")
     assert dict(verdict.peers) == {A: "aaaa", C: "cccc"}
 
 
-def test_a_member_keeps_its_identity():
+def test_existing_gluster_peer_keeps_its_uuid():
     assert identity.decide_uuid_adoption(B, stores()).action == "nothing"
 
 
@@ -83,13 +83,13 @@ def test_a_member_keeps_its_identity():
         ({C: member(C, pool=(PoolMember((B,), True, "3", "eeee"),))}, "by different UUIDs"),
     ],
 )
-def test_no_identity_is_given_where_it_is_not_certain_whose(changes, words):
+def test_gluster_uuid_adoption_is_refused_if_the_uuid_is_uncertain_or_the_node_has_another_pool(changes, words):
     verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW) | changes)
     assert verdict.action == "refuse"
     assert words in verdict.reason
 
 
-def test_the_files_of_glusterd_are_written_as_it_writes_them(tmp_path, monkeypatch):
+def test_gluster_uuid_adoption_writes_the_info_and_peer_files_in_glusterds_format(tmp_path, monkeypatch):
     where = {**WHERE, "brick": f"{tmp_path}/brick"}
     (command,) = perform(replacement.adopt_peer_uuid, NAMES, on=B, peers=stores(nodoha2=NEW), **where).commands
     for name in ("systemctl", "sync"):
@@ -117,7 +117,7 @@ def runner(monkeypatch):
 
 
 @pytest.mark.parametrize("brick", ["absent", "empty"])
-def test_an_empty_brick_is_filled_by_the_others_once_all_have_reconnected(runner, brick):
+def test_empty_brick_is_reset_after_glusterd_restarts_and_all_peers_reconnect(runner, brick):
     restart, wait, reset = perform(
         replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=member(B, brick=brick)), **WHERE
     ).commands
@@ -132,7 +132,7 @@ def test_an_empty_brick_is_filled_by_the_others_once_all_have_reconnected(runner
 
 
 @pytest.mark.usefixtures("runner")
-def test_a_brick_of_the_volume_is_left_alone_unless_its_filling_was_cut_off():
+def test_brick_in_use_is_reset_only_if_its_replacement_was_interrupted():
     assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(), **WHERE).idle
     cut_off = stores(nodoha2=member(B, replacing=True))
     outcome = perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=cut_off, **WHERE)
@@ -140,7 +140,7 @@ def test_a_brick_of_the_volume_is_left_alone_unless_its_filling_was_cut_off():
 
 
 @pytest.mark.parametrize("new", [None, member(B, brick="foreign")])
-def test_nobodys_files_are_filled_over(new):
+def test_brick_reset_is_refused_if_the_directory_has_foreign_files_or_cannot_be_read(new):
     assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=new), **WHERE).refused
 
 
@@ -148,20 +148,20 @@ def healed(**debts):
     return perform(replacement.wait_for_heal, "fs_ha", NAMES, "/gluster", peers={name: {} for name in NAMES} | debts)
 
 
-def test_healing_is_waited_for_only_where_something_is_owed():
+def test_deploy_waits_for_gluster_healing_only_if_heals_are_pending_or_unknown():
     assert healed().idle
     assert "all files to heal" in healed(nodoha={B: 3}).text
     assert "all files to heal" in healed(nodoha3=None).text
 
 
-def test_what_the_others_owe_each_other_is_told_and_not_what_the_lost_one_lacks():
+def test_pending_gluster_heals_are_reported_except_those_for_the_lost_node():
     assert identity.describe_pending_heals({A: {B: 7}, C: {B: 7}}, (B,)) == []
     (said,) = identity.describe_pending_heals({A: {B: 7, C: 2}, C: {}}, (B,))
     assert said.startswith("nodoha3 lacks 2 files that nodoha has")
     assert "cannot tell" in identity.describe_pending_heals({A: None, C: {}}, (B,))[0]
 
 
-def test_debts_are_read_from_the_index_of_the_brick(tmp_path):
+def test_pending_heals_per_node_are_counted_from_the_bricks_xattrop_index(tmp_path):
     """Of three files one is owed to the second brick, one to the second and the third, and one to nobody any more."""
     owed = {
         "01aa1111": ("fs_ha-client-1=0x000000010000000000000000",),
@@ -201,11 +201,11 @@ VOLUME = volume(bricks=BRICKS)
         ((A, C), {f"{B}:/gluster": ""}),
     ],
 )
-def test_the_brick_of_a_node_that_left_goes_to_one_without(names, wanted):
+def test_removed_nodes_brick_moves_to_a_node_without_a_brick_or_is_dropped(names, wanted):
     assert identity.plan_brick_moves(VOLUME, names, "/gluster") == wanted
 
 
-def test_who_does_not_know_the_volume_is_still_to_come():
+def test_nodes_that_lack_the_existing_gluster_volume_are_listed_as_nodes_to_add():
     assert identity.find_nodes_to_add("fs_ha", stores(nodoha2=NEW)) == [B]
     assert identity.find_nodes_to_add("fs_ha", stores(nodoha2=member(B, replacing=True), nodoha3=None)) == [B]
     assert (
@@ -215,7 +215,7 @@ def test_who_does_not_know_the_volume_is_still_to_come():
     )
 
 
-def test_a_node_without_a_brick_is_given_none():
+def test_brick_reset_skips_a_node_that_only_mounts_the_volume():
     four = stores(d=member(B, brick="absent"))
     assert identity.decide_brick_reset("d", "fs_ha", "/gluster", four).action == "nothing"
 
@@ -250,7 +250,7 @@ def left(monkeypatch, nodes, peers, output="committed"):
     return outcome, pool.done
 
 
-def test_a_node_that_left_is_out_of_volume_and_pool(monkeypatch):
+def test_removed_nodes_brick_is_replaced_and_the_node_is_detached_from_the_gluster_pool(monkeypatch):
     encrypted = volume(bricks=BRICKS, **{"client.ssl": "on", "server.ssl": "on"})
     there = {A: member(A, volumes=(encrypted,)), C: member(C, volumes=(encrypted,)), "d": NEW}
     _, done = left(monkeypatch, (A, "d", C), there)
@@ -266,13 +266,13 @@ def test_a_node_that_left_is_out_of_volume_and_pool(monkeypatch):
     assert [name for name, _ in detach][:2] == [A, C]
 
 
-def test_a_move_that_failed_halfway_leaves_the_brick_marked_for_filling(monkeypatch):
+def test_half_failed_replace_brick_keeps_the_replacement_marker_on_the_new_node(monkeypatch):
     _, done = left(monkeypatch, (A, "d", C), {A: member(A), C: member(C), "d": NEW}, output="")
     (prepare,) = [text for name, text in done if name == "d" and replacement.REPLACING_MARKER_PATH in text]
     assert f": > {replacement.REPLACING_MARKER_PATH}" in prepare
 
 
-def test_the_good_bricks_do_not_depend_on_the_new_machine_while_the_lost_one_is_in_the_pool(monkeypatch):
+def test_gluster_server_quorum_is_suspended_while_a_lost_nodes_brick_is_replaced(monkeypatch):
     guarded = volume(bricks=BRICKS, **{"cluster.server-quorum-type": "server"})
     there = {A: member(A, volumes=(guarded,)), C: member(C, volumes=(guarded,)), "d": NEW}
     _, (first, *_, last) = left(monkeypatch, (A, "d", C), there)
@@ -280,21 +280,21 @@ def test_the_good_bricks_do_not_depend_on_the_new_machine_while_the_lost_one_is_
     assert last[1].endswith("cluster.server-quorum-type server")
 
 
-def test_a_node_that_missed_the_detach_forgets_the_lost_one_in_the_next_run(monkeypatch):
+def test_next_run_detaches_a_removed_gluster_peer_that_one_node_still_knows(monkeypatch):
     moved = volume(bricks=(f"{A}:/gluster", f"{C}:/gluster"))
     there = {A: member(A, volumes=(moved,), pool=()), C: member(C, volumes=(moved,))}
     _, done = left(monkeypatch, (A, C), there)
     assert [name for name, text in done if text.endswith("webha nodoha2")] == [A, C]
 
 
-def test_where_nobody_left_the_pool_is_left_alone(monkeypatch):
+def test_gluster_pool_is_unchanged_if_no_node_was_removed(monkeypatch):
     outcome, done = left(monkeypatch, NAMES, stores())
     assert outcome.idle
     assert done == []
 
 
 @pytest.mark.parametrize("there", ["nodoha2:/gluster", "nodoha20:/gluster", None])
-def test_a_brick_that_was_moved_is_not_moved_again(tmp_path, there):
+def test_replace_brick_is_skipped_only_if_volume_info_shows_that_the_old_brick_is_gone(tmp_path, there):
     """glusterd is asked first, and one that does not answer has said nothing."""
     log = tmp_path / "log"
     info = f"echo 'Brick2: {there}'" if there else "exit 1"
@@ -312,7 +312,7 @@ def test_a_brick_that_was_moved_is_not_moved_again(tmp_path, there):
     assert ("replace-brick fs_ha nodoha2:/gluster d:/gluster commit force" in moved) == (there != "nodoha20:/gluster")
 
 
-def test_another_new_machine_has_no_say_in_who_a_node_is():
+def test_gluster_uuid_adoption_ignores_other_new_machines():
     assert identity.decide_uuid_adoption("d", stores(d=NEW, e=NEW)).action == "nothing"
     verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW, e=NEW))
     assert (verdict.uuid, [name for name, _ in verdict.peers]) == ("bbbb", [A, C])

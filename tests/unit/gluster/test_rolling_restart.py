@@ -124,7 +124,7 @@ def is_whole(world, kind):
 
 
 @pytest.mark.parametrize("tls", [True, False])
-def test_clients_see_two_bricks_all_the_way(tls):
+def test_gluster_clients_reach_at_least_two_bricks_throughout_a_tls_switch(tls):
     world = World("off" if tls else "on")
     run(world, TLS, tls=tls) if tls else run(world, {}, tls=tls)
     assert is_whole(world, "on" if tls else "off")
@@ -132,7 +132,7 @@ def test_clients_see_two_bricks_all_the_way(tls):
 
 
 @pytest.mark.parametrize("tls", [True, False])
-def test_cut_off_at_any_command_the_next_run_ends_it(tls):
+def test_gluster_tls_switch_interrupted_at_any_command_is_finished_by_the_next_run(tls):
     before, after = ("off", "on") if tls else ("on", "off")
     whole = World(before)
     run(whole, TLS if tls else {}, tls=tls)
@@ -152,7 +152,7 @@ def test_cut_off_at_any_command_the_next_run_ends_it(tls):
 
 
 @pytest.mark.parametrize("rebooted", [NODES[:1], NODES[:2], NODES])
-def test_nodes_that_lost_power_on_the_way_are_taken_along(rebooted):
+def test_gluster_tls_switch_resumes_after_nodes_reboot_in_the_middle(rebooted):
     """Their bricks start as the options say by then, and their clients as the volfiles say."""
     whole = World("off")
     run(whole, TLS, tls=True)
@@ -168,7 +168,7 @@ def test_nodes_that_lost_power_on_the_way_are_taken_along(rebooted):
             assert is_whole(world, "on"), cut
 
 
-def test_a_brick_that_does_not_say_how_it_speaks_stops_it_before_anything():
+def test_gluster_tls_switch_stops_before_any_change_if_a_brick_is_down():
     world = World("off")
     world.bricks["b"] = None
     with pytest.raises(PyinfraError, match="the brick on b is not running, or cannot tell"):

@@ -19,7 +19,7 @@ def peers(one, on="nodoha"):
     return perform(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: one})
 
 
-def test_missing_nodes_are_probed_by_name_and_waited_for():
+def test_missing_gluster_peers_are_probed_by_name_and_awaited():
     first, second, wait = peers(()).texts
     assert first.endswith("webha nodoha2")
     assert second.endswith("webha nodoha3")
@@ -27,12 +27,12 @@ def test_missing_nodes_are_probed_by_name_and_waited_for():
     assert "all peers to connect" in wait
 
 
-def test_the_second_node_teaches_the_pool_the_first_ones_name():
+def test_second_node_probes_the_first_by_name_if_gluster_knows_only_its_address():
     probe, _ = peers(pool("10.0.0.133", "nodoha3"), on="nodoha2").texts
     assert probe.endswith("webha nodoha")
 
 
-def test_a_pool_of_all_nodes_is_left_alone_and_a_disconnected_one_waited_for():
+def test_complete_gluster_pool_is_unchanged_and_a_disconnected_peer_is_awaited():
     assert peers(FULL).idle
     (wait,) = peers((FULL[0], PoolMember(("nodoha3",), False, "3"))).texts
     assert "all peers to connect" in wait
@@ -40,7 +40,7 @@ def test_a_pool_of_all_nodes_is_left_alone_and_a_disconnected_one_waited_for():
 
 
 @pytest.mark.parametrize("one", [None, pool("stranger")])
-def test_an_unknown_or_strange_pool_is_refused(one):
+def test_gluster_peers_operation_refuses_an_unreadable_pool_or_a_foreign_peer(one):
     assert peers(one).refused
 
 
@@ -49,7 +49,7 @@ def volumes(*stores, options=None):
     return perform(gluster.volume, "fs_ha", NAMES, options=options or {}, peers=everyone, **WHERE)
 
 
-def test_a_volume_is_created_then_given_its_options_then_started():
+def test_gluster_volume_is_created_then_configured_then_started():
     one = store(brick="empty")
     create, options, start = volumes(one, one, one, options={"b": "2", "a": "1"}).texts
     assert create.endswith(f"webha fs_ha replica 3 {' '.join(BRICKS)}")
@@ -57,14 +57,14 @@ def test_a_volume_is_created_then_given_its_options_then_started():
     assert "volume start" in start
 
 
-def test_only_a_different_option_is_set():
+def test_only_gluster_volume_options_that_differ_are_set():
     one = store(volumes=(volume(bricks=BRICKS, a="1", b="2"),))
     (command,) = volumes(one, one, one, options={"a": "1", "b": "3"}).texts
     assert command.endswith("webha fs_ha b 3")
     assert volumes(one, one, one, options={"a": "1", "b": "2"}).idle
 
 
-def test_a_stopped_volume_is_started_and_a_started_one_left_alone():
+def test_stopped_gluster_volume_is_started_and_a_running_one_is_unchanged():
     stopped = store(volumes=(volume("Stopped", BRICKS),))
     (command,) = volumes(stopped, stopped, stopped).texts
     assert "volume start" in command
@@ -74,18 +74,18 @@ def test_a_stopped_volume_is_started_and_a_started_one_left_alone():
 @pytest.mark.parametrize(
     "one", [None, store(volumes=None), store(brick="foreign"), store(brick="used"), store(volumes=(volume(),))]
 )
-def test_no_volume_is_made_over_what_is_unknown_or_somebodys(one):
+def test_gluster_volume_operation_refuses_unknown_nodes_and_foreign_data(one):
     assert volumes(store(brick="empty"), store(brick="empty"), one).refused
 
 
 @pytest.mark.parametrize(("brick", "idle"), [("absent", False), ("empty", True), ("used", True), ("foreign", True)])
-def test_a_brick_directory_is_made_once(brick, idle):
+def test_brick_directory_is_created_only_if_it_is_missing(brick, idle):
     done = perform(gluster.brick_directory, facts={Gluster: store(brick=brick)}, **WHERE)
     assert done.idle is idle
     assert idle or "mkdir" in done.text
 
 
-def test_a_brick_directory_may_lie_deep(tmp_path):
+def test_brick_directory_is_created_with_its_parents_and_mode_755(tmp_path):
     (command,) = perform(
         gluster.brick_directory, facts={Gluster: store(brick="absent")}, **WHERE | {"brick": str(tmp_path / "a/b/c")}
     ).commands
@@ -98,17 +98,17 @@ def seal(one, **where):
     return perform(gluster.immutable_mountpoint, facts={Gluster: one}, **WHERE | where)
 
 
-def test_a_sealed_mountpoint_is_left_alone():
+def test_mount_point_that_is_already_immutable_is_unchanged():
     assert seal(store(sealed=True)).idle
     assert seal(store(sealed=True, mounted="fuse.glusterfs")).idle
 
 
-def test_under_a_mount_the_directory_is_sealed_through_another_way():
+def test_mount_point_in_use_is_made_immutable_through_a_bind_mount():
     assert "mount --bind" in seal(store(sealed=False, mounted="fuse.glusterfs")).text
     assert "mount --bind" not in seal(store(sealed=None)).text
 
 
-def test_files_under_the_mountpoint_are_refused_and_stay(tmp_path):
+def test_files_in_the_unmounted_docroot_cause_a_refusal_and_are_kept(tmp_path):
     (tmp_path / "precious").write_text("x")
     (command,) = seal(store(sealed=False), root=str(tmp_path)).commands
     done = execute(command)
@@ -121,30 +121,30 @@ def mounted(one):
     return perform(gluster.mount_volume, "srv-www.mount", facts={Gluster: one}, **WHERE)
 
 
-def test_a_mount_that_answers_is_left_alone():
+def test_working_gluster_mount_is_unchanged():
     assert mounted(store(mounted="fuse.glusterfs", reachable=True)).idle
 
 
 @pytest.mark.parametrize(("kind", "detached"), [("fuse.glusterfs", True), (None, False)])
-def test_a_dead_mount_is_detached_and_mounted_again(kind, detached):
+def test_dead_gluster_mount_is_lazily_unmounted_and_mounted_again(kind, detached):
     done = mounted(store(mounted=kind, reachable=False))
     assert ("umount -l /srv/www" in done.text) is detached
     assert "systemctl start" in done.texts[1]
 
 
 @pytest.mark.parametrize("kind", ["ext4", "nfs4"])
-def test_another_file_system_at_the_docroot_is_refused(kind):
+def test_gluster_mount_is_refused_if_another_file_system_is_mounted_at_the_docroot(kind):
     assert f"is a mount of type {kind}" in mounted(store(mounted=kind, reachable=True)).refused
 
 
 @pytest.mark.parametrize("operation", [gluster.brick_directory, gluster.immutable_mountpoint])
-def test_an_unknown_store_is_left_alone(operation):
+def test_brick_and_mount_operations_refuse_if_the_gluster_state_cannot_be_read(operation):
     assert perform(operation, facts={Gluster: None}, **WHERE).refused
     assert mounted(None).refused
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_a_converged_store_is_left_alone(suite):
+def test_gluster_operations_change_nothing_on_a_fully_deployed_node(suite):
     one = fact(suite, "gluster")
     assert peers(one.pool).idle
     assert seal(one).idle
@@ -152,7 +152,7 @@ def test_a_converged_store_is_left_alone(suite):
     assert volumes(one, one, one, options={"network.ping-timeout": "10"}).idle
 
 
-def test_a_change_outlasts_glusterds_lock_and_a_timeout_has_a_message(tmp_path):
+def test_gluster_change_command_is_retried_after_a_failure_and_reports_a_timeout(tmp_path):
     """On a slow machine `volume set` takes more than the 20 s that queries get, and timeout(1) itself prints
     nothing.
     """

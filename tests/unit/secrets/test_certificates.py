@@ -38,7 +38,7 @@ def later(days: float) -> datetime:
     return NOW + timedelta(days=days)
 
 
-def test_what_the_authority_signs_is_what_a_browser_takes() -> None:
+def test_certificate_from_the_cluster_ca_passes_standard_server_verification() -> None:
     builder = PolicyBuilder().store(Store([load_pem_x509_certificate(CA.encode())])).time(NOW)
     chain = builder.build_server_verifier(DNSName("www.example.org")).verify(
         load_pem_x509_certificate(PAIR.encode()), []
@@ -46,7 +46,7 @@ def test_what_the_authority_signs_is_what_a_browser_takes() -> None:
     assert len(chain) == 2
 
 
-def test_a_pair_holds_the_key_of_its_certificate() -> None:
+def test_issued_certificate_matches_its_key_and_has_the_requested_names() -> None:
     assert find_certificate_problems(CHAIN, KEY, "www.example.org", AT) == []
     assert parse_pem_certificates(PAIR)[0].names == set(NAMES)
 
@@ -63,7 +63,7 @@ def test_a_pair_holds_the_key_of_its_certificate() -> None:
         ("no PEM at all", CA, NAMES, NOW, "it is not of this authority"),
     ],
 )
-def test_a_pair_is_made_anew_only_where_it_has_to_be(
+def test_certificate_is_reissued_only_near_expiry_or_for_other_names_or_another_ca(
     pair: str, ca: str, names: list[str], now: datetime, why: str
 ) -> None:
     assert describe_renewal_reason(pair, ca, names, now) == why
@@ -104,18 +104,22 @@ CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICAT
         ("", "", "www.example.org", AT, "no readable PEM certificate"),
     ],
 )
-def test_somebodys_certificate_is_judged(chain: str, key: str, name: str, now: float, words: str | None) -> None:
+def test_user_certificate_is_checked_for_name_validity_period_key_and_chain_order(
+    chain: str, key: str, name: str, now: float, words: str | None
+) -> None:
     said = "; ".join(find_certificate_problems(chain, key, name, now))
     assert said == "" if words is None else words in said
 
 
 @given(st.text(), st.text(), st.text())
-def test_whatever_they_are_it_is_a_sentence(chain: str, key: str, name: str) -> None:
+def test_certificate_check_returns_messages_instead_of_crashing_on_arbitrary_input(
+    chain: str, key: str, name: str
+) -> None:
     assert all(isinstance(one, str) and one for one in find_certificate_problems(chain, key, name, AT))
     assert all(isinstance(one, str) and one for one in find_certificate_problems(CHAIN, key, name, AT))
 
 
-def test_a_wildcard_stands_for_one_label() -> None:
+def test_wildcard_certificate_matches_exactly_one_dns_label() -> None:
     one = parse_pem_certificates(issue_certificate(CA, ["*.example.org"], NOW))[0]
     assert one.is_valid_for_host("www.example.org")
     assert one.is_valid_for_host("WWW.EXAMPLE.ORG")
@@ -132,10 +136,10 @@ class TestOnTheNodes:
     MINE = tuple(parse_pem_certificates(PAIR))
     OTHER = tuple(parse_pem_certificates(issue_certificate(CA, NAMES, NOW)))
 
-    def test_nothing_is_said_of_one_that_all_have(self) -> None:
+    def test_no_problem_is_reported_if_all_nodes_have_the_same_site_certificate(self) -> None:
         assert find_site_certificate_problems(dict.fromkeys(("one", "two", "three"), self.MINE), AT) == []
 
-    def test_unknown_is_not_absent_is_not_another(self) -> None:
+    def test_unreadable_missing_and_differing_site_certificates_get_distinct_messages(self) -> None:
         assert find_site_certificate_problems(
             {"one": None, "two": (), "three": self.MINE, "four": self.MINE, "five": self.OTHER}, AT
         ) == [
@@ -144,7 +148,7 @@ class TestOnTheNodes:
             "five: the site's certificates are not the other nodes': run tasks/apache.py",
         ]
 
-    def test_an_end_within_thirty_days_is_said_once(self) -> None:
+    def test_site_certificate_that_expires_within_30_days_is_reported_once(self) -> None:
         held = dict.fromkeys(("one", "two"), self.MINE)
         assert find_site_certificate_problems(held, later(824 - 31).timestamp()) == []
         assert find_site_certificate_problems(held, later(824 - 29.5).timestamp()) == [
@@ -156,7 +160,7 @@ class TestOnTheNodes:
         assert "expired on 2029-03-01" in describe_expiry(self.MINE, later(824).timestamp())
 
 
-def test_what_lands_is_the_key_and_each_certificate_once_and_nothing_else() -> None:
+def test_pem_bundle_contains_only_the_key_and_each_certificate_once() -> None:
     text = build_pem_bundle(f"words\n{PAIR}more{CHAIN}{CA_CERTIFICATE}", f"{CHAIN}{KEY}")
     assert text == f"{KEY}{CHAIN}{CA_CERTIFICATE}"
     assert build_pem_bundle(text, text) == text
@@ -170,17 +174,17 @@ def test_what_lands_is_the_key_and_each_certificate_once_and_nothing_else() -> N
         (generate_ca("old", later(-3600)), "it ends on 2027-01-17, too soon"),
     ],
 )
-def test_an_authority_that_cannot_sign_says_why(ca: str, words: str) -> None:
+def test_issuing_a_certificate_fails_with_the_reason_if_the_ca_is_unusable(ca: str, words: str) -> None:
     with pytest.raises(ValueError, match=words):
         issue_certificate(ca, NAMES, NOW)
 
 
-def test_nothing_outlives_its_authority() -> None:
+def test_issued_certificate_expires_no_later_than_its_ca() -> None:
     old = generate_ca("old", later(-3400))
     assert parse_pem_certificates(issue_certificate(old, NAMES, NOW))[0].ends == parse_pem_certificates(old)[0].ends
 
 
-def test_of_a_certificate_for_a_short_time_the_last_quarter_is_said() -> None:
+def test_short_lived_certificate_gets_an_expiry_warning_only_in_its_last_quarter() -> None:
     short = replace(parse_pem_certificates(PAIR)[0], begins=AT, ends=AT + 40 * 86400)
     assert describe_expiry([short], AT + 29 * 86400) == ""
     assert "expires in 9 days" in describe_expiry([short], AT + 30.5 * 86400)

@@ -23,12 +23,12 @@ def ours(names: list[str] = NAMES) -> str:
     return found
 
 
-def test_off_makes_nothing(folder: Path) -> None:
+def test_no_certificate_or_secrets_folder_is_created_if_https_is_off(folder: Path) -> None:
     assert keys.build_site_pem("off", "hacloud", NAMES, None, None) is None
     assert not (folder / "secrets").exists()
 
 
-def test_it_is_made_once_and_nobody_else_reads_it(folder: Path) -> None:
+def test_self_signed_site_certificate_is_generated_once_and_readable_only_by_its_owner(folder: Path) -> None:
     before = os.umask(0)
     try:
         first = ours()
@@ -46,7 +46,7 @@ def test_it_is_made_once_and_nobody_else_reads_it(folder: Path) -> None:
     )
 
 
-def test_other_names_and_a_near_end_make_it_anew_and_the_authority_stays(folder: Path) -> None:
+def test_site_certificate_is_reissued_by_the_same_ca_for_new_names_or_near_expiry(folder: Path) -> None:
     first, authority = ours(), (folder / "secrets/ca.pem").read_text()
     second = ours(["www.example.com"])
     assert second != first
@@ -59,14 +59,16 @@ def test_other_names_and_a_near_end_make_it_anew_and_the_authority_stays(folder:
 
 
 @pytest.mark.parametrize(("file", "content"), [("ca.pem", "no key"), ("ca.pem", ""), ("site.pem", "")])
-def test_what_is_broken_is_a_sentence(folder: Path, file: str, content: str) -> None:
+def test_corrupt_or_empty_pem_file_in_secrets_raises_an_error_that_names_the_file(
+    folder: Path, file: str, content: str
+) -> None:
     ours()
     (folder / "secrets" / file).write_text(content)
     with pytest.raises(ValueError, match=f"secrets/{file}"):
         ours()
 
 
-def test_what_is_given_away_holds_no_key_whatever_the_order(folder: Path) -> None:
+def test_exported_ca_certificate_has_no_private_key_whatever_the_order_in_ca_pem(folder: Path) -> None:
     ours()
     key, begin, certificate = (folder / "secrets/ca.pem").read_text().partition("-----BEGIN CERTIFICATE-----")
     (folder / "secrets/ca.pem").write_text(begin + certificate + key)
@@ -75,7 +77,7 @@ def test_what_is_given_away_holds_no_key_whatever_the_order(folder: Path) -> Non
     assert (folder / "secrets/ca.crt").read_text() == begin + certificate
 
 
-def test_a_pair_of_somebodys_is_not_written_over(folder: Path) -> None:
+def test_site_pem_signed_by_a_foreign_ca_is_not_overwritten(folder: Path) -> None:
     ours()
     theirs = certificates.issue_certificate(
         certificates.generate_ca("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC)
@@ -86,7 +88,7 @@ def test_a_pair_of_somebodys_is_not_written_over(folder: Path) -> None:
     assert (folder / "secrets/site.pem").read_text() == theirs
 
 
-def test_somebodys_files_become_one_with_the_key_first(folder: Path) -> None:
+def test_user_key_and_certificate_files_are_combined_with_the_key_first(folder: Path) -> None:
     pair = certificates.issue_certificate(
         certificates.generate_ca("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC)
     )
@@ -107,13 +109,15 @@ def test_somebodys_files_become_one_with_the_key_first(folder: Path) -> None:
         ("bad.pem", "bad.pem", "bad.pem with bad.pem cannot be used for the site: it has no readable PEM certificate"),
     ],
 )
-def test_what_cannot_be_the_sites_is_refused(folder: Path, chain: str | None, key: str, words: str) -> None:
+def test_unset_missing_or_invalid_https_certificate_file_is_refused(
+    folder: Path, chain: str | None, key: str, words: str
+) -> None:
     (folder / "bad.pem").write_text("bad")
     with pytest.raises(ValueError, match=words):
         keys.build_site_pem("files", "hacloud", NAMES, chain, key)
 
 
-def test_browsers_are_bound_to_https_by_a_certificate_that_they_know_alone() -> None:
+def test_hsts_is_refused_with_a_self_signed_certificate() -> None:
     assert keys.validate_hsts("files", 300) == 300
     assert keys.validate_hsts("self-signed", None) is None
     with pytest.raises(ValueError, match="Use https_hsts only with https = 'acme' or 'files'"):

@@ -72,11 +72,13 @@ def taken(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Taken:
         (LEAF + ROOT + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)), KEY),
     ],
 )
-def test_whatever_their_form_apache_gets_the_same(taken: Taken, chain: bytes | str, key: bytes | str) -> None:
+def test_certificate_and_key_files_in_any_supported_format_give_the_same_pem_bundle(
+    taken: Taken, chain: bytes | str, key: bytes | str
+) -> None:
     assert taken(chain, key) == KEY + LEAF + ROOT
 
 
-def test_a_binary_certificate_is_taken(taken: Taken) -> None:
+def test_der_encoded_certificate_is_accepted(taken: Taken) -> None:
     assert taken(CHAIN[0].public_bytes(Encoding.DER), KEY) == KEY + LEAF
 
 
@@ -103,13 +105,17 @@ def test_a_binary_certificate_is_taken(taken: Taken) -> None:
         (LEAF, PFX, r"key is a PKCS#12 file"),
     ],
 )
-def test_what_is_none_is_named(taken: Taken, chain: bytes | str, key: bytes | str, words: str) -> None:
+def test_unusable_certificate_or_key_file_is_refused_with_a_description_of_its_content(
+    taken: Taken, chain: bytes | str, key: bytes | str, words: str
+) -> None:
     with pytest.raises(ValueError, match=words):
         taken(chain, key)
 
 
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="no openssl here")
-def test_the_commands_that_are_named_make_files_that_are_taken(taken: Taken, tmp_path: Path) -> None:
+def test_openssl_commands_suggested_in_errors_produce_usable_certificate_and_key_files(
+    taken: Taken, tmp_path: Path
+) -> None:
     with pytest.raises(ValueError, match="openssl pkcs12") as said:
         taken(PFX, KEY)
     commands = re.findall(r"openssl pkcs12 .*?\.pem", str(said.value))
@@ -128,7 +134,7 @@ def test_the_commands_that_are_named_make_files_that_are_taken(taken: Taken, tmp
     assert taken(LEAF, (tmp_path / "privkey.pem").read_bytes()) == KEY + LEAF
 
 
-def test_a_certificate_without_the_one_that_signed_it_is_said() -> None:
+def test_certificate_file_without_the_issuers_certificate_causes_a_warning() -> None:
     said = describe_missing_issuer(certificates.parse_pem_certificates(LEAF))
     assert 'is signed by "theirs: pyinfra-webha\'s authority", which is not in the file' in said
     assert "name fullchain.pem instead of cert.pem" in said
@@ -137,7 +143,7 @@ def test_a_certificate_without_the_one_that_signed_it_is_said() -> None:
     assert describe_missing_issuer([]) == ""
 
 
-def test_an_rsa_key_of_the_older_form_is_taken(taken: Taken) -> None:
+def test_rsa_key_in_the_traditional_openssl_format_is_accepted(taken: Taken) -> None:
     key = rsa.generate_private_key(65537, 2048)
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, NAME)])
     own = (
@@ -153,7 +159,7 @@ def test_an_rsa_key_of_the_older_form_is_taken(taken: Taken) -> None:
     )
 
 
-def test_a_certificate_that_names_public_logs_is_of_an_authority_that_browsers_know() -> None:
+def test_certificate_with_transparency_timestamps_counts_as_issued_by_a_public_ca() -> None:
     logs = x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.11129.2.4.2"), b"\x04\x02\x00\x00")
     name, start, end = CHAIN[0].subject, CHAIN[0].not_valid_before_utc, CHAIN[0].not_valid_after_utc
     one = x509.CertificateBuilder(name, name, PRIVATE.public_key(), 1, start, end).add_extension(logs, critical=False)  # type: ignore[arg-type]
@@ -163,13 +169,13 @@ def test_a_certificate_that_names_public_logs_is_of_an_authority_that_browsers_k
     assert not certificates.parse_pem_certificates(LEAF)[0].public
 
 
-def test_a_secret_that_powershell_wrote_is_named(tmp_path: Path) -> None:
+def test_secret_file_in_utf_16_is_refused_with_a_hint_about_powershell(tmp_path: Path) -> None:
     (tmp_path / "backup_s3_id").write_bytes("key\r\n".encode("utf-16"))
     with pytest.raises(ValueError, match=r"backup_s3_id is not written in UTF-8, but as PowerShell"):
         credentials.get_or_create_secret("backup_s3_id", tmp_path)
 
 
-def test_an_archive_of_certificates_must_be_unpacked(taken: Taken) -> None:
+def test_zip_archive_given_as_the_certificate_is_refused_with_a_hint_to_unpack_it(taken: Taken) -> None:
     with pytest.raises(ValueError, match="is an archive: unpack it"):
         taken(b"PK\x03\x04" + LEAF.encode(), KEY)
 

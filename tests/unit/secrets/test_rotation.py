@@ -50,7 +50,7 @@ def by(folder: Path) -> list[bool]:
     return [said == "" for said in found]
 
 
-def test_a_new_authority_is_trusted_before_it_signs_and_the_former_one_until_all_have_changed(folder: Path) -> None:
+def test_ca_rotation_trusts_the_new_ca_before_it_signs_and_drops_the_old_ca_last(folder: Path) -> None:
     first = certificates.extract_ca_certificate((folder / "ca.pem").read_text())
     one, two, three = (stage.folder for stage in rotation.prepare_stages("ca", NODES, DATA))
     following = certificates.extract_ca_certificate((one / "ca-next.pem").read_text())
@@ -68,7 +68,7 @@ def test_a_new_authority_is_trusted_before_it_signs_and_the_former_one_until_all
     assert {path.stat().st_mode & 0o777 for path in one.iterdir()} == {0o600}
 
 
-def test_each_stage_takes_the_place_of_what_was_there_and_nothing_is_left(folder: Path) -> None:
+def test_each_committed_ca_rotation_stage_replaces_the_secrets_and_leaves_no_extra_files(folder: Path) -> None:
     made = rotation.prepare_stages("ca", NODES, DATA)
     last = {path.name: path.read_text() for path in made[-1].folder.iterdir()}
     for stage in made:
@@ -80,7 +80,7 @@ def test_each_stage_takes_the_place_of_what_was_there_and_nothing_is_left(folder
 
 
 @pytest.mark.parametrize("done", [1, 2])
-def test_a_run_that_was_cut_off_is_gone_on_with(folder: Path, monkeypatch: pytest.MonkeyPatch, done: int) -> None:
+def test_interrupted_ca_rotation_is_resumed(folder: Path, monkeypatch: pytest.MonkeyPatch, done: int) -> None:
     made = rotation.prepare_stages("ca", NODES, DATA)
     for stage in made[:done]:
         rotation.move_stage_files(stage.folder, folder)
@@ -96,7 +96,7 @@ def test_a_run_that_was_cut_off_is_gone_on_with(folder: Path, monkeypatch: pytes
         assert keys.read_trusted_cas(again[0].folder) == before, "the one that was begun"
 
 
-def test_new_certificates_are_of_the_same_authority(folder: Path) -> None:
+def test_certificate_rotation_reissues_all_certificates_and_keeps_the_ca(folder: Path) -> None:
     (stage,) = rotation.prepare_stages("certificates", NODES, DATA)
     assert (stage.folder / "ca.pem").read_text() == (folder / "ca.pem").read_text()
     for name in ("node-a.pem", "node-b.pem", "node-c.pem", "site.pem"):
@@ -104,7 +104,7 @@ def test_new_certificates_are_of_the_same_authority(folder: Path) -> None:
     assert by(stage.folder) == [True] * 3
 
 
-def test_a_new_password_is_the_only_thing_that_changes(folder: Path) -> None:
+def test_database_password_rotation_changes_no_other_secret(folder: Path) -> None:
     (stage,) = rotation.prepare_stages("database", NODES, DATA)
     different = [
         path.name
@@ -120,19 +120,21 @@ def test_a_new_password_is_the_only_thing_that_changes(folder: Path) -> None:
     assert credentials.get_or_create_secret("drupal_db_password") == (folder / "drupal_db_password").read_text().strip()
 
 
-def test_every_node_of_a_run_gets_the_same(folder: Path) -> None:
+def test_all_nodes_of_a_run_get_the_same_secret_rotation_stages(folder: Path) -> None:
     first = rotation.prepare_stages("certificates", NODES, DATA)
     assert rotation.prepare_stages("certificates", NODES, DATA) is first
     assert folder.exists()
 
 
 @pytest.mark.parametrize("part", [None, "", "all"])
-def test_what_is_made_anew_has_to_be_said(part: str | None) -> None:
+def test_secret_rotation_requires_a_valid_part_option(part: str | None) -> None:
     with pytest.raises(ValueError, match="certificates, ca, corosync, database"):
         rotation.validate_rotation_part(part)
 
 
-def test_what_is_not_made_here_is_not_made_anew_here(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rotation_is_refused_for_a_password_from_the_environment_or_unused_certificates(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setenv("WEBHA_DRUPAL_DB_PASSWORD", "theirs")
     with pytest.raises(ValueError, match="WEBHA_DRUPAL_DB_PASSWORD"):
         rotation.validate_rotation_part("database")
@@ -141,7 +143,7 @@ def test_what_is_not_made_here_is_not_made_anew_here(monkeypatch: pytest.MonkeyP
         rotation.prepare_stages("certificates", NODES, nothing)
 
 
-def test_nodes_of_another_authority_are_not_given_ours(folder: Path) -> None:
+def test_nodes_that_trust_a_different_ca_than_the_local_secrets_are_reported(folder: Path) -> None:
     theirs = certificates.parse_pem_certificates(
         certificates.extract_ca_certificate(certificates.generate_ca("hacloud", datetime.now(UTC)))
     )
@@ -154,5 +156,5 @@ def test_nodes_of_another_authority_are_not_given_ours(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("part", rotation.ROTATABLE_PARTS)
-def test_every_part_is_accepted_on_the_command_line(part):
+def test_every_rotatable_secret_is_accepted_as_the_part_option(part):
     assert find_invalid_value_problems({"part": part}) == []

@@ -27,7 +27,7 @@ def hashed() -> bytes:
     return found.encode()
 
 
-def test_a_password_is_made_once_and_its_hash_stays(folder: Path) -> None:
+def test_status_page_password_is_generated_once_and_its_hash_is_stable(folder: Path) -> None:
     first = hashed()
     assert hashed() == first
     password = (folder / status_page.PASSWORD_NAME).read_text().strip()
@@ -35,20 +35,22 @@ def test_a_password_is_made_once_and_its_hash_stays(folder: Path) -> None:
     assert {one.stat().st_mode & 0o777 for one in folder.iterdir()} == {0o600}
 
 
-def test_another_password_has_another_hash(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_status_page_hash_changes_when_the_password_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     first = hashed()
     monkeypatch.setenv(PASSWORD, "another one")
     assert hashed() != first
     assert bcrypt.checkpw(b"another one", hashed())
 
 
-def test_a_kept_text_that_is_no_hash_is_replaced(folder: Path) -> None:
+def test_corrupt_status_page_hash_file_is_replaced(folder: Path) -> None:
     hashed()
     (folder / "status_page.htpasswd").write_text("x\n")
     assert hashed().startswith(b"$2y$")
 
 
-def test_no_password_travels_in_clear_or_is_cut_short(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_status_page_password_is_refused_without_https_or_if_longer_than_72_bytes(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     with pytest.raises(ValueError, match="https is 'off'"):
         status_page.build_htpasswd("off")
     monkeypatch.setenv(PASSWORD, "ñ" * 40)
@@ -56,5 +58,5 @@ def test_no_password_travels_in_clear_or_is_cut_short(monkeypatch: pytest.Monkey
         status_page.build_htpasswd("files")
 
 
-def test_a_run_without_https_is_refused_before_any_change() -> None:
+def test_deploy_with_the_status_page_but_without_https_is_refused() -> None:
     assert "status_page is True, but https is 'off'" in refused("tasks/apache.py", https="off", status_page=True)
